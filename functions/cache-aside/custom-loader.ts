@@ -12,9 +12,9 @@
  *    checked for expiry.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import type { Entry } from "./entry.ts";
+import type { CacheEntry } from "./entry.ts";
 import { expectHit, lookUp } from "./lookup.ts";
-import { POLLS_MAX, type Reading, waitForOther } from "./read.ts";
+import { POLLS_MAX, type ReadContext, waitForLoader } from "./read.ts";
 import { dropEntry, fillItem, type Grant, releaseItem } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import { acquireLoaderLease } from "./redis/loader-lease.ts";
@@ -26,7 +26,7 @@ const VERSION = "0";
  * Time within which every waiting client polls again after a fill. A client pauses for a fifth of the time that it has
  * already waited.
  */
-const handoverMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
+const maxPollDelayMs = (loadMs: number) => Math.ceil(loadMs / 4) + 2_000;
 
 export type LoadedResult =
   /** The JSON text exactly as its loader sent it, and its remaining TTL. */
@@ -38,8 +38,8 @@ export type LoadedResult =
   /** Another caller is loading the value. Pass `cursor` to the next poll. */
   | { readonly kind: "loading"; readonly cursor: number };
 
-type Loading = Pick<
-  Reading,
+type LoaderContext = Pick<
+  ReadContext,
   "redis" | "attempts" | "random" | "newId" | "count" | "clock" | "expectedHits"
 >;
 
@@ -56,23 +56,23 @@ export interface LoadedPoll {
  * one request (`lookup.ts`).
  */
 export async function pollLoaded(
-  loading: Loading,
+  context: LoaderContext,
   item: ItemRef,
   { mayStore, token, cursor }: LoadedPoll,
 ): Promise<LoadedResult> {
-  const { redis, attempts, count } = loading;
+  const { redis, attempts, count } = context;
   const lease = (expired: number, timeoutMs: number) =>
     acquireLoaderLease(redis, item, { token, expired, timeoutMs });
   const first =
     cursor === undefined
       ? await attemptRead(attempts, (timeoutMs) =>
-          lookUp(loading, item, { lease: mayStore ? () => lease(0, timeoutMs) : null, timeoutMs }),
+          lookUp(context, item, { lease: mayStore ? () => lease(0, timeoutMs) : null, timeoutMs }),
         )
       : undefined;
   const cached = first?.kind === "entry" ? first.entry : null;
   if (cached !== null && (cached.loadMs === 0 || cached.freshUntilMs > attempts.clock())) {
     count("hits");
-    return valueIn(cached, attempts.clock());
+    return toValueResult(cached, attempts.clock());
   }
   if (!mayStore) return { kind: "none" };
   const expired = cursor ?? cached?.loadedAtMs ?? 0;
@@ -87,30 +87,33 @@ export async function pollLoaded(
   if (leased.kind === "entry") {
     if (leased.entry !== null) {
       count("coalesced");
-      expectHit(loading, item, leased.entry);
-      return valueIn(leased.entry, attempts.clock());
+      expectHit(context, item, leased.entry);
+      return toValueResult(leased.entry, attempts.clock());
     }
     await attemptRead(attempts, (timeoutMs) => dropEntry(redis, item, timeoutMs));
   }
   return { kind: "loading", cursor: expired };
 }
 
-function valueIn({ value, loadedAtMs, freshUntilMs }: Entry, nowMs: number): LoadedResult {
+function toValueResult(
+  { value, loadedAtMs, freshUntilMs }: CacheEntry,
+  nowMs: number,
+): LoadedResult {
   const ttlMs = Math.max(0, freshUntilMs - Math.max(nowMs, loadedAtMs));
   return { kind: "value", text: value, ttlMs };
 }
 
 /** Polls until the request's deadline, for callers that do not poll themselves. */
 export async function waitForLoaded(
-  loading: Loading,
+  context: LoaderContext,
   item: ItemRef,
   { mayStore }: Pick<LoadedPoll, "mayStore">,
 ): Promise<LoadedResult> {
-  const token = loading.newId();
-  let result = await pollLoaded(loading, item, { mayStore, token });
+  const token = context.newId();
+  let result = await pollLoaded(context, item, { mayStore, token });
   for (let poll = 0; result.kind === "loading" && poll < POLLS_MAX; poll += 1) {
-    if (!(await waitForOther(loading, poll))) break;
-    result = await pollLoaded(loading, item, { mayStore, token, cursor: result.cursor });
+    if (!(await waitForLoader(context, poll))) break;
+    result = await pollLoaded(context, item, { mayStore, token, cursor: result.cursor });
   }
   return result;
 }
@@ -126,31 +129,31 @@ export interface LoadedValue {
 
 /** Stores a value. Returns false if the id was invalidated since the load began, or another caller has stored a value. */
 export async function storeLoaded(
-  loading: Omit<Loading, "random" | "newId">,
+  context: Omit<LoaderContext, "random" | "newId">,
   item: ItemRef,
   { grant, text, ttlMs, loadMs }: LoadedValue,
 ): Promise<boolean> {
-  const { redis, attempts, count } = loading;
+  const { redis, attempts, count } = context;
   if (ttlMs === 0) {
     await attemptRead(attempts, () => releaseItem(redis, item, grant));
     return false;
   }
   const loadedAtMs = Math.floor(Number(grant.grant) / 1_000);
   // With more than half of the TTL left, every waiter polls before the value expires.
-  const keptMs = 2 * loadMs > ttlMs ? Math.max(ttlMs, loadMs + handoverMs(loadMs)) : ttlMs;
+  const retentionMs = 2 * loadMs > ttlMs ? Math.max(ttlMs, loadMs + maxPollDelayMs(loadMs)) : ttlMs;
   const entry = {
     version: VERSION,
     value: text,
     loadedAtMs,
     // A value that has already expired must count as expired on a Worker whose clock is behind, too.
     freshUntilMs: loadMs < ttlMs ? loadedAtMs + ttlMs : 0,
-    loadMs: keptMs > ttlMs ? loadMs : 0,
+    loadMs: retentionMs > ttlMs ? loadMs : 0,
   };
   const isStored = await attemptRead(attempts, () =>
-    fillItem(redis, item, { ...grant, entry, keptMs }),
+    fillItem(redis, item, { ...grant, entry, retentionMs }),
   );
   if (!isStored) return false;
   count("fills");
-  expectHit(loading, item, entry);
+  expectHit(context, item, entry);
   return true;
 }

@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { decodeEntry, type Entry, encodeEntry } from "./entry.ts";
+import { type CacheEntry, decodeEntry, encodeEntry } from "./entry.ts";
 
 const instant = fc.integer({ min: 0, max: 9_999_999_999_999 });
 
-const entries: fc.Arbitrary<Entry> = fc.record({
+const entries: fc.Arbitrary<CacheEntry> = fc.record({
   version: fc.option(fc.bigInt({ min: 1n, max: 2n ** 63n - 1n }).map(String)),
   value: fc.json(),
   loadedAtMs: instant,

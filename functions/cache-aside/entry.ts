@@ -9,7 +9,7 @@
  * The leading 1 is the version of the format. Anything else under the key decodes to null, and is replaced like a
  * missing entry.
  */
-export interface Entry {
+export interface CacheEntry {
   /** Null if the item does not exist. Absence is cached too. */
   readonly version: string | null;
   /** JSON text, or empty if the item does not exist. */
@@ -24,11 +24,17 @@ export interface Entry {
 const HEADER_CHARACTERS_MAX = 128;
 const HEADER = /^1 (-|\d{1,19}) (\d{1,16}) (\d{1,16}) (\d{1,16})$/;
 
-export function encodeEntry({ version, value, loadedAtMs, freshUntilMs, loadMs }: Entry): string {
+export function encodeEntry({
+  version,
+  value,
+  loadedAtMs,
+  freshUntilMs,
+  loadMs,
+}: CacheEntry): string {
   return `1 ${version ?? "-"} ${loadedAtMs} ${freshUntilMs} ${loadMs}\n${value}`;
 }
 
-export function decodeEntry(text: string): Entry | null {
+export function decodeEntry(text: string): CacheEntry | null {
   const end = text.indexOf("\n");
   if (end < 0 || end > HEADER_CHARACTERS_MAX) return null;
   const [, version, loadedAt, freshUntil, load] = HEADER.exec(text.slice(0, end)) ?? [];

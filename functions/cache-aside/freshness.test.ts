@@ -1,23 +1,29 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import type { Entry } from "./entry.ts";
+import type { CacheEntry } from "./entry.ts";
 import {
   ABSENT_FRESH_MS,
+  classifyFreshness,
   FRESH_MS,
-  freshnessOf,
   JITTER,
-  lifetimeOf,
+  pickLifetime,
   REVALIDATE_MS,
   STALE_IF_ERROR_MS,
 } from "./freshness.ts";
 
-const item: Entry = { version: "1", value: "1", loadedAtMs: 0, freshUntilMs: 1_000, loadMs: 10 };
-const absence: Entry = { ...item, version: null, value: "" };
+const item: CacheEntry = {
+  version: "1",
+  value: "1",
+  loadedAtMs: 0,
+  freshUntilMs: 1_000,
+  loadMs: 10,
+};
+const absence: CacheEntry = { ...item, version: null, value: "" };
 const never = () => 0;
 
 describe("freshness of an item", () => {
   it("changes at the documented times", ({ expect }) => {
-    const at = (nowMs: number) => freshnessOf(item, nowMs, never);
+    const at = (nowMs: number) => classifyFreshness(item, nowMs, never);
     expect(at(999)).toBe("fresh");
     expect(at(1_000)).toBe("revalidate");
     expect(at(1_000 + REVALIDATE_MS - 1)).toBe("revalidate");
@@ -28,10 +34,10 @@ describe("freshness of an item", () => {
 
   it("is renewed earlier, the slower its load", ({ expect }) => {
     // -ln(1 - 0.9) is about 2.3: a load of 10 ms is begun at most 23 ms ahead.
-    expect(freshnessOf(item, 976, () => 0.9)).toBe("fresh");
-    expect(freshnessOf(item, 977, () => 0.9)).toBe("early");
-    expect(freshnessOf({ ...item, loadMs: 100 }, 770, () => 0.9)).toBe("early");
-    expect(freshnessOf({ ...item, loadMs: 0 }, 999, () => 0.999_999)).toBe("fresh");
+    expect(classifyFreshness(item, 976, () => 0.9)).toBe("fresh");
+    expect(classifyFreshness(item, 977, () => 0.9)).toBe("early");
+    expect(classifyFreshness({ ...item, loadMs: 100 }, 770, () => 0.9)).toBe("early");
+    expect(classifyFreshness({ ...item, loadMs: 0 }, 999, () => 0.999_999)).toBe("fresh");
   });
 
   it("is renewed early more often near its end", ({ expect }) => {
@@ -41,7 +47,8 @@ describe("freshness of an item", () => {
         fc.nat(999),
         fc.nat(999),
         (chance, a, b) => {
-          const isEarly = (nowMs: number) => freshnessOf(item, nowMs, () => chance) === "early";
+          const isEarly = (nowMs: number) =>
+            classifyFreshness(item, nowMs, () => chance) === "early";
           if (isEarly(Math.min(a, b))) expect(isEarly(Math.max(a, b))).toBe(true);
         },
       ),
@@ -51,8 +58,8 @@ describe("freshness of an item", () => {
 
 describe("freshness of a missing item", () => {
   it("ends at once: it is never served stale, nor renewed early", ({ expect }) => {
-    expect(freshnessOf(absence, 999, () => 0.999_999)).toBe("fresh");
-    expect(freshnessOf(absence, 1_000, never)).toBe("gone");
+    expect(classifyFreshness(absence, 999, () => 0.999_999)).toBe("fresh");
+    expect(classifyFreshness(absence, 1_000, never)).toBe("gone");
   });
 });
 
@@ -63,15 +70,15 @@ describe("lifetime", () => {
     fc.assert(
       fc.property(fc.boolean(), fc.double({ min: 0, max: 1, noNaN: true }), (isAbsent, chance) => {
         const meanMs = isAbsent ? ABSENT_FRESH_MS : FRESH_MS;
-        const { freshMs, keptMs } = lifetimeOf(isAbsent, () => chance);
+        const { freshMs, retentionMs } = pickLifetime(isAbsent, () => chance);
         expect(Math.abs(freshMs - meanMs)).toBeLessThanOrEqual(meanMs * JITTER + 1);
-        expect(keptMs - freshMs).toBe(isAbsent ? 0 : STALE_IF_ERROR_MS);
+        expect(retentionMs - freshMs).toBe(isAbsent ? 0 : STALE_IF_ERROR_MS);
       }),
     );
   });
 
   it("can be as short and as long as the jitter allows", ({ expect }) => {
-    expect(lifetimeOf(false, () => 0).freshMs).toBe(54_000);
-    expect(lifetimeOf(false, () => 1).freshMs).toBe(66_000);
+    expect(pickLifetime(false, () => 0).freshMs).toBe(54_000);
+    expect(pickLifetime(false, () => 1).freshMs).toBe(66_000);
   });
 });

@@ -16,7 +16,7 @@
  * The absence of an item is cached for a few seconds, and never served stale.
  */
 import type { Random } from "../../shared/kernel/time.ts";
-import type { Entry } from "./entry.ts";
+import type { CacheEntry } from "./entry.ts";
 
 export const FRESH_MS = 60_000;
 export const ABSENT_FRESH_MS = 5_000;
@@ -31,7 +31,7 @@ const EARLY_BETA = 1;
 
 export type Freshness = "fresh" | "early" | "revalidate" | "last_resort" | "gone";
 
-export function freshnessOf(entry: Entry, nowMs: number, random: Random): Freshness {
+export function classifyFreshness(entry: CacheEntry, nowMs: number, random: Random): Freshness {
   const leftMs = entry.freshUntilMs - nowMs;
   if (entry.version === null) return leftMs > 0 ? "fresh" : "gone";
   if (leftMs > 0) {
@@ -47,11 +47,11 @@ export interface Lifetime {
   /** How long the entry is fresh, measured from the load. */
   readonly freshMs: number;
   /** TTL in Redis, which includes the time during which the entry may be served stale. */
-  readonly keptMs: number;
+  readonly retentionMs: number;
 }
 
-export function lifetimeOf(isAbsent: boolean, random: Random): Lifetime {
+export function pickLifetime(isAbsent: boolean, random: Random): Lifetime {
   const meanMs = isAbsent ? ABSENT_FRESH_MS : FRESH_MS;
   const freshMs = Math.round(meanMs * (1 - JITTER + 2 * JITTER * random()));
-  return { freshMs, keptMs: freshMs + (isAbsent ? 0 : STALE_IF_ERROR_MS) };
+  return { freshMs, retentionMs: freshMs + (isAbsent ? 0 : STALE_IF_ERROR_MS) };
 }

@@ -4,30 +4,36 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { loadItems } from "./postgres/items.ts";
-import { LOAD_RESERVE_MS, type Loaded, loadedOf, type Reading, type ReadStores } from "./read.ts";
-import { fillItems, type ItemFilling, type ItemGrant } from "./redis/cache-batch.ts";
+import {
+  LOAD_RESERVE_MS,
+  type LoadedEntry,
+  type ReadContext,
+  type ReadStores,
+  toLoadedEntry,
+} from "./read.ts";
+import { fillItems, type ItemFill, type ItemGrant } from "./redis/cache-batch.ts";
 import type { ItemRef } from "./redis/keys.ts";
 
 /** Loaded items by id. */
-export type LoadedItems = ReadonlyMap<string, Loaded>;
+export type LoadedItems = ReadonlyMap<string, LoadedEntry>;
 
 /** Loads items of one tenant from Postgres, without retrying. */
 export async function loadAll(
-  reading: Pick<
-    Reading,
+  context: Pick<
+    ReadContext,
     "postgres" | "clock" | "random" | "count" | "settler" | "afterReply" | "attempts"
   >,
   items: readonly ItemRef[],
   timeoutMs: number,
 ): Promise<LoadedItems> {
-  const { postgres, clock, count, settler } = reading;
+  const { postgres, clock, count, outboxScheduler } = context;
   const loadedAtMs = clock();
   count("databaseQueries");
   const stored = await loadItems(postgres, items, timeoutMs);
-  const due = items.find(({ id }) => stored.get(id)?.isSettlingDue);
-  if (due !== undefined) settler?.plan(reading, due.instance);
+  const due = items.find(({ id }) => stored.get(id)?.hasAbandonedRows);
+  if (due !== undefined) outboxScheduler?.schedule(context, due.instance);
   return new Map(
-    items.map(({ id }) => [id, loadedOf(reading, stored.get(id) ?? null, loadedAtMs)]),
+    items.map(({ id }) => [id, toLoadedEntry(context, stored.get(id) ?? null, loadedAtMs)]),
   );
 }
 
@@ -36,14 +42,14 @@ export async function loadAll(
  * other items.
  */
 export function loadAllWithRetries(
-  reading: Reading,
+  context: ReadContext,
   items: readonly ItemRef[],
 ): Promise<LoadedItems> {
-  const { attempts } = reading;
+  const { attempts } = context;
   const { expiresAtMs } = attempts.deadline;
   const remainingMs = () => Math.max(0, attempts.deadline.remainingMs() - LOAD_RESERVE_MS);
   const deadline = { expiresAtMs: expiresAtMs - LOAD_RESERVE_MS, remainingMs };
-  return attemptRead({ ...attempts, deadline }, () => loadAll(reading, items, remainingMs()));
+  return attemptRead({ ...attempts, deadline }, () => loadAll(context, items, remainingMs()));
 }
 
 /**
@@ -54,16 +60,16 @@ const FILL_CHARACTERS_MAX = 2 * 1024 * 1024;
 
 /** Caches the items that were loaded under these grants. Takes one request, or several if the values are large. */
 export async function fillAll(
-  { count }: Pick<Reading, "count">,
+  { count }: Pick<ReadContext, "count">,
   { redis, attempts }: ReadStores,
   grants: readonly ItemGrant[],
   loaded: LoadedItems,
 ): Promise<void> {
-  let [batch, characters]: [ItemFilling[], number] = [[], 0];
+  let [batch, characters]: [ItemFill[], number] = [[], 0];
   const send = async () => {
-    const fillings = batch;
+    const fills = batch;
     [batch, characters] = [[], 0];
-    const filled = await attemptRead(attempts, () => fillItems(redis, fillings));
+    const filled = await attemptRead(attempts, () => fillItems(redis, fills));
     for (let n = 0; n < filled; n += 1) count("fills");
   };
   for (const grant of grants) {

@@ -9,9 +9,9 @@ import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/boun
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { RedisCallOptions } from "../../shared/redis/port.ts";
 import type { Deps } from "../runtime/deps.ts";
-import type { Entry } from "./entry.ts";
+import type { CacheEntry } from "./entry.ts";
 import { STALE_IF_ERROR_MS } from "./freshness.ts";
-import { getEntry, type Leased } from "./redis/cache.ts";
+import { getEntry, type LeaseResult } from "./redis/cache.ts";
 import { dataKey, type ItemRef } from "./redis/keys.ts";
 
 export const EXPECTED_HITS: BoundedCacheOptions = {
@@ -19,54 +19,54 @@ export const EXPECTED_HITS: BoundedCacheOptions = {
   ttlMs: Number.POSITIVE_INFINITY,
 };
 
-export interface LookingUp extends Pick<Deps, "redis" | "clock"> {
+export interface LookupContext extends Pick<Deps, "redis" | "clock"> {
   /** Redis expiry time of each entry that this isolate has read or stored, by key. */
   readonly expectedHits: BoundedCache<number>;
 }
 
 /** `none`: nothing is cached, and no lease was requested. */
-export type Found = Leased | { readonly kind: "none" };
+export type LookupResult = LeaseResult | { readonly kind: "none" };
 
-interface Lookup extends RedisCallOptions {
+interface LookupOptions extends RedisCallOptions {
   /** Runs the lease script. Null for a caller that may not store anything. */
-  readonly lease: (() => Promise<Leased>) | null;
+  readonly lease: (() => Promise<LeaseResult>) | null;
 }
 
 export async function lookUp(
-  looking: LookingUp,
+  context: LookupContext,
   item: ItemRef,
-  { lease, ...options }: Lookup,
-): Promise<Found> {
-  const { redis, clock, expectedHits } = looking;
-  const get = async (): Promise<Found> => {
+  { lease, ...options }: LookupOptions,
+): Promise<LookupResult> {
+  const { redis, clock, expectedHits } = context;
+  const get = async (): Promise<LookupResult> => {
     const cached = await getEntry(redis, item, options);
     if (cached === "none") return { kind: "none" };
     return { kind: "entry", entry: cached === "unusable" ? null : cached };
   };
-  const orGet = (error: unknown) => {
+  const fallBackToGet = (error: unknown) => {
     // A full or read-only database rejects the script, but can still serve hits.
     if (error instanceof UpstreamError && error.fault === "refused") return get();
     throw error;
   };
   const key = dataKey(item);
   const isExpected = clock() < (expectedHits.get(key, clock()) ?? 0);
-  const found = await (isExpected || lease === null ? get() : lease().catch(orGet));
-  if (found.kind === "entry" && found.entry !== null) expectHit(looking, item, found.entry);
+  const found = await (isExpected || lease === null ? get() : lease().catch(fallBackToGet));
+  if (found.kind === "entry" && found.entry !== null) expectHit(context, item, found.entry);
   else expectedHits.delete(key);
   return found;
 }
 
 /** Records that the entry is now in Redis. */
 export function expectHit(
-  { clock, expectedHits }: Omit<LookingUp, "redis">,
+  { clock, expectedHits }: Omit<LookupContext, "redis">,
   item: ItemRef,
-  { version, freshUntilMs }: Entry,
+  { version, freshUntilMs }: CacheEntry,
 ): void {
   const staleMs = item.kind === "loaded" || version === null ? 0 : STALE_IF_ERROR_MS;
   expectedHits.set(dataKey(item), freshUntilMs + staleMs, clock());
 }
 
 /** Records that both the item and the loaded value with this id are being invalidated. */
-export function expectMiss(expectedHits: LookingUp["expectedHits"], item: ItemRef): void {
+export function expectMiss(expectedHits: LookupContext["expectedHits"], item: ItemRef): void {
   for (const kind of ["item", "loaded"] as const) expectedHits.delete(dataKey({ ...item, kind }));
 }

@@ -6,20 +6,20 @@
  * A run is scheduled when a write is confirmed, when a write leaves a tombstone, or when a read that queried Postgres
  * finds rows abandoned by other writes. Runs may overlap, because they are idempotent.
  */
-import { type Pending, settle } from "./outbox.ts";
+import { type PendingInvalidation, settle } from "./outbox.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
 /** Delay before a run, during which further writes can join it. */
-const GATHER_MS = 20;
+const BATCH_WINDOW_MS = 20;
 
 /**
  * After this time another run can be scheduled, in case the platform canceled the request that scheduled the previous
  * run.
  */
-const PLAN_KEPT_MS = 5_000;
+const SCHEDULE_TTL_MS = 5_000;
 
 /** Backoff after a failed run, which means that Redis or Postgres is unavailable. */
-const PAUSE_MS = 5_000;
+const BACKOFF_MS = 5_000;
 
 /**
  * Maximum number of confirmed writes per run. Further rows are left for a later run, which invalidates their items
@@ -28,36 +28,37 @@ const PAUSE_MS = 5_000;
 const CONFIRMED_MAX = 2_000;
 
 /** What the scheduler needs from the request that triggers a run. */
-interface Host extends Pick<CacheStores, "attempts"> {
+interface RequestContext extends Pick<CacheStores, "attempts"> {
   readonly afterReply: AfterReply;
 }
 
-export interface Settler {
+export interface OutboxScheduler {
   /** Schedules a run unless one is already scheduled. `confirmed` is a write whose invalidation Redis has confirmed. */
-  plan(host: Host, instance: string, confirmed?: Pending): void;
+  schedule(request: RequestContext, instance: string, confirmed?: PendingInvalidation): void;
 }
 
-export function createOutboxScheduler(): Settler {
-  let waiting: Pending[] = [];
-  let plannedUntilMs = 0;
+export function createOutboxScheduler(): OutboxScheduler {
+  let waiting: PendingInvalidation[] = [];
+  let scheduledUntilMs = 0;
 
-  const plan: Settler["plan"] = (host, instance, confirmed) => {
-    const { clock } = host.attempts;
+  const schedule: OutboxScheduler["plan"] = (request, instance, confirmed) => {
+    const { clock } = request.attempts;
     if (confirmed !== undefined && waiting.length < CONFIRMED_MAX) waiting.push(confirmed);
-    if (clock() < plannedUntilMs) return;
-    plannedUntilMs = clock() + PLAN_KEPT_MS;
-    host.afterReply(async (stores) => {
-      await stores.attempts.sleep(GATHER_MS);
-      const taken = waiting;
+    if (clock() < scheduledUntilMs) return;
+    scheduledUntilMs = clock() + SCHEDULE_TTL_MS;
+    request.afterReply(async (stores) => {
+      await stores.attempts.sleep(BATCH_WINDOW_MS);
+      const batch = waiting;
       waiting = [];
-      plannedUntilMs = 0;
+      scheduledUntilMs = 0;
       try {
-        for (const other of await settle(stores, instance, taken)) plan(host, instance, other);
+        for (const abandoned of await settle(stores, instance, batch))
+          schedule(request, instance, abandoned);
       } catch (error) {
-        plannedUntilMs = clock() + PAUSE_MS;
+        scheduledUntilMs = clock() + BACKOFF_MS;
         throw error;
       }
     });
   };
-  return { plan };
+  return { schedule };
 }

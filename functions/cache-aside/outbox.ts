@@ -10,13 +10,13 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { PostgresPort } from "../../shared/postgres/port.ts";
-import { SETTLING_MS, TOMBSTONE_KEPT_MS } from "./postgres/items.ts";
+import { ABANDONED_AFTER_MS, TOMBSTONE_TTL_MS } from "./postgres/items.ts";
 import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import type { CacheStores } from "./stores.ts";
 
 /** Maximum number of abandoned rows that one run invalidates. */
-const OTHERS_MAX = 200;
+const ABANDONED_ROWS_MAX = 200;
 
 /** Maximum number of tombstones that one run deletes. This is more than a batch of writes can leave. */
 const TOMBSTONES_MAX = 2_000;
@@ -30,7 +30,7 @@ const DRAIN_ROUND_MS = 2_000;
 const PENDING_COUNTED_MAX = 100_000;
 
 /** A written item whose old value may still be cached. */
-export interface Pending {
+export interface PendingInvalidation {
   readonly item: ItemRef;
   readonly version: string;
 }
@@ -57,15 +57,15 @@ const SETTLE = `WITH done AS (
 SELECT tenant, id, version FROM edge_kv_items_outbox o
 WHERE instance = $1 AND queued_at <= now() - $6 * interval '1 millisecond'
   AND NOT EXISTS (SELECT FROM done d WHERE d.tenant = o.tenant AND d.id = o.id)
-ORDER BY queued_at LIMIT ${OTHERS_MAX}`;
+ORDER BY queued_at LIMIT ${ABANDONED_ROWS_MAX}`;
 
-export interface Settling {
+export interface SettleOptions {
   /**
    * Minimum age at which another write's row counts as abandoned. Newer rows are probably about to be confirmed by the
    * requests that wrote them.
    */
-  readonly settlingMs?: number;
-  readonly tombstoneKeptMs?: number;
+  readonly abandonedAfterMs?: number;
+  readonly tombstoneTtlMs?: number;
 }
 
 /**
@@ -75,38 +75,38 @@ export interface Settling {
 export async function settle(
   { redis, postgres, attempts }: OutboxStores,
   instance: string,
-  confirmed: readonly Pending[],
-  { settlingMs = SETTLING_MS, tombstoneKeptMs = TOMBSTONE_KEPT_MS }: Settling = {},
-): Promise<readonly Pending[]> {
+  confirmed: readonly PendingInvalidation[],
+  { abandonedAfterMs = ABANDONED_AFTER_MS, tombstoneTtlMs = TOMBSTONE_TTL_MS }: SettleOptions = {},
+): Promise<readonly PendingInvalidation[]> {
   const rows = await postgres.query(SETTLE, [
     instance,
     confirmed.map(({ item }) => item.tenant),
     confirmed.map(({ item }) => item.id),
     confirmed.map(({ version }) => version),
-    tombstoneKeptMs,
-    settlingMs,
+    tombstoneTtlMs,
+    abandonedAfterMs,
   ]);
-  const others = rows.flatMap(({ tenant, id, version }) =>
+  const abandoned = rows.flatMap(({ tenant, id, version }) =>
     tenant && id && version ? [{ item: { instance, tenant, id }, version }] : [],
   );
-  if (others.length > 0) {
-    const items = others.map(({ item }) => item);
+  if (abandoned.length > 0) {
+    const items = abandoned.map(({ item }) => item);
     await attemptRead(attempts, (timeoutMs) => invalidateItems(redis, items, timeoutMs));
   }
-  return others;
+  return abandoned;
 }
 
 /** Calls `settle` until no abandoned rows remain or the deadline is near. Returns the number of invalidated items. */
 export async function drainOutbox(
   stores: OutboxStores,
   instance: string,
-  settling?: Settling,
+  options?: SettleOptions,
 ): Promise<number> {
   let drained = 0;
-  let confirmed: readonly Pending[] = [];
+  let confirmed: readonly PendingInvalidation[] = [];
   for (let round = 0; round < DRAIN_ROUNDS_MAX; round += 1) {
     if (stores.attempts.deadline.remainingMs() < DRAIN_ROUND_MS) break;
-    confirmed = await settle(stores, instance, confirmed, settling);
+    confirmed = await settle(stores, instance, confirmed, options);
     drained += confirmed.length;
     if (confirmed.length === 0) break;
   }

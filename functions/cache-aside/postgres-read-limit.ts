@@ -4,26 +4,26 @@
  *
  * Invariants:
  *
- * 1. At most `placesMax` tickets are valid at the same time.
+ * 1. At most `ticketsMax` tickets are valid at the same time.
  * 2. Every ticket expires, because a request that the platform cancels does not return its ticket.
  */
-export interface Gate {
+export interface ReadLimit {
   /** Returns a ticket that is valid until `untilMs`, or null if the limit has been reached. */
   enter(nowMs: number, untilMs: number): number | null;
   leave(ticket: number): void;
 }
 
-export function createReadLimit(placesMax: number): Gate {
+export function createReadLimit(ticketsMax: number): ReadLimit {
   const untilMsByTicket = new Map<number, number>();
   let lastTicket = 0;
   return {
     enter(nowMs, untilMs) {
-      if (untilMsByTicket.size >= placesMax) {
+      if (untilMsByTicket.size >= ticketsMax) {
         for (const [ticket, endMs] of untilMsByTicket) {
           if (endMs <= nowMs) untilMsByTicket.delete(ticket);
         }
       }
-      if (untilMsByTicket.size >= placesMax) return null;
+      if (untilMsByTicket.size >= ticketsMax) return null;
       lastTicket += 1;
       untilMsByTicket.set(lastTicket, untilMs);
       return lastTicket;

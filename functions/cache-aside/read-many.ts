@@ -10,19 +10,19 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { Entry } from "./entry.ts";
-import { freshnessOf } from "./freshness.ts";
+import type { CacheEntry } from "./entry.ts";
+import { classifyFreshness } from "./freshness.ts";
 import { fillAll, loadAll, loadAllWithRetries } from "./load-many.ts";
 import {
-  answer,
   halfOfTimeLeft,
   type ItemResult,
-  isDown,
+  isRedisDown,
   POLLS_MAX,
-  type Reading,
+  type ReadContext,
   type ReadStores,
-  throughGate,
-  waitForOther,
+  serve,
+  waitForLoader,
+  withReadLimit,
 } from "./read.ts";
 import type { Cached } from "./redis/cache.ts";
 import {
@@ -43,46 +43,46 @@ export type BatchResults = ReadonlyMap<string, BatchItemResult>;
 type Results = Map<string, BatchItemResult>;
 
 /** An item that must be loaded, with the stale entry to serve if the load fails. */
-interface Missing {
+interface MissingItem {
   readonly item: ItemRef;
-  readonly stale: Entry | null;
+  readonly stale: CacheEntry | null;
 }
 
 /** Reads distinct items of one tenant. */
 export async function readItems(
-  reading: Reading,
+  context: ReadContext,
   items: readonly ItemRef[],
 ): Promise<BatchResults> {
   const results: Results = new Map();
-  let missing: readonly Missing[] = items.map((item) => ({ item, stale: null }));
+  let missing: readonly MissingItem[] = items.map((item) => ({ item, stale: null }));
   try {
-    const cached = await getEntries(reading.redis, items, halfOfTimeLeft(reading));
-    missing = await answerCached(reading, { items, cached, results });
-    await loadOrWait(reading, missing, results);
+    const cached = await getEntries(context.redis, items, halfOfTimeLeft(context));
+    missing = await serveCached(context, { items, cached, results });
+    await loadOrWait(context, missing, results);
   } catch (error) {
-    if (!isDown(error)) throw error;
+    if (!isRedisDown(error)) throw error;
     const rest = missing.filter(({ item }) => !results.has(item.id));
-    await readDirectly(reading, answerStale(reading, rest, results), results);
+    await readDirectly(context, serveStale(context, rest, results), results);
   }
   return results;
 }
 
-interface Lookup {
+interface BatchLookup {
   readonly items: readonly ItemRef[];
   readonly cached: readonly Cached[];
   readonly results: Results;
 }
 
 /** Adds the entries that can be served from the cache to `results`, and returns the remaining items. */
-async function answerCached(
-  reading: Reading,
-  { items, cached, results }: Lookup,
-): Promise<readonly Missing[]> {
-  const [missing, unusable, due]: [Missing[], ItemRef[], ItemRef[]] = [[], [], []];
+async function serveCached(
+  context: ReadContext,
+  { items, cached, results }: BatchLookup,
+): Promise<readonly MissingItem[]> {
+  const [missing, unusable, due]: [MissingItem[], ItemRef[], ItemRef[]] = [[], [], []];
   for (const [i, item] of items.entries()) {
     const entry = cached[i] ?? "none";
     const isEntry = typeof entry !== "string";
-    const freshness = isEntry ? freshnessOf(entry, reading.clock(), reading.random) : "gone";
+    const freshness = isEntry ? classifyFreshness(entry, context.clock(), context.random) : "gone";
     if (!isEntry || freshness === "gone") {
       missing.push({ item, stale: null });
       if (entry !== "none") unusable.push(item);
@@ -90,70 +90,73 @@ async function answerCached(
       missing.push({ item, stale: entry });
     } else {
       if (freshness !== "fresh") due.push(item);
-      results.set(item.id, answer(reading, entry, freshness === "revalidate" ? "stale" : "hit"));
+      results.set(item.id, serve(context, entry, freshness === "revalidate" ? "stale" : "hit"));
     }
   }
-  if (due.length > 0) renewLater(reading, due);
-  if (unusable.length > 0) await dropEntries(reading.redis, unusable, halfOfTimeLeft(reading));
+  if (due.length > 0) refreshInBackground(context, due);
+  if (unusable.length > 0) await dropEntries(context.redis, unusable, halfOfTimeLeft(context));
   return missing;
 }
 
 /** Adds the stale entries to `results`, and returns the items that have no stale entry. */
-function answerStale(
-  reading: Reading,
-  missing: readonly Missing[],
+function serveStale(
+  context: ReadContext,
+  missing: readonly MissingItem[],
   results: Results,
 ): readonly ItemRef[] {
   const rest: ItemRef[] = [];
   for (const { item, stale } of missing) {
     if (stale === null) rest.push(item);
-    else results.set(item.id, answer(reading, stale, "stale"));
+    else results.set(item.id, serve(context, stale, "stale"));
   }
   return rest;
 }
 
-type Granted = Missing & ItemGrant;
+type GrantedItem = MissingItem & ItemGrant;
 
 /**
  * Loads the items that no other read is loading. Waits for the remaining items, and loads them too if they are still
  * missing after `LEASE_MS`.
  */
 async function loadOrWait(
-  reading: Reading,
-  missing: readonly Missing[],
+  context: ReadContext,
+  missing: readonly MissingItem[],
   results: Results,
 ): Promise<void> {
-  const token = reading.newId();
+  const token = context.newId();
   let waiting = missing;
   for (let poll = 0; waiting.length > 0; poll += 1) {
-    const granted: Granted[] = [];
-    const held: Missing[] = [];
-    for (const { item, stale, lease } of await leaseAll(reading, waiting, token)) {
+    const granted: GrantedItem[] = [];
+    const held: MissingItem[] = [];
+    for (const { item, stale, lease } of await leaseAll(context, waiting, token)) {
       if (lease.kind === "granted") granted.push({ item, stale, token, grant: lease.grant });
-      else if (stale !== null) results.set(item.id, answer(reading, stale, "stale"));
+      else if (stale !== null) results.set(item.id, serve(context, stale, "stale"));
       else if (lease.kind === "held" || lease.entry === null) held.push({ item, stale });
-      else results.set(item.id, answer(reading, lease.entry, poll === 0 ? "hit" : "collapsed"));
+      else results.set(item.id, serve(context, lease.entry, poll === 0 ? "hit" : "collapsed"));
     }
     if (granted.length > 0) {
-      const finish = held.length > 0 ? atOnce(reading) : reading.afterReply;
-      await loadGranted(reading, granted, { results, finish });
+      const finish = held.length > 0 ? runImmediately(context) : context.afterReply;
+      await loadGranted(context, granted, { results, finish });
     }
     waiting = held;
-    if (waiting.length > 0 && (poll === POLLS_MAX || !(await waitForOther(reading, poll)))) {
+    if (waiting.length > 0 && (poll === POLLS_MAX || !(await waitForLoader(context, poll)))) {
       for (const { item } of waiting) results.set(item.id, { kind: "waited" });
       return;
     }
   }
 }
 
-async function leaseAll(reading: Reading, missing: readonly Missing[], token: string) {
+async function leaseAll(context: ReadContext, missing: readonly MissingItem[], token: string) {
   const requests = missing.map(({ item, stale }) => {
     return { item, mode: stale === null ? ("absent" as const) : ("refresh" as const) };
   });
-  const leases = await attemptRead(reading.attempts, () =>
-    leaseItems(reading.redis, requests, { token, timeoutMs: halfOfTimeLeft(reading) }),
+  const leases = await attemptRead(context.attempts, () =>
+    leaseItems(context.redis, requests, { token, timeoutMs: halfOfTimeLeft(context) }),
   );
-  return missing.map((one, i) => ({ ...one, lease: leases[i] ?? ({ kind: "held" } as const) }));
+  return missing.map((missingItem, i) => ({
+    ...missingItem,
+    lease: leases[i] ?? ({ kind: "held" } as const),
+  }));
 }
 
 type Finish = (work: (stores: ReadStores) => Promise<unknown>) => unknown;
@@ -162,25 +165,25 @@ type Finish = (work: (stores: ReadStores) => Promise<unknown>) => unknown;
  * Runs work immediately that would otherwise run after the response. Redis failures are ignored, since they only make
  * other reads wait a little longer.
  */
-function atOnce(reading: Reading): Finish {
+function runImmediately(context: ReadContext): Finish {
   return async (work) => {
     try {
-      await work(reading);
+      await work(context);
     } catch (error) {
-      if (!isDown(error)) throw error;
+      if (!isRedisDown(error)) throw error;
     }
   };
 }
 
-interface Ending {
+interface LoadOptions {
   readonly results: Results;
   readonly finish: Finish;
 }
 
 async function loadGranted(
-  reading: Reading,
-  granted: readonly Granted[],
-  { results, finish }: Ending,
+  context: ReadContext,
+  granted: readonly GrantedItem[],
+  { results, finish }: LoadOptions,
 ): Promise<void> {
   const items = granted.map(({ item }) => item);
   const needed = granted.filter(({ stale }) => stale === null);
@@ -188,13 +191,13 @@ async function loadGranted(
     // If every item has a stale entry to fall back on, the load gets only half of the remaining time.
     const loaded =
       needed.length > 0
-        ? await loadAllWithRetries(reading, items)
-        : await loadAll(reading, items, halfOfTimeLeft(reading));
-    for (const [id, { entry }] of loaded) results.set(id, answer(reading, entry, "miss"));
-    await finish((stores) => fillAll(reading, stores, granted, loaded));
+        ? await loadAllWithRetries(context, items)
+        : await loadAll(context, items, halfOfTimeLeft(context));
+    for (const [id, { entry }] of loaded) results.set(id, serve(context, entry, "miss"));
+    await finish((stores) => fillAll(context, stores, granted, loaded));
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    for (const { id } of answerStale(reading, granted, results)) {
+    for (const { id } of serveStale(context, granted, results)) {
       results.set(id, { kind: "failed" });
     }
     // Grants for items that were served stale are not released, so that no other read retries the load until the lease
@@ -204,9 +207,9 @@ async function loadGranted(
 }
 
 /** Refreshes items in the background, except those that other reads are already loading. */
-function renewLater(reading: Reading, items: readonly ItemRef[]): void {
-  const token = reading.newId();
-  reading.afterReply(async (stores) => {
+function refreshInBackground(context: ReadContext, items: readonly ItemRef[]): void {
+  const token = context.newId();
+  context.afterReply(async (stores) => {
     const timeoutMs = stores.attempts.deadline.remainingMs();
     const requests = items.map((item) => ({ item, mode: "refresh" as const }));
     const leases = await leaseItems(stores.redis, requests, { token, timeoutMs });
@@ -216,23 +219,23 @@ function renewLater(reading: Reading, items: readonly ItemRef[]): void {
     });
     if (grants.length === 0) return;
     const granted = grants.map(({ item }) => item);
-    const loaded = await loadAll({ ...reading, postgres: stores.postgres }, granted, timeoutMs);
-    await fillAll(reading, stores, grants, loaded);
+    const loaded = await loadAll({ ...context, postgres: stores.postgres }, granted, timeoutMs);
+    await fillAll(context, stores, grants, loaded);
   });
 }
 
 /** Reads from Postgres, bypassing the cache. The batch is one query, so it counts once against the read limit. */
 async function readDirectly(
-  reading: Reading,
+  context: ReadContext,
   items: readonly ItemRef[],
   results: Results,
 ): Promise<void> {
   if (items.length === 0) return;
   try {
-    const loaded = await throughGate(reading, () => loadAllWithRetries(reading, items));
+    const loaded = await withReadLimit(context, () => loadAllWithRetries(context, items));
     for (const { id } of items) {
       const found = loaded?.get(id);
-      const result = found && answer(reading, found.entry, "bypass");
+      const result = found && serve(context, found.entry, "bypass");
       results.set(id, result ?? { kind: "overloaded" });
     }
   } catch (error) {

@@ -16,17 +16,17 @@ import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 import { jitteredPause } from "../../shared/kernel/batching/jittered-pause.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Deps } from "../runtime/deps.ts";
-import type { Entry } from "./entry.ts";
-import { freshnessOf, lifetimeOf } from "./freshness.ts";
-import { expectHit, type Found, type LookingUp, lookUp } from "./lookup.ts";
-import type { Settler } from "./outbox-scheduler.ts";
+import type { CacheEntry } from "./entry.ts";
+import { classifyFreshness, pickLifetime } from "./freshness.ts";
+import { expectHit, type LookupContext, type LookupResult, lookUp } from "./lookup.ts";
+import type { OutboxScheduler } from "./outbox-scheduler.ts";
 import { loadItem, type StoredItem } from "./postgres/items.ts";
-import type { Gate } from "./postgres-read-limit.ts";
+import type { ReadLimit } from "./postgres-read-limit.ts";
 import {
-  atMost,
   dropEntry,
-  type Filling,
+  type Fill,
   fillItem,
+  fixedTimeout,
   type Grant,
   leaseItem,
   releaseItem,
@@ -37,8 +37,8 @@ import type { AfterReply, CacheStores } from "./stores.ts";
 
 /** Maximum number of concurrent Postgres reads per isolate while Redis is unavailable. */
 export const DIRECT_READS_MAX = 32;
-const GATE_TRIES_MAX = 20;
-const GATE_PAUSE_MS = 25;
+const READ_LIMIT_ATTEMPTS_MAX = 20;
+const READ_LIMIT_PAUSE_MS = 25;
 
 /**
  * Backoff of a read that waits for another read to load the item. The pause doubles from `POLL_FIRST_MS` to
@@ -52,13 +52,13 @@ export const POLLS_MAX = 200;
 /** A waiting read gives up when it has less time left than this. */
 export const LOAD_RESERVE_MS = 100;
 
-export interface Reading extends Pick<Deps, "clock" | "random" | "newId">, ReadStores {
-  readonly expectedHits: LookingUp["expectedHits"];
+export interface ReadContext extends Pick<Deps, "clock" | "random" | "newId">, ReadStores {
+  readonly expectedHits: LookupContext["expectedHits"];
   readonly afterReply: AfterReply;
-  readonly gate: Gate;
+  readonly readLimit: ReadLimit;
   readonly count: (what: Count) => void;
   /** Completes invalidations that other requests have abandoned. Shared by all requests of an isolate. */
-  readonly settler?: Settler;
+  readonly outboxScheduler?: OutboxScheduler;
 }
 
 export type ReadStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
@@ -74,34 +74,34 @@ export type ReadStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 export type Source = "hit" | "stale" | "miss" | "collapsed" | "bypass";
 
 export type ItemResult =
-  | { readonly kind: "item"; readonly entry: Entry; readonly source: Source }
+  | { readonly kind: "item"; readonly entry: CacheEntry; readonly source: Source }
   /** Redis is unavailable, and the limit of concurrent Postgres reads has been reached. */
   | { readonly kind: "overloaded" }
   /** This read timed out while another read was loading the item. */
   | { readonly kind: "waited" };
 
 /** Reads an item. If the item does not exist, the entry's version is null. */
-export async function readItem(reading: Reading, item: ItemRef): Promise<ItemResult> {
-  const token = reading.newId();
-  const found = await firstLookup(reading, item, token);
-  if (found === "down") return await readDirectly(reading, item);
+export async function readItem(context: ReadContext, item: ItemRef): Promise<ItemResult> {
+  const token = context.newId();
+  const found = await firstLookup(context, item, token);
+  if (found === "down") return await readDirectly(context, item);
   if (found.kind !== "entry" || found.entry === null) {
-    return await loadOrWait(reading, item, token, found);
+    return await loadOrWait(context, item, token, found);
   }
   const cached = found.entry;
-  switch (freshnessOf(cached, reading.clock(), reading.random)) {
+  switch (classifyFreshness(cached, context.clock(), context.random)) {
     case "early":
-      renewLater(reading, item);
-      return answer(reading, cached, "hit");
+      refreshInBackground(context, item);
+      return serve(context, cached, "hit");
     case "fresh":
-      return answer(reading, cached, "hit");
+      return serve(context, cached, "hit");
     case "revalidate":
-      renewLater(reading, item);
-      return answer(reading, cached, "stale");
+      refreshInBackground(context, item);
+      return serve(context, cached, "stale");
     case "last_resort":
-      return await renewNow(reading, item, cached);
+      return await refreshNow(context, item, cached);
     case "gone":
-      return await loadOrWait(reading, item, token, { kind: "entry", entry: null });
+      return await loadOrWait(context, item, token, { kind: "entry", entry: null });
   }
 }
 
@@ -113,20 +113,20 @@ const COUNTED_AS = {
   bypass: "misses",
 } as const satisfies Record<Source, Count>;
 
-export function answer(reading: Reading, entry: Entry, source: Source): ItemResult {
-  reading.count(COUNTED_AS[source]);
+export function serve(context: ReadContext, entry: CacheEntry, source: Source): ItemResult {
+  context.count(COUNTED_AS[source]);
   return { kind: "item", entry, source };
 }
 
 async function firstLookup(
-  reading: Reading,
+  context: ReadContext,
   item: ItemRef,
   token: string,
-): Promise<Found | "down"> {
-  const timeoutMs = halfOfTimeLeft(reading);
-  const lease = () => leaseItem(reading.redis, item, { token, mode: "absent", timeoutMs });
+): Promise<LookupResult | "down"> {
+  const timeoutMs = halfOfTimeLeft(context);
+  const lease = () => leaseItem(context.redis, item, { token, mode: "absent", timeoutMs });
   try {
-    return await lookUp(reading, item, { lease, ...atMost(timeoutMs) });
+    return await lookUp(context, item, { lease, ...fixedTimeout(timeoutMs) });
   } catch (error) {
     if (error instanceof UpstreamError) return "down";
     throw error;
@@ -140,40 +140,40 @@ async function firstLookup(
  * @param first the result of the first request. If it is an entry, that entry is unusable
  */
 async function loadOrWait(
-  reading: Reading,
+  context: ReadContext,
   item: ItemRef,
   token: string,
-  first: Found,
+  first: LookupResult,
 ): Promise<ItemResult> {
-  const { redis, attempts } = reading;
+  const { redis, attempts } = context;
   const lease = () =>
     attemptRead(attempts, () =>
-      leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfOfTimeLeft(reading) }),
+      leaseItem(redis, item, { token, mode: "absent", timeoutMs: halfOfTimeLeft(context) }),
     );
   const hasLeased = first.kind === "granted" || first.kind === "held";
   try {
-    if (first.kind === "entry") await dropEntry(redis, item, halfOfTimeLeft(reading));
+    if (first.kind === "entry") await dropEntry(redis, item, halfOfTimeLeft(context));
     for (let poll = 0; poll < POLLS_MAX; poll += 1) {
       const leased = poll === 0 && hasLeased ? first : await lease();
       if (leased.kind === "granted") {
-        return await loadAndFill(reading, item, { token, grant: leased.grant });
+        return await loadAndFill(context, item, { token, grant: leased.grant });
       }
       if (leased.kind === "entry" && leased.entry !== null) {
-        expectHit(reading, item, leased.entry);
-        return answer(reading, leased.entry, poll === 0 ? "hit" : "collapsed");
+        expectHit(context, item, leased.entry);
+        return serve(context, leased.entry, poll === 0 ? "hit" : "collapsed");
       }
-      if (!(await waitForOther(reading, poll))) break;
+      if (!(await waitForLoader(context, poll))) break;
     }
     return { kind: "waited" };
   } catch (error) {
-    if (!isDown(error)) throw error;
-    return await readDirectly(reading, item);
+    if (!isRedisDown(error)) throw error;
+    return await readDirectly(context, item);
   }
 }
 
 /** Pauses while another read loads the same item. Returns false if there is no time left to wait. */
-export async function waitForOther(
-  { attempts, random }: Pick<Reading, "attempts" | "random">,
+export async function waitForLoader(
+  { attempts, random }: Pick<ReadContext, "attempts" | "random">,
   poll: number,
 ): Promise<boolean> {
   const leftMs = attempts.deadline.remainingMs() - LOAD_RESERVE_MS;
@@ -184,17 +184,17 @@ export async function waitForOther(
   return true;
 }
 
-export function isDown(error: unknown): boolean {
+export function isRedisDown(error: unknown): boolean {
   return error instanceof UpstreamError && error.dependency === "redis";
 }
 
-async function loadAndFill(reading: Reading, item: ItemRef, grant: Grant): Promise<ItemResult> {
+async function loadAndFill(context: ReadContext, item: ItemRef, grant: Grant): Promise<ItemResult> {
   try {
-    const loaded = await loadWithRetries(reading, item);
-    reading.afterReply((stores) => fill(reading, stores, item, { ...grant, ...loaded }));
-    return answer(reading, loaded.entry, "miss");
+    const loaded = await loadWithRetries(context, item);
+    context.afterReply((stores) => fill(context, stores, item, { ...grant, ...loaded }));
+    return serve(context, loaded.entry, "miss");
   } catch (error) {
-    reading.afterReply(({ redis }) => releaseItem(redis, item, grant));
+    context.afterReply(({ redis }) => releaseItem(redis, item, grant));
     throw error;
   }
 }
@@ -203,103 +203,107 @@ async function loadAndFill(reading: Reading, item: ItemRef, grant: Grant): Promi
  * Reloads a stale entry before responding. Returns the stale entry if the load fails or another read is already loading
  * it.
  */
-async function renewNow(reading: Reading, item: ItemRef, stale: Entry): Promise<ItemResult> {
-  const token = reading.newId();
-  const timeoutMs = halfOfTimeLeft(reading);
+async function refreshNow(
+  context: ReadContext,
+  item: ItemRef,
+  stale: CacheEntry,
+): Promise<ItemResult> {
+  const token = context.newId();
+  const timeoutMs = halfOfTimeLeft(context);
   try {
-    const leased = await leaseItem(reading.redis, item, { token, mode: "refresh", timeoutMs });
-    if (leased.kind !== "granted") return answer(reading, stale, "stale");
+    const leased = await leaseItem(context.redis, item, { token, mode: "refresh", timeoutMs });
+    if (leased.kind !== "granted") return serve(context, stale, "stale");
     const { grant } = leased;
-    const loaded = await load(reading, item, halfOfTimeLeft(reading));
-    reading.afterReply((stores) => fill(reading, stores, item, { token, grant, ...loaded }));
-    return answer(reading, loaded.entry, "miss");
+    const loaded = await load(context, item, halfOfTimeLeft(context));
+    context.afterReply((stores) => fill(context, stores, item, { token, grant, ...loaded }));
+    return serve(context, loaded.entry, "miss");
   } catch (error) {
     // The grant is not released, so that no other read retries the load until the lease expires.
-    if (error instanceof UpstreamError) return answer(reading, stale, "stale");
+    if (error instanceof UpstreamError) return serve(context, stale, "stale");
     throw error;
   }
 }
 
 /** Refreshes the item in the background, unless another read is already loading it. */
-function renewLater(reading: Reading, item: ItemRef): void {
-  const token = reading.newId();
-  reading.afterReply(async (stores) => {
+function refreshInBackground(context: ReadContext, item: ItemRef): void {
+  const token = context.newId();
+  context.afterReply(async (stores) => {
     const timeoutMs = stores.attempts.deadline.remainingMs();
     const leased = await leaseItem(stores.redis, item, { token, mode: "refresh", timeoutMs });
     if (leased.kind !== "granted") return;
-    const loaded = await load({ ...reading, postgres: stores.postgres }, item, timeoutMs);
-    await fill(reading, stores, item, { token, grant: leased.grant, ...loaded });
+    const loaded = await load({ ...context, postgres: stores.postgres }, item, timeoutMs);
+    await fill(context, stores, item, { token, grant: leased.grant, ...loaded });
   });
 }
 
-export interface Loaded {
-  readonly entry: Entry;
-  readonly keptMs: number;
+export interface LoadedEntry {
+  readonly entry: CacheEntry;
+  readonly retentionMs: number;
 }
 
 async function fill(
-  reading: Reading,
+  context: ReadContext,
   { redis, attempts }: ReadStores,
   item: ItemRef,
-  filling: Filling,
+  filling: Fill,
 ): Promise<void> {
   if (!(await attemptRead(attempts, () => fillItem(redis, item, filling)))) return;
-  reading.count("fills");
-  expectHit(reading, item, filling.entry);
+  context.count("fills");
+  expectHit(context, item, filling.entry);
 }
 
 /** Reads from Postgres, bypassing the cache. Concurrency is limited, because every read now costs a query. */
-async function readDirectly(reading: Reading, item: ItemRef): Promise<ItemResult> {
-  const loaded = await throughGate(reading, () => loadWithRetries(reading, item));
-  return loaded === null ? { kind: "overloaded" } : answer(reading, loaded.entry, "bypass");
+async function readDirectly(context: ReadContext, item: ItemRef): Promise<ItemResult> {
+  const loaded = await withReadLimit(context, () => loadWithRetries(context, item));
+  return loaded === null ? { kind: "overloaded" } : serve(context, loaded.entry, "bypass");
 }
 
 /** Runs a query once the read limit allows it. Returns null if no slot became free in time. */
-export async function throughGate<Result>(
-  { gate, clock, random, attempts }: Reading,
+export async function withReadLimit<Result>(
+  { readLimit, clock, random, attempts }: ReadContext,
   query: () => Promise<Result>,
 ): Promise<Result | null> {
-  for (let attempt = 0; attempt < GATE_TRIES_MAX; attempt += 1) {
-    const ticket = gate.enter(clock(), attempts.deadline.expiresAtMs);
+  for (let attempt = 0; attempt < READ_LIMIT_ATTEMPTS_MAX; attempt += 1) {
+    const ticket = readLimit.enter(clock(), attempts.deadline.expiresAtMs);
     if (ticket !== null) {
       try {
         return await query();
       } finally {
-        gate.leave(ticket);
+        readLimit.leave(ticket);
       }
     }
     if (attempts.deadline.remainingMs() <= LOAD_RESERVE_MS) break;
     await jitteredPause(
       { ...attempts, random },
-      { minMs: GATE_PAUSE_MS / 2, maxMs: GATE_PAUSE_MS },
+      { minMs: READ_LIMIT_PAUSE_MS / 2, maxMs: READ_LIMIT_PAUSE_MS },
     );
   }
   return null;
 }
 
 /** Retries if Postgres is unreachable, but waits for a slow query, since a retry would be no faster. */
-function loadWithRetries(reading: Reading, item: ItemRef): Promise<Loaded> {
-  const { attempts } = reading;
-  return attemptRead(attempts, () => load(reading, item, attempts.deadline.remainingMs()));
+function loadWithRetries(context: ReadContext, item: ItemRef): Promise<LoadedEntry> {
+  const { attempts } = context;
+  return attemptRead(attempts, () => load(context, item, attempts.deadline.remainingMs()));
 }
 
 /** Loads the item from Postgres, without retrying. */
-async function load(reading: Reading, item: ItemRef, timeoutMs: number): Promise<Loaded> {
-  const { postgres, clock, count, settler } = reading;
+async function load(context: ReadContext, item: ItemRef, timeoutMs: number): Promise<LoadedEntry> {
+  const { postgres, clock, count, outboxScheduler } = context;
   const loadedAtMs = clock();
   count("databaseQueries");
   const stored = await loadItem(postgres, item, timeoutMs);
-  if (stored?.isSettlingDue) settler?.plan(reading, item.instance);
-  return loadedOf(reading, stored, loadedAtMs);
+  if (stored?.hasAbandonedRows) outboxScheduler?.schedule(context, item.instance);
+  return toLoadedEntry(context, stored, loadedAtMs);
 }
 
 /** @param loadedAtMs when the query began */
-export function loadedOf(
-  { clock, random }: Pick<Reading, "clock" | "random">,
+export function toLoadedEntry(
+  { clock, random }: Pick<ReadContext, "clock" | "random">,
   stored: StoredItem | null,
   loadedAtMs: number,
-): Loaded {
-  const { freshMs, keptMs } = lifetimeOf(stored === null, random);
+): LoadedEntry {
+  const { freshMs, retentionMs } = pickLifetime(stored === null, random);
   const entry = {
     version: stored?.version ?? null,
     value: stored?.value ?? "",
@@ -307,13 +311,13 @@ export function loadedOf(
     freshUntilMs: loadedAtMs + freshMs,
     loadMs: clock() - loadedAtMs,
   };
-  return { entry, keptMs };
+  return { entry, retentionMs };
 }
 
 /**
  * Timeout of a Redis call. It is generous because bypassing Redis costs a query for every read. The other half of the
  * time is reserved for Postgres.
  */
-export function halfOfTimeLeft({ attempts }: Pick<Reading, "attempts">): number {
+export function halfOfTimeLeft({ attempts }: Pick<ReadContext, "attempts">): number {
   return Math.floor(attempts.deadline.remainingMs() / 2);
 }

@@ -4,7 +4,7 @@
  * guarantee depends on it, because requests drain the outbox themselves. Each run wakes Postgres.
  */
 import { drainOutbox } from "./outbox.ts";
-import { installed, installState } from "./postgres/auto-migrate.ts";
+import { createMigrationState, withAutoMigration } from "./postgres/auto-migrate.ts";
 import type { CacheStores } from "./stores.ts";
 
 interface Job {
@@ -16,7 +16,11 @@ export const cacheAsideJobs: readonly Job[] = [
   {
     operation: "cache-aside.drain",
     run: ({ redis, postgres, attempts }, { instance }) => {
-      const stores = { redis, postgres: installed(postgres, installState(), attempts), attempts };
+      const stores = {
+        redis,
+        postgres: withAutoMigration(postgres, createMigrationState(), attempts),
+        attempts,
+      };
       return drainOutbox(stores, instance);
     },
   },

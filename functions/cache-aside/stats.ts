@@ -29,14 +29,14 @@ export async function readStats(
     pendingOrNull(stores, config.instance),
   ]);
   const events = totals[SUBJECT] ?? {};
-  const of = (count: Count) => events[`event:${count}`] ?? 0;
+  const total = (count: Count) => events[`event:${count}`] ?? 0;
   return {
-    hits: of("hits"),
-    misses: of("misses"),
-    stale: of("stale"),
-    fills: of("fills"),
-    coalesced: of("coalesced"),
-    databaseQueries: of("databaseQueries"),
+    hits: total("hits"),
+    misses: total("misses"),
+    stale: total("stale"),
+    fills: total("fills"),
+    coalesced: total("coalesced"),
+    databaseQueries: total("databaseQueries"),
     outboxPending,
   };
 }

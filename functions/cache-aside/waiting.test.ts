@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { waitForOther } from "./read.ts";
+import { waitForLoader } from "./read.ts";
 
 it("a read that waits 10 s for another one asks less often than the Workers Free plan allows", async ({
   expect,
@@ -13,6 +13,6 @@ it("a read that waits 10 s for another one asks less often than the Workers Free
   const random = () => 0.3;
   const attempts = { deadline, clock: () => nowMs, random, sleep };
   let polls = 0;
-  while (await waitForOther({ attempts, random }, polls)) polls += 1;
+  while (await waitForLoader({ attempts, random }, polls)) polls += 1;
   expect(polls).toBeLessThan(45);
 });

@@ -15,11 +15,11 @@
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { OPEN_MS } from "../../shared/kernel/store-calls/circuit-breaker.ts";
-import { createOutboxScheduler, type Settler } from "./outbox-scheduler.ts";
+import { createOutboxScheduler, type OutboxScheduler } from "./outbox-scheduler.ts";
 import {
   DISK_FULL,
   type ItemWrite,
-  type ItemWritten,
+  type ItemWriteResult,
   purgeItem,
   writeItem,
 } from "./postgres/items.ts";
@@ -27,10 +27,10 @@ import { invalidateItems } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
 import type { AfterReply, CacheStores } from "./stores.ts";
 
-export interface Writing extends WriteStores {
+export interface WriteContext extends WriteStores {
   readonly afterReply: AfterReply;
   /** Shared by all requests of an isolate, so that one outbox run covers many writes. */
-  readonly settler?: Settler;
+  readonly outboxScheduler?: OutboxScheduler;
 }
 
 type WriteStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
@@ -38,7 +38,7 @@ type WriteStores = Pick<CacheStores, "redis" | "postgres" | "attempts">;
 /** `strict` waits for Redis before responding. `async` does not, so later reads can return the old value. */
 export type Invalidation = "strict" | "async";
 
-type Applied = Extract<ItemWritten, { readonly kind: "written" | "deleted" }>;
+type Applied = Extract<ItemWriteResult, { readonly kind: "written" | "deleted" }>;
 
 export type WriteOutcome =
   | (Applied & {
@@ -47,24 +47,28 @@ export type WriteOutcome =
     })
   /** Applied, but Redis did not confirm the removal of the old value, so reads can still return it. */
   | { readonly kind: "invalidation_pending"; readonly version: string | null }
-  | Exclude<ItemWritten, Applied | { readonly kind: "expired" }>;
+  | Exclude<ItemWriteResult, Applied | { readonly kind: "expired" }>;
 
 /**
  * Takes one round trip to Postgres and one to Redis before responding. Afterwards, one more Postgres round trip is
  * shared by all recent writes.
  */
 export async function write(
-  writing: Writing,
+  context: WriteContext,
   change: ItemWrite,
   invalidation: Invalidation,
 ): Promise<WriteOutcome> {
-  const { afterReply, settler = createOutboxScheduler() } = writing;
-  const written = await applyWrite(writing, change);
+  const { afterReply, outboxScheduler = createOutboxScheduler() } = context;
+  const written = await applyWrite(context, change);
   if (written.kind === "mismatch") return written;
   const { item } = change;
   const { version } = written;
   const settleLater = () =>
-    settler.plan(writing, item.instance, version === null ? undefined : { item, version });
+    outboxScheduler.schedule(
+      context,
+      item.instance,
+      version === null ? undefined : { item, version },
+    );
   if (written.kind === "refused") {
     // A rejected write to a missing item leaves a tombstone, which must be cleaned up.
     if (version === null) settleLater();
@@ -75,7 +79,7 @@ export async function write(
     return { ...written, invalidation: "pending" };
   }
   try {
-    await invalidate(writing, item);
+    await invalidate(context, item);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     afterReply((stores) => retryLater(stores, item).then(settleLater));
@@ -86,15 +90,15 @@ export async function write(
 }
 
 async function applyWrite(
-  { postgres, attempts, afterReply }: Writing,
+  { postgres, attempts, afterReply }: WriteContext,
   change: ItemWrite,
-): Promise<Exclude<ItemWritten, { readonly kind: "expired" }>> {
+): Promise<Exclude<ItemWriteResult, { readonly kind: "expired" }>> {
   try {
     const { reply } = await attemptWrite("postgres", attempts, ({ timeoutMs, expiresAtMs }) => {
       // A database that scales to zero takes about half a second to wake.
-      const patientMs = Math.floor(attempts.deadline.remainingMs() / 2);
+      const halfRemainingMs = Math.floor(attempts.deadline.remainingMs() / 2);
       return writeOrPurge(postgres, change, {
-        timeoutMs: Math.max(timeoutMs, patientMs),
+        timeoutMs: Math.max(timeoutMs, halfRemainingMs),
         expiresAtMs,
       });
     });

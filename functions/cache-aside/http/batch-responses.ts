@@ -11,27 +11,31 @@ import type { BatchItemResult, BatchResults } from "../read-many.ts";
 const ITEM_CHARACTERS = 256;
 
 /** @param ids the requested ids. The response has one item for each, in the same order */
-export function manyItemsText(ids: readonly string[], found: BatchResults): string {
-  let left = JSON_BODY_BYTES_MAX - ids.length * ITEM_CHARACTERS;
+export function serializeItems(ids: readonly string[], found: BatchResults): string {
+  let remainingLength = JSON_BODY_BYTES_MAX - ids.length * ITEM_CHARACTERS;
   const items = ids.map((id) => {
-    const { length } = textOf(found.get(id));
-    const isFitting = length <= left;
-    if (isFitting) left -= length;
-    return itemText(id, found.get(id), isFitting);
+    const { length } = getValueText(found.get(id));
+    const fitsResponse = length <= remainingLength;
+    if (fitsResponse) remainingLength -= length;
+    return serializeItem(id, found.get(id), fitsResponse);
   });
   return `{"items":[${items.join(",")}]}`;
 }
 
-function itemText(id: string, found: BatchItemResult | undefined, isFitting: boolean): string {
-  const of = (status: number, rest = "") => `{"id":"${id}","status":${status}${rest}}`;
-  if (found?.kind !== "item") return of(503);
+function serializeItem(
+  id: string,
+  found: BatchItemResult | undefined,
+  fitsResponse: boolean,
+): string {
+  const toJson = (status: number, rest = "") => `{"id":"${id}","status":${status}${rest}}`;
+  if (found?.kind !== "item") return toJson(503);
   const { version, value } = found.entry;
-  if (version === null) return of(404);
-  const told = `,"version":"${version}"`;
-  return isFitting ? of(200, `${told},"value":${value}`) : of(413, told);
+  if (version === null) return toJson(404);
+  const versionField = `,"version":"${version}"`;
+  return fitsResponse ? toJson(200, `${versionField},"value":${value}`) : toJson(413, versionField);
 }
 
-function textOf(found: BatchItemResult | undefined): string {
+function getValueText(found: BatchItemResult | undefined): string {
   return found?.kind === "item" ? found.entry.value : "";
 }
 
@@ -41,10 +45,11 @@ function textOf(found: BatchItemResult | undefined): string {
  */
 export const MGET_SIZE: ReplySize<BatchResults> = {
   copies: 4,
-  sizeOf: (found) => [...found.values()].reduce((sum, one) => sum + textOf(one).length, 0),
+  sizeOf: (found) =>
+    [...found.values()].reduce((sum, result) => sum + getValueText(result).length, 0),
 };
 
-export function pageText({ items, next }: ItemPage): string {
+export function serializePage({ items, next }: ItemPage): string {
   const texts = items.map(
     ({ id, version, value }) => `{"id":"${id}","version":"${version}","value":${value}}`,
   );

@@ -11,12 +11,12 @@ import { json, jsonText } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { queryInteger } from "../../http/request/names.ts";
 import { pollLoaded, storeLoaded, waitForLoaded } from "../custom-loader.ts";
-import { type Grant, LEASE_KEPT_MS } from "../redis/cache.ts";
+import { GRANT_TTL_MS, type Grant } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { LOADER_LEASE_MS, LOADER_LEASE_MS_MAX, renewLoaderLease } from "../redis/loader-lease.ts";
 import { CacheId } from "./cache-id.ts";
-import { refuse } from "./problems.ts";
-import { readingOf } from "./request-context.ts";
+import { reject } from "./problems.ts";
+import { createReadContext } from "./request-context.ts";
 
 const TTL_MS_DEFAULT = 60_000;
 
@@ -119,7 +119,7 @@ const PUT_LOADED = {
       description:
         "The value's time to live, counted from the grant. Send 0 if the load failed: that stores nothing, and lets the next caller load",
     }),
-    loadMs: queryInteger({ min: 0, max: LEASE_KEPT_MS }).default(0).meta({
+    loadMs: queryInteger({ min: 0, max: GRANT_TTL_MS }).default(0).meta({
       description:
         "How long the load took. With it, callers that are already waiting get the value even if the load used up `ttlMs`",
     }),
@@ -147,13 +147,13 @@ const PUT_LOADED = {
 
 export const loadedRoutes = [
   endpoint("GET /{id}", GET_LOADED, async (call) => {
-    const item = loadedOf(call, call.params.id);
+    const item = toLoadedRef(call, call.params.id);
     const { token, cursor, peek, withTtl } = call.query;
     const mayStore = !peek && hasScope(call.principal.scopes, "write", call.spec.operation);
     const result =
       token === undefined
-        ? await waitForLoaded(readingOf(call.deps), item, { mayStore })
-        : await pollLoaded(readingOf(call.deps), item, { mayStore, token, cursor });
+        ? await waitForLoaded(createReadContext(call.deps), item, { mayStore })
+        : await pollLoaded(createReadContext(call.deps), item, { mayStore, token, cursor });
     switch (result.kind) {
       case "value":
         return jsonText(withTtl ? textWithTtl(result) : result.text);
@@ -162,27 +162,27 @@ export const loadedRoutes = [
       case "none":
         return json({ grant: null }, 200);
       case "loading":
-        return token === undefined ? refuse("deadline") : json({ cursor: result.cursor }, 200);
+        return token === undefined ? reject("deadline") : json({ cursor: result.cursor }, 200);
     }
   }),
   endpoint("POST /{id}/heartbeat", HEARTBEAT_LOADED, async (call) => {
-    const item = loadedOf(call, call.params.id);
+    const item = toLoadedRef(call, call.params.id);
     const { redis, attempts } = call.deps;
     const { grant, leaseMs } = call.query;
     const renewed = await attemptRead(attempts, (timeoutMs) =>
-      renewLoaderLease(redis, item, { ...grantOf(grant), leaseMs, timeoutMs }),
+      renewLoaderLease(redis, item, { ...parseGrant(grant), leaseMs, timeoutMs }),
     );
     return json({ renewed }, 200);
   }),
   endpoint("PUT /{id}", PUT_LOADED, async (call) => {
-    const item = loadedOf(call, call.params.id);
+    const item = toLoadedRef(call, call.params.id);
     const { grant, ...times } = call.query;
-    const value = { grant: grantOf(grant), text: call.bodyText, ...times };
-    return json({ stored: await storeLoaded(readingOf(call.deps), item, value) }, 200);
+    const value = { grant: parseGrant(grant), text: call.bodyText, ...times };
+    return json({ stored: await storeLoaded(createReadContext(call.deps), item, value) }, 200);
   }),
 ];
 
-function loadedOf(call: Call, id: string): ItemRef {
+function toLoadedRef(call: Call, id: string): ItemRef {
   const { config } = call.deps;
   return { instance: config.instance, tenant: call.principal.tenant, id, kind: "loaded" };
 }
@@ -193,7 +193,7 @@ function textWithTtl({ text, ttlMs }: { readonly text: string; readonly ttlMs: n
   return `{"ttlMs":${ttlMs}${fields.startsWith("}") ? "" : ","}${fields}`;
 }
 
-function grantOf(text: string): Grant {
+function parseGrant(text: string): Grant {
   const [, token = "", grant = ""] = GRANT.exec(text) ?? [];
   return { token, grant };
 }

@@ -12,7 +12,7 @@ const PENDING =
   "The write is stored in Postgres, but Redis did not confirm that it removed the old value. Reads can return the old value until it does. The service keeps trying.";
 
 /** The problems that only cache-aside returns. */
-export const refuse = problemsOf({
+export const reject = problemsOf({
   not_found: {
     status: 404,
     title: "Not found",
@@ -55,7 +55,7 @@ export const refuse = problemsOf({
 
 /** Converts the error for tables that are outdated and could not be migrated into a problem that explains the fix. */
 export function explainOutdatedTables(error: unknown): Refusal | null {
-  return isSchemaMissing(error) ? refuse("postgres_unavailable") : null;
+  return isSchemaMissing(error) ? reject("postgres_unavailable") : null;
 }
 
 /** @param version the item version that the write created, or null if there was nothing to delete */
@@ -63,11 +63,11 @@ export function invalidationPending(call: Call, version: string | null): Refusal
   const headers = version === null ? {} : { ETag: `"${version}"` };
   if (call.deps.isolate.redis?.rejectsToken()) {
     const detail = `${PENDING} ${WRONG_TOKEN.detail}`;
-    return refuse("invalidation_pending", { ...WRONG_TOKEN, headers, detail });
+    return reject("invalidation_pending", { ...WRONG_TOKEN, headers, detail });
   }
   if (call.header(IDEMPOTENCY_KEY.name) === undefined) {
-    return refuse("invalidation_pending", { headers });
+    return reject("invalidation_pending", { headers });
   }
   const detail = `${PENDING} To find out when it is done, retry the request with the same Idempotency-Key within a minute.`;
-  return refuse("invalidation_pending", { headers, detail });
+  return reject("invalidation_pending", { headers, detail });
 }

@@ -5,93 +5,96 @@ import type { Deps, Stores } from "../../runtime/deps.ts";
 import { postgresPort } from "../../runtime/postgres.ts";
 import { EXPECTED_HITS } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
-import { installed, installState } from "../postgres/auto-migrate.ts";
+import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
 import { createReadLimit } from "../postgres-read-limit.ts";
-import { DIRECT_READS_MAX, type Reading } from "../read.ts";
+import { DIRECT_READS_MAX, type ReadContext } from "../read.ts";
 import { SUBJECT } from "../stats.ts";
 import type { AfterReply, CacheStores } from "../stores.ts";
 
 /** State shared by the requests of an isolate. No guarantee of the pattern depends on it. */
-type Shared = ReturnType<typeof createShared>;
+type IsolateState = ReturnType<typeof createIsolateState>;
 
-function createShared() {
+function createIsolateState() {
   return {
-    gate: createReadLimit(DIRECT_READS_MAX),
-    schema: installState(),
+    readLimit: createReadLimit(DIRECT_READS_MAX),
+    schema: createMigrationState(),
     expectedHits: boundedCache<number>(EXPECTED_HITS),
-    settler: createOutboxScheduler(),
+    outboxScheduler: createOutboxScheduler(),
   };
 }
 
-const kept = new WeakMap<Config, Shared>();
+const stateByConfig = new WeakMap<Config, IsolateState>();
 
 /**
  * Returns the isolate's state for this configuration. An app may have several databases or instances, whose outboxes
  * must stay separate.
  */
-export function sharedOf({ config }: Pick<Deps, "config">): Shared {
-  const known = kept.get(config);
-  if (known !== undefined) return known;
-  const shared = createShared();
-  kept.set(config, shared);
-  return shared;
+export function getIsolateState({ config }: Pick<Deps, "config">): IsolateState {
+  const existing = stateByConfig.get(config);
+  if (existing !== undefined) return existing;
+  const state = createIsolateState();
+  stateByConfig.set(config, state);
+  return state;
 }
 
 /** Returns a request's stores, with a Postgres port that creates the pattern's tables if they are missing. */
-export function storesOf(deps: Deps, stores: Stores = deps): CacheStores {
+export function getCacheStores(deps: Deps, stores: Stores = deps): CacheStores {
   const { attempts, traffic, redis } = stores;
-  return { attempts, traffic, redis, postgres: postgresOf(deps, stores) };
+  return { attempts, traffic, redis, postgres: createPostgres(deps, stores) };
 }
 
-function postgresOf(deps: Deps, stores: Stores): PostgresPort {
+function createPostgres(deps: Deps, stores: Stores): PostgresPort {
   const { isolate } = deps;
-  return installed(postgresPort(isolate, stores), sharedOf(deps).schema, stores.attempts, () =>
-    isolate.metrics.countFailure(SUBJECT, "postgres_empty"),
+  return withAutoMigration(
+    postgresPort(isolate, stores),
+    getIsolateState(deps).schema,
+    stores.attempts,
+    () => isolate.metrics.countFailure(SUBJECT, "postgres_empty"),
   );
 }
 
 /** Wraps `deps.afterReply` so that background work also receives the stores from `getCacheStores`. */
-export function afterReplyOf(deps: Deps): AfterReply {
-  return (work) => deps.afterReply((stores) => work(storesOf(deps, stores)));
+export function createAfterReply(deps: Deps): AfterReply {
+  return (work) => deps.afterReply((stores) => work(getCacheStores(deps, stores)));
 }
 
-export function readingOf(deps: Deps): Reading {
-  return new RequestReading(deps, sharedOf(deps));
+export function createReadContext(deps: Deps): ReadContext {
+  return new RequestReadContext(deps, getIsolateState(deps));
 }
 
 /**
  * A class because of its getter. In an object literal, a getter would give every request its own hidden class, which
  * retains everything the request allocated until the next full garbage collection.
  */
-class RequestReading implements Reading {
+class RequestReadContext implements ReadContext {
   readonly #deps: Deps;
-  readonly attempts: Reading["attempts"];
-  readonly redis: Reading["redis"];
-  readonly clock: Reading["clock"];
-  readonly random: Reading["random"];
-  readonly newId: Reading["newId"];
+  readonly attempts: ReadContext["attempts"];
+  readonly redis: ReadContext["redis"];
+  readonly clock: ReadContext["clock"];
+  readonly random: ReadContext["random"];
+  readonly newId: ReadContext["newId"];
   readonly afterReply: AfterReply;
-  readonly gate: Reading["gate"];
-  readonly expectedHits: Reading["expectedHits"];
-  readonly settler: Shared["settler"];
-  readonly count: Reading["count"];
+  readonly readLimit: ReadContext["gate"];
+  readonly expectedHits: ReadContext["expectedHits"];
+  readonly outboxScheduler: IsolateState["settler"];
+  readonly count: ReadContext["count"];
 
-  constructor(deps: Deps, shared: Shared) {
+  constructor(deps: Deps, state: IsolateState) {
     this.#deps = deps;
     this.attempts = deps.attempts;
     this.redis = deps.redis;
     this.clock = deps.clock;
     this.random = deps.random;
     this.newId = deps.newId;
-    this.afterReply = afterReplyOf(deps);
-    this.gate = shared.gate;
-    this.expectedHits = shared.expectedHits;
-    this.settler = shared.settler;
-    this.count = (what) => deps.countEvent(SUBJECT, what);
+    this.afterReply = createAfterReply(deps);
+    this.readLimit = state.readLimit;
+    this.expectedHits = state.expectedHits;
+    this.outboxScheduler = state.outboxScheduler;
+    this.count = (event) => deps.countEvent(SUBJECT, event);
   }
 
   /** Created lazily, because a cache hit does not need Postgres. */
   get postgres(): PostgresPort {
-    return postgresOf(this.#deps, this.#deps);
+    return createPostgres(this.#deps, this.#deps);
   }
 }

@@ -13,7 +13,7 @@ import { empty, json, jsonText } from "../../http/reply.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
-import type { Entry } from "../entry.ts";
+import type { CacheEntry } from "../entry.ts";
 import { expectMiss } from "../lookup.ts";
 import { listItems } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
@@ -23,71 +23,80 @@ import { invalidateAndCount } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
-import { MGET_SIZE, manyItemsText, PAGE_SIZE, pageText } from "./batch-responses.ts";
+import { MGET_SIZE, PAGE_SIZE, serializeItems, serializePage } from "./batch-responses.ts";
 import { loadedRoutes } from "./custom-loader-routes.ts";
 import { listLoadedRoute } from "./list-loaded-route.ts";
-import { explainOutdatedTables, invalidationPending, refuse } from "./problems.ts";
-import { afterReplyOf, readingOf, sharedOf, storesOf } from "./request-context.ts";
+import { explainOutdatedTables, invalidationPending, reject } from "./problems.ts";
+import {
+  createAfterReply,
+  createReadContext,
+  getCacheStores,
+  getIsolateState,
+} from "./request-context.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
 
 export const cacheAsideRoutes = explaining(explainOutdatedTables, [
   endpoint("GET /items", LIST_ITEMS, async (call) => {
     const { cursor: after, ...query } = call.query;
     const { deps } = call;
-    const { attempts, postgres } = storesOf(deps);
-    const { instance, tenant } = itemOf(call, "");
+    const { attempts, postgres } = getCacheStores(deps);
+    const { instance, tenant } = toItemRef(call, "");
     const listing = { instance, tenant, after, ids: NAME.source, ...query };
     const page = await withReplyMemory(call, PAGE_SIZE, () =>
       attemptRead(attempts, (timeoutMs) => listItems(postgres, listing, timeoutMs)),
     );
-    return jsonText(pageText(page));
+    return jsonText(serializePage(page));
   }),
   endpoint("PUT /items/{id}", PUT_ITEM, (call) => {
     const { id } = call.params;
     const { invalidate = "strict" } = call.query;
-    return writeFor(call, { method: "PUT", id, value: call.bodyText, invalidate });
+    return handleWrite(call, { method: "PUT", id, value: call.bodyText, invalidate });
   }),
   endpoint("DELETE /items/{id}", DELETE_ITEM, (call) => {
     const { id } = call.params;
     const { invalidate = "strict" } = call.query;
-    return writeFor(call, { method: "DELETE", id, value: null, invalidate });
+    return handleWrite(call, { method: "DELETE", id, value: null, invalidate });
   }),
-  endpoint("GET /items/{id}", GET_ITEM, (call) => read(call, call.params.id)),
+  endpoint("GET /items/{id}", GET_ITEM, (call) => handleRead(call, call.params.id)),
   listLoadedRoute,
   ...below("/loaded", loadedRoutes),
   endpoint("POST /mget", MGET, async (call) => {
     const { ids } = call.body;
-    const items = [...new Set(ids)].map((id) => itemOf(call, id));
+    const items = [...new Set(ids)].map((id) => toItemRef(call, id));
     const found = await withReplyMemory(call, MGET_SIZE, () =>
-      readItems(readingOf(call.deps), items),
+      readItems(createReadContext(call.deps), items),
     );
-    return jsonText(manyItemsText(ids, found));
+    return jsonText(serializeItems(ids, found));
   }),
   endpoint("POST /invalidate", INVALIDATE, async (call) => {
     const { redis, attempts } = call.deps;
     const ids = new Set(call.body.ids);
-    const items = [...ids].map((id) => itemOf(call, id));
-    const invalidated = await invalidating(call, [...ids], () =>
+    const items = [...ids].map((id) => toItemRef(call, id));
+    const invalidated = await withLocalEviction(call, [...ids], () =>
       attemptRead(attempts, (timeoutMs) => invalidateAndCount(redis, items, timeoutMs)),
     );
     return json({ invalidated }, 200);
   }),
   endpoint("GET /stats", STATS, async (call) => {
     const { deps } = call;
-    const stats = await readStats(deps, storesOf(deps));
+    const stats = await readStats(deps, getCacheStores(deps));
     const breaker = deps.isolate.redis?.breaker.state(deps.clock()) ?? "closed";
     return json({ ...stats, breaker }, 200);
   }),
 ]);
 
-function itemOf(call: Call, id: string): ItemRef {
+function toItemRef(call: Call, id: string): ItemRef {
   return { instance: call.deps.config.instance, tenant: call.principal.tenant, id };
 }
 
 /** Runs `work`, which invalidates the ids in Redis, and clears this isolate's in-memory state for them. */
-function invalidating<Result>(call: Call, ids: readonly string[], work: () => Promise<Result>) {
-  const { expectedHits } = sharedOf(call.deps);
-  for (const id of ids) expectMiss(expectedHits, itemOf(call, id));
+function withLocalEviction<Result>(
+  call: Call,
+  ids: readonly string[],
+  work: () => Promise<Result>,
+) {
+  const { expectedHits } = getIsolateState(call.deps);
+  for (const id of ids) expectMiss(expectedHits, toItemRef(call, id));
   return evicting(ids, work);
 }
 
@@ -98,7 +107,7 @@ interface WriteCall {
   readonly invalidate: Invalidation;
 }
 
-async function writeFor(call: Call, { method, id, value, invalidate }: WriteCall) {
+async function handleWrite(call: Call, { method, id, value, invalidate }: WriteCall) {
   const condition = preconditionOf(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
@@ -107,20 +116,20 @@ async function writeFor(call: Call, { method, id, value, invalidate }: WriteCall
   const { deps } = call;
   const idempotencyKey = call.header("Idempotency-Key");
   const op = opOf({ method, idempotencyKey, body: value ?? "" }, deps.newId);
-  const { settler } = sharedOf(deps);
-  const afterReply = afterReplyOf(deps);
-  const writing = { ...storesOf(deps), afterReply, settler };
-  const change = { item: itemOf(call, id), value, op, condition };
+  const { outboxScheduler } = getIsolateState(deps);
+  const afterReply = createAfterReply(deps);
+  const context = { ...getCacheStores(deps), afterReply, outboxScheduler };
+  const change = { item: toItemRef(call, id), value, op, condition };
   try {
-    const written = invalidating(call, [id], () => write(writing, change, invalidate));
-    return writeReply(call, id, await outliving(call.deps, written));
+    const written = withLocalEviction(call, [id], () => write(context, change, invalidate));
+    return toWriteResponse(call, id, await outliving(call.deps, written));
   } catch (error) {
     if (!(error instanceof UpstreamError) || error.storeCode !== TOO_MANY_OPS) throw error;
-    return refuse("too_many_ops", { outcome: error.outcome });
+    return reject("too_many_ops", { outcome: error.outcome });
   }
 }
 
-function writeReply(call: Call, id: string, outcome: WriteOutcome) {
+function toWriteResponse(call: Call, id: string, outcome: WriteOutcome) {
   if ("isReplayed" in outcome && outcome.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (outcome.kind) {
     case "refused":
@@ -140,15 +149,15 @@ function writeReply(call: Call, id: string, outcome: WriteOutcome) {
   return json({ id, version }, isCreated ? 201 : 200);
 }
 
-async function read(call: Call, id: string) {
-  const found = await readItem(readingOf(call.deps), itemOf(call, id));
+async function handleRead(call: Call, id: string) {
+  const found = await readItem(createReadContext(call.deps), toItemRef(call, id));
   switch (found.kind) {
     case "overloaded":
-      return refuse("overloaded");
+      return reject("overloaded");
     case "waited":
-      return refuse("deadline");
+      return reject("deadline");
     case "item":
-      return itemReply(
+      return toItemResponse(
         call,
         found.entry,
         cachingHeaders(found.entry, found.source, call.deps.clock()),
@@ -165,14 +174,18 @@ const STATUS = {
 } as const satisfies Record<Source, string>;
 
 /** Builds the `Age` and `Cache-Status` (RFC 9211) headers. */
-function cachingHeaders(entry: Entry, source: Source, nowMs: number): Record<string, string> {
+function cachingHeaders(entry: CacheEntry, source: Source, nowMs: number): Record<string, string> {
   const ageS = Math.max(0, Math.floor((nowMs - entry.loadedAtMs) / 1_000));
   const ttlS = source === "bypass" ? 0 : Math.floor((entry.freshUntilMs - nowMs) / 1_000);
   return { Age: String(ageS), "Cache-Status": `edge-kv; ${STATUS[source]}; ttl=${ttlS}` };
 }
 
-function itemReply(call: Call, { version, value }: Entry, headers: Record<string, string>) {
-  if (version === null) return refuse("not_found", { headers });
+function toItemResponse(
+  call: Call,
+  { version, value }: CacheEntry,
+  headers: Record<string, string>,
+) {
+  if (version === null) return reject("not_found", { headers });
   headers["ETag"] = `"${version}"`;
   if (isUnchanged(call, version)) return empty(304, headers);
   return jsonText(value, headers);

@@ -22,8 +22,8 @@ import SCHEMA from "./schema.sql";
 
 const PAUSE_MS = 10_000;
 
-const LOOK_AGAIN_MS = 100;
-const LOOKS_MAX = 50;
+const POLL_INTERVAL_MS = 100;
+const ATTEMPTS_MAX = 50;
 
 /** `undefined_table`, `undefined_function` and `undefined_column` (PostgreSQL docs, appendix A). */
 const MISSING = new Set(["42P01", "42883", "42703"]);
@@ -44,36 +44,36 @@ export function isSchemaMissing(error: unknown): boolean {
 const STATE = "state";
 
 /** An isolate's cached state of the schema. */
-export interface InstallState {
+export interface MigrationState {
   /** Whether a migration is running or has failed. Expires after `PAUSE_MS`. */
   readonly progress: BoundedCache<"running" | "failed">;
-  hasEarlierNames: boolean;
+  hasLegacyNames: boolean;
   /** Statements that have succeeded before. The set is bounded, because all statements are constants. */
-  readonly answered: Set<string>;
+  readonly succeeded: Set<string>;
 }
 
-export function installState(): InstallState {
+export function createMigrationState(): MigrationState {
   return {
     progress: boundedCache({ entriesMax: 1, ttlMs: PAUSE_MS }),
-    hasEarlierNames: false,
-    answered: new Set(),
+    hasLegacyNames: false,
+    succeeded: new Set(),
   };
 }
 
 /**
  * Wraps a Postgres port so that it applies the schema when it is missing.
  *
- * @param onEmptied called when tables that existed before have disappeared
+ * @param onTablesLost called when tables that existed before have disappeared
  */
-export function installed(
+export function withAutoMigration(
   postgres: PostgresPort,
-  state: InstallState,
+  state: MigrationState,
   attempts: Pick<Attempts, "clock" | "random" | "sleep">,
-  onEmptied: () => void = () => {},
+  onTablesLost: () => void = () => {},
 ): PostgresPort {
   const { clock } = attempts;
   const { progress } = state;
-  const install = async () => {
+  const migrate = async () => {
     progress.set(STATE, "running", clock());
     try {
       await postgres.query(SCHEMA, []);
@@ -82,34 +82,34 @@ export function installed(
       progress.set(STATE, "failed", clock());
     }
   };
-  const ask: PostgresPort["query"] = async (text, ...rest) => {
-    const { hasEarlierNames } = state;
-    const send = (isEarlier: boolean) =>
-      postgres.query(isEarlier ? text.replaceAll(PREFIX, "") : text, ...rest);
+  const queryWithFallback: PostgresPort["query"] = async (text, ...rest) => {
+    const { hasLegacyNames } = state;
+    const send = (useLegacyNames: boolean) =>
+      postgres.query(useLegacyNames ? text.replaceAll(PREFIX, "") : text, ...rest);
     try {
-      return await send(hasEarlierNames);
+      return await send(hasLegacyNames);
     } catch (error) {
       if (!isMissing(error)) throw error;
-      const rows = await send(!hasEarlierNames);
-      state.hasEarlierNames = !hasEarlierNames;
+      const rows = await send(!hasLegacyNames);
+      state.hasLegacyNames = !hasLegacyNames;
       return rows;
     }
   };
   return {
     async query(text, parameters, options) {
-      for (let look = 1; ; look += 1) {
+      for (let attempt = 1; ; attempt += 1) {
         try {
-          const rows = await ask(text, parameters, options);
-          state.answered.add(text);
+          const rows = await queryWithFallback(text, parameters, options);
+          state.succeeded.add(text);
           return rows;
         } catch (error) {
           if (!isMissing(error)) throw error;
-          if (state.answered.delete(text)) onEmptied();
+          if (state.succeeded.delete(text)) onTablesLost();
           const isFailed = progress.get(STATE, clock()) === "failed";
-          if (isFailed || look === LOOKS_MAX) throw schemaMissing();
+          if (isFailed || attempt === ATTEMPTS_MAX) throw schemaMissing();
         }
-        if (progress.get(STATE, clock()) === undefined) await install();
-        else await jitteredPause(attempts, { minMs: LOOK_AGAIN_MS, maxMs: LOOK_AGAIN_MS });
+        if (progress.get(STATE, clock()) === undefined) await migrate();
+        else await jitteredPause(attempts, { minMs: POLL_INTERVAL_MS, maxMs: POLL_INTERVAL_MS });
       }
     },
   };

@@ -8,7 +8,7 @@ import type { PostgresPort, PostgresRow } from "../../../shared/postgres/port.ts
 /** Maximum total size of a page's values. The first item is always included, regardless of its size. */
 export const PAGE_BYTES_MAX: number = 4 * 1024 * 1024;
 
-export interface Listing {
+export interface ListOptions {
   readonly instance: string;
   readonly tenant: string;
   readonly prefix: string;
@@ -61,17 +61,17 @@ ORDER BY place`;
 /** Fetches a page with one query. */
 export async function listItems(
   postgres: PostgresPort,
-  { instance, tenant, after, prefix, limit, ids }: Listing,
+  { instance, tenant, after, prefix, limit, ids }: ListOptions,
   timeoutMs: number,
 ): Promise<ItemPage> {
   const parameters = [instance, tenant, after, prefix, limit, ids];
   const rows = await postgres.query(LIST, parameters, { timeoutMs });
-  const items = rows.map(itemOf);
+  const items = rows.map(decodeItem);
   const isLast = rows.at(-1)?.["more"] !== "t";
   return { items, next: isLast ? null : (items.at(-1)?.id ?? null) };
 }
 
-function itemOf({ id, version, value }: PostgresRow): ListedItem {
+function decodeItem({ id, version, value }: PostgresRow): ListedItem {
   if (typeof id !== "string" || typeof version !== "string" || typeof value !== "string") {
     throw new UpstreamError({ dependency: "postgres", fault: "garbage", outcome: "not_applied" });
   }
@@ -86,7 +86,7 @@ SELECT name FROM found WHERE name <> $2 AND NOT EXISTS (SELECT queued_at FROM ed
 /** Fetches the next page of tenants that have items, with one query. The result is empty after the last tenant. */
 export async function listItemTenants(
   postgres: PostgresPort,
-  { instance, after }: Pick<Listing, "instance" | "after">,
+  { instance, after }: Pick<ListOptions, "instance" | "after">,
   timeoutMs: number,
 ): Promise<readonly string[]> {
   const rows = await postgres.query(TENANTS, [instance, after], { timeoutMs });

@@ -20,7 +20,7 @@ export interface ItemWrite {
   readonly condition: Precondition;
 }
 
-export type ItemWritten =
+export type ItemWriteResult =
   | {
       readonly kind: "written";
       readonly version: string;
@@ -45,7 +45,7 @@ export const TOO_MANY_OPS = "KV001";
 export const OPS_MAX = 64;
 
 /** How long an item retains the record of a write with an idempotency key after the write has expired. */
-export const REPEATS_KEPT_MS = 60_000;
+export const IDEMPOTENCY_TTL_MS = 60_000;
 
 const WRITE =
   "SELECT kind, at_version, created, replayed, now_ms FROM edge_kv_items_write_v3($1, $2, $3, $4::json, $5, $6, $7, $8, $9, $10)";
@@ -55,7 +55,7 @@ export async function writeItem(
   postgres: PostgresPort,
   { item, value, op, condition }: ItemWrite,
   { timeoutMs, expiresAtMs }: { readonly timeoutMs: number; readonly expiresAtMs: number },
-): Promise<ItemWritten> {
+): Promise<ItemWriteResult> {
   const rows = await postgres.query(
     WRITE,
     [
@@ -72,7 +72,7 @@ export async function writeItem(
     ],
     { timeoutMs },
   );
-  return decodeWritten(rows[0]);
+  return decodeWriteResult(rows[0]);
 }
 
 /** Error code (`disk_full`) for a statement that needs more space than the database has left. */
@@ -91,7 +91,7 @@ const PURGE = `WITH clock AS (
     AND NOT EXISTS (SELECT queued_at FROM edge_kv_items_outbox WHERE false)
     AND NOT EXISTS (
       SELECT FROM jsonb_each(i.ops) op
-      WHERE (op.value ->> 'u')::bigint + CASE op.value ->> 'b' WHEN '' THEN 0 ELSE ${REPEATS_KEPT_MS} END > now_ms
+      WHERE (op.value ->> 'u')::bigint + CASE op.value ->> 'b' WHEN '' THEN 0 ELSE ${IDEMPOTENCY_TTL_MS} END > now_ms
     )
   RETURNING 1
 )
@@ -110,12 +110,12 @@ export async function purgeItem(
   postgres: PostgresPort,
   { instance, tenant, id }: ItemRef,
   { timeoutMs, expiresAtMs }: { readonly timeoutMs: number; readonly expiresAtMs: number },
-): Promise<ItemWritten | null> {
+): Promise<ItemWriteResult | null> {
   const [row] = await postgres.query(PURGE, [instance, tenant, id, expiresAtMs], { timeoutMs });
-  return row?.["kind"] === "kept" ? null : decodeWritten(row);
+  return row?.["kind"] === "kept" ? null : decodeWriteResult(row);
 }
 
-function decodeWritten(row: PostgresRow | undefined): ItemWritten {
+function decodeWriteResult(row: PostgresRow | undefined): ItemWriteResult {
   const version = row?.["at_version"] ?? null;
   const isReplayed = row?.["replayed"] === "t";
   switch (row?.["kind"]) {
@@ -137,24 +137,24 @@ function decodeWritten(row: PostgresRow | undefined): ItemWritten {
 /**
  * Age at which an outbox row counts as abandoned. Newer rows belong to writes that are probably about to confirm them.
  */
-export const SETTLING_MS = 3_000;
+export const ABANDONED_AFTER_MS = 3_000;
 
 export interface StoredItem {
   readonly version: string;
   /** JSON text, exactly as the caller sent it. */
   readonly value: string;
   /** Whether the outbox has abandoned invalidations (`outbox.ts`). */
-  readonly isSettlingDue: boolean;
+  readonly hasAbandonedRows: boolean;
 }
 
 const LOAD = `SELECT id, value, version, EXISTS (
-  SELECT FROM edge_kv_items_outbox WHERE instance = $1 AND queued_at <= now() - interval '${SETTLING_MS} ms'
+  SELECT FROM edge_kv_items_outbox WHERE instance = $1 AND queued_at <= now() - interval '${ABANDONED_AFTER_MS} ms'
 ) AS due
 FROM edge_kv_items
 WHERE instance = $1 AND tenant = $2 AND deleted_at IS NULL`;
 
 /** This cast fails on the schema of an earlier version, which makes `auto-migrate.ts` upgrade it. */
-const FROM_NEW = "'edge_kv_items_new_version()'::regprocedure IS NOT NULL";
+const HAS_CURRENT_SCHEMA = "'edge_kv_items_new_version()'::regprocedure IS NOT NULL";
 
 /** Loads an item, or returns null if it does not exist. Also works on the tables of an earlier version. */
 export async function loadItem(
@@ -163,8 +163,8 @@ export async function loadItem(
   timeoutMs: number,
 ): Promise<StoredItem | null> {
   const parameters = [instance, tenant, id];
-  const [row] = await load(postgres, { which: "id = $3", parameters, timeoutMs });
-  return row === undefined ? null : storedItem(row);
+  const [row] = await load(postgres, { idFilter: "id = $3", parameters, timeoutMs });
+  return row === undefined ? null : decodeStoredItem(row);
 }
 
 /** Loads items of one tenant with one query. Returns the existing items by id. */
@@ -175,34 +175,34 @@ export async function loadItems(
 ): Promise<ReadonlyMap<string, StoredItem>> {
   const { instance = "", tenant = "" } = items[0] ?? {};
   const parameters = [instance, tenant, items.map(({ id }) => id)];
-  const rows = await load(postgres, { which: "id = ANY ($3::text[])", parameters, timeoutMs });
-  return new Map(rows.map((row) => [row["id"] ?? "", storedItem(row)]));
+  const rows = await load(postgres, { idFilter: "id = ANY ($3::text[])", parameters, timeoutMs });
+  return new Map(rows.map((row) => [row["id"] ?? "", decodeStoredItem(row)]));
 }
 
-interface Loading {
-  readonly which: string;
+interface LoadQuery {
+  readonly idFilter: string;
   readonly parameters: readonly PostgresParameter[];
   readonly timeoutMs: number;
 }
 
 async function load(
   postgres: PostgresPort,
-  { which, parameters, timeoutMs }: Loading,
+  { idFilter, parameters, timeoutMs }: LoadQuery,
 ): Promise<readonly PostgresRow[]> {
   const query = (text: string) => postgres.query(text, parameters, { timeoutMs, isRead: true });
   try {
-    return await query(`${LOAD} AND ${which} AND ${FROM_NEW}`);
+    return await query(`${LOAD} AND ${idFilter} AND ${HAS_CURRENT_SCHEMA}`);
   } catch (error) {
-    if (isSchemaMissing(error)) return await query(`${LOAD} AND ${which}`);
+    if (isSchemaMissing(error)) return await query(`${LOAD} AND ${idFilter}`);
     throw error;
   }
 }
 
-function storedItem({ value, version, due }: PostgresRow): StoredItem {
+function decodeStoredItem({ value, version, due }: PostgresRow): StoredItem {
   if (typeof value !== "string" || typeof version !== "string") {
     throw new UpstreamError({ dependency: "postgres", fault: "garbage", outcome: "not_applied" });
   }
-  return { value, version, isSettlingDue: due === "t" };
+  return { value, version, hasAbandonedRows: due === "t" };
 }
 
 /**
@@ -210,4 +210,4 @@ function storedItem({ value, version, due }: PostgresRow): StoredItem {
  * copy of a write can still be accepted (the maximum deadline of 10 s, 4 s of clock skew and a 1 s margin), plus the
  * time in which callers may retry it.
  */
-export const TOMBSTONE_KEPT_MS = 15_000 + REPEATS_KEPT_MS;
+export const TOMBSTONE_TTL_MS = 15_000 + IDEMPOTENCY_TTL_MS;

@@ -8,17 +8,17 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import {
-  atMost,
   type Cached,
-  cachedOf,
-  type Filling,
+  decodeCached,
+  decodeLease,
+  type Fill,
   fillArguments,
+  fixedTimeout,
+  GRANT_TTL_MS,
   type Grant,
-  LEASE_KEPT_MS,
   LEASE_MS,
-  type Leased,
   type LeaseRequest,
-  leasedOf,
+  type LeaseResult,
 } from "./cache.ts";
 import fillSource from "./fill.lua";
 import { dataKey, type ItemRef, leaseKey } from "./keys.ts";
@@ -31,9 +31,9 @@ export async function getEntries(
   timeoutMs: number,
 ): Promise<readonly Cached[]> {
   const replies = await decodedRead(async () =>
-    list(await redis.command(["MGET", ...items.map(dataKey)], atMost(timeoutMs))),
+    list(await redis.command(["MGET", ...items.map(dataKey)], fixedTimeout(timeoutMs))),
   );
-  return items.map((_, i) => cachedOf(replies[i] ?? null));
+  return items.map((_, i) => decodeCached(replies[i] ?? null));
 }
 
 /** Deletes unusable entries. Grants stay valid. */
@@ -66,9 +66,9 @@ function forEachItem(
   ].join("\n");
 }
 
-const runLeases = defineScript<string[], (string | number)[], readonly Leased[]>(
+const runLeases = defineScript<string[], (string | number)[], readonly LeaseResult[]>(
   forEachItem(leaseSource, { keys: 2, args: 4 }),
-  (reply) => list(reply).map(leasedOf),
+  (reply) => list(reply).map(decodeLease),
 );
 
 export interface ItemLeaseRequest extends Pick<LeaseRequest, "mode"> {
@@ -80,12 +80,12 @@ export function leaseItems(
   redis: RedisPort,
   requests: readonly ItemLeaseRequest[],
   { token, timeoutMs }: Pick<LeaseRequest, "token" | "timeoutMs">,
-): Promise<readonly Leased[]> {
+): Promise<readonly LeaseResult[]> {
   return runLeases(
     redis,
     requests.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
-    requests.flatMap(({ mode }) => [token, LEASE_MS, LEASE_KEPT_MS, mode]),
-    atMost(timeoutMs),
+    requests.flatMap(({ mode }) => [token, LEASE_MS, GRANT_TTL_MS, mode]),
+    fixedTimeout(timeoutMs),
   );
 }
 
@@ -116,15 +116,15 @@ const runFills = defineScript<string[], (string | number)[], number>(
       .reduce((sum, filled) => sum + filled, 0),
 );
 
-export interface ItemFilling extends Filling {
+export interface ItemFill extends Fill {
   readonly item: ItemRef;
 }
 
 /** Caches the loaded items whose grant is still valid, and returns their number. Safe to retry. */
-export function fillItems(redis: RedisPort, fillings: readonly ItemFilling[]): Promise<number> {
+export function fillItems(redis: RedisPort, fills: readonly ItemFill[]): Promise<number> {
   return runFills(
     redis,
-    fillings.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
-    fillings.flatMap(fillArguments),
+    fills.flatMap(({ item }) => [dataKey(item), leaseKey(item)]),
+    fills.flatMap(fillArguments),
   );
 }

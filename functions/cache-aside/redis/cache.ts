@@ -14,10 +14,10 @@ import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisCallOptions, RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { decodeEntry, type Entry, encodeEntry } from "../entry.ts";
+import { type CacheEntry, decodeEntry, encodeEntry } from "../entry.ts";
 import fillSource from "./fill.lua";
 import invalidateSource from "./invalidate.lua";
-import { dataKey, type ItemRef, keysOf, leaseKey } from "./keys.ts";
+import { allKeys, dataKey, type ItemRef, leaseKey } from "./keys.ts";
 import leaseSource from "./lease.lua";
 import releaseSource from "./release.lua";
 
@@ -28,25 +28,25 @@ import releaseSource from "./release.lua";
 export const LEASE_MS = 1_500;
 
 /** How long a grant is valid. Custom loaders may take minutes (`custom-loader.ts`). */
-export const LEASE_KEPT_MS = 300_000;
+export const GRANT_TTL_MS = 300_000;
 
 /** A timeout that is not extended for a distant store, because the read needs the rest of its time for Postgres. */
-export function atMost(timeoutMs: number): RedisCallOptions {
+export function fixedTimeout(timeoutMs: number): RedisCallOptions {
   return { timeoutMs, timeoutMaxMs: timeoutMs };
 }
 
 /** `unusable`: the key holds something other than an entry in the current format. */
-export type Cached = Entry | "none" | "unusable";
+export type Cached = CacheEntry | "none" | "unusable";
 
 export async function getEntry(
   redis: RedisPort,
   item: ItemRef,
   options: RedisCallOptions,
 ): Promise<Cached> {
-  return cachedOf(await redis.command(["GET", dataKey(item)], options));
+  return decodeCached(await redis.command(["GET", dataKey(item)], options));
 }
 
-export function cachedOf(reply: RedisReply): Cached {
+export function decodeCached(reply: RedisReply): Cached {
   if (reply === null) return "none";
   return (typeof reply === "string" ? decodeEntry(reply) : null) ?? "unusable";
 }
@@ -56,8 +56,8 @@ export async function dropEntry(redis: RedisPort, item: ItemRef, timeoutMs: numb
   await redis.command(["DEL", dataKey(item)], { timeoutMs });
 }
 
-export type Leased =
-  | { readonly kind: "entry"; readonly entry: Entry | null }
+export type LeaseResult =
+  | { readonly kind: "entry"; readonly entry: CacheEntry | null }
   | { readonly kind: "granted"; readonly grant: string }
   | { readonly kind: "held" };
 
@@ -70,23 +70,27 @@ export interface LeaseRequest {
 }
 
 /** Requests the right to load the item. Safe to retry. */
-export function leaseItem(redis: RedisPort, item: ItemRef, request: LeaseRequest): Promise<Leased> {
+export function leaseItem(
+  redis: RedisPort,
+  item: ItemRef,
+  request: LeaseRequest,
+): Promise<LeaseResult> {
   const { token, mode, timeoutMs } = request;
   return runLease(
     redis,
     [dataKey(item), leaseKey(item)],
-    [token, LEASE_MS, LEASE_KEPT_MS, mode],
-    atMost(timeoutMs),
+    [token, LEASE_MS, GRANT_TTL_MS, mode],
+    fixedTimeout(timeoutMs),
   );
 }
 
 const runLease = defineScript<
   [data: string, lease: string],
-  [token: string, waitMs: number, keptMs: number, mode: string],
-  Leased
->(leaseSource, leasedOf);
+  [token: string, waitMs: number, retentionMs: number, mode: string],
+  LeaseResult
+>(leaseSource, decodeLease);
 
-export function leasedOf(reply: RedisReply): Leased {
+export function decodeLease(reply: RedisReply): LeaseResult {
   const [kind, detail] = list(reply);
   switch (text(kind)) {
     case "entry":
@@ -120,26 +124,28 @@ const runRelease = defineScript<[lease: string], [token: string, grant: string],
   integer,
 );
 
-export interface Filling extends Grant {
-  readonly entry: Entry;
+export interface Fill extends Grant {
+  readonly entry: CacheEntry;
   /** TTL of the entry in Redis, measured from the grant. */
-  readonly keptMs: number;
+  readonly retentionMs: number;
 }
 
 /** Stores a loaded item in the cache. Returns false if the grant is no longer valid. Safe to retry. */
-export async function fillItem(
-  redis: RedisPort,
-  item: ItemRef,
-  filling: Filling,
-): Promise<boolean> {
+export async function fillItem(redis: RedisPort, item: ItemRef, filling: Fill): Promise<boolean> {
   return (await runFill(redis, [dataKey(item), leaseKey(item)], fillArguments(filling))) === 1;
 }
 
-type FillArguments = [token: string, grant: string, entry: string, endMs: number, keptMs: number];
+type FillArguments = [
+  token: string,
+  grant: string,
+  entry: string,
+  endMs: number,
+  retentionMs: number,
+];
 
-export function fillArguments({ token, grant, entry, keptMs }: Filling): FillArguments {
+export function fillArguments({ token, grant, entry, retentionMs }: Fill): FillArguments {
   const grantedAtMs = Math.floor(Number(grant) / 1_000);
-  return [token, grant, encodeEntry(entry), grantedAtMs + keptMs, LEASE_KEPT_MS];
+  return [token, grant, encodeEntry(entry), grantedAtMs + retentionMs, GRANT_TTL_MS];
 }
 
 const runFill = defineScript<[data: string, lease: string], FillArguments, number>(
@@ -153,7 +159,7 @@ export async function invalidateItems(
   items: readonly ItemRef[],
   timeoutMs?: number,
 ): Promise<void> {
-  const keys = items.flatMap(keysOf);
+  const keys = items.flatMap(allKeys);
   await redis.command(["DEL", ...keys], timeoutMs === undefined ? {} : { timeoutMs });
 }
 
@@ -163,7 +169,7 @@ export function invalidateAndCount(
   items: readonly ItemRef[],
   timeoutMs: number,
 ): Promise<number> {
-  const keys = items.flatMap(keysOf);
+  const keys = items.flatMap(allKeys);
   return runInvalidate(evenIfFull(redis), keys, [], { timeoutMs });
 }
 

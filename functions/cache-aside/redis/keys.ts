@@ -16,19 +16,19 @@ const PATTERN = "cache-aside";
 
 /** Key of the string that holds the cached entry (`entry.ts`). */
 export function dataKey(item: ItemRef): string {
-  return keyOf(item, item.kind === "loaded" ? "loaded" : "data");
+  return buildKey(item, item.kind === "loaded" ? "loaded" : "data");
 }
 
 /** Key of the string that holds the grants to load the item (`lease.lua`). */
 export function leaseKey(item: ItemRef): string {
-  return keyOf(item, item.kind === "loaded" ? "loading" : "lease");
+  return buildKey(item, item.kind === "loaded" ? "loading" : "lease");
 }
 
 /** All Redis keys for an item's id. */
-export function keysOf(item: ItemRef): readonly string[] {
-  return ["data", "lease", "loaded", "loading"].map((what) => keyOf(item, what));
+export function allKeys(item: ItemRef): readonly string[] {
+  return ["data", "lease", "loaded", "loading"].map((type) => buildKey(item, type));
 }
 
-function keyOf({ instance, tenant, id }: ItemRef, what: string): string {
-  return storeKey({ instance, pattern: PATTERN, node: null, tenant }, what, id);
+function buildKey({ instance, tenant, id }: ItemRef, type: string): string {
+  return storeKey({ instance, pattern: PATTERN, node: null, tenant }, type, id);
 }

@@ -5,7 +5,7 @@
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { integer } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { type Grant, LEASE_KEPT_MS, type Leased, leasedOf } from "./cache.ts";
+import { decodeLease, GRANT_TTL_MS, type Grant, type LeaseResult } from "./cache.ts";
 import { dataKey, type ItemRef, leaseKey } from "./keys.ts";
 import leaseSource from "./lease.lua";
 import renewSource from "./renew.lua";
@@ -31,20 +31,27 @@ export function acquireLoaderLease(
   redis: RedisPort,
   item: ItemRef,
   { token, expired, timeoutMs }: LoaderLeaseRequest,
-): Promise<Leased> {
+): Promise<LeaseResult> {
   return runLease(
     redis,
     [dataKey(item), leaseKey(item)],
-    [token, LOADER_LEASE_MS, LEASE_KEPT_MS, "absent", LOADER_LEASE_MS_MAX, expired],
+    [token, LOADER_LEASE_MS, GRANT_TTL_MS, "absent", LOADER_LEASE_MS_MAX, expired],
     { timeoutMs },
   );
 }
 
 const runLease = defineScript<
   [data: string, lease: string],
-  [token: string, waitMs: number, keptMs: number, mode: string, waitMsMax: number, expired: number],
-  Leased
->(leaseSource, leasedOf);
+  [
+    token: string,
+    waitMs: number,
+    retentionMs: number,
+    mode: string,
+    waitMsMax: number,
+    expired: number,
+  ],
+  LeaseResult
+>(leaseSource, decodeLease);
 
 export interface Renewal extends Grant {
   /** How long other callers wait, starting now. */

@@ -1,6 +1,6 @@
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
-import { type ItemWritten, loadItem, writeItem } from "../postgres/items.ts";
+import { type ItemWriteResult, loadItem, writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { type Addresses, createService } from "./service.ts";
 
@@ -31,7 +31,7 @@ export function createArrivals(addresses: Addresses) {
       condition,
       expiresInMs = 5_000,
     }: Copy,
-  ): Promise<ItemWritten> {
+  ): Promise<ItemWriteResult> {
     const method = value === null ? "DELETE" : "PUT";
     const op = opOf({ method, idempotencyKey: key ?? undefined, body: value ?? "" }, () => nonce);
     const write = { item, value, op, condition: condition ?? ({ kind: "none" } as const) };

@@ -1,13 +1,13 @@
 import { describe, expect, inject, it } from "vitest";
-import type { Entry } from "../entry.ts";
+import type { CacheEntry } from "../entry.ts";
 import {
   dropEntry,
   fillItem,
+  GRANT_TTL_MS,
   type Grant,
   getEntry,
   invalidateAndCount,
   invalidateItems,
-  LEASE_KEPT_MS,
   LEASE_MS,
   leaseItem,
   releaseItem,
@@ -24,7 +24,7 @@ const { redis } = createService({
 const named = itemsOf("cache");
 const timeoutMs = 5_000;
 
-const entry: Entry = {
+const entry: CacheEntry = {
   version: "1",
   value: '{"a":1}',
   loadedAtMs: 1_000,
@@ -36,7 +36,7 @@ const lease = (item: ItemRef, token: string, mode: "absent" | "refresh" = "absen
   leaseItem(redis, item, { token, mode, timeoutMs });
 const get = (item: ItemRef) => getEntry(redis, item, { timeoutMs });
 const fill = (item: ItemRef, grant: Grant, filled = entry) =>
-  fillItem(redis, item, { ...grant, entry: filled, keptMs: 60_000 });
+  fillItem(redis, item, { ...grant, entry: filled, retentionMs: 60_000 });
 
 const GRANTED = { kind: "granted", grant: expect.stringMatching(/^\d{16}$/) };
 
@@ -90,8 +90,8 @@ describe("lease", () => {
     const item = named("given-up");
     const grant = await granted(item, "a");
     const ttlMs = Number(await redis.command(["PTTL", leaseKey(item)]));
-    expect(ttlMs).toBeGreaterThan(LEASE_KEPT_MS - 1_000);
-    expect(ttlMs).toBeLessThanOrEqual(LEASE_KEPT_MS);
+    expect(ttlMs).toBeGreaterThan(GRANT_TTL_MS - 1_000);
+    expect(ttlMs).toBeLessThanOrEqual(GRANT_TTL_MS);
     await releaseItem(redis, item, grant);
     expect(await redis.command(["EXISTS", leaseKey(item)])).toBe(0);
     expect(await lease(item, "b")).toEqual(GRANTED);

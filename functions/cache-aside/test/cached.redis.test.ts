@@ -7,7 +7,7 @@ import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { type PatternsOptions, patternsOf } from "../../direct/patterns-of.ts";
 import { cacheAside } from "../index.ts";
-import { keysOf } from "../redis/keys.ts";
+import { allKeys } from "../redis/keys.ts";
 
 const TTL_MS_MAX = 366 * 86_400_000;
 
@@ -133,7 +133,7 @@ describe("maxStaleMs", () => {
   });
 
   /** As another isolate would. */
-  const forgetElsewhere = () => direct.del(...keysOf({ instance: "main", tenant: "acme", id }));
+  const forgetElsewhere = () => direct.del(...allKeys({ instance: "main", tenant: "acme", id }));
 
   it("serves a private copy without a request, only to calls that allow it", async ({ expect }) => {
     (await cold().cached(id, () => ["old"], STALE)).push("changed");
@@ -260,8 +260,8 @@ describe("maxStaleMs", () => {
   it.for([-1, Number.NaN, Number.POSITIVE_INFINITY, "5", null])(
     "rejects %s",
     async (maxStaleMs, { expect }) => {
-      const reading = cold().cached(id, () => 1, { maxStaleMs: maxStaleMs as number });
-      await expect(reading).rejects.toThrow("maxStaleMs must be a finite number");
+      const context = cold().cached(id, () => 1, { maxStaleMs: maxStaleMs as number });
+      await expect(context).rejects.toThrow("maxStaleMs must be a finite number");
     },
   );
 });

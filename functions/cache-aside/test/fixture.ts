@@ -2,7 +2,7 @@ import type { PostgresPort } from "../../../shared/postgres/port.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { OPS_MAX } from "../postgres/items.ts";
 import type { BatchItemResult } from "../read-many.ts";
-import { LEASE_KEPT_MS, LEASE_MS } from "../redis/cache.ts";
+import { GRANT_TTL_MS, LEASE_MS } from "../redis/cache.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { itemsOf } from "./names.ts";
 import { createService, type Service, type ServiceOptions } from "./service.ts";
@@ -87,7 +87,7 @@ export function patient(direct: RedisPort): RedisPort {
       direct.script(
         script,
         keys,
-        args.map((arg) => (arg === LEASE_MS ? LEASE_KEPT_MS : arg)),
+        args.map((arg) => (arg === LEASE_MS ? GRANT_TTL_MS : arg)),
       ),
   };
 }

@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
 import type { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { OPS_MAX, REPEATS_KEPT_MS, TOO_MANY_OPS } from "../postgres/items.ts";
+import { IDEMPOTENCY_TTL_MS, OPS_MAX, TOO_MANY_OPS } from "../postgres/items.ts";
 import { createArrivals } from "./arrivals.ts";
 import { itemsOf } from "./names.ts";
 
@@ -31,7 +31,7 @@ describe("the op id of a write", () => {
     const item = named("known-on");
     const condition = { kind: "absent" } as const;
     const first = await written(item, { key: "k", condition });
-    await setBack(item, 5_000 + REPEATS_KEPT_MS - 2_000);
+    await setBack(item, 5_000 + IDEMPOTENCY_TTL_MS - 2_000);
     await written(item, { value: "2" });
     const again = await arrive(item, { key: "k", condition });
     expect(again).toEqual({ ...first, isReplayed: true });
@@ -41,7 +41,7 @@ describe("the op id of a write", () => {
   it("is forgotten then, so that the key can be used again", async ({ expect }) => {
     const item = named("forgotten");
     await written(item, { value: "1", key: "k" });
-    await setBack(item, 5_000 + REPEATS_KEPT_MS);
+    await setBack(item, 5_000 + IDEMPOTENCY_TTL_MS);
     expect(await written(item, { value: "2", key: "k" })).toMatchObject({ isReplayed: false });
   });
 

@@ -169,9 +169,9 @@ describe("tombstones", () => {
       return Number((await postgres.query(count, [dead.instance]))[0]?.["n"]);
     };
     await settle(stores, dead.instance, []);
-    await settle(stores, "another instance", [], { tombstoneKeptMs: 0 });
+    await settle(stores, "another instance", [], { tombstoneTtlMs: 0 });
     expect(await left()).toBe(1);
-    await settle(stores, dead.instance, [], { tombstoneKeptMs: 0 });
+    await settle(stores, dead.instance, [], { tombstoneTtlMs: 0 });
     expect(await left()).toBe(0);
     expect(await storedValue(alive)).toBe("1");
     expect(await written(dead)).toMatchObject({ isCreated: true });

@@ -60,10 +60,10 @@ describe("a read of many items", () => {
       delayMs: 400,
       count: 1,
     });
-    const reading = seenBy(service, items);
+    const context = seenBy(service, items);
     await new Promise((resolve) => setTimeout(resolve, 150));
     await isolate().put(first, '"new"');
-    expect(await reading).toEqual(["miss 0", "miss 1", "miss 2"]);
+    expect(await context).toEqual(["miss 0", "miss 1", "miss 2"]);
     await service.settled();
     expect(await seenBy(service, items)).toEqual(['miss "new"', "hit 1", "hit 2"]);
   });
@@ -91,8 +91,8 @@ describe("a read of many items", () => {
     const slow = service.read(first);
     await new Promise((resolve) => setTimeout(resolve, 100));
     // Without work after the reply: what was loaded is cached before the read begins to wait.
-    const reading = { ...service, ...service.stores(700), afterReply: () => {}, count: () => {} };
-    const found = await readItems(reading, items);
+    const context = { ...service, ...service.stores(700), afterReply: () => {}, count: () => {} };
+    const found = await readItems(context, items);
     const waited = items.map(({ id }) => seen(found.get(id)));
     expect(waited).toEqual(["waited", "miss 1", "miss 2"]);
     expect(await seenBy(service, rest)).toEqual(["hit 1", "hit 2"]);

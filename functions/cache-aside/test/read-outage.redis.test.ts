@@ -39,7 +39,7 @@ describe("without Redis", () => {
     expect,
   }) => {
     const { item } = await cached("overloaded");
-    const service = isolate({ gate: createReadLimit(3) });
+    const service = isolate({ readLimit: createReadLimit(3) });
     stores.redis.faults.add({ target: "main", kind: "refuse" });
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_500 });
     stores.postgres.http.resetCounters();

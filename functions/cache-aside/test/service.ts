@@ -14,9 +14,9 @@ import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
 import { EXPECTED_HITS, expectMiss } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
-import { installed, installState } from "../postgres/auto-migrate.ts";
-import { createReadLimit, type Gate } from "../postgres-read-limit.ts";
-import { DIRECT_READS_MAX, type ItemResult, type Reading, readItem } from "../read.ts";
+import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
+import { createReadLimit, type ReadLimit } from "../postgres-read-limit.ts";
+import { DIRECT_READS_MAX, type ItemResult, type ReadContext, readItem } from "../read.ts";
 import { type BatchResults, readItems } from "../read-many.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import type { Count } from "../stats.ts";
@@ -39,7 +39,7 @@ export interface ServiceOptions {
   readonly onEmptied?: () => void;
   readonly clock?: Clock;
   readonly random?: () => number;
-  readonly gate?: Gate;
+  readonly readLimit?: ReadLimit;
   /** In place of the adapter. */
   readonly redis?: RedisPort;
 }
@@ -49,7 +49,7 @@ export type Service = ReturnType<typeof createService>;
 /** Starts an isolate with its own circuit breakers and counts. */
 export function createService(addresses: Addresses, options: ServiceOptions = {}) {
   const isolate = createIsolate(addresses, options);
-  const { clock, random, newId, stores, afterReply, gate, settler, counts } = isolate;
+  const { clock, random, newId, stores, afterReply, readLimit, outboxScheduler, counts } = isolate;
   const expectedHits = boundedCache<number>(EXPECTED_HITS);
 
   const change = (
@@ -64,7 +64,7 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
     }: PutOptions,
   ): Promise<WriteOutcome> => {
     const op = opOf({ method, idempotencyKey, body: value ?? "" }, newId);
-    const writing = { ...stores(deadlineMs), afterReply, settler };
+    const writing = { ...stores(deadlineMs), afterReply, outboxScheduler };
     expectMiss(expectedHits, item);
     return write(writing, { item, value, op, condition }, invalidation);
   };
@@ -72,8 +72,8 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
     counts[what] += 1;
   };
 
-  const readingOf = (deadlineMs?: number): Reading => {
-    const shared = { gate, settler, expectedHits };
+  const readingOf = (deadlineMs?: number): ReadContext => {
+    const shared = { readLimit, outboxScheduler, expectedHits };
     return { ...stores(deadlineMs), ...shared, clock, random, newId, afterReply, count };
   };
 
@@ -97,7 +97,7 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
   const random = options.random ?? (() => 0.5);
   const redis = upstashDatabase(addresses.redis, real);
   const postgres = neonDatabase(addresses.databaseUrl, real);
-  const schema = installState();
+  const schema = createMigrationState();
   const failures: unknown[] = [];
 
   const stores = (deadlineMs = 10_000): CacheStores => {
@@ -108,7 +108,7 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
       traffic,
       attempts,
       redis: options.redis ?? redis.port({ traffic, deadline }),
-      postgres: installed(
+      postgres: withAutoMigration(
         postgres.port({ traffic, deadline }),
         schema,
         attempts,
@@ -123,8 +123,8 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
     stores,
     redis,
     newId: () => crypto.randomUUID(),
-    gate: options.gate ?? createReadLimit(DIRECT_READS_MAX),
-    settler: createOutboxScheduler(),
+    readLimit: options.readLimit ?? createReadLimit(DIRECT_READS_MAX),
+    outboxScheduler: createOutboxScheduler(),
     counts: { hits: 0, misses: 0, stale: 0, fills: 0, coalesced: 0, databaseQueries: 0 },
     /** What work after a reply failed with. */
     failures,

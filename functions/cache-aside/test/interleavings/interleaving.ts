@@ -228,7 +228,10 @@ function spawnReader(world: World, actor: string): void {
     const request = requestOf(world, actor, null, () => {
       startedAt = begin();
     });
-    const isolate = { gate: createReadLimit(1), expectedHits: boundedCache<number>(EXPECTED_HITS) };
+    const isolate = {
+      readLimit: createReadLimit(1),
+      expectedHits: boundedCache<number>(EXPECTED_HITS),
+    };
     const found = await readItem({ ...request, ...isolate, count: () => {} }, item);
     oldestAllowed.delete(actor);
     if (found.kind !== "item") return;
@@ -259,7 +262,7 @@ function spawnEvent(world: World, event: Event): void {
   const [data, lease] = [dataKey(item), leaseKey(item)];
   if (event === "drain") {
     const stores = steppingStores(eventStepping(world), event);
-    schedule.spawn(event, () => drainOutbox(stores, item.instance, { settlingMs: 0 }));
+    schedule.spawn(event, () => drainOutbox(stores, item.instance, { abandonedAfterMs: 0 }));
     return;
   }
   const happen = async () => {
@@ -278,7 +281,7 @@ async function checkAtRest({ real, item, writes }: World): Promise<void> {
     random: () => 0,
     sleep: async () => {},
   };
-  await drainOutbox({ ...real, attempts }, item.instance, { settlingMs: 0 });
+  await drainOutbox({ ...real, attempts }, item.instance, { abandonedAfterMs: 0 });
   const stored = await storedVersion(real, item);
   const cached = await cachedVersion(real, item);
   if (cached !== "none" && cached !== stored) {
