@@ -1,11 +1,11 @@
 /**
  * @module
- * Bootstraps a coordinator that has no stored rows: it reads the ring from the nodes, or creates one if no node knows
- * any.
+ * Bootstraps a coordinator that has no stored rows: it reads the ring from the nodes, or creates a ring if all nodes
+ * are empty.
  *
- * Each node stores the newest configuration that it has promised. A later configuration has the holders or the members
- * of that one as its holders, and two of them have promised it. So if two of each respond and know of no later one,
- * there is none.
+ * Each node stores the newest configuration that it has promised. The holders of any later configuration are the
+ * holders or the members of that configuration, and two of them have promised the later one. If two holders and two
+ * members respond and none of them has a later configuration, then none exists.
  */
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import {
@@ -17,14 +17,14 @@ import {
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { PartitionRow } from "./round-context.ts";
 
-/** For each node that answered: what it knows of some partitions, in their order. */
+/** For each node that responded, its status of each requested partition, in request order. */
 export type NodeStatuses = ReadonlyMap<string, readonly (NodePartitionStatus | null)[]>;
 
 export type Beginning =
-  /** No node knows a ring. */
+  /** No node has any ring data. */
   | { readonly kind: "create" }
   | { readonly kind: "recover"; readonly rows: readonly PartitionRow[]; readonly epoch: number }
-  /** Too few nodes answer to decide. */
+  /** Too few nodes responded to decide. */
   | { readonly kind: "waiting"; readonly silent: readonly string[] };
 
 export function beginningOf(
@@ -48,17 +48,18 @@ export function beginningOf(
       return { kind: "waiting", silent };
     }
     const hasPromised = (node: string) => statuses.get(node)?.[at]?.promised === newest.epoch;
-    // If two nodes and the leader have promised it, it may have been published, and can be used.
+    // A configuration that two holders, including the leader, have promised may have been published, and is safe to
+    // use.
     const isFenced =
       !hasPromised(newest.leader) || newest.holders.filter(hasPromised).length < QUORUM;
-    // Nobody knows whether there are deleted records.
+    // It is unknown whether the partition has tombstones, so a sweep is due immediately.
     const current = withPromises(newest, [...statuses.keys()].filter(hasPromised));
     rows.push({ ...newRow(partition, current), isFenced, emptied, sweepsAtMs: [0] });
   }
   return { kind: "recover", rows, epoch: Math.max(...told.map(({ promised }) => promised)) };
 }
 
-/** The newest configuration of a partition that any node knows; null if none does. */
+/** Returns the newest configuration of a partition that any node has stored, or null if there is none. */
 export function newestOf(statuses: NodeStatuses, at: number): Configuration | null {
   let newest: Configuration | null = null;
   for (const told of statuses.values()) {

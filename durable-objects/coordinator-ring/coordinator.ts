@@ -54,14 +54,17 @@ import { withMissed } from "./sync-partitions.ts";
 import { withDeleted } from "./tombstone-sweep.ts";
 
 const PROBE_SUSPECT_MS = 100;
-/** Between two attempts to create a ring. */
+/** Delay between attempts to create a ring. */
 const RETRY_MS = 1_000;
-/** An operator gets the state of the nodes that is at most so old. */
+/** Maximum age of the node states that are shown to an operator. */
 const KNOWN_MS = 5_000;
 /** How long one round may copy data before the nodes are probed again. */
 const ROUND_MS = 500;
 const PAGE_KEYS = 200;
-/** A deleted record remembers writes that may be repeated. Added: the longest deadline, late messages, and clock differences. */
+/**
+ * How long a tombstone is retained. It records writes that may still be retried, so this is the retry window plus
+ * margins for the longest deadline, late messages and clock skew.
+ */
 const COLLECT_AFTER_MS = REPEATS_KEPT_MS + 10_000 + 1_000 + 10_000;
 const NOTHING_LEFT = { nodes: [], sweepsAtMs: [], isUsed: false };
 const SWEEP_TIMES = { collectAfterMs: COLLECT_AFTER_MS, deletedReportMs: DELETED_REPORT_MS };
@@ -70,9 +73,9 @@ export class Coordinator {
   readonly #parts: CoordinatorParts;
   readonly #watch: NodeHealthMonitor;
   readonly #sweeps = new Map<number, Sweep>();
-  /** When the last attempt to begin a ring began. */
+  /** When the last attempt to bootstrap the ring started. */
   #triedAtMs = 0;
-  /** The last round, or what happened since, needs another one so soon. Null if it can wait. */
+  /** Delay until the next round, if the last round or a later event needs one soon. Otherwise null. */
   #soonMs: number | null = null;
   /** The revision of the rows for which the next round is planned. */
   #plannedRevision: number | null = null;
@@ -85,12 +88,12 @@ export class Coordinator {
     if (noteAddresses(parts)) this.#soonMs = 0;
   }
 
-  /** Whether a round is due at once, even if nobody uses the ring. */
+  /** Whether a round is due immediately, even if the ring is not in use. */
   isRoundDue(): boolean {
     return this.#soonMs === 0;
   }
 
-  /** Milliseconds until the next round; null when none is needed. */
+  /** Runs one round. Returns the milliseconds until the next round, or null if none is needed. */
   async round(): Promise<number | null> {
     const { rows, clock } = this.#parts;
     this.#soonMs = null;
@@ -102,13 +105,14 @@ export class Coordinator {
         noteAddresses(this.#parts);
         return 0;
       }
-      // Workers that need the ring ask for it again.
+      // Workers that need the ring request it again, which triggers another attempt.
       const stuckSinceMs = rows.noteStuck(rows.operations.last()?.state === "running", clock());
       return nextWakeupMs({ ...NOTHING_LEFT, stuckSinceMs }, clock());
     }
     const isInDoubt = await this.#watch.probe();
     if (this.#ending === null) await reinstateNodes(this.#parts);
-    // The nodes are promising an epoch that ends the ring or opens closed partitions. A higher one would undo that.
+    // The nodes are being asked to promise an epoch that ends the ring or reopens closed partitions. A higher epoch
+    // would invalidate those promises.
     if (this.#ending !== null || this.#recovering !== null) return PROBE_SUSPECT_MS;
     const isBusy = await runRound(this.#roundParts(isInDoubt ? 0 : ROUND_MS));
     this.#follow();
@@ -121,8 +125,8 @@ export class Coordinator {
   }
 
   /**
-   * Somebody uses the ring. Returns the milliseconds until a round is needed; null when nothing is left to do, or nothing
-   * has changed since the last call.
+   * Called when the ring is used. Returns the milliseconds until a round is needed, or null if no work remains or
+   * nothing has changed since the last call.
    */
   restMs(): number | null {
     const { rows, clock } = this.#parts;
@@ -135,7 +139,7 @@ export class Coordinator {
     return nextWakeupMs({ ...left, stuckSinceMs, isUsed: true }, clock());
   }
 
-  /** What is left to do after a round. */
+  /** Returns the work that remains after a round. */
   #left() {
     const { rows } = this.#parts;
     const { sweepsAtMs, isStuck } = leftAfter(this.#roundParts(0));
@@ -161,7 +165,7 @@ export class Coordinator {
     return this.#watch.timeoutMs();
   }
 
-  /** Asks the nodes if what is known of them is old. Returns whether one of them must be asked again soon. */
+  /** Probes the nodes if their last results are stale. Returns whether a node must be probed again soon. */
   async examine(): Promise<boolean> {
     if (this.#parts.rows.facts.phase !== "ready") return false;
     const isInDoubt = await this.#watch.probe(KNOWN_MS);
@@ -169,7 +173,7 @@ export class Coordinator {
     return isInDoubt;
   }
 
-  /** Takes a report of a Worker. After a failure, the next round examines the nodes. */
+  /** Handles a report from a Worker. After a failure, the next round probes the nodes. */
   reported(partition: number, node: string, news: RingNews, inMs = 0): void {
     const row = this.#parts.rows.partitions[partition];
     if (row === undefined) return;
@@ -209,8 +213,9 @@ export class Coordinator {
   }
 
   /**
-   * Deletes all keys and creates a new ring, after a loss that cannot be repaired. If all nodes answer, the old ring has
-   * ended when this returns, so later writes are kept. Otherwise the ring works as before until all nodes answer.
+   * Deletes all keys and creates a new ring, after a loss that cannot be repaired. If all nodes respond, the old ring
+   * has ended when this method returns, so later writes survive. Otherwise the old ring keeps serving until all nodes
+   * respond.
    */
   async discard(): Promise<string> {
     const { rows, newId } = this.#parts;
@@ -225,7 +230,7 @@ export class Coordinator {
     return id;
   }
 
-  /** Opens closed partitions again with what their nodes still have. What no node has is lost. */
+  /** Reopens closed partitions with the data that their nodes still have. Any other data is lost. */
   async recover(): Promise<Recovered | Refused> {
     const { rows, configured } = this.#parts;
     if (rows.facts.phase !== "ready") return notStarted();
@@ -238,9 +243,11 @@ export class Coordinator {
     return done.kind === "silent" ? refuseRecovery(done.nodes) : done;
   }
 
-  /** One attempt at a time, because each one invalidates the promises of the one before. */
+  /**
+   * Ends the ring. Only one attempt runs at a time, because each attempt invalidates the promises of the previous one.
+   */
   #end(): Promise<void> {
-    // Nodes are probed only while the ring works.
+    // Nodes are probed only while the ring is ready, so their states are stale in other phases.
     const down = this.#parts.rows.facts.phase === "ready" ? this.down() : [];
     this.#ending ??= end(this.#parts, down).finally(() => {
       this.#ending = null;
@@ -260,7 +267,7 @@ export class Coordinator {
     };
   }
 
-  /** Ends the running operation, if there is one, as failed. */
+  /** Marks the running operation, if any, as failed. */
   #cancel(detail: string): void {
     const { rows } = this.#parts;
     const last = rows.operations.last();

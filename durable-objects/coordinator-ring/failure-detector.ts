@@ -5,8 +5,8 @@
  * After one failure a node is suspect and is probed again at once. After two in a row it is down. After two successful
  * probes in a row it is alive again, so a flapping node does not cause an election each time.
  *
- * Two kinds of failures do not count, because the fault is probably on this side: failures of a round that took much
- * longer than its timeouts, and failures of most nodes at once. In the second case no node could take over anyway.
+ * Two kinds of failures do not count, because the fault is probably the coordinator's: failures of a round that took
+ * much longer than its timeouts, and failures of most nodes at once. In the second case no node could take over anyway.
  */
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 export type NodeState = "alive" | "suspect" | "down";
@@ -16,11 +16,11 @@ export interface Watched {
   /** How many probes in a row have contradicted the state. */
   readonly contrary: number;
   readonly sinceMs: number;
-  /** How often it has gone down within a short time of its last return. */
+  /** How many times in a row the node has gone down shortly after coming back. */
   readonly downs: number;
   readonly lastProbeAt: number | null;
   readonly probeMs: number | null;
-  /** When its address last changed. */
+  /** When the node's address last changed. */
   readonly movedAtMs?: number;
 }
 
@@ -29,7 +29,7 @@ export interface Probe {
   readonly startedAtMs: number;
   readonly endedAtMs: number;
   readonly timeoutMs: number;
-  /** At least two members answered in this round, and at least half of those that were not down. */
+  /** At least two members responded in this round, and at least half of those that were not down. */
   readonly didMostAnswer: boolean;
 }
 
@@ -68,11 +68,14 @@ export function afterProbe(watched: Watched, probe: Probe): Watched {
 
 /** A node that goes down within this time after its return is flapping. */
 const AGAIN_MS = 10 * 60_000;
-/** How long a node must be alive before it leads again. The time doubles each time that it goes down again. */
+/** How long a node must be alive before it may lead again. The time doubles with each further outage. */
 const STEADY_MS = 5_000;
 const STEADY_MS_MAX = 5 * 60_000;
 
-/** How long isolates may still use a node's old address. They could not write to the partitions that it leads. */
+/**
+ * How long isolates may still use a node's old address after a deploy. Such isolates could not write to partitions that
+ * the node leads.
+ */
 const DEPLOY_MS = 10 * 60_000;
 
 export function steadyAtMs({ sinceMs, downs, movedAtMs }: Watched): number {
@@ -81,7 +84,7 @@ export function steadyAtMs({ sinceMs, downs, movedAtMs }: Watched): number {
   return movedAtMs === undefined ? atMs : Math.max(atMs, movedAtMs + DEPLOY_MS);
 }
 
-/** The timeout for calls to nodes. It is longer when the nodes that answer are slow. */
+/** The timeout for calls to nodes. It grows with the latency of the slowest responding node. */
 export function nodeTimeoutMs(answeredInMs: readonly number[]): number {
   return Math.min(NODE_TIMEOUT_MS_MAX, Math.max(NODE_TIMEOUT_MS, 4 * Math.max(0, ...answeredInMs)));
 }

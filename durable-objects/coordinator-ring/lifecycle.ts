@@ -1,8 +1,8 @@
 /**
  * @module
- * The beginning and the end of a ring. A coordinator without a ring reads it from the nodes, or creates one. When an
- * operator gives all keys up, the ring ends and a new one is created. The coordinator can stop at any point, because each
- * step is stored before the next one.
+ * Creates and ends a ring. A coordinator without a ring reads it from the nodes, or creates one. When an operator
+ * deletes all keys, the ring ends and a new ring is created. The coordinator can crash at any point, because each step
+ * is persisted before the next.
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { assign, evenlyLed, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
@@ -32,7 +32,7 @@ export interface CoordinatorParts {
 
 const ALL = Array.from({ length: PARTITIONS }, (_, partition) => partition);
 
-/** True once the ring can serve. */
+/** Runs the next bootstrap step. Returns true once the ring is ready to serve. */
 export async function begin(parts: CoordinatorParts): Promise<boolean> {
   const { rows } = parts;
   const statuses = await readStatuses(parts);
@@ -70,7 +70,8 @@ async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses):
           `REDIS_NODES has fewer than ${REPLICAS} nodes with the role voter`,
         );
       }
-      // There are fewer epochs than seconds. So none is used twice, even after all storage was lost.
+      // Epochs advance more slowly than seconds, so starting at the current second never reuses an epoch, even after
+      // all storage was lost.
       const epoch = Math.max(rows.facts.epoch + 1, secondOf(clock()));
       rows.setFacts({ phase: "founding", epoch, assignment: assign(voters) });
       return await createRing(parts);
@@ -87,7 +88,7 @@ function waitingFor(silent: readonly string[]): string {
 function recover(parts: CoordinatorParts, { rows: known, epoch }: Beginning & { kind: "recover" }) {
   const { rows, clock } = parts;
   for (const row of known) rows.savePartition(row);
-  // Some nodes may lead only because another one was down.
+  // Rebalance the leaders, because some nodes may lead only as the result of a failover.
   const assignment = evenlyLed(
     known.map(({ current: { leader, members } }) => [
       leader,
@@ -117,16 +118,15 @@ async function createRing(parts: CoordinatorParts): Promise<void> {
     const promised = next.members.filter((node) => hasPromised(node, partition));
     rows.savePartition(newRow(partition, withPromises(next, promised)));
   }
-  // A request to delete all keys is fulfilled: there are none yet.
+  // A new ring has no keys, which satisfies any pending request to delete them all.
   rows.setFacts({ phase: "ready", isUnwanted: false });
   log(parts, "founded", `on ${[...new Set(assignment.flat())].sort().join(", ")}`);
 }
 
 /**
- * Ends the ring as soon as every node has promised to refuse its epochs. Nothing is deleted before, and the ring serves
- * until then. A node that did not promise would bring its records back.
- *
- * @param down nodes that are known not to answer
+ * Ends the ring once every node has promised to reject the ring's epochs. Until then, nothing is deleted and the ring
+ * keeps serving. A node that had not promised would resurrect its records.
+ * @param down nodes that are known to be unavailable
  */
 export async function end(parts: CoordinatorParts, down: readonly string[]): Promise<void> {
   const { rows, nodes, configured } = parts;
@@ -150,7 +150,7 @@ export async function end(parts: CoordinatorParts, down: readonly string[]): Pro
     return replies.every(({ kind }) => kind === "promised");
   };
   const replies = await Promise.all([...statuses].map((one) => answerOf(() => promise(one))));
-  // Meanwhile a round may have changed the ring, with a higher epoch.
+  // A concurrent round may have moved the ring to a higher epoch.
   const isSame = rows.facts.phase === phase && rows.facts.epoch === epoch;
   if (isSame && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
     rows.setFacts({ phase: "clearing", isUnwanted: false });
@@ -188,7 +188,7 @@ async function clear(parts: CoordinatorParts, statuses: NodeStatuses): Promise<v
   if (isClear) rows.setFacts({ phase: "new" });
 }
 
-/** Writes no event that is the same as the last one. */
+/** Logs an event, unless it is identical to the last one. */
 function log({ rows, clock }: CoordinatorParts, kind: string, detail: string): void {
   const last = rows.lastEvent();
   if (last?.kind === kind && last.detail === detail) return;

@@ -1,9 +1,9 @@
 /**
  * @module
- * One round of the coordinator: does the next step of each partition, as far as there is time.
+ * One round of the coordinator: runs the next step of each partition, as time permits.
  *
- * Rows are read again after every call to a node, because they may have changed meanwhile. They are stored before the
- * next call, so a restarted coordinator continues from them.
+ * Rows are reread after every call to a node, because they may have changed during the call. They are persisted before
+ * the next call, so that a restarted coordinator resumes from them.
  */
 import {
   type Configuration,
@@ -19,10 +19,10 @@ import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
 import { copyRound } from "./sync-partitions.ts";
 import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
 
-/** Partitions whose records are deleted in parallel, so that their calls share requests. */
+/** Number of partitions whose records are deleted in parallel, so that their calls share requests. */
 const CLEANED_AT_ONCE = 32;
 
-/** Returns whether the next round should follow at once. */
+/** Runs one round. Returns whether the next round should follow immediately. */
 export async function runRound(parts: RoundParts): Promise<boolean> {
   const hasChanged = await configure(parts);
   if (!parts.hasTime()) return true;
@@ -43,7 +43,9 @@ export async function runRound(parts: RoundParts): Promise<boolean> {
   return await sweepRound(parts, settled);
 }
 
-/** What is left to do after a round: the next checks of keys, and whether a partition needs anything else. */
+/**
+ * Returns the work that remains after a round: the upcoming sweeps, and whether any partition still needs another step.
+ */
 export function leftAfter(parts: RoundParts): {
   readonly sweepsAtMs: readonly number[];
   readonly isStuck: boolean;
@@ -65,7 +67,10 @@ function stepOf(parts: RoundParts, row: PartitionRow) {
   return nextStep({ ...row, synced: syncedOf(row) }, targetFor(row), healthOf(parts, row));
 }
 
-/** A node with stale records counts as down until they are deleted, so that the partition does not wait for that. */
+/**
+ * A node with stale records counts as down until they are deleted, so that the partition does not wait for the
+ * deletion.
+ */
 function healthOf({ isAlive }: RoundParts, row: PartitionRow): Health {
   return {
     isAlive: (node) => isAlive(node) && !isStale(row, node),
@@ -77,7 +82,10 @@ function isStale({ emptied, leftovers }: PartitionRow, node: string): boolean {
   return emptied.includes(node) && leftovers.includes(node);
 }
 
-/** Stale records are deleted only while two holders are available. Otherwise they may be the best that is left. */
+/**
+ * Returns the nodes whose records of the partition can be deleted now. Stale records are deleted only while two holders
+ * are available, because otherwise they may be the best remaining copy.
+ */
 function nodesToClean(parts: RoundParts, row: PartitionRow, step: Step): readonly string[] {
   const { holders } = row.current;
   const nodes = row.leftovers.filter((node) => parts.canDelete(node) && !holders.includes(node));
@@ -87,19 +95,20 @@ function nodesToClean(parts: RoundParts, row: PartitionRow, step: Step): readonl
 }
 
 /**
- * Whether a node is to store a partition again of which it still has old records. They are removed first: after the other
- * nodes have promised the next epoch, the partition does not work until it is published.
+ * Whether the partition is moving back to a node that still has old records of it. Those records are deleted first,
+ * because the partition is unavailable from the time the other nodes promise the next epoch until that epoch is
+ * published.
  */
 function takesBack({ isAlive }: RoundParts, { leftovers }: PartitionRow, step: Step): boolean {
   if (step.kind !== "configure" || step.why !== "move") return false;
   return step.next.members.some((node) => leftovers.includes(node) && isAlive(node));
 }
 
-/** Gives all partitions that need a new configuration one, with the same epoch. */
+/** Publishes a new configuration for every partition that needs one. All of them share one epoch. */
 async function configure(parts: RoundParts): Promise<boolean> {
   const { ledger } = parts;
   const steps = ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
-  // Improvements wait until everything is copied and cleaned. Then they happen to many partitions at once.
+  // Non-urgent changes wait until all copying and cleanup is done, so that they apply to many partitions at once.
   const isBusy = steps.some(({ row, step }) => step.kind === "copy" || takesBack(parts, row, step));
   const planned = steps.flatMap(({ row, step }) =>
     step.kind === "configure" && (URGENT.has(step.why) || !isBusy) ? [{ row, step }] : [],
@@ -111,7 +120,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
     const { leader, holders, members } = step.next;
     const next = { epoch, leader, holders, members, minEpochs: row.current.minEpochs };
     const isNew = (node: string) => !hasData(row, node) && healthOf(parts, row).isAlive(node);
-    // A node without data may get it back from a backup, so it is not emptied before an operator has decided.
+    // A node that lost its data may still be restored from a backup, so it is not cleared until an operator decides.
     const newcomers = step.why === "lost" ? [] : nodesOf(next).filter(isNew);
     return { partition: row.partition, next, newcomers, why: step.why };
   });
@@ -157,7 +166,10 @@ function hasData({ current, emptied }: PartitionRow, node: string): boolean {
   return nodesOf(current).includes(node) && !emptied.includes(node);
 }
 
-/** The configuration of a partition that is being closed, with the nodes that knew every write as its holders. */
+/**
+ * Returns the configuration to remember for a partition that is being closed. Its holders are the nodes that had every
+ * write.
+ */
 function lastOpen({ current, hasMoved }: PartitionRow): Configuration {
   return hasMoved ? { ...current, holders: current.members } : current;
 }
@@ -178,7 +190,10 @@ async function clean(
   }
 }
 
-/** Notes which partitions a node has lost or has stale records of, and where it has promised an epoch that was never published. */
+/**
+ * Records which partitions a node has lost or has stale records of, and in which it has promised an epoch that was
+ * never published.
+ */
 export async function inspect(
   { ledger, nodes }: Pick<RoundParts, "ledger" | "nodes">,
   node: string,
@@ -198,7 +213,10 @@ export async function inspect(
   }
 }
 
-/** @param promised null if the node does not know the partition */
+/**
+ * Returns the row, updated with the result of inspecting one node.
+ * @param promised the epoch that the node has promised, or null if the node does not have the partition
+ */
 function afterInspection(row: PartitionRow, node: string, promised: number | null): PartitionRow {
   const { current, emptied, leftovers, isFenced } = row;
   if (promised === null)

@@ -9,10 +9,10 @@ import type { PartitionRow } from "./round-context.ts";
 export interface Operation {
   readonly id: string;
   readonly kind: "join" | "leave" | "bootstrap";
-  /** Null for the whole ring. */
+  /** Null if the operation affects the whole ring. */
   readonly node: string | null;
   readonly state: "running" | "done" | "failed";
-  /** Partitions that are done. `total` counts all that change. */
+  /** Number of partitions that have finished moving, out of `total`. */
   readonly moved: number;
   readonly total: number;
   readonly detail: string;
@@ -34,7 +34,10 @@ export interface Refused {
 export type Begun = Refused | { readonly kind: "begun"; readonly operation: string };
 
 export interface RingMembers {
-  /** False until the ring exists, and after a lost storage until it is read from the nodes. */
+  /**
+   * False until the ring exists. Also false after the coordinator has lost its storage, until it has read the ring from
+   * the nodes.
+   */
   readonly isReady: boolean;
   readonly running: Operation | null;
   /** All nodes in `REDIS_NODES`. */
@@ -82,7 +85,11 @@ export function refuseLeave(node: string, ring: RingMembers): Refused | null {
   return refuseWhileRunning(ring, { kind: "join", node });
 }
 
-/** @param opposite is cancelled instead if it is running: it may wait for a node that never returns */
+/**
+ * Rejects a request while another operation is running.
+ * @param opposite the operation that the request undoes. If it is running, it is cancelled instead, because it may be
+ * waiting for a node that never returns.
+ */
 function refuseWhileRunning(
   { running }: RingMembers,
   opposite: Pick<Operation, "kind" | "node"> | null,
@@ -94,13 +101,13 @@ function refuseWhileRunning(
   return refused("operation_running", detail);
 }
 
-/** These nodes may have data that no other node has. */
+/** Rejects a recovery because the unresponsive nodes may have data that no other node has. */
 export function refuseRecovery(silent: readonly string[]): Refused {
   const detail = `These nodes are not responding: ${silent.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
   return refused("would_lose_quorum", detail);
 }
 
-/** The running operation with its progress. */
+/** Returns the running operation with its progress updated. */
 export function progressOf(
   operation: Operation,
   partitions: readonly PartitionRow[],

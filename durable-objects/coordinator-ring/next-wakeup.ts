@@ -1,26 +1,26 @@
 /**
  * @module
- * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it. So a healthy
- * ring costs no Redis command, alarm or written row unless keys are deleted or expire.
+ * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it. A healthy ring
+ * therefore costs no Redis command, alarm or written row unless keys are deleted or expire.
  */
 import { steadyAtMs, type Watched } from "./failure-detector.ts";
 
 export interface Unsettled {
   readonly nodes: readonly Watched[];
-  /** When the keys of some partitions are to be checked. */
+  /** When tombstone sweeps are due. */
   readonly sweepsAtMs: readonly number[];
-  /** Since when something else is left to do that cannot be done. Null if there is nothing. */
+  /** Since when other work has been blocked, or null if none is. */
   readonly stuckSinceMs: number | null;
-  /** Somebody uses the ring. If not, the coordinator does not wait for ever for something that may never happen. */
+  /** Whether the ring is in use. If it is not, the coordinator stops retrying once the delay reaches its maximum. */
   readonly isUsed: boolean;
 }
 
-/** What does not work is tried again after a tenth of the time that it has not worked, within these bounds. */
+/** Blocked work is retried after a tenth of the time for which it has been blocked, within these bounds. */
 const PAUSE_SHARE = 0.1;
 const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 10 * 60_000;
 
-/** Milliseconds until the next round; null when none is needed. */
+/** Returns the milliseconds until the next round, or null if none is needed. */
 export function nextWakeupMs(unsettled: Unsettled, nowMs: number): number | null {
   const { nodes, sweepsAtMs, stuckSinceMs, isUsed } = unsettled;
   const sinceMs = nodes.flatMap((node) => (node.state === "down" ? [node.sinceMs] : []));
@@ -29,7 +29,7 @@ export function nextWakeupMs(unsettled: Unsettled, nowMs: number): number | null
   const delays = [
     ...pauses.filter((ms) => isUsed || ms < PAUSE_MS_MAX),
     ...nodes.flatMap((node) => steadyInMs(node, nowMs)),
-    // A round checks keys only after everything else is done.
+    // A round sweeps tombstones only after all other work is done.
     ...(stuckSinceMs === null ? sweepsAtMs.map((atMs) => atMs - nowMs) : []),
   ];
   return delays.length === 0 ? null : Math.max(0, Math.min(...delays));
@@ -39,7 +39,9 @@ function pauseMs(sinceMs: number, nowMs: number): number {
   return Math.min(PAUSE_MS_MAX, Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (nowMs - sinceMs)));
 }
 
-/** After that, a node may lead again. */
+/**
+ * Returns the time until a node that has come back may lead again, or an empty list if there is nothing to wait for.
+ */
 function steadyInMs(node: Watched, nowMs: number): readonly number[] {
   const inMs = steadyAtMs(node) - nowMs;
   return node.state !== "down" && inMs > 0 ? [inMs] : [];

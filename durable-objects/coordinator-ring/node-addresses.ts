@@ -1,12 +1,12 @@
 /**
  * @module
- * Follows the nodes' addresses across deploys.
+ * Tracks the nodes' addresses across deploys.
  *
  * Safety does not depend on addresses: the promise that a database holds decides whether it counts as a node
- * (`configuration.ts`), so a new token or a second URL loses nothing. Addresses only tell a mistake from a loss. A node
- * that looked empty at a wrong address is trusted again when it is back at the address where it had its data, unless
- * another database was admitted in between. A node that looked empty at its own address is not, because whatever
- * appears there later is a backup.
+ * (`configuration.ts`), so a new token or a second URL loses nothing. Addresses only distinguish a misconfiguration
+ * from data loss. A node that looked empty at a wrong address is trusted again once it is back at the address where it
+ * had its data, unless another database was admitted in between. A node that looked empty at its own address is never
+ * trusted again, because any data that appears there later is a backup.
  */
 import { nodesOf, withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
@@ -41,7 +41,10 @@ export function isReturning({ url, intactAtUrl }: NodeRow): boolean {
   return intactAtUrl !== undefined && intactAtUrl === url;
 }
 
-/** Trusts returning nodes again with the partitions that they still have. A node that fails is tried in the next round. */
+/**
+ * Restores trust in returning nodes, for the partitions that they still have. A node that fails is retried in the next
+ * round.
+ */
 export async function reinstateNodes(parts: CoordinatorParts): Promise<void> {
   const { rows, configured } = parts;
   for (const { id } of configured) {
@@ -52,7 +55,7 @@ export async function reinstateNodes(parts: CoordinatorParts): Promise<void> {
   }
 }
 
-/** The node promises a new epoch, which excludes any database that was half admitted in its place. */
+/** Has the node promise a new epoch, which excludes any database that was partly admitted in its place. */
 async function reinstate({ rows, nodes, clock }: CoordinatorParts, node: string): Promise<true> {
   const emptied = emptiedRows(rows, node);
   if (emptied.length === 0) return true;

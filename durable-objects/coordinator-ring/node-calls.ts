@@ -4,7 +4,7 @@
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 
-/** The answer of a node; null if it does not answer. */
+/** Returns the result of a call to a node, or null if the node fails to respond. */
 export async function answerOf<Reply>(ask: () => Promise<Reply>): Promise<Reply | null> {
   try {
     return await ask();
@@ -14,7 +14,7 @@ export async function answerOf<Reply>(ask: () => Promise<Reply>): Promise<Reply 
   }
 }
 
-/** Why a node does not answer; null if it does. */
+/** Returns the error message of a failed call to a node, or null if the call succeeds. */
 export async function faultOf(ask: () => Promise<unknown>): Promise<string | null> {
   try {
     await ask();

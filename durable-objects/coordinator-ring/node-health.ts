@@ -11,7 +11,7 @@ import { inspect } from "./maintenance-round.ts";
 import { faultOf } from "./node-calls.ts";
 import { ledgerOf } from "./save-round.ts";
 
-/** Each round asks the nodes, if they were not asked for so long. */
+/** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_EVERY_MS = 1_000;
 
 export class NodeHealthMonitor {
@@ -28,7 +28,7 @@ export class NodeHealthMonitor {
     return [...new Set(this.#parts.rows.facts.assignment.flat())].sort();
   }
 
-  /** Members, and other nodes of a partition. */
+  /** Returns the members, plus any other node that still serves a partition. */
   serving(): readonly string[] {
     const others = this.#parts.rows.partitions.flatMap(({ current }) => nodesOf(current));
     return [...new Set([...this.members(), ...others])];
@@ -38,12 +38,15 @@ export class NodeHealthMonitor {
     return this.#watched().filter((node) => this.#parts.rows.node(node).state === "down");
   }
 
-  /** Whether the node failed its last probe only because it is full. It can still delete data then. */
+  /** Whether the node failed its last probe only because it is full. A full node can still delete data. */
   isFull(node: string): boolean {
     return this.#full.has(node);
   }
 
-  /** Also nodes that have left, while they still store data of a partition. Nobody waits for them if they are down. */
+  /**
+   * Returns the nodes to probe. This includes nodes that have left but still store data of a partition, although
+   * nothing waits for those if they are down.
+   */
   #watched(): readonly string[] {
     const former = this.#parts.rows.partitions.flatMap(({ leftovers }) => leftovers);
     return [...new Set([...this.serving(), ...former])];
@@ -62,16 +65,16 @@ export class NodeHealthMonitor {
     );
   }
 
-  /** The next `probe` asks the nodes, even if they have just answered. */
+  /** Forces the next `probe` to query the nodes, even if their last results are fresh. */
   distrust(): void {
     this.#probedAtMs = 0;
   }
 
-  /** Asks the nodes unless they have just answered. Returns whether one of them must be asked again soon. */
+  /** Probes the nodes unless their last results are fresh. Returns whether a node must be probed again soon. */
   async probe(freshMs = PROBE_EVERY_MS): Promise<boolean> {
     const isFresh = this.#parts.clock() - this.#probedAtMs < freshMs;
     if (this.#probing === null && isFresh && !this.isInDoubt()) return false;
-    // Two failures at the same moment must not count as two in a row.
+    // Concurrent callers share one probe, so that two simultaneous failures do not count as two in a row.
     this.#probing ??= this.#probe().finally(() => {
       this.#probing = null;
     });

@@ -2,10 +2,10 @@
  * @module
  * Decides the next step of one partition. No other module chooses configurations.
  *
- * It compares the current state with the wanted one, and is called again after each step. So elections, nodes that join,
- * leave or have lost their data, and interrupted changes need no code of their own.
+ * The planner compares the current state with the target state, and is called again after each step. Elections,
+ * interrupted changes, and nodes that join, leave or lose their data therefore need no dedicated code.
  *
- * Each configuration that it returns may follow the current one by the rules in `configuration.ts`.
+ * Every configuration that it returns is a valid successor of the current one under the rules in `configuration.ts`.
  */
 import {
   type Configuration,
@@ -17,13 +17,19 @@ import {
 export interface PartitionState {
   /** The published configuration, which Workers use. */
   readonly current: Configuration;
-  /** Nodes that got all data under the current epoch. Contains the leader when the copying is complete. */
+  /** Nodes that have received all data under the current epoch. Includes the leader once copying is complete. */
   readonly synced: readonly string[];
-  /** All data has been copied to the members under this epoch, so any two of them know all acknowledged writes. */
+  /**
+   * All data has been copied to the members under this epoch, so any two of them together have every acknowledged
+   * write.
+   */
   readonly hasMoved: boolean;
   /** Nodes may have promised a higher epoch than the current one. The partition then needs a new epoch to work. */
   readonly isFenced: boolean;
-  /** What a closed partition continues from if its nodes turn out to have their data after all (`node-addresses.ts`). */
+  /**
+   * The configuration from which a closed partition resumes if its nodes turn out to have their data after all
+   * (`node-addresses.ts`).
+   */
   readonly beforeLoss?: Configuration | undefined;
 }
 
@@ -49,14 +55,20 @@ export type Step =
   | { readonly kind: "copy"; readonly others: readonly string[] }
   /** Too few nodes are alive. Nothing can be done until they return. */
   | { readonly kind: "waiting" }
-  /** Fewer than two nodes still have their data. Only an operator can open the partition again. */
+  /** Fewer than two nodes still have their data. Only an operator can reopen the partition. */
   | { readonly kind: "lost" }
   | { readonly kind: "settled" };
 
-/** `lost`: the partition is closed. `recovery`: it is open again (`recovery.ts`, `node-addresses.ts`). */
+/**
+ * Why a configuration changes. `lost` closes the partition, and `recovery` reopens it (`recovery.ts`,
+ * `node-addresses.ts`).
+ */
 export type Reason = "election" | "repair" | "move" | "moved" | "balance" | "lost" | "recovery";
 
-/** Done first. `moved` is urgent because until then the partition needs a quorum of the old and the new nodes. */
+/**
+ * Changes that take priority over all others. `moved` is urgent because, until it is published, the partition needs a
+ * quorum of both the old and the new nodes.
+ */
 export const URGENT: ReadonlySet<Reason> = new Set([
   "election",
   "repair",
@@ -72,7 +84,8 @@ export function nextStep(state: PartitionState, target: Target, health: Health):
   if (step.kind !== "configure" || step.why === "lost") {
     return beforeLoss === undefined ? step : { kind: "lost" };
   }
-  // A node without its data may answer all the same, when it was admitted and the configuration was not published.
+  // An emptied node must not be a holder: it may still accept calls, if it was admitted under a configuration that was
+  // never published.
   const holders = step.next.holders.filter((node) => !health.isEmptied(node));
   const why = beforeLoss === undefined ? step.why : "recovery";
   return { kind: "configure", next: { ...step.next, holders }, why };
@@ -82,7 +95,7 @@ function nextWorking(state: PartitionState, target: Target, health: Health): Ste
   const step = nextChange(state, target, health);
   if (!state.isFenced || step.kind === "waiting" || step.kind === "lost") return step;
   if (step.kind === "configure" && URGENT.has(step.why)) return step;
-  // The partition does not work without a new epoch. Improvements come later, because they may take long.
+  // The partition is unavailable until it gets a new epoch. Non-urgent changes can be slow, so they come later.
   return { kind: "configure", next: state.current, why: "election" };
 }
 
@@ -120,8 +133,8 @@ function nextChange(state: PartitionState, target: Target, health: Health): Step
 }
 
 /**
- * Acknowledged writes may be lost, so nobody may use the partition until an operator has decided. With a single holder it
- * has no quorum, even if other nodes return with the data of an old backup.
+ * Closes a partition that may have lost acknowledged writes, so that it stays unused until an operator decides. With a
+ * single holder it has no quorum, even if other nodes return with data from an old backup.
  */
 function closing(current: Configuration, keepers: readonly string[]): Step {
   if (current.holders.length < QUORUM) return { kind: "lost" };
@@ -130,7 +143,7 @@ function closing(current: Configuration, keepers: readonly string[]): Step {
   return { kind: "configure", next, why: "lost" };
 }
 
-/** The next step towards the wanted nodes and leader, when all data is in place. */
+/** Returns the next step towards the target members and leader. Requires that all data has been copied. */
 function stepToTarget(
   current: Configuration,
   target: Target,

@@ -28,24 +28,30 @@ export interface Change {
 export interface Established {
   /** Partitions whose configuration may be published. */
   readonly ready: readonly number[];
-  /** Whether the node has promised the partition's new epoch, or was admitted in it. */
+  /** Whether the node has promised the partition's new epoch, or was admitted in that epoch. */
   readonly hasPromised: (node: string, partition: number) => boolean;
   /** Nodes that turned out to have lost the data of a partition. */
   readonly emptied: readonly { readonly partition: number; readonly node: string }[];
-  /** The highest epoch that a node has promised. If it is higher than that of the changes, they need a new one. */
+  /**
+   * The highest epoch that any node has promised. If it exceeds the epoch of the changes, they must be retried with a
+   * new epoch.
+   */
   readonly newestEpoch: number;
 }
 
 export interface EstablishParts {
   readonly nodes: RingMaintenance;
-  /** Nodes that already know a partition keep its data: another coordinator may have created the ring just now. */
+  /**
+   * If true, nodes that already have a partition keep its data, because another coordinator may have just created the
+   * ring.
+   */
   readonly isFounding?: boolean;
   readonly newId: () => string;
 }
 
-/** The node refuses an admission that arrives later. */
+/** How long an admission is valid. The node rejects it after this time. */
 const ADMISSION_MS = 2_000;
-/** Calls that empty one partition of a node. The next attempt continues. */
+/** Maximum number of calls to clear one partition on a node. The next attempt deletes the rest. */
 const FORGET_CALLS_MAX = 100;
 
 export async function prepareConfiguration(

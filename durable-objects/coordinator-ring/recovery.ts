@@ -1,10 +1,10 @@
 /**
  * @module
- * Opens partitions again that have lost their data on two nodes, after an operator has accepted the loss.
+ * Reopens partitions that have lost their data on two nodes, after an operator has accepted the loss.
  *
- * Two nodes become the holders: one that has kept its data, and one that was restored from a backup or is empty. Each key
- * continues with the newer of their two records, as after an election. With three holders, two old backups would outvote
- * the node that has kept its data.
+ * Two nodes become the holders: one that still has its data, and one that is empty or was restored from a backup. For
+ * each key, the newer of their two records wins, as after an election. With three holders, two old backups would
+ * outvote the node that still has its data.
  */
 import { REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import {
@@ -22,23 +22,26 @@ import type { PartitionRow, RoundParts } from "./round-context.ts";
 
 export interface Recovered {
   readonly kind: "recovered";
-  /** Partitions that work again. */
+  /** Number of partitions that were reopened. */
   readonly recovered: number;
-  /** Partitions that are still closed, because no node has data of them. */
+  /** Number of partitions that stay closed, because no node has any of their data. */
   readonly lost: number;
 }
 
-/** These nodes do not answer, and may have data that no other node has. Nothing was changed. */
+/** These nodes did not respond, and may have data that no other node has. Nothing was changed. */
 export interface Silent {
   readonly kind: "silent";
   readonly nodes: readonly string[];
 }
 
 type Parts = Pick<RoundParts, "ledger" | "nodes" | "newId" | "targetFor">;
-/** What each node knows of the lost partitions. */
+/** Each node's status of the lost partitions. */
 type NodeStatuses = ReadonlyMap<string, ReadonlyMap<number, NodePartitionStatus>>;
 
-/** @param configured the nodes in `REDIS_NODES`. Data on others is given up. */
+/**
+ * Reopens every lost partition for which a node still has data.
+ * @param configured the nodes in `REDIS_NODES`. Data on any other node is abandoned.
+ */
 export async function recover(
   parts: Parts,
   configured: readonly string[],
@@ -56,7 +59,7 @@ export async function recover(
   for (const { partition } of changes) {
     ledger.save({ ...ledger.row(partition), isFenced: true });
   }
-  // An empty node is admitted first, and then promises like the other one.
+  // An empty node is admitted in the first pass, and promises the epoch in the second.
   await prepareConfiguration(parts, changes);
   const promised = changes.map((change) => ({ ...change, newcomers: [] }));
   const { ready, newestEpoch } = await prepareConfiguration(parts, promised);
@@ -85,7 +88,7 @@ async function readStatuses(
   return statuses;
 }
 
-/** Nothing if no node has data of the partition. */
+/** Plans the change that reopens a partition. Returns an empty list if no node has any of its data. */
 function changeOf(
   { targetFor }: Parts,
   row: PartitionRow,
@@ -94,7 +97,7 @@ function changeOf(
   const { partition, current, emptied } = row;
   const toldBy = (node: string) => statuses.get(node)?.get(partition);
   const nodes = nodesOf(current).filter((node) => statuses.has(node));
-  // The node that has kept its data comes first, then the backup with the most recent epoch.
+  // The node that still has its data ranks first, followed by the backup with the most recent epoch.
   const rank = (node: string) => {
     const told = toldBy(node);
     if (told === undefined) return -1;
@@ -110,7 +113,7 @@ function changeOf(
   return [{ partition, next: { epoch, leader, holders, members }, newcomers }];
 }
 
-/** The rounds empty the third node, and copy the data to it. */
+/** Publishes the changes that are ready. Later rounds clear the third node and copy the data to it. */
 function publish({ ledger }: Parts, changes: readonly Change[], ready: readonly number[]): void {
   const published = changes.filter(({ partition, next }) => {
     return ready.includes(partition) && ledger.row(partition).current.epoch < next.epoch;
@@ -122,7 +125,7 @@ function publish({ ledger }: Parts, changes: readonly Change[], ready: readonly 
       ...newRow(partition, withPromises(next, next.members)),
       emptied: next.members.filter((node) => !next.holders.includes(node)),
       leftovers: former.filter((node) => !next.holders.includes(node)),
-      // Nobody knows whether there are deleted records.
+      // It is unknown whether the partition has tombstones, so a sweep is due immediately.
       sweepsAtMs: [0],
     });
   }

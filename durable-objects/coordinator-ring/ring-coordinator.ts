@@ -1,32 +1,34 @@
 /**
  * @module
- * The RingCoordinator object decides which nodes serve which partition. There is one for each deployment. The class only
- * connects storage, the alarm that runs the rounds, and RPC calls to `coordinator.ts`.
+ * The RingCoordinator object decides which nodes serve which partition. There is one for each deployment. The class
+ * only connects storage, the alarm that runs the rounds, and RPC calls to `coordinator.ts`.
  *
- * Requests do not wait for it while nothing changes. The protocol's code is in `shared/protocols/coordinator-ring/`.
+ * Requests do not wait for the coordinator while the ring is stable. The protocol's code is in
+ * `shared/protocols/coordinator-ring/`.
  *
  * Keys fall into 256 partitions. Each has a configuration, numbered by an epoch, which names three nodes and their
  * leader. The protocol is Multi-Paxos (Lamport, 2001) with one ballot per partition, a separate configuration master as
- * in Vertical Paxos (Lamport, Malkhi and Zhou, 2009), and joint quorums as in Raft (Ongaro and Ousterhout, 2014, section
- * 6).
+ * in Vertical Paxos (Lamport, Malkhi and Zhou, 2009), and joint quorums as in Raft (Ongaro and Ousterhout, 2014,
+ * section 6).
  *
  * - Writes. The leader checks the condition and orders the write. The Worker copies the record to both followers, and
  *   acknowledges it once one has stored it.
- * - Reads. The Worker queries the leader, and checks with a second node that there is no newer one. A lease would save
- *   that request, but every election would have to wait for it to expire.
+ * - Reads. The Worker queries the leader, and checks with a second node that there is no newer leader. A lease would
+ *   save that request, but every election would have to wait for it to expire.
  * - Elections. The coordinator asks the nodes to promise a higher epoch, after which they reject lower ones. Once two
- *   have promised, the old leader cannot complete a write, and the configuration is published. Before the new leader uses
- *   an older key, it fetches the newest record from a second node.
- * - Expiry. Whoever finds a value expired stores its deletion before reporting it, so a leader with a slow clock cannot
- *   resurrect it.
+ *   have promised, the old leader cannot complete a write, and the configuration is published. Before the new leader
+ *   uses an older key, it fetches the newest record from a second node.
+ * - Expiry. A call that finds an expired value stores a tombstone before it reports the key as missing, so a leader
+ *   with a slow clock cannot resurrect the value.
  * - Membership changes. While data is copied, a write needs two of the old nodes and two of the new ones.
- * - One empty node. It has forgotten its promises, so it rejects everything until the coordinator readmits and refills
+ * - One empty node. The node has lost its promises, so it rejects everything until the coordinator readmits and refills
  *   it.
  * - A replaced database. Each call names the last epoch that the node is known to have promised, and a database that
- *   has not promised it counts as empty (`configuration.ts`). So only one database acts as a node during a deploy.
- * - Two empty nodes. The coordinator closes the partition by publishing a configuration with a single holder. That has no
- *   quorum, so nobody reads stale data from a restored backup. An operator reopens it (`recovery.ts`), unless
- *   the nodes only had wrong addresses (`node-addresses.ts`).
+ *   has not promised it counts as empty (`configuration.ts`). As a result, only one database acts as a node during a
+ *   deploy.
+ * - Two empty nodes. The coordinator closes the partition by publishing a configuration with a single holder. A single
+ *   holder is no quorum, so stale data from a restored backup is never read. An operator reopens the partition
+ *   (`recovery.ts`), unless the nodes only had wrong addresses (`node-addresses.ts`).
  */
 import { DurableObject } from "cloudflare:workers";
 import { redisDatabases, storeNodes } from "../../shared/config/databases.ts";
@@ -54,11 +56,11 @@ import {
   viewsOf,
 } from "./ring-state.ts";
 
-/** The longest call to a node. Most calls have a shorter timeout of their own. */
+/** Deadline of a call to a node. Most calls have a shorter timeout of their own. */
 const CALL_MS = 20_000;
-/** Until the next round when one has thrown. The platform would repeat the alarm only a few times. */
+/** Delay until the next round after a round has thrown. The platform would retry the alarm only a few times. */
 const AFTER_BUG_MS = 5_000;
-/** The longest wait for nodes before an operator gets what is known of them. */
+/** Maximum time to wait for probes before an operator gets the last known node states. */
 const EXAMINED_MS = 700;
 const EXAMINE_AGAIN_MS = 100;
 
@@ -70,12 +72,12 @@ export interface RingMapText {
   readonly down: readonly string[];
 }
 
-/** A Worker of another version may send it, so its fields keep their names. */
+/** Workers of other versions also send this report, so its fields must keep their names. */
 export interface FailureReport {
   readonly partition: number;
   readonly node: string;
   readonly complaint: RingNews;
-  /** The key of a `deleted` record still exists for so long. */
+  /** For `deleted`: the time until the key expires. */
   readonly inMs?: number;
 }
 
@@ -108,11 +110,14 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
       clock,
       newId: () => crypto.randomUUID(),
     });
-    // A deploy has changed an address, which no Worker may have a reason to report.
+    // A deploy has changed an address. Workers may notice no failure, so the coordinator cannot wait for a report.
     if (this.#coordinator.isRoundDue()) void ctx.blockConcurrencyWhile(() => this.#wakeIn(0));
   }
 
-  /** Which nodes serve which partition. The first call creates the ring; call again until there is one. */
+  /**
+   * Returns which nodes serve which partition. The first call starts creating the ring, so retry until the map is not
+   * empty.
+   */
   async map(): Promise<RingMapText> {
     await this.#plan();
     const isReady = this.#rows.facts.phase === "ready";
@@ -122,7 +127,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     };
   }
 
-  /** Takes reports of a Worker. After a failure, a round starts at once and examines the nodes. */
+  /** Accepts reports from a Worker. A failure starts a round immediately, which probes the nodes. */
   async complain(reports: readonly FailureReport[]): Promise<void> {
     for (const { partition, node, complaint, inMs } of reports) {
       this.#coordinator.reported(partition, node, complaint, inMs);
@@ -141,7 +146,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     return this.#rows.partitions.filter(isLost).length;
   }
 
-  /** Null while there is no ring yet. */
+  /** Returns the nodes that serve a partition, or null if there is no ring yet. */
   async locate(partition: number): Promise<Location | null> {
     await this.#plan();
     const row = this.#rows.partitions[partition];
@@ -150,7 +155,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
       : locationOf(this.#rows, row);
   }
 
-  /** Null while there is no ring yet. Calls no node. */
+  /** Returns the leader and state of each partition without calling any node, or null if there is no ring yet. */
   async partitions(): Promise<PartitionViews | null> {
     await this.#plan();
     return this.#rows.facts.phase === "ready" ? viewsOf(this.#rows) : null;
@@ -174,13 +179,13 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
   }
 
   async discard(): Promise<string> {
-    // If the object stops while the nodes answer, the alarm continues the work.
+    // If the object crashes while it waits for the nodes, the alarm resumes the work.
     const alarm = this.ctx.storage.setAlarm(clock());
     const [operation] = await Promise.all([this.#coordinator.discard(), alarm]);
     return operation;
   }
 
-  /** Opens partitions again that have lost their data on two nodes, with what the nodes still have. */
+  /** Reopens partitions that have lost their data on two nodes, with the data that the nodes still have. */
   async recover(): Promise<Recovered | Refused> {
     const reply = await this.#coordinator.recover();
     await this.#plan();
@@ -192,7 +197,9 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     return this.#rows.operations.find(id);
   }
 
-  /** May run late or twice: every round starts from the stored rows. */
+  /**
+   * Runs one round. The alarm may fire late or twice, which is safe because every round starts from the stored rows.
+   */
   override async alarm(): Promise<void> {
     let delayMs: number | null = AFTER_BUG_MS;
     try {
@@ -210,12 +217,12 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     await Promise.race([examined(), sleep(EXAMINED_MS)]);
   }
 
-  /** Sets the alarm if something is left to do. An earlier instance may have left it, or the ring does not exist yet. */
+  /** Sets the alarm if work remains, such as work that a previous instance left or a ring that does not exist yet. */
   async #plan(): Promise<void> {
     await this.#wakeIn(this.#coordinator.restMs());
   }
 
-  /** Keeps an earlier alarm. Null sets none. */
+  /** Sets the alarm, unless an earlier one is already set or `delayMs` is null. */
   async #wakeIn(delayMs: number | null): Promise<void> {
     if (delayMs !== null) await wakeBy(this.ctx.storage, clock() + delayMs);
   }

@@ -1,8 +1,8 @@
 /**
  * @module
- * The coordinator's persistent state in SQLite. Its messages leave only after the rows are durable (output gates of
- * Durable Objects), so a restarted object knows at least what it has told the nodes. An instance that has been replaced
- * but still runs can store nothing, so it gets no new epoch, and nodes reject its old ones.
+ * The coordinator's persistent state in SQLite. The output gates of Durable Objects hold back outgoing messages until
+ * the rows are durable, so a restarted object has stored everything that it sent to the nodes. An instance that has
+ * been replaced but still runs cannot write, so it gets no new epoch, and the nodes reject its old epochs.
  */
 import type { Assignment } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { OperationTable } from "../admin-operations-table.ts";
@@ -31,9 +31,9 @@ export interface RingMetadata {
    * its data is being deleted.
    */
   readonly phase: "new" | "founding" | "clearing" | "ready";
-  /** All keys are to be deleted as soon as all nodes answer. */
+  /** An operator has requested that all keys be deleted, which happens as soon as all nodes respond. */
   readonly isUnwanted: boolean;
-  /** Since when the coordinator has had something to do that it could not do. Missing or null if there is nothing. */
+  /** Since when the coordinator's work has been blocked. Missing or null if it is not blocked. */
   readonly stuckSinceMs?: number | null;
   readonly assignment: Assignment;
 }
@@ -56,11 +56,11 @@ export type RingEvent = {
 };
 
 export interface NodeRow extends Watched {
-  /** The node's identity when it was last examined. Null when it had none. */
+  /** The node's identity at the last inspection, or null if the node must be inspected again. */
   readonly identity: string | null;
-  /** The URL under which it is configured. Missing until the ring exists, and in rows of earlier releases. */
+  /** The node's configured URL. Missing until the ring exists, and in rows written by earlier releases. */
   readonly url?: string | undefined;
-  /** The URL that it had before, if it had all its data there (`node-addresses.ts`). */
+  /** The node's previous URL, if it had all its data there (`node-addresses.ts`). */
   readonly intactAtUrl?: string | undefined;
 }
 
@@ -69,8 +69,8 @@ const NEW_NODE: NodeRow = { ...UNKNOWN, identity: null };
 type Stored = { row: string };
 
 /**
- * Rows that version 2 of the format has written do not tell whether there are records of deleted keys. It notes when it has
- * looked for some, which is 0 in rows of this version: so it looks soon after a rollback.
+ * A partition row as stored. Rows in format version 2 do not record whether the partition has tombstones, only the time
+ * of the last sweep (`sweptAtMs`). The current version writes 0 there, so that version 2 sweeps soon after a rollback.
  */
 type StoredPartition = Omit<PartitionRow, "sweepsAtMs"> &
   Partial<Pick<PartitionRow, "sweepsAtMs">> & {
@@ -79,7 +79,7 @@ type StoredPartition = Omit<PartitionRow, "sweepsAtMs"> &
   };
 
 function partitionRowOf({ sweptAtMs, ...stored }: StoredPartition): PartitionRow {
-  // Copying cannot continue where such a check has stopped: a node may lack keys that it has passed.
+  // Copying cannot resume from the cursor of a version 2 sweep, because a node may lack keys that the sweep has passed.
   const pass = stored.pass?.isSweep ? null : stored.pass;
   return { ...stored, pass, sweepsAtMs: (sweptAtMs === 0 && stored.sweepsAtMs) || [0] };
 }
@@ -116,7 +116,7 @@ export class RingRows {
     this.#sql.exec("INSERT OR REPLACE INTO facts VALUES ('ring', ?)", JSON.stringify(this.#facts));
   }
 
-  /** Returns since when the coordinator has been stuck; null if it is not. */
+  /** Records whether the coordinator is stuck. Returns the time since when it has been stuck, or null if it is not. */
   noteStuck(isStuck: boolean, nowMs: number): number | null {
     const { stuckSinceMs = null } = this.#facts;
     if (isStuck === (stuckSinceMs !== null)) return stuckSinceMs;
@@ -145,7 +145,10 @@ export class RingRows {
     return this.#nodes.get(id) ?? NEW_NODE;
   }
 
-  /** Does not store a change of the probe time alone: it changes every second, and each row costs money. */
+  /**
+   * Saves a node's row. Skips the write if only the probe times differ, because they change every second and each
+   * written row is billed.
+   */
   saveNode(id: string, row: NodeRow): void {
     const { lastProbeAt, probeMs } = row;
     const isKnown = JSON.stringify({ ...this.#nodes.get(id), lastProbeAt, probeMs });

@@ -35,12 +35,15 @@ export function locationOf(rows: RingRows, row: PartitionRow): Location {
   return { epoch, leader, inSync: syncedOf(rows, row), replicas: members };
 }
 
-/** Whether fewer than two nodes still have the data of the partition. Only an operator can open it again. */
+/** Whether fewer than two nodes still have the data of the partition. Only an operator can reopen it. */
 export function isLost({ current: { holders }, emptied }: PartitionRow): boolean {
   return holders.filter((node) => !emptied.includes(node)).length < QUORUM;
 }
 
-/** Nodes that have all data. One that was down after the last copying may have missed writes. */
+/**
+ * Returns the nodes that have all data. Excludes a node that has been down since the last copy, because it may have
+ * missed writes.
+ */
 export function syncedOf(rows: RingRows, { synced, syncedAtMs }: PartitionRow): readonly string[] {
   return synced.filter((node) => rows.node(node).sinceMs < syncedAtMs);
 }
@@ -52,18 +55,18 @@ function isIncomplete(rows: RingRows, row: PartitionRow): boolean {
 }
 
 export interface PartitionView {
-  /** Null while no node leads it. */
+  /** Null while the partition has no leader. */
   readonly leader: string | null;
   readonly state: "ok" | "degraded" | "no_leader" | "too_few_replicas" | "lost";
 }
 
 export interface PartitionViews {
   readonly epoch: number;
-  /** In the order of their numbers. */
+  /** Indexed by partition number. */
   readonly partitions: readonly PartitionView[];
 }
 
-/** Who leads each partition, as far as the coordinator knows: no node is asked. */
+/** Returns the leader and state of each partition from the stored rows, without querying any node. */
 export function viewsOf(rows: RingRows): PartitionViews {
   const partitions = rows.partitions.map((row) => viewOf(rows, row));
   return { epoch: rows.facts.epoch, partitions };
@@ -86,9 +89,9 @@ export interface RingState {
   readonly partitions: number;
   readonly virtualNodes: number;
   readonly nodes: readonly NodeState[];
-  /** Partitions that are closed, because fewer than two nodes have their data (`recovery.ts`). */
+  /** Number of partitions that are closed because fewer than two nodes have their data (`recovery.ts`). */
   readonly lost: number;
-  /** Partitions whose data is still being copied. */
+  /** Number of partitions whose data is still being copied. */
   readonly copying: number;
 }
 

@@ -11,11 +11,11 @@ export interface PartitionRow extends PartitionState {
   readonly partition: number;
   /** Nodes that have lost their data of this partition, and have not been admitted again. */
   readonly emptied: readonly string[];
-  /** How far the current copying is. */
+  /** Progress of the current copy pass. */
   readonly pass: Pass | null;
   /** When `synced` was last complete, by the coordinator's clock. */
   readonly syncedAtMs: number;
-  /** When its keys are to be checked, because nodes keep records of deleted ones (`tombstone-sweep.ts`). The earliest is first. */
+  /** When tombstone sweeps are due (`tombstone-sweep.ts`), earliest first. */
   readonly sweepsAtMs: readonly number[];
   /** Nodes that have missed a write since the copying began. */
   readonly missed: readonly string[];
@@ -24,23 +24,23 @@ export interface PartitionRow extends PartitionState {
 }
 
 interface Pass {
-  /** The last key that is done. Empty before the first page. */
+  /** The last key that was copied. Empty before the first page. */
   readonly after: string;
   readonly others: readonly string[];
 }
 
-/** How far the check of a partition is. Kept in memory: after a restart it begins again. */
+/** Progress of one partition's tombstone sweep. It is held in memory only, so a sweep starts over after a restart. */
 export interface Sweep {
   readonly epoch: number;
   readonly begunAtMs: number;
   /** The nodes whose marks remain to be read. */
   readonly nodes: readonly string[];
-  /** Into the marks of the first node. */
+  /** Cursor into the marks of the first of `nodes`. */
   readonly cursor: string | null;
   readonly backfill: Backfill | null;
-  /** The node whose backfill has finished last. */
+  /** The node whose backfill finished most recently. */
   readonly backfilled?: string;
-  /** When the next deleted record can be removed; null if there is none. */
+  /** When the next tombstone can be removed, or null if there is none. */
   readonly leftAtMs: number | null;
 }
 
@@ -56,9 +56,12 @@ export interface Ledger {
   rows(): readonly PartitionRow[];
   row(partition: number): PartitionRow;
   save(row: PartitionRow): void;
-  /** An epoch that was never used before. */
+  /** Allocates an epoch that has never been used. */
   nextEpoch(): number;
-  /** Whether nodes know an epoch that this coordinator has not used. Then its rows are outdated and must not be used. */
+  /**
+   * Whether an epoch seen on a node was issued by another coordinator. If so, this coordinator's rows are outdated and
+   * must not be used.
+   */
   isForeign(epoch: number): boolean;
   published(changes: readonly Published[]): void;
 }
@@ -77,13 +80,13 @@ export interface RoundParts extends CopyParts {
   readonly isAlive: (node: string) => boolean;
   /** The node is alive, or is down only because it is full. */
   readonly canDelete: (node: string) => boolean;
-  /** The nodes of `synced` that have not been down since. */
+  /** Returns the nodes in `row.synced` that have not been down since they were synced. */
   readonly syncedOf: (row: PartitionRow) => readonly string[];
   readonly pageKeys: number;
-  /** Workers report deleted records of a partition at most so often. */
+  /** Minimum interval between a Worker's reports of tombstones in one partition. */
   readonly deletedReportMs: number;
-  /** By partition. */
+  /** Sweeps in progress, by partition. */
   readonly sweeps: Map<number, Sweep>;
-  /** Whether the round may copy more. */
+  /** Whether the round has time left to copy more data. */
   readonly hasTime: () => boolean;
 }

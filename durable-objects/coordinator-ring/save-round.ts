@@ -2,7 +2,7 @@ import type { Clock } from "../../shared/kernel/time.ts";
 import type { RingRows } from "./ring-rows.ts";
 import type { Ledger, PartitionRow } from "./round-context.ts";
 
-/** Stores the changes of a round in the coordinator's rows. */
+/** Creates the ledger that stores a round's changes in the coordinator's rows. */
 export function ledgerOf(rows: RingRows, clock: Clock): Ledger {
   return {
     rows: () => rows.partitions,

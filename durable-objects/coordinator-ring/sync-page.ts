@@ -2,12 +2,12 @@
  * @module
  * Brings the nodes of a partition to the same state, one page of keys at a time.
  *
- * A record that a quorum has was acknowledged, and is copied to the nodes that lack it. Any other record from before this
- * epoch first gets a ballot of this epoch on the leader, and is copied from there. After the last page the leader knows
- * all acknowledged writes, and the others have the same data.
+ * A record that is stored on a quorum counts as acknowledged, and is copied to the nodes that lack it. Any other record
+ * from before this epoch first gets a ballot of this epoch on the leader, and is copied from there. After the last page
+ * the leader has all acknowledged writes, and the followers have the same data.
  *
- * Requires that the others have promised the epoch, so that their older records no longer change. A page may be retried
- * or left unfinished.
+ * Requires that the followers have promised the epoch, so that their older records no longer change. A page may be
+ * retried or left unfinished.
  */
 import type { Expired } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -39,16 +39,16 @@ import { onNodeClock } from "../../shared/protocols/coordinator-ring/protocol-co
 export interface CopyParts {
   readonly nodes: RingMaintenance;
   readonly clock: () => number;
-  /** Deleted records that are older are removed when all nodes know that they are deleted. */
+  /** Tombstones older than this are removed, once all nodes have recorded the deletion. */
   readonly collectAfterMs: number;
 }
 
 export interface Page {
   readonly partition: number;
   readonly configuration: Configuration;
-  /** The nodes to bring up to date. With the leader they are a quorum. */
+  /** The nodes to bring up to date. Together with the leader, they form a quorum. */
   readonly others: readonly string[];
-  /** Nodes that need not be read, because their digests say that they have the same as the leader, or nothing. */
+  /** Nodes that need not be read, because their digests show that they match the leader (`like`) or are empty. */
   readonly known: { readonly like: readonly string[]; readonly empty: readonly string[] };
 }
 
@@ -63,21 +63,24 @@ export interface Copied {
 }
 
 export interface Synced {
-  /** When the first of the remaining deleted or expiring records can be removed. Null if none is left. */
+  /** When the first remaining tombstone or expiring record can be removed. Null if none is left. */
   readonly leftAtMs: number | null;
   /** The keys whose record was removed from every node. */
   readonly removed: readonly RingKey[];
 }
 
 /**
- * A node refuses a copy that arrives later after it was read, because the record may have been deleted and removed
- * meanwhile. Less than the longest deadline, and enough for the slowest nodes.
+ * How long a copy is valid after its record was read. A node rejects it later, because the record may since have been
+ * deleted and its tombstone removed. Shorter than the longest deadline, but long enough for the slowest nodes.
  */
 const WRITE_MS = 8_000;
-/** Records with their values in one call. */
+/** Maximum number of full records, including values, in one call. */
 const RECORDS_MAX = 10;
 
-/** @throws UpstreamError if a node does not answer or refuses. The page must be repeated then. */
+/**
+ * Synchronizes one page of keys.
+ * @throws UpstreamError if a node fails to respond or rejects a call. The page must then be retried.
+ */
 export async function copyPage(parts: CopyParts, page: Page & PageRange): Promise<Copied> {
   const { after, limit } = page;
   const lists = await listOnAll(
@@ -105,7 +108,7 @@ export async function syncKeys(
   return await sync(parts, page, new Map(keys.map((key) => [indexMember(key), key])), lists);
 }
 
-/** One list per node, the leader's first. */
+/** Returns one list of records per node, starting with the leader's. */
 function listOnAll(
   { configuration: { leader }, others, known }: Page,
   list: (node: string) => Promise<readonly Listed[]>,
@@ -149,12 +152,12 @@ async function sync(
   };
 }
 
-/** The part of a call that says which partition, epoch and database it is meant for. */
+/** Builds the fields that address a call to a partition, epoch and database. */
 export function callTo({ partition, configuration }: Page, node: string): InPartition {
   return { partition, epoch: configuration.epoch, minEpoch: minEpochOf(configuration, node) };
 }
 
-/** Repeats a call when a node refuses it as expired because its clock is ahead. */
+/** Wraps the node calls so that they are retried when a node rejects them as expired because its clock is ahead. */
 function onTheirClocks({ nodes, clock }: CopyParts): RingMaintenance {
   const timely =
     <Reply extends { readonly kind: string }>(
@@ -177,7 +180,7 @@ interface Row {
   readonly entries: readonly (Listed | undefined)[];
 }
 
-/** All keys of the lists, up to the point that every list has reached. */
+/** Merges the keys of the lists, up to the last key that every list has reached. */
 function merged(lists: readonly (readonly Listed[])[], limit: number) {
   const ends = lists.filter((list) => list.length >= limit).map(lastMember);
   const next = ends.length === 0 ? null : ends.reduce((a, b) => (a < b ? a : b));
@@ -211,14 +214,17 @@ function isUneven(row: Row): boolean {
   return row.names.some((_, at) => compareBallots(ballotAt(row, at), ballotAt(row, 0)) !== 0);
 }
 
-/** Whether a node has an older record than the leader. It would take a late copy of a write from before the deletion. */
+/**
+ * Whether a node has an older record than the leader. Such a node would accept a late copy of a write from before the
+ * deletion.
+ */
 function hasOlder(row: Row): boolean {
   return row.entries.some(
     (entry) => entry !== undefined && compareBallots(entry.ballot, ballotAt(row, 0)) < 0,
   );
 }
 
-/** Since when the key does not exist, or from when on it will not. Null if that is not known. */
+/** Returns when the key was deleted or expires, or null if neither applies. */
 export function goneAtMs({ isDeleted, atMs, endsAtMs }: Mark): number | null {
   if (isDeleted) return atMs;
   return endsAtMs === undefined ? null : Math.max(atMs, endsAtMs);
@@ -233,17 +239,19 @@ function isGoneAnywhere({ entries }: Row): boolean {
 }
 
 function removableAtMs({ entries }: Row, nowMs: number): number {
-  // A node without the record has got it just now.
+  // A node that lacked the record has only just received it.
   return Math.max(...entries.map((entry) => (entry === undefined ? nowMs : dueAtMs(entry))));
 }
 
-/** When a deleted or expiring record is worth a sweep, before the allowance for late messages. */
+/** Returns when a tombstone or expiring record is worth sweeping, without the margin for late messages. */
 export function dueAtMs(entry: Mark): number {
   const goneMs = goneAtMs(entry) ?? entry.atMs;
   return Math.max(goneMs + waitMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
 }
 
-/** Whether the leader has ordered the record in this epoch, or a quorum has it and no node has a newer one. */
+/**
+ * Whether the leader has ordered the record in this epoch, or a quorum stores the record and no node has a newer one.
+ */
 function isAcknowledged(configuration: Configuration, row: Row): boolean {
   const own = ballotAt(row, 0);
   if (own.epoch === configuration.epoch) return true;
@@ -258,8 +266,8 @@ function isHeldAlike(configuration: Configuration, row: Row): boolean {
 }
 
 /**
- * The node with the record to keep. If a quorum has the leader's record, a newer one on another node was never
- * acknowledged. It is dropped, because the leader's record may have been read since.
+ * Chooses the node whose record wins. If a quorum has the leader's record, a newer record on another node was never
+ * acknowledged. The newer record is dropped, because the leader's record may have been read since.
  */
 function sourceOf(configuration: Configuration, row: Row): string {
   const [leader = ""] = row.names;
@@ -345,7 +353,10 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
   }
 }
 
-/** @throws UpstreamError if the node rejected the call. */
+/**
+ * Returns the reply of a successful call.
+ * @throws UpstreamError if the node rejected the call.
+ */
 export function accepted<Reply extends { readonly kind: string }>(
   reply: Reply | Refusal | Expired,
 ): Exclude<Reply, Refusal | Expired> {

@@ -1,7 +1,7 @@
 /**
  * @module
  * Copies data between the nodes of many partitions at once. Nodes with the same digest have the same data, so only
- * partitions with different digests are copied. One call to a node speaks for all its partitions.
+ * partitions with different digests are copied. A single call to a node covers all its partitions.
  */
 import { isBeyondPlan } from "../../shared/kernel/errors.ts";
 import {
@@ -18,21 +18,24 @@ import { type Copied, copyPage } from "./sync-page.ts";
 
 export interface Pass {
   readonly row: PartitionRow;
-  /** The nodes to bring up to date, without the leader. */
+  /** The nodes to bring up to date, excluding the leader. */
   readonly others: readonly string[];
 }
 
-/** Partitions in one round, and how many of them are copied at the same time. */
+/** Maximum number of partitions in one round, and how many of them are copied concurrently. */
 const PASSES_MAX = 128;
 const AT_ONCE = 3;
 
-/** The row of a partition after a Worker has reported that the node has missed a write. */
+/** Returns the partition's row, updated with a Worker's report that the node has missed a write. */
 export function withMissed(row: PartitionRow, node: string): PartitionRow {
   const synced = row.synced.filter((one) => one !== node);
   return { ...row, synced, missed: [...row.missed, node] };
 }
 
-/** Returns whether the next round should continue at once. It should not when too few nodes answer. */
+/**
+ * Copies data for one round. Returns whether the next round should follow immediately, which is not the case if too few
+ * nodes respond.
+ */
 export async function copyRound(parts: RoundParts, wanted: readonly Pass[]): Promise<boolean> {
   const begun = await promised(parts, wanted.slice(0, PASSES_MAX));
   for (const { row } of begun) {
@@ -48,12 +51,12 @@ export async function copyRound(parts: RoundParts, wanted: readonly Pass[]): Pro
     if (outcome === "done") copied.push(pass);
     if (outcome === "more") isCutShort = true;
   });
-  // A node may have lost its data while it was read, and then too little was copied.
+  // Check the promises again: a node may have lost its data while it was being read, which leaves the copy incomplete.
   const whole = await promised(parts, copied);
   return (await complete(parts, whole)) || isCutShort;
 }
 
-/** Works on a few partitions at the same time. */
+/** Runs `work` for each pass, with limited concurrency. */
 export async function sideBySide(
   passes: readonly Pass[],
   work: (pass: Pass) => Promise<void>,
@@ -65,7 +68,7 @@ export async function sideBySide(
   await Promise.all(Array.from({ length: AT_ONCE }, next));
 }
 
-/** The passes whose nodes have all promised to refuse older epochs. */
+/** Requests promises, and returns the passes whose nodes have all promised to reject older epochs. */
 async function promised({ nodes }: RoundParts, passes: readonly Pass[]): Promise<readonly Pass[]> {
   const refused = new Set<Pass>();
   const names = new Set(passes.flatMap(({ others }) => others));
@@ -84,7 +87,10 @@ async function promised({ nodes }: RoundParts, passes: readonly Pass[]): Promise
   return passes.filter((pass) => !refused.has(pass));
 }
 
-/** By node. Records of older epochs no longer change, so nodes with the same digest stay the same. */
+/**
+ * A partition's digest on each node. Records of older epochs no longer change, so nodes with the same digest stay
+ * identical.
+ */
 export type Digests = ReadonlyMap<string, string>;
 
 export async function digestsOf(
@@ -113,7 +119,7 @@ function isAlike(pass: Pass, digests: Digests = new Map()): boolean {
 
 const nodesIn = ({ row, others }: Pass) => [row.current.leader, ...others];
 
-/** Nodes that need not be read, because their digests tell what they have. */
+/** Returns the nodes that need not be read, because their digests show that they match the leader or are empty. */
 export function knownBy(
   { row, others }: Pass,
   digests: Digests = new Map(),
@@ -158,7 +164,7 @@ export function atSubrequestLimit(error: unknown): "limited" {
   throw error;
 }
 
-/** Returns whether any partition is complete. */
+/** Reports to the leaders that these passes have finished. Returns whether any partition became complete. */
 async function complete(
   { nodes, ledger, ...parts }: RoundParts,
   passes: readonly Pass[],
@@ -194,7 +200,9 @@ async function complete(
   return isAnyComplete;
 }
 
-/** Whether any two members know everything: at most one was missing, and that one is a holder. */
+/**
+ * Whether any two members together have every write: at most one member was not synced, and that member is a holder.
+ */
 function holdAll({ holders, members }: Configuration, synced: readonly string[]): boolean {
   const missing = members.filter((node) => !synced.includes(node));
   return (
@@ -202,7 +210,7 @@ function holdAll({ holders, members }: Configuration, synced: readonly string[])
   );
 }
 
-/** Whether the configuration and the state of its nodes are still the same. */
+/** Whether the partition's configuration and the state of its nodes are unchanged since `row` was read. */
 export function isCurrent({ ledger }: Pick<RoundParts, "ledger">, row: PartitionRow): boolean {
   const now = ledger.row(row.partition);
   return (

@@ -1,13 +1,15 @@
 /**
  * @module
- * Removes records of keys that were deleted or have expired, when all nodes of their partition know that.
+ * Removes the records of deleted or expired keys, once all nodes of their partition agree that the keys are gone.
  *
- * Workers report partitions with such records, each one at most once in `DELETED_REPORT_MS`. So the keys of a partition are
- * checked later than that, and late enough to remove what was deleted until then. Without a report nothing is checked.
+ * Workers report each partition with such records at most once per `DELETED_REPORT_MS`. A sweep is therefore scheduled
+ * after that interval, and late enough to remove everything that was deleted during it. Without a report, no sweep
+ * runs.
  *
- * A sweep reads the marks that each node keeps of such records (`marks.lua`), so its cost grows with the deletions, not
- * with the keys. It lists a node's keys only once, after an earlier release has written to the partition. Expired values
- * wait for a part of their lifetime: otherwise values that expire one after another would cause a sweep every few minutes.
+ * A sweep reads each node's index of such records (`marks.lua`), so its cost grows with the number of deletions, not of
+ * keys. It lists all of a node's keys only once, after an earlier release has written to the partition. Expired values
+ * are left for an extra fraction of their lifetime, because values that expire one after another would otherwise cause
+ * a sweep every few minutes.
  */
 import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
@@ -34,12 +36,15 @@ import {
   sideBySide,
 } from "./sync-partitions.ts";
 
-/** Partitions whose keys one round checks. */
+/** Maximum number of partitions that one round sweeps. */
 const SWEEPS_MAX = 16;
 
 export type SweepTimes = Pick<RoundParts, "collectAfterMs" | "deletedReportMs">;
 
-/** The row of a partition after a Worker has reported a record of a key that is deleted, or will not exist after `inMs`. */
+/**
+ * Returns the partition's row with a sweep scheduled, after a Worker has reported a key that was deleted or expires in
+ * `inMs`.
+ */
 export function withDeleted(
   row: PartitionRow,
   nowMs: number,
@@ -49,20 +54,22 @@ export function withDeleted(
   const wantedMs = roundedUp(nowMs + inMs + waitMs(inMs) + times.collectAfterMs, times);
   const atMs = Math.max(soonestMs, wantedMs);
   const { sweepsAtMs } = row;
-  // Each check finds out when the next one is needed. So this one is not needed if there is another one before it that
-  // is late enough for all that is not reported, and the later ones are superseded. One suffices for all that are due.
+  // Each sweep schedules its successor. The new sweep is therefore unnecessary if an earlier one is late enough to
+  // cover the unreported deletions. Otherwise it supersedes all later sweeps. Overdue sweeps collapse into one.
   if (sweepsAtMs.some((one) => one >= soonestMs && one <= atMs)) return row;
   const due = sweepsAtMs.filter((one) => one <= nowMs).slice(0, 1);
   const soon = sweepsAtMs.filter((one) => one > nowMs && one < atMs);
   return { ...row, sweepsAtMs: [...due, ...soon, atMs] };
 }
 
-/** Checks of many partitions happen at the same moments, so the coordinator wakes up once for all. */
+/** Rounds a sweep time up to a common interval, so that the coordinator wakes up once for many partitions. */
 function roundedUp(atMs: number, { deletedReportMs }: SweepTimes): number {
   return Math.ceil(atMs / deletedReportMs) * deletedReportMs;
 }
 
-/** When the keys of a settled partition are to be checked. Only possible while all its nodes are alive. */
+/**
+ * Returns when a settled partition is due for a sweep. Null if none is scheduled, or if one of its nodes is not alive.
+ */
 export function sweepAtMs(
   { isAlive }: Pick<RoundParts, "isAlive">,
   { current, sweepsAtMs }: PartitionRow,
@@ -70,7 +77,7 @@ export function sweepAtMs(
   return nodesOf(current).every(isAlive) ? (sweepsAtMs[0] ?? null) : null;
 }
 
-/** Checks the keys of settled partitions where it is time. Returns whether there was any. */
+/** Sweeps the settled partitions that are due. Returns whether any was due. */
 export async function sweepRound(
   parts: RoundParts,
   settled: readonly PartitionRow[],
@@ -129,7 +136,8 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
   const { nodes, clock, collectAfterMs, pageKeys } = parts;
   const { node, partition } = page;
   const { marks, cursor, unmarked } = await nodes.marks(node, partition, sweep.cursor);
-  // At most once per sweep: during a deploy, old isolates keep writing, and report their deletions for a later one.
+  // Backfill at most once per sweep: during a deploy, old isolates keep writing, and their reports schedule a later
+  // sweep.
   if (unmarked !== null && sweep.cursor === null && sweep.backfilled !== node) {
     return { ...sweep, backfill: { after: "", unmarked } };
   }
@@ -138,7 +146,7 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
   let { leftAtMs } = sweep;
   const due: RingKey[] = [];
   for (const mark of marks) {
-    // A node that has missed a deletion gets it now, with its fencing tokens.
+    // A node that has missed a deletion receives the tombstone now, including its fencing tokens.
     if (wasGoneBefore(mark, oldestMs) || (mark.isDeleted && isUneven)) due.push(mark.key);
     else leftAtMs = earliest(leftAtMs, dueAtMs(mark) + collectAfterMs);
   }
@@ -173,11 +181,13 @@ async function backfillMarks(
     : { ...sweep, backfill: { after: indexMember(last.key), unmarked } };
 }
 
-/** Deletes that were reported after the check has begun need another one. */
+/**
+ * Finishes a sweep and schedules the next. Deletions that were reported after this sweep started need another sweep.
+ */
 function end(parts: RoundParts, partition: number, { begunAtMs, leftAtMs }: Sweep): void {
   const row = parts.ledger.row(partition);
   const later = row.sweepsAtMs.filter((atMs) => atMs > begunAtMs);
-  // Never at once: it may be impossible to remove a record.
+  // Never sweep again immediately, because a record may be impossible to remove.
   const nextAtMs =
     leftAtMs === null ? null : roundedUp(Math.max(leftAtMs, parts.clock()) + 1, parts);
   const isPlanned = nextAtMs === null || later.some((atMs) => atMs <= nextAtMs);

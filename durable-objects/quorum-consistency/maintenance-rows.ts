@@ -7,28 +7,28 @@ import type { Recovery } from "../../shared/protocols/quorum-consistency/recover
 import { OperationTable } from "../admin-operations-table.ts";
 import { readRows, type Sql } from "../sql.ts";
 
-/** Gives all nodes their first votes. Stored before any of them votes. */
+/** The initial admission of all nodes as voters. Stored before any node votes. */
 export interface Founding {
   readonly epoch: string;
-  /** By node: the candidate that is admitted. */
+  /** The candidate ID to admit for each node. */
   readonly candidates: Readonly<Record<string, string>>;
 }
 
 export interface MaintenanceState {
-  /** The nodes have had data. If all are empty later, it was lost. */
+  /** Whether the nodes have been bootstrapped. If they are all empty afterwards, their data was lost. */
   readonly isFounded: boolean;
   readonly founding: Founding | null;
-  /** The stripe from which all records must still be compared; null when none need be. */
+  /** The stripe at which the full repair resumes, or null if no repair is pending. */
   readonly repairFrom: number | null;
-  /** Set while a node is getting its vote back. */
+  /** Set while a node is being recovered. */
   readonly recovery: Recovery | null;
-  /** When to remove what is left of deleted records; null when there are none. */
+  /** When to remove tombstones, or null if there are none. */
   readonly collectAtMs: number | null;
-  /** How many nodes have lost their data, if they are too many to be repaired; otherwise 0. */
+  /** Number of nodes that have lost their data, if too many have for an automatic repair. Otherwise 0. */
   readonly lostNodes: number;
-  /** Nodes that did not answer in the last round. Operations wait for them. */
+  /** Nodes that did not respond in the last round. Operations wait for them. */
   readonly awaited: readonly string[];
-  /** Since when something is wrong that no round could repair. */
+  /** Since when the rounds have been blocked by a problem that they cannot repair. */
   readonly blockedSinceMs: number | null;
   /** The URLs of the nodes in the last round. */
   readonly addresses: string;
@@ -37,7 +37,7 @@ export interface MaintenanceState {
 export interface Operation {
   readonly id: string;
   readonly kind: "replay" | "repair" | "bootstrap";
-  /** Empty for all nodes. */
+  /** Empty if the operation applies to all nodes. */
   readonly node: string;
   readonly state: "running" | "done" | "failed";
   readonly moved: number;
@@ -54,7 +54,7 @@ const NOTHING_YET: MaintenanceState = {
   founding: null,
   repairFrom: null,
   recovery: null,
-  // Nobody knows yet.
+  // It is not yet known whether there are tombstones, so a collection is due immediately.
   collectAtMs: 0,
   lostNodes: 0,
   awaited: [],

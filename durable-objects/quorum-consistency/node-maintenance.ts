@@ -2,19 +2,18 @@
  * @module
  * Maintains the three voting nodes. One round does what is due, in this order:
  *
- * 1. *Probe*: check whether each node still has its data. A database that was replaced and is configured again counts as
- *    empty, because it has missed writes.
- * 2. *Bootstrap* ("found"), once: give all nodes their first votes, only when all of them report that they are empty.
- *    Which candidates are admitted is stored first, so a node that loses its data in between is not mistaken for a new
- *    one.
+ * 1. *Probe*: check whether each node still has its data. A database that was replaced and is configured again counts
+ *    as empty, because it has missed writes.
+ * 2. *Bootstrap*, once: admit all nodes as voters, but only when all of them report that they are empty. The candidates
+ *    are stored first, so a node that loses its data in between is not mistaken for a new one.
  * 3. *Recover* a node that has lost its data (`recover-node.ts`). Both other nodes are needed. All records are compared
  *    after that.
  * 4. *Replay* hints to a node that was unavailable, and compare all records if an operator requested it or hints are
  *    missing (`repair.ts`).
  * 5. *Collect* tombstones (`collect-tombstones.ts`), until none are left.
  *
- * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state. On the Free plan,
- * the subrequest limit ends most rounds. That is no outage: the next round follows at once, with a new budget.
+ * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state. On the Free plan, the
+ * subrequest limit ends most rounds. This is not an outage: the next round follows at once, with a new budget.
  */
 import { later, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {
@@ -49,40 +48,40 @@ interface KeeperQuorum extends KeepingQuorum {
 
 export interface KeeperParts {
   readonly rows: MaintenanceRows;
-  /** Makes the voters for one round, with its deadline. */
+  /** Creates the quorum for one round, with that round's deadline. */
   readonly quorum: () => KeeperQuorum;
   readonly newId: () => string;
 }
 
 export interface Next {
-  /** When the next round is due; null when nothing is left to do. */
+  /** Milliseconds until the next round, or null if no work remains. */
   readonly inMs: number | null;
-  /** Something is wrong with a node that this round could not repair. */
+  /** A node has a problem that this round could not repair. */
   readonly isBlocked: boolean;
 }
 
-/** A node has missed a record, has lost its data, or responds again after an outage. */
+/** What a Worker observed: a node has missed a record, has lost its data, or is back after an outage. */
 export type News = "missed" | "empty" | "back";
 
 const AT_ONCE: Next = { inMs: 0, isBlocked: false };
 const BLOCKED: Next = { inMs: 500, isBlocked: true };
 /** The longest pause while a node stays unavailable. Each round costs a request to each node. */
 const BLOCKED_MS_MAX = 3_600_000;
-/** Stripes that are compared in one step. */
+/** Number of stripes that are compared in one step. */
 const STRIPES_AT_ONCE = 4;
 /**
- * A round starts no further steps after this time, so that it stays within its deadline and the platform's limit of
- * calls.
+ * A round starts no further steps after this time, so that it stays within its deadline and the platform's subrequest
+ * limit.
  */
 const STEPS_MS = 500;
 
 export class NodeMaintenance {
   readonly #parts: KeeperParts;
-  /** How often `deleted` was called. */
+  /** Number of calls to `deleted`. */
   #deletions = 0;
   /** Progress within the current group of stripes, which may need more requests than one round has. */
   #scan: { readonly step: string; readonly progress: RepairProgress } | null = null;
-  /** A hint that the last round removed and had no request left for. */
+  /** A hint that the last round removed but could not replay, because it ran out of subrequests. */
   #interruptedHint: { readonly node: string; readonly name: string } | null = null;
   /** The next stripe to clear. Not stored, because the node may be another database after a restart. */
   #clearing: { readonly node: string; stripe: number } | null = null;
@@ -106,7 +105,7 @@ export class NodeMaintenance {
     return id;
   }
 
-  /** An operation; its `detail` names the nodes that it waits for. */
+  /** Returns an operation. If it is waiting for nodes, its `detail` names them. */
   operation(id: string): Operation | null {
     const { rows } = this.#parts;
     const { awaited } = rows.facts;
@@ -115,7 +114,7 @@ export class NodeMaintenance {
     return { ...operation, detail: `Waiting for ${awaited.join(" and ")} to respond.` };
   }
 
-  /** Does what is due. */
+  /** Runs the maintenance steps that are due. */
   async round(): Promise<Next> {
     try {
       return await this.#round();
@@ -128,16 +127,17 @@ export class NodeMaintenance {
   async #round(): Promise<Next> {
     const { rows } = this.#parts;
     const quorum = this.#parts.quorum();
-    // REDIS_NODES is wrong. An operation without nodes would seem to succeed.
+    // REDIS_NODES is misconfigured. An operation without nodes would appear to succeed.
     if (quorum.voters.length < VOTERS) return BLOCKED;
     const standings = await standingsOf(quorum.voters);
     const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
     if (awaited.join() !== rows.facts.awaited.join()) rows.note({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
-    // Not while a node is unavailable: the others would lose their data, and could not be bootstrapped again.
+    // Do not delete all keys while a node is unavailable: the others would lose their data, and could not be
+    // bootstrapped again.
     if (bootstrap !== undefined) {
       if (awaited.length > 0) return BLOCKED;
-      // A node that votes in between was restored from a backup, and has its records again.
+      // A node that is voting at this point may have been restored from a backup, so the deletion starts over.
       const moved = standings.includes("voting") ? 0 : bootstrap.moved;
       return await this.#discard(quorum, { ...bootstrap, moved, total: STRIPES });
     }
@@ -160,7 +160,7 @@ export class NodeMaintenance {
     return await this.#catchUp(quorum, voting);
   }
 
-  /** Whether no round is needed at once, because the next one is planned for the same reason. */
+  /** Whether the next scheduled round already covers this event, so that no immediate round is needed. */
   isKnown(what: News): boolean {
     const { blockedSinceMs, lostNodes, awaited } = this.#parts.rows.facts;
     if (what === "empty") return lostNodes > 0;
@@ -168,8 +168,8 @@ export class NodeMaintenance {
   }
 
   /**
-   * How long to wait after a round; null when nothing is left to do. While something is wrong, it is a quarter of the time
-   * for which it has been.
+   * Returns the delay after a round, or null if no work remains. While the rounds are blocked, the delay is a quarter
+   * of the time for which they have been blocked.
    */
   pauseMs({ inMs, isBlocked }: Next, nowMs: number): number | null {
     const { rows } = this.#parts;
@@ -180,7 +180,7 @@ export class NodeMaintenance {
     return Math.min(BLOCKED_MS_MAX, Math.max(inMs, (nowMs - blockedSinceMs) / 4));
   }
 
-  /** Gives all nodes their first votes. Stores the candidates before any of them votes. */
+  /** Admits all nodes as voters for the first time. Stores the candidates before any node votes. */
   async #found(quorum: KeeperQuorum): Promise<boolean> {
     const { rows, newId } = this.#parts;
     const { clock, random } = quorum.attempts;
@@ -201,7 +201,7 @@ export class NodeMaintenance {
     return true;
   }
 
-  /** Gives a node its vote back. Stores each step. */
+  /** Recovers a node and readmits it as a voter, persisting each step. */
   async #recover(quorum: KeeperQuorum, lost: KeptNode): Promise<Next> {
     const { rows, newId } = this.#parts;
     const { clock } = quorum.attempts;
@@ -222,8 +222,8 @@ export class NodeMaintenance {
   }
 
   /**
-   * Deletes what a replaced database still holds, because keys that were deleted since would come back. Every node is
-   * cleared before its recovery: one whose clearing was interrupted looks empty too. False if time ran out.
+   * Deletes what a replaced database still holds, because it would resurrect keys that were deleted since. Every node
+   * is cleared before its recovery, because a partly cleared node also looks empty. Returns false if time ran out.
    */
   async #clear(node: KeptNode, hasTime: () => boolean): Promise<boolean> {
     if (this.#clearing?.node !== node.id) {
@@ -276,7 +276,7 @@ export class NodeMaintenance {
     if (isRepairing) return AT_ONCE;
     if (isAllReplayed) return await this.#collect(quorum);
     if (movedInAll > 0) return AT_ONCE;
-    // A node may respond and yet take no record, because it is full. Collecting may be what frees its space.
+    // A full node responds but accepts no records. Collecting tombstones may free its space.
     return (await this.#collect(quorum)).inMs === 0 ? AT_ONCE : BLOCKED;
   }
 
@@ -298,7 +298,9 @@ export class NodeMaintenance {
     return this.#scan.progress;
   }
 
-  /** A record was deleted, or expires. What is left of it is removed in `inMs`, or earlier together with others. */
+  /**
+   * Schedules the removal of a deleted or expiring record in `inMs`. An earlier scheduled collection takes precedence.
+   */
   deleted(inMs: number, nowMs: number): void {
     const { rows } = this.#parts;
     const dueMs = rows.facts.collectAtMs;
@@ -307,7 +309,7 @@ export class NodeMaintenance {
     if (dueMs === null || dueMs > atMs) rows.note({ collectAtMs: atMs });
   }
 
-  /** Removes what is left of deleted records if it is time to, and tells when to come back for the rest. */
+  /** Removes tombstones if a collection is due, and returns when the next collection is due. */
   async #collect(quorum: KeeperQuorum): Promise<Next> {
     const { rows } = this.#parts;
     const { clock } = quorum.attempts;
@@ -315,7 +317,7 @@ export class NodeMaintenance {
     if (dueMs !== null && dueMs <= clock()) {
       const deletions = this.#deletions;
       const { nextInMs } = await collect(quorum);
-      // At 0, more are due than fit into one round: continue without a pause.
+      // 0 means that more tombstones are due than fit into one round, so continue without a pause.
       let pauseMs = nextInMs ? Math.max(nextInMs, COLLECT_AFTER_MS) : nextInMs;
       // Another record was deleted meanwhile.
       if (this.#deletions > deletions)
@@ -328,8 +330,8 @@ export class NodeMaintenance {
   }
 
   /**
-   * Compares the next stripes: for an operator's operation first, then for the keeper itself. False when there is
-   * nothing to compare.
+   * Repairs the next group of stripes. An operator's repair takes priority over the keeper's own. Returns false if
+   * there is nothing to repair.
    */
   async #repair(quorum: KeeperQuorum): Promise<boolean> {
     const { rows } = this.#parts;
@@ -355,13 +357,13 @@ export class NodeMaintenance {
     return true;
   }
 
-  /** Deletes all records, from the stripe `moved` on. Stores each step. */
+  /** Deletes all records, starting at stripe `operation.moved` and persisting each step. */
   async #discard(quorum: KeeperQuorum, operation: Operation): Promise<Next> {
     const { rows } = this.#parts;
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
     rows.operations.save(operation);
-    // First all votes are taken away: two nodes that still vote would acknowledge writes that are deleted next.
+    // Revoke all votes first: two nodes that still vote would acknowledge writes that are about to be deleted.
     for (const node of quorum.voters) await node.resign();
     for (let stripe = operation.moved; stripe < STRIPES; stripe += 1) {
       if (stripe > operation.moved && clock() >= untilMs) return AT_ONCE;
@@ -385,7 +387,7 @@ export class NodeMaintenance {
   }
 }
 
-/** Null for a node that does not respond. */
+/** Probes the voters. The result is null for a node that does not respond. */
 async function standingsOf(voters: readonly KeptNode[]): Promise<(Standing["kind"] | null)[]> {
   const probes = await Promise.all(
     voters.map(async (node) => ({ id: node.id, probed: await node.look().catch(() => null) })),

@@ -1,11 +1,12 @@
 /**
  * @module
- * The Durable Object `QuorumKeeper`, one for each instance. The class is a shell around `node-maintenance.ts`, and sets an
- * alarm while there is something to do.
+ * The Durable Object `QuorumKeeper`, one for each instance. The class is a shell around `node-maintenance.ts`, and sets
+ * an alarm while there is something to do.
  *
- * Reads and writes never pass through it, and continue without it. It sleeps until a Worker finds a node that needs help,
- * deletes a key, or writes one that expires. If it loses its storage, it accepts the nodes as they are. If two nodes have
- * lost their data, it waits for an operator, because nobody can tell which writes were acknowledged.
+ * Reads and writes never pass through this object, and continue without it. It sleeps until a Worker finds a node that
+ * needs help, deletes a key, or writes one that expires. If it loses its storage, it accepts the nodes as they are. If
+ * two nodes have lost their data, it waits for an operator, because there is no way to determine which writes were
+ * acknowledged.
  */
 import { DurableObject } from "cloudflare:workers";
 import { redisDatabases, storeNodes } from "../../shared/config/databases.ts";
@@ -23,10 +24,10 @@ import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
 import { type News, type Next, NodeMaintenance } from "./node-maintenance.ts";
 
 const ROUND_MS = 20_000;
-/** How long a node may take to answer. No caller waits for it. */
+/** Timeout of a call to a node. It can be generous, because no caller is waiting. */
 const NODE_MS = 1_000;
 const RETRY: Next = { inMs: 500, isBlocked: true };
-/** When to try again after an alarm that never ended. */
+/** Delay until the next round if an alarm handler never finishes. */
 const WATCHDOG_MS = 60_000;
 
 const clock = () => Date.now();
@@ -37,7 +38,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;
   readonly #keeper: NodeMaintenance;
   readonly #addresses: string;
-  /** While a round runs: the time for which the next one was requested. Null while none runs. */
+  /** The time for which the next round was requested during the running round. Null while no round is running. */
   #askedForMs: number | null = null;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
@@ -66,14 +67,16 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     });
     const urls = new Map(redisDatabases(config).map(({ name, url }) => [name, url]));
     this.#addresses = nodes.map(({ id, database }) => `${id}=${urls.get(database)}`).join(" ");
-    // A deploy may have corrected what the keeper is backing off from, or brought back a replaced database.
+    // A deploy may have fixed the problem that the keeper is backing off from, or brought back a replaced database.
     const { isFounded, addresses } = this.#rows.facts;
     if (isFounded && addresses !== this.#addresses) {
       void ctx.blockConcurrencyWhile(() => this.#wake(0));
     }
   }
 
-  /** A record was deleted, or expires. What is left of it is removed in `inMs`, or earlier together with others. */
+  /**
+   * Schedules the removal of a deleted or expiring record in `inMs`. An earlier scheduled collection takes precedence.
+   */
   async attend(inMs: number): Promise<void> {
     this.#keeper.deleted(inMs, clock());
     await this.#wake(inMs);
@@ -89,7 +92,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     await wakeBy(this.ctx.storage, atMs);
   }
 
-  /** A Worker found a node that may need help. Changes nothing if that is known. */
+  /** Called when a Worker finds a node that may need repair. Starts a round, unless the problem is already known. */
   async notice(what: News): Promise<void> {
     if (!this.#keeper.isKnown(what)) await this.#wake(0);
   }
@@ -104,7 +107,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     return this.#keeper.operation(id);
   }
 
-  /** How many nodes have lost their data, if only an operator can help; otherwise 0. */
+  /** Returns the number of nodes that have lost their data, if an operator must intervene. Otherwise 0. */
   async lost(): Promise<number> {
     return this.#rows.facts.lostNodes;
   }

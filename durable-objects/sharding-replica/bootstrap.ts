@@ -18,7 +18,7 @@ export interface Beginners {
   readonly storeAt: (database: string, shard: string) => ShardStore;
 }
 
-/** Assigns the slots. Returns false when the marks on the shards show a loss that nobody has accepted. */
+/** Assigns the slots. Returns false if the marks on the shards show a loss that no operator has accepted. */
 export async function begin(beginners: Beginners, isLossAccepted: boolean): Promise<boolean> {
   const { rows, shards, storeAt } = beginners;
   if (!rows.isBegun()) {
@@ -51,7 +51,7 @@ export function addShard(rows: DirectoryRows, id: string): void {
   rows.saveShard({ id, position, incarnation: rows.nextEpoch(), promoted: "", isDown: 0 });
 }
 
-/** Tells each shard which slots it owns, with one call for all slots of the same epoch. Safe to repeat. */
+/** Marks each shard's slots as owned, with one call per shard and epoch. Idempotent. */
 async function tellShards({ storeOf }: Beginners, owners: readonly OwnerRow[]): Promise<void> {
   const groups = new Map<string, { shard: string; since: number; slots: number[] }>();
   for (const { slot, shard, since } of owners) {
@@ -68,9 +68,9 @@ async function tellShards({ storeOf }: Beginners, owners: readonly OwnerRow[]): 
 }
 
 /**
- * Serves slots again that their shard has lost. A slot that had just moved there gets its data back from its source, if
- * the source still has it. A database that was replaced and is configured again continues with its old data. The
- * others start empty. Returns how many are empty.
+ * Resumes serving slots that their shard has lost. A slot that had just moved there returns to its source, if the
+ * source still has the data. A database that was replaced and is configured again resumes with its old data. All other
+ * slots start empty. Returns the number of empty slots.
  */
 export async function acceptLoss(beginners: Beginners): Promise<number> {
   const { rows, storeOf } = beginners;
@@ -85,7 +85,8 @@ export async function acceptLoss(beginners: Beginners): Promise<number> {
       return found?.state === "own" && found.epoch < since ? [slot] : [];
     });
     if (missing.length + stale.length === 0) continue;
-    // Taken before the epoch of the marks: a directory that is rebuilt from the marks must not reuse this number.
+    // Allocated before the epoch of the marks, because a directory that is rebuilt from the marks must not reuse this
+    // number.
     const incarnation = rows.nextEpoch();
     const empty = await withoutSource(beginners, shard.id, missing);
     const slots = [...empty, ...stale];
@@ -100,7 +101,10 @@ export async function acceptLoss(beginners: Beginners): Promise<number> {
   return lost;
 }
 
-/** Gives slots that had just moved to the shard back to their sources. Returns the other slots. */
+/**
+ * Gives slots that had just moved to the shard back to their sources. Returns the remaining slots, which have no
+ * source.
+ */
 async function withoutSource(
   beginners: Beginners,
   shard: string,

@@ -1,15 +1,15 @@
 /**
  * @module
- * Hands copied slots to their new owner. For this short time no shard accepts their writes:
+ * Hands copied slots over to their new owner. During these two short steps, no shard accepts writes to them:
  *
- *     fence      the source rejects writes; the last changes are copied; the digests must be equal
- *     hand over  the target gets the mark `own`; the map names it
+ * - *Fence.* The source rejects writes, the last changes are copied, and the digests must match.
+ * - *Hand over.* The target gets the mark `own`, and the map names it as the owner.
  *
  * Invariants:
  *
- * 1. No two shards accept writes of a slot. The target becomes the owner only after the source is fenced. The source
- *    becomes the owner again only if the target cannot become it any more (`disown`), or if no map names the target (a
- *    rollback).
+ * 1. No two shards accept writes to the same slot. The target becomes the owner only after the source is fenced. The
+ *    source regains ownership only if the target can no longer become the owner (`disown`), or if no map names the
+ *    target (a rollback).
  * 2. If the target does not respond, the source accepts writes again, unless the target may already own the slot.
  */
 import {
@@ -27,12 +27,12 @@ import {
 import { mark } from "./redis/migration-scripts.ts";
 import type { Move } from "./rows.ts";
 
-/** Moves the ownership of slots. This is the only step in which no shard takes their writes. */
+/** Transfers the ownership of slots. This is the only step during which no shard accepts writes to them. */
 export async function cutOver(movers: Movers, lot: Lot): Promise<void> {
   const { rows, clock, storeOf } = movers;
   const { slots, source } = lot;
   const steps = new Set(movesOf(rows, slots).map(({ step }) => step));
-  // This catches up before the pause, and finds out before the pause if a shard does not answer.
+  // Catch up before writes are paused. This also detects an unresponsive shard before the pause.
   if (steps.has("verified")) {
     await copy(movers, lot);
     await prune(movers, { ...lot, slots: await unlikeOf(movers, lot) });
@@ -55,7 +55,7 @@ async function handOver(movers: Movers, lot: Lot, epoch: number): Promise<void> 
   const unlike = await unlikeWhenFenced(movers, lot);
   change(rows, slots, () => ({ step: "handing_over" }));
   const whole = slots.filter((slot) => !unlike.has(slot));
-  // The fence has raised it to the time on the source.
+  // Fencing has raised the cursor to the source's current time.
   const reached = Math.max(0, ...movesOf(rows, whole).map(({ cursor }) => cursor));
   const own = { epoch, state: "own", after: ["importing"], reached } as const;
   const inTheWay = whole.length === 0 ? unlike : await mark(storeOf(target), whole, own);
@@ -70,8 +70,8 @@ async function handOver(movers: Movers, lot: Lot, epoch: number): Promise<void> 
 }
 
 /**
- * Copies the last changes of fenced slots and returns those that still differ. If the target does not answer, the
- * source takes writes again, unless the target may already own the slots.
+ * Copies the last changes of fenced slots and returns those that still differ. If the target does not respond, the
+ * source accepts writes again, unless the target may already own the slots.
  */
 async function unlikeWhenFenced(movers: Movers, lot: Lot): Promise<ReadonlySet<number>> {
   try {
@@ -86,7 +86,7 @@ async function unlikeWhenFenced(movers: Movers, lot: Lot): Promise<ReadonlySet<n
   }
 }
 
-/** Lets the source take writes again. Requires that the target cannot become the owner. */
+/** Lets the source accept writes again. Requires that the target can no longer become the owner. */
 export async function giveBack({ rows, storeOf }: Movers, { source, slots }: Lot): Promise<void> {
   const since = rows.nextEpoch();
   const own = { epoch: since, state: "own", after: ["own", "fenced"] } as const;
@@ -128,7 +128,10 @@ export async function takeBack(
   return [...refused.keys()];
 }
 
-/** Makes sure that the target cannot become the owner through this move. `switched`: it already is the owner. */
+/**
+ * Ensures that this move can no longer make the target the owner. Returns `switched` if the target already is the
+ * owner.
+ */
 export async function disown(
   movers: Movers,
   { slot, target }: Move,
