@@ -20,31 +20,31 @@ import type { PartitionRow } from "./round-context.ts";
 /** For each node that responded, its status of each requested partition, in request order. */
 export type NodeStatuses = ReadonlyMap<string, readonly (NodePartitionStatus | null)[]>;
 
-export type Beginning =
+export type BootstrapPlan =
   /** No node has any ring data. */
   | { readonly kind: "create" }
   | { readonly kind: "recover"; readonly rows: readonly PartitionRow[]; readonly epoch: number }
   /** Too few nodes responded to decide. */
   | { readonly kind: "waiting"; readonly silent: readonly string[] };
 
-export function beginningOf(
+export function planBootstrap(
   statuses: NodeStatuses,
   {
     nodes,
     partitions,
   }: { readonly nodes: readonly string[]; readonly partitions: readonly number[] },
-): Beginning {
+): BootstrapPlan {
   const silent = nodes.filter((node) => !statuses.has(node));
-  const told = [...statuses.values()].flat().filter((one) => one !== null);
-  if (told.length === 0)
+  const reported = [...statuses.values()].flat().filter((status) => status !== null);
+  if (reported.length === 0)
     return silent.length === 0 ? { kind: "create" } : { kind: "waiting", silent };
   const rows: PartitionRow[] = [];
   for (const [at, partition] of partitions.entries()) {
-    const newest = newestOf(statuses, at);
+    const newest = newestConfiguration(statuses, at);
     if (newest === null) return { kind: "waiting", silent };
-    const knows = (node: string) => (statuses.get(node)?.[at] ?? null) !== null;
-    const emptied = [...statuses.keys()].filter((node) => !knows(node));
-    if (silent.length > 0 && !hasQuorum(newest, knows)) {
+    const hasPartition = (node: string) => (statuses.get(node)?.[at] ?? null) !== null;
+    const emptied = [...statuses.keys()].filter((node) => !hasPartition(node));
+    if (silent.length > 0 && !hasQuorum(newest, hasPartition)) {
       return { kind: "waiting", silent };
     }
     const hasPromised = (node: string) => statuses.get(node)?.[at]?.promised === newest.epoch;
@@ -56,14 +56,14 @@ export function beginningOf(
     const current = withPromises(newest, [...statuses.keys()].filter(hasPromised));
     rows.push({ ...newRow(partition, current), isFenced, emptied, sweepsAtMs: [0] });
   }
-  return { kind: "recover", rows, epoch: Math.max(...told.map(({ promised }) => promised)) };
+  return { kind: "recover", rows, epoch: Math.max(...reported.map(({ promised }) => promised)) };
 }
 
 /** Returns the newest configuration of a partition that any node has stored, or null if there is none. */
-export function newestOf(statuses: NodeStatuses, at: number): Configuration | null {
+export function newestConfiguration(statuses: NodeStatuses, at: number): Configuration | null {
   let newest: Configuration | null = null;
-  for (const told of statuses.values()) {
-    const known = told[at] ?? null;
+  for (const reported of statuses.values()) {
+    const known = reported[at] ?? null;
     if (known === null) continue;
     const configuration = parseConfiguration(known.text);
     if (newest === null || configuration.epoch > newest.epoch) newest = configuration;

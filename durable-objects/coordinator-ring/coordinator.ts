@@ -30,26 +30,26 @@ import {
 } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { REPEATS_KEPT_MS } from "../../shared/protocols/records/write-conditions.ts";
 import { steadyAtMs } from "./failure-detector.ts";
-import { begin, type CoordinatorParts, end } from "./lifecycle.ts";
-import { leftAfter, runRound } from "./maintenance-round.ts";
+import { bootstrapRing, type CoordinatorParts, endRing } from "./lifecycle.ts";
+import { remainingWork, runRound } from "./maintenance-round.ts";
 import {
-  type Begun,
   notStarted,
-  progressOf,
-  type Refused,
+  type Rejection,
   type RingMembers,
-  refuseJoin,
-  refuseLeave,
-  refuseRecovery,
+  rejectRecovery,
+  type StartResult,
+  validateJoin,
+  validateLeave,
+  withProgress,
 } from "./membership-changes.ts";
 import { nextWakeupMs } from "./next-wakeup.ts";
-import { isReturning, noteAddresses, reinstateNodes } from "./node-addresses.ts";
-import { faultOf } from "./node-calls.ts";
+import { isReturning, recordAddresses, reinstateNodes } from "./node-addresses.ts";
+import { failureMessage } from "./node-calls.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
-import { type Recovered, recover, type Silent } from "./recovery.ts";
-import { syncedOf } from "./ring-state.ts";
+import { type Recovered, recover, type UnresponsiveNodes } from "./recovery.ts";
+import { syncedNodes } from "./ring-state.ts";
 import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
-import { ledgerOf } from "./save-round.ts";
+import { createLedger } from "./save-round.ts";
 import { withMissed } from "./sync-partitions.ts";
 import { withDeleted } from "./tombstone-sweep.ts";
 
@@ -57,7 +57,7 @@ const PROBE_SUSPECT_MS = 100;
 /** Delay between attempts to create a ring. */
 const RETRY_MS = 1_000;
 /** Maximum age of the node states that are shown to an operator. */
-const KNOWN_MS = 5_000;
+const NODE_STATE_MAX_AGE_MS = 5_000;
 /** How long one round may copy data before the nodes are probed again. */
 const ROUND_MS = 500;
 const PAGE_KEYS = 200;
@@ -66,62 +66,62 @@ const PAGE_KEYS = 200;
  * margins for the longest deadline, late messages and clock skew.
  */
 const COLLECT_AFTER_MS = REPEATS_KEPT_MS + 10_000 + 1_000 + 10_000;
-const NOTHING_LEFT = { nodes: [], sweepsAtMs: [], isUsed: false };
+const NO_WORK = { nodes: [], sweepsAtMs: [], isUsed: false };
 const SWEEP_TIMES = { collectAfterMs: COLLECT_AFTER_MS, deletedReportMs: DELETED_REPORT_MS };
 
 export class Coordinator {
   readonly #parts: CoordinatorParts;
-  readonly #watch: NodeHealthMonitor;
+  readonly #health: NodeHealthMonitor;
   readonly #sweeps = new Map<number, Sweep>();
   /** When the last attempt to bootstrap the ring started. */
   #triedAtMs = 0;
   /** Delay until the next round, if the last round or a later event needs one soon. Otherwise null. */
-  #soonMs: number | null = null;
+  #nextRoundInMs: number | null = null;
   /** The revision of the rows for which the next round is planned. */
   #plannedRevision: number | null = null;
   #ending: Promise<void> | null = null;
-  #recovering: Promise<Recovered | Silent> | null = null;
+  #recovering: Promise<Recovered | UnresponsiveNodes> | null = null;
 
   constructor(parts: CoordinatorParts) {
     this.#parts = parts;
-    this.#watch = new NodeHealthMonitor(parts);
-    if (noteAddresses(parts)) this.#soonMs = 0;
+    this.#health = new NodeHealthMonitor(parts);
+    if (recordAddresses(parts)) this.#nextRoundInMs = 0;
   }
 
   /** Whether a round is due immediately, even if the ring is not in use. */
   isRoundDue(): boolean {
-    return this.#soonMs === 0;
+    return this.#nextRoundInMs === 0;
   }
 
   /** Runs one round. Returns the milliseconds until the next round, or null if none is needed. */
   async round(): Promise<number | null> {
     const { rows, clock } = this.#parts;
-    this.#soonMs = null;
+    this.#nextRoundInMs = null;
     this.#plannedRevision = null;
     if (rows.facts.isUnwanted) await this.#end();
     if (rows.facts.phase !== "ready") {
       this.#triedAtMs = clock();
-      if (await begin(this.#parts)) {
-        noteAddresses(this.#parts);
+      if (await bootstrapRing(this.#parts)) {
+        recordAddresses(this.#parts);
         return 0;
       }
       // Workers that need the ring request it again, which triggers another attempt.
       const stuckSinceMs = rows.noteStuck(rows.operations.last()?.state === "running", clock());
-      return nextWakeupMs({ ...NOTHING_LEFT, stuckSinceMs }, clock());
+      return nextWakeupMs({ ...NO_WORK, stuckSinceMs }, clock());
     }
-    const isInDoubt = await this.#watch.probe();
+    const isInDoubt = await this.#health.probe();
     if (this.#ending === null) await reinstateNodes(this.#parts);
     // The nodes are being asked to promise an epoch that ends the ring or reopens closed partitions. A higher epoch
     // would invalidate those promises.
     if (this.#ending !== null || this.#recovering !== null) return PROBE_SUSPECT_MS;
     const isBusy = await runRound(this.#roundParts(isInDoubt ? 0 : ROUND_MS));
-    this.#follow();
-    if (isInDoubt) this.#soonMs = PROBE_SUSPECT_MS;
-    else if (isBusy) this.#soonMs = 0;
-    if (this.#soonMs !== null) return this.#soonMs;
-    const { isStuck, ...left } = this.#left();
+    this.#updateProgress();
+    if (isInDoubt) this.#nextRoundInMs = PROBE_SUSPECT_MS;
+    else if (isBusy) this.#nextRoundInMs = 0;
+    if (this.#nextRoundInMs !== null) return this.#nextRoundInMs;
+    const { isStuck, ...remaining } = this.#remainingWork();
     const stuckSinceMs = rows.noteStuck(isStuck, clock());
-    return nextWakeupMs({ ...left, stuckSinceMs, isUsed: false }, clock());
+    return nextWakeupMs({ ...remaining, stuckSinceMs, isUsed: false }, clock());
   }
 
   /**
@@ -131,45 +131,45 @@ export class Coordinator {
   restMs(): number | null {
     const { rows, clock } = this.#parts;
     if (rows.facts.phase !== "ready") return Math.max(0, this.#triedAtMs + RETRY_MS - clock());
-    if (this.#soonMs !== null) return this.#soonMs;
+    if (this.#nextRoundInMs !== null) return this.#nextRoundInMs;
     if (this.#plannedRevision === rows.revision) return null;
     this.#plannedRevision = rows.revision;
-    const { isStuck, ...left } = this.#left();
+    const { isStuck, ...remaining } = this.#remainingWork();
     const stuckSinceMs = isStuck ? (rows.facts.stuckSinceMs ?? clock()) : null;
-    return nextWakeupMs({ ...left, stuckSinceMs, isUsed: true }, clock());
+    return nextWakeupMs({ ...remaining, stuckSinceMs, isUsed: true }, clock());
   }
 
   /** Returns the work that remains after a round. */
-  #left() {
+  #remainingWork() {
     const { rows } = this.#parts;
-    const { sweepsAtMs, isStuck } = leftAfter(this.#roundParts(0));
-    const nodes = this.#watch.serving().map((node) => rows.node(node));
+    const { sweepsAtMs, isStuck } = remainingWork(this.#roundParts(0));
+    const nodes = this.#health.serving().map((node) => rows.node(node));
     const isAnyReturning = nodes.some((node) => isReturning(node) && node.state !== "down");
     return {
       nodes,
       sweepsAtMs,
-      isStuck: isStuck || isAnyReturning || rows.facts.isUnwanted || this.#watch.isInDoubt(),
+      isStuck: isStuck || isAnyReturning || rows.facts.isUnwanted || this.#health.isInDoubt(),
     };
   }
 
   members(): readonly string[] {
-    return this.#watch.members();
+    return this.#health.members();
   }
 
   down(): readonly string[] {
-    return this.#watch.down();
+    return this.#health.down();
   }
 
   /** The timeout of one call to a node. */
   nodeTimeoutMs(): number {
-    return this.#watch.timeoutMs();
+    return this.#health.timeoutMs();
   }
 
   /** Probes the nodes if their last results are stale. Returns whether a node must be probed again soon. */
   async examine(): Promise<boolean> {
     if (this.#parts.rows.facts.phase !== "ready") return false;
-    const isInDoubt = await this.#watch.probe(KNOWN_MS);
-    if (isInDoubt) this.#soonMs = PROBE_SUSPECT_MS;
+    const isInDoubt = await this.#health.probe(NODE_STATE_MAX_AGE_MS);
+    if (isInDoubt) this.#nextRoundInMs = PROBE_SUSPECT_MS;
     return isInDoubt;
   }
 
@@ -177,38 +177,40 @@ export class Coordinator {
   reported(partition: number, node: string, news: RingNews, inMs = 0): void {
     const row = this.#parts.rows.partitions[partition];
     if (row === undefined) return;
-    if (news === "deleted") this.#keepsDeleted(row, inMs);
+    if (news === "deleted") this.#scheduleSweep(row, inMs);
     else if (nodesOf(row.current).includes(node)) this.#nodeFailed(row, node, news);
   }
 
-  #keepsDeleted(row: PartitionRow, inMs: number): void {
+  #scheduleSweep(row: PartitionRow, inMs: number): void {
     const next = withDeleted(row, this.#parts.clock(), { ...SWEEP_TIMES, inMs });
     if (next !== row) this.#parts.rows.savePartition(next);
   }
 
   #nodeFailed(row: PartitionRow, node: string, failure: RingNews): void {
     const { rows } = this.#parts;
-    const unsure = failure === "ahead" ? nodesOf(row.current) : failure === "absent" ? [node] : [];
-    for (const one of unsure) rows.saveNode(one, { ...rows.node(one), identity: null });
+    const suspects =
+      failure === "ahead" ? nodesOf(row.current) : failure === "absent" ? [node] : [];
+    for (const suspect of suspects)
+      rows.saveNode(suspect, { ...rows.node(suspect), identity: null });
     if (failure === "behind" && !row.missed.includes(node)) {
       rows.savePartition(withMissed(row, node));
     }
-    this.#watch.distrust();
-    this.#soonMs = 0;
+    this.#health.distrust();
+    this.#nextRoundInMs = 0;
   }
 
-  async join(node: string): Promise<Begun> {
+  async join(node: string): Promise<StartResult> {
     const { rows, nodes, configured } = this.#parts;
     const isKnown = configured.some(({ id }) => id === node);
-    const isSilent = isKnown && (await faultOf(() => nodes.identity(node))) !== null;
-    const refused = refuseJoin(node, this.#ring(isSilent ? [node] : []));
-    if (refused !== null) return refused;
+    const isSilent = isKnown && (await failureMessage(() => nodes.identity(node))) !== null;
+    const rejection = validateJoin(node, this.#ring(isSilent ? [node] : []));
+    if (rejection !== null) return rejection;
     return this.#change("join", node, join(rows.facts.assignment, node));
   }
 
-  leave(node: string): Begun {
-    const refused = refuseLeave(node, this.#ring([]));
-    if (refused !== null) return refused;
+  leave(node: string): StartResult {
+    const rejection = validateLeave(node, this.#ring([]));
+    if (rejection !== null) return rejection;
     return this.#change("leave", node, leave(this.#parts.rows.facts.assignment, node));
   }
 
@@ -220,7 +222,7 @@ export class Coordinator {
   async discard(): Promise<string> {
     const { rows, newId } = this.#parts;
     this.#cancel("Cancelled by a request to delete all keys.");
-    this.#soonMs = 0;
+    this.#nextRoundInMs = 0;
     const id = newId();
     const detail = "Deleting all keys.";
     const operation = { id, kind: "bootstrap", node: null, moved: 0, total: PARTITIONS } as const;
@@ -231,16 +233,16 @@ export class Coordinator {
   }
 
   /** Reopens closed partitions with the data that their nodes still have. Any other data is lost. */
-  async recover(): Promise<Recovered | Refused> {
+  async recover(): Promise<Recovered | Rejection> {
     const { rows, configured } = this.#parts;
     if (rows.facts.phase !== "ready") return notStarted();
     const names = configured.map(({ id }) => id);
     this.#recovering ??= recover(this.#roundParts(0), names).finally(() => {
       this.#recovering = null;
     });
-    const done = await this.#recovering;
-    this.#soonMs = 0;
-    return done.kind === "silent" ? refuseRecovery(done.nodes) : done;
+    const result = await this.#recovering;
+    this.#nextRoundInMs = 0;
+    return result.kind === "silent" ? rejectRecovery(result.nodes) : result;
   }
 
   /**
@@ -249,7 +251,7 @@ export class Coordinator {
   #end(): Promise<void> {
     // Nodes are probed only while the ring is ready, so their states are stale in other phases.
     const down = this.#parts.rows.facts.phase === "ready" ? this.down() : [];
-    this.#ending ??= end(this.#parts, down).finally(() => {
+    this.#ending ??= endRing(this.#parts, down).finally(() => {
       this.#ending = null;
     });
     return this.#ending;
@@ -274,12 +276,12 @@ export class Coordinator {
     if (last?.state === "running") rows.operations.save({ ...last, state: "failed", detail });
   }
 
-  #change(kind: "join" | "leave", node: string, assignment: Assignment): Begun {
+  #change(kind: "join" | "leave", node: string, assignment: Assignment): StartResult {
     const { rows, clock, newId } = this.#parts;
     const before = rows.facts.assignment;
     const total = assignment.filter((nodes, at) => nodes.join() !== before[at]?.join()).length;
     this.#cancel(`Cancelled by a request for ${node} to ${kind} the ring.`);
-    this.#soonMs = 0;
+    this.#nextRoundInMs = 0;
     const id = newId();
     rows.setFacts({ assignment, stuckSinceMs: null });
     rows.operations.save({
@@ -302,16 +304,16 @@ export class Coordinator {
   }
 
   /** Updates the progress of the running operation. */
-  #follow(): void {
+  #updateProgress(): void {
     const { rows, clock } = this.#parts;
     const operation = rows.operations.last();
     const { phase, isUnwanted, assignment } = rows.facts;
     if (operation?.state !== "running" || phase !== "ready" || isUnwanted) return;
-    const now = progressOf(operation, rows.partitions, assignment);
-    if (now === operation) return;
-    rows.operations.save(now);
-    if (now.state !== "done") return;
-    const { kind, node, detail } = now;
+    const updated = withProgress(operation, rows.partitions, assignment);
+    if (updated === operation) return;
+    rows.operations.save(updated);
+    if (updated.state !== "done") return;
+    const { kind, node, detail } = updated;
     rows.log({ at: clock(), kind: `${kind}_done`, node, partition: null, detail });
   }
 
@@ -325,22 +327,22 @@ export class Coordinator {
     const isAlive = (node: string) => nodeRow(node).state !== "down" && mayUse(node);
     return {
       nodes,
-      ledger: ledgerOf(rows, clock),
+      ledger: createLedger(rows, clock),
       clock,
       newId,
       ...SWEEP_TIMES,
       sweeps: this.#sweeps,
       pageKeys: PAGE_KEYS,
-      syncedOf: (row) => syncedOf(rows, row),
+      syncedOf: (row) => syncedNodes(rows, row),
       isAlive,
-      canDelete: (node) => isAlive(node) || (this.#watch.isFull(node) && mayUse(node)),
+      canDelete: (node) => isAlive(node) || (this.#health.isFull(node) && mayUse(node)),
       hasTime: () => clock() - startedAtMs < roundMs,
       targetFor: ({ partition, current }) => {
         const members = rows.facts.assignment[partition] ?? current.members;
         const [first = current.leader] = members;
         const watched = states.get(first) ?? rows.node(first);
-        const keeps = startedAtMs < steadyAtMs(watched) && members.includes(current.leader);
-        return { members, leader: keeps ? current.leader : first };
+        const keepsLeader = startedAtMs < steadyAtMs(watched) && members.includes(current.leader);
+        return { members, leader: keepsLeader ? current.leader : first };
       },
     };
   }

@@ -11,7 +11,7 @@
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
 export type NodeState = "alive" | "suspect" | "down";
 
-export interface Watched {
+export interface NodeLiveness {
   readonly state: NodeState;
   /** How many probes in a row have contradicted the state. */
   readonly contrary: number;
@@ -35,10 +35,10 @@ export interface Probe {
 
 const CONTRARY_MAX = 2;
 /** A failure that is noticed later than this after its timeout does not count. */
-const NOTICED_MS = 500;
+const LATE_FAILURE_MS = 500;
 
 /** A node that has not been probed yet. */
-export const UNKNOWN: Watched = {
+export const UNKNOWN: NodeLiveness = {
   state: "alive",
   contrary: 0,
   sinceMs: 0,
@@ -47,27 +47,27 @@ export const UNKNOWN: Watched = {
   probeMs: null,
 };
 
-export function afterProbe(watched: Watched, probe: Probe): Watched {
+export function afterProbe(liveness: NodeLiveness, probe: Probe): NodeLiveness {
   const { isAnswered, startedAtMs, endedAtMs, timeoutMs, didMostAnswer } = probe;
   const tookMs = endedAtMs - startedAtMs;
-  if (!isAnswered && tookMs > timeoutMs + NOTICED_MS) return watched;
-  const seen = {
-    ...watched,
+  if (!isAnswered && tookMs > timeoutMs + LATE_FAILURE_MS) return liveness;
+  const probed = {
+    ...liveness,
     lastProbeAt: endedAtMs,
-    probeMs: isAnswered ? tookMs : watched.probeMs,
+    probeMs: isAnswered ? tookMs : liveness.probeMs,
   };
-  const isDown = watched.state === "down";
-  if (isAnswered !== isDown) return { ...seen, contrary: 0, state: isDown ? "down" : "alive" };
-  const contrary = isDown || didMostAnswer ? watched.contrary + 1 : 1;
-  if (contrary < CONTRARY_MAX) return { ...seen, contrary, state: isDown ? "down" : "suspect" };
-  if (isDown) return { ...seen, contrary: 0, state: "alive", sinceMs: endedAtMs };
-  const isAgain = endedAtMs - watched.sinceMs < AGAIN_MS;
-  const downs = isAgain ? watched.downs + 1 : 1;
-  return { ...seen, contrary: 0, state: "down", sinceMs: endedAtMs, downs };
+  const isDown = liveness.state === "down";
+  if (isAnswered !== isDown) return { ...probed, contrary: 0, state: isDown ? "down" : "alive" };
+  const contrary = isDown || didMostAnswer ? liveness.contrary + 1 : 1;
+  if (contrary < CONTRARY_MAX) return { ...probed, contrary, state: isDown ? "down" : "suspect" };
+  if (isDown) return { ...probed, contrary: 0, state: "alive", sinceMs: endedAtMs };
+  const isFlapping = endedAtMs - liveness.sinceMs < FLAPPING_WINDOW_MS;
+  const downs = isFlapping ? liveness.downs + 1 : 1;
+  return { ...probed, contrary: 0, state: "down", sinceMs: endedAtMs, downs };
 }
 
 /** A node that goes down within this time after its return is flapping. */
-const AGAIN_MS = 10 * 60_000;
+const FLAPPING_WINDOW_MS = 10 * 60_000;
 /** How long a node must be alive before it may lead again. The time doubles with each further outage. */
 const STEADY_MS = 5_000;
 const STEADY_MS_MAX = 5 * 60_000;
@@ -78,15 +78,15 @@ const STEADY_MS_MAX = 5 * 60_000;
  */
 const DEPLOY_MS = 10 * 60_000;
 
-export function steadyAtMs({ sinceMs, downs, movedAtMs }: Watched): number {
+export function steadyAtMs({ sinceMs, downs, movedAtMs }: NodeLiveness): number {
   const step = Math.max(0, downs - 1);
   const atMs = sinceMs + exponentialDelayMs(step, { firstMs: STEADY_MS, maxMs: STEADY_MS_MAX });
   return movedAtMs === undefined ? atMs : Math.max(atMs, movedAtMs + DEPLOY_MS);
 }
 
 /** The timeout for calls to nodes. It grows with the latency of the slowest responding node. */
-export function nodeTimeoutMs(answeredInMs: readonly number[]): number {
-  return Math.min(NODE_TIMEOUT_MS_MAX, Math.max(NODE_TIMEOUT_MS, 4 * Math.max(0, ...answeredInMs)));
+export function nodeTimeoutMs(latenciesMs: readonly number[]): number {
+  return Math.min(NODE_TIMEOUT_MS_MAX, Math.max(NODE_TIMEOUT_MS, 4 * Math.max(0, ...latenciesMs)));
 }
 
 const NODE_TIMEOUT_MS = 300;

@@ -12,8 +12,14 @@ import type {
   RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { type Beginning, beginningOf, type NodeStatuses, newestOf, newRow } from "./bootstrap.ts";
-import { answerOf } from "./node-calls.ts";
+import {
+  type BootstrapPlan,
+  type NodeStatuses,
+  newestConfiguration,
+  newRow,
+  planBootstrap,
+} from "./bootstrap.ts";
+import { orNull } from "./node-calls.ts";
 import { prepareConfiguration } from "./prepare-configuration.ts";
 import type { RingRows } from "./ring-rows.ts";
 
@@ -30,10 +36,10 @@ export interface CoordinatorParts {
   readonly newId: () => string;
 }
 
-const ALL = Array.from({ length: PARTITIONS }, (_, partition) => partition);
+const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, partition) => partition);
 
 /** Runs the next bootstrap step. Returns true once the ring is ready to serve. */
-export async function begin(parts: CoordinatorParts): Promise<boolean> {
+export async function bootstrapRing(parts: CoordinatorParts): Promise<boolean> {
   const { rows } = parts;
   const statuses = await readStatuses(parts);
   if (rows.facts.phase === "clearing") await clear(parts, statuses);
@@ -44,23 +50,23 @@ export async function begin(parts: CoordinatorParts): Promise<boolean> {
 
 async function readStatuses({ nodes, configured }: CoordinatorParts): Promise<NodeStatuses> {
   const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
-  const look = async ({ id }: { readonly id: string }) => {
-    const told = await answerOf(() => nodes.told(id, ALL));
-    if (told !== null) statuses.set(id, told);
+  const readStatus = async ({ id }: { readonly id: string }) => {
+    const nodeStatus = await orNull(() => nodes.told(id, ALL_PARTITIONS));
+    if (nodeStatus !== null) statuses.set(id, nodeStatus);
   };
-  await Promise.all(configured.map(look));
+  await Promise.all(configured.map(readStatus));
   return statuses;
 }
 
 async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses): Promise<void> {
   const { rows, configured, clock } = parts;
   const nodes = configured.map(({ id }) => id);
-  const beginning = beginningOf(statuses, { nodes, partitions: ALL });
-  switch (beginning.kind) {
+  const plan = planBootstrap(statuses, { nodes, partitions: ALL_PARTITIONS });
+  switch (plan.kind) {
     case "waiting":
-      return log(parts, "waiting", waitingFor(beginning.silent));
+      return log(parts, "waiting", describeWait(plan.silent));
     case "recover":
-      return recover(parts, beginning);
+      return recover(parts, plan);
     case "create": {
       const voters = configured.filter(({ role }) => role === "voter").map(({ id }) => id);
       if (voters.length < REPLICAS) {
@@ -72,20 +78,23 @@ async function recoverOrCreate(parts: CoordinatorParts, statuses: NodeStatuses):
       }
       // Epochs advance more slowly than seconds, so starting at the current second never reuses an epoch, even after
       // all storage was lost.
-      const epoch = Math.max(rows.facts.epoch + 1, secondOf(clock()));
+      const epoch = Math.max(rows.facts.epoch + 1, toSeconds(clock()));
       rows.setFacts({ phase: "founding", epoch, assignment: assign(voters) });
       return await createRing(parts);
     }
   }
 }
 
-function waitingFor(silent: readonly string[]): string {
+function describeWait(silent: readonly string[]): string {
   return silent.length > 0
     ? `these nodes are not responding: ${silent.join(", ")}`
     : "the data of some keys is missing on all nodes: restore a node from a backup, or delete all keys with POST /coordinator-ring/bootstrap";
 }
 
-function recover(parts: CoordinatorParts, { rows: known, epoch }: Beginning & { kind: "recover" }) {
+function recover(
+  parts: CoordinatorParts,
+  { rows: known, epoch }: BootstrapPlan & { kind: "recover" },
+) {
   const { rows, clock } = parts;
   for (const row of known) rows.savePartition(row);
   // Rebalance the leaders, because some nodes may lead only as the result of a failover.
@@ -95,7 +104,7 @@ function recover(parts: CoordinatorParts, { rows: known, epoch }: Beginning & { 
       ...members.filter((node) => node !== leader),
     ]),
   );
-  rows.setFacts({ phase: "ready", epoch: Math.max(epoch, secondOf(clock())), assignment });
+  rows.setFacts({ phase: "ready", epoch: Math.max(epoch, toSeconds(clock())), assignment });
   log(parts, "recovered", "read from the nodes");
 }
 
@@ -128,28 +137,28 @@ async function createRing(parts: CoordinatorParts): Promise<void> {
  * keeps serving. A node that had not promised would resurrect its records.
  * @param down nodes that are known to be unavailable
  */
-export async function end(parts: CoordinatorParts, down: readonly string[]): Promise<void> {
+export async function endRing(parts: CoordinatorParts, down: readonly string[]): Promise<void> {
   const { rows, nodes, configured } = parts;
   const { phase } = rows.facts;
-  const away = configured.map(({ id }) => id).filter((node) => down.includes(node));
-  if (away.length > 0) return waitFor(parts, away);
+  const unavailable = configured.map(({ id }) => id).filter((node) => down.includes(node));
+  if (unavailable.length > 0) return waitFor(parts, unavailable);
   const statuses = await readStatuses(parts);
-  const silent = silentIn(parts, statuses);
+  const silent = unresponsiveNodes(parts, statuses);
   if (silent.length > 0) return waitFor(parts, silent);
-  const promised = [...statuses.values()].flat().map((told) => told?.promised ?? 0);
+  const promised = [...statuses.values()].flat().map((nodeStatus) => nodeStatus?.promised ?? 0);
   const epoch = Math.max(rows.facts.epoch, ...promised) + 1;
   rows.setFacts({ epoch });
   // If a node does not promise, the ring continues with a higher epoch.
   for (const row of rows.partitions) rows.savePartition({ ...row, isFenced: true });
-  const promise = async ([node, told]: [string, readonly (NodePartitionStatus | null)[]]) => {
-    const partitions = told.flatMap((known, partition) => {
-      const newest = known === null ? null : newestOf(statuses, partition);
+  const promise = async ([node, nodeStatus]: [string, readonly (NodePartitionStatus | null)[]]) => {
+    const partitions = nodeStatus.flatMap((known, partition) => {
+      const newest = known === null ? null : newestConfiguration(statuses, partition);
       return newest === null ? [] : [{ partition, configuration: { ...newest, epoch } }];
     });
     const replies = partitions.length === 0 ? [] : await nodes.promise(node, { partitions });
     return replies.every(({ kind }) => kind === "promised");
   };
-  const replies = await Promise.all([...statuses].map((one) => answerOf(() => promise(one))));
+  const replies = await Promise.all([...statuses].map((entry) => orNull(() => promise(entry))));
   // A concurrent round may have moved the ring to a higher epoch.
   const isSame = rows.facts.phase === phase && rows.facts.epoch === epoch;
   if (isSame && replies.every((hasPromisedAll) => hasPromisedAll === true)) {
@@ -157,7 +166,7 @@ export async function end(parts: CoordinatorParts, down: readonly string[]): Pro
   }
 }
 
-const silentIn = ({ configured }: CoordinatorParts, statuses: NodeStatuses) =>
+const unresponsiveNodes = ({ configured }: CoordinatorParts, statuses: NodeStatuses) =>
   configured.map(({ id }) => id).filter((node) => !statuses.has(node));
 
 function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
@@ -171,20 +180,20 @@ function waitFor({ rows }: CoordinatorParts, silent: readonly string[]): void {
 async function clear(parts: CoordinatorParts, statuses: NodeStatuses): Promise<void> {
   const { rows, nodes } = parts;
   if (rows.partitions.length > 0) rows.clearPartitions();
-  const silent = silentIn(parts, statuses);
+  const silent = unresponsiveNodes(parts, statuses);
   if (silent.length > 0) waitFor(parts, silent);
-  const isEmpty = async ([node, told]: [string, readonly (NodePartitionStatus | null)[]]) => {
+  const isEmpty = async ([node, nodeStatus]: [string, readonly (NodePartitionStatus | null)[]]) => {
     let isClear = true;
-    for (const [partition, known] of told.entries()) {
+    for (const [partition, known] of nodeStatus.entries()) {
       if (known === null) continue;
       const epoch = Math.max(known.promised, rows.facts.epoch);
-      const reply = await answerOf(() => nodes.forget(node, { partition, epoch }));
+      const reply = await orNull(() => nodes.forget(node, { partition, epoch }));
       if (reply !== "forgotten") isClear = false;
     }
     return isClear;
   };
   const emptied = await Promise.all([...statuses].map(isEmpty));
-  const isClear = silent.length === 0 && emptied.every((is) => is);
+  const isClear = silent.length === 0 && emptied.every((isNodeEmpty) => isNodeEmpty);
   if (isClear) rows.setFacts({ phase: "new" });
 }
 
@@ -195,4 +204,4 @@ function log({ rows, clock }: CoordinatorParts, kind: string, detail: string): v
   rows.log({ at: clock(), kind, node: null, partition: null, detail });
 }
 
-const secondOf = (nowMs: number) => Math.floor(nowMs / 1_000);
+const toSeconds = (nowMs: number) => Math.floor(nowMs / 1_000);

@@ -12,7 +12,7 @@ import {
   QUORUM,
   withPromises,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { answerOf } from "./node-calls.ts";
+import { orNull } from "./node-calls.ts";
 import { type Health, nextStep, type Reason, type Step, URGENT } from "./partition-plan.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
@@ -26,52 +26,52 @@ const CLEANED_AT_ONCE = 32;
 export async function runRound(parts: RoundParts): Promise<boolean> {
   const hasChanged = await configure(parts);
   if (!parts.hasTime()) return true;
-  const found = parts.ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
-  const passes = found.flatMap(({ row, step }) =>
+  const plans = parts.ledger.rows().map((row) => ({ row, step: planStep(parts, row) }));
+  const passes = plans.flatMap(({ row, step }) =>
     step.kind === "copy" ? [{ row, others: step.others }] : [],
   );
   if (passes.length > 0) return (await copyRound(parts, passes)) || hasChanged;
-  const crowded = found.filter(({ row, step }) => nodesToClean(parts, row, step).length > 0);
-  for (let from = 0; from < crowded.length && parts.hasTime(); from += CLEANED_AT_ONCE) {
-    const batch = crowded.slice(from, from + CLEANED_AT_ONCE);
+  const withLeftovers = plans.filter(({ row, step }) => nodesToClean(parts, row, step).length > 0);
+  for (let from = 0; from < withLeftovers.length && parts.hasTime(); from += CLEANED_AT_ONCE) {
+    const batch = withLeftovers.slice(from, from + CLEANED_AT_ONCE);
     await Promise.all(
       batch.map(({ row, step }) => clean(parts, row, nodesToClean(parts, row, step))),
     );
   }
-  if (hasChanged || crowded.length > 0) return true;
-  const settled = found.flatMap(({ row, step }) => (step.kind === "settled" ? [row] : []));
+  if (hasChanged || withLeftovers.length > 0) return true;
+  const settled = plans.flatMap(({ row, step }) => (step.kind === "settled" ? [row] : []));
   return await sweepRound(parts, settled);
 }
 
 /**
  * Returns the work that remains after a round: the upcoming sweeps, and whether any partition still needs another step.
  */
-export function leftAfter(parts: RoundParts): {
+export function remainingWork(parts: RoundParts): {
   readonly sweepsAtMs: readonly number[];
   readonly isStuck: boolean;
 } {
-  const found = parts.ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
+  const plans = parts.ledger.rows().map((row) => ({ row, step: planStep(parts, row) }));
   return {
-    sweepsAtMs: found.flatMap(({ row, step }) =>
+    sweepsAtMs: plans.flatMap(({ row, step }) =>
       step.kind === "settled" ? (sweepAtMs(parts, row) ?? []) : [],
     ),
-    isStuck: found.some(
+    isStuck: plans.some(
       ({ row, step }) =>
         step.kind === "copy" || step.kind === "configure" || row.leftovers.some(parts.canDelete),
     ),
   };
 }
 
-function stepOf(parts: RoundParts, row: PartitionRow) {
+function planStep(parts: RoundParts, row: PartitionRow) {
   const { targetFor, syncedOf } = parts;
-  return nextStep({ ...row, synced: syncedOf(row) }, targetFor(row), healthOf(parts, row));
+  return nextStep({ ...row, synced: syncedOf(row) }, targetFor(row), partitionHealth(parts, row));
 }
 
 /**
  * A node with stale records counts as down until they are deleted, so that the partition does not wait for the
  * deletion.
  */
-function healthOf({ isAlive }: RoundParts, row: PartitionRow): Health {
+function partitionHealth({ isAlive }: RoundParts, row: PartitionRow): Health {
   return {
     isAlive: (node) => isAlive(node) && !isStale(row, node),
     isEmptied: (node) => row.emptied.includes(node),
@@ -89,7 +89,7 @@ function isStale({ emptied, leftovers }: PartitionRow, node: string): boolean {
 function nodesToClean(parts: RoundParts, row: PartitionRow, step: Step): readonly string[] {
   const { holders } = row.current;
   const nodes = row.leftovers.filter((node) => parts.canDelete(node) && !holders.includes(node));
-  if (step.kind === "settled" || takesBack(parts, row, step)) return nodes;
+  if (step.kind === "settled" || movesToFormerNode(parts, row, step)) return nodes;
   const intact = holders.filter((node) => parts.isAlive(node) && !row.emptied.includes(node));
   return intact.length < QUORUM ? [] : nodes.filter((node) => isStale(row, node));
 }
@@ -99,7 +99,11 @@ function nodesToClean(parts: RoundParts, row: PartitionRow, step: Step): readonl
  * because the partition is unavailable from the time the other nodes promise the next epoch until that epoch is
  * published.
  */
-function takesBack({ isAlive }: RoundParts, { leftovers }: PartitionRow, step: Step): boolean {
+function movesToFormerNode(
+  { isAlive }: RoundParts,
+  { leftovers }: PartitionRow,
+  step: Step,
+): boolean {
   if (step.kind !== "configure" || step.why !== "move") return false;
   return step.next.members.some((node) => leftovers.includes(node) && isAlive(node));
 }
@@ -107,9 +111,11 @@ function takesBack({ isAlive }: RoundParts, { leftovers }: PartitionRow, step: S
 /** Publishes a new configuration for every partition that needs one. All of them share one epoch. */
 async function configure(parts: RoundParts): Promise<boolean> {
   const { ledger } = parts;
-  const steps = ledger.rows().map((row) => ({ row, step: stepOf(parts, row) }));
+  const steps = ledger.rows().map((row) => ({ row, step: planStep(parts, row) }));
   // Non-urgent changes wait until all copying and cleanup is done, so that they apply to many partitions at once.
-  const isBusy = steps.some(({ row, step }) => step.kind === "copy" || takesBack(parts, row, step));
+  const isBusy = steps.some(
+    ({ row, step }) => step.kind === "copy" || movesToFormerNode(parts, row, step),
+  );
   const planned = steps.flatMap(({ row, step }) =>
     step.kind === "configure" && (URGENT.has(step.why) || !isBusy) ? [{ row, step }] : [],
   );
@@ -119,7 +125,8 @@ async function configure(parts: RoundParts): Promise<boolean> {
     ledger.save({ ...row, isFenced: true, pass: null });
     const { leader, holders, members } = step.next;
     const next = { epoch, leader, holders, members, minEpochs: row.current.minEpochs };
-    const isNew = (node: string) => !hasData(row, node) && healthOf(parts, row).isAlive(node);
+    const isNew = (node: string) =>
+      !hasData(row, node) && partitionHealth(parts, row).isAlive(node);
     // A node that lost its data may still be restored from a backup, so it is not cleared until an operator decides.
     const newcomers = step.why === "lost" ? [] : nodesOf(next).filter(isNew);
     return { partition: row.partition, next, newcomers, why: step.why };
@@ -137,7 +144,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
     const isReady = why === "lost" || ready.includes(partition);
     if (!isReady || row.current.epoch >= epoch) continue;
     const stillEmpty = row.emptied.filter((node) => !newcomers.includes(node));
-    const had = [...row.leftovers, ...nodesOf(row.current)];
+    const formerNodes = [...row.leftovers, ...nodesOf(row.current)];
     const staysStale = (node: string) => isStale(row, node) && stillEmpty.includes(node);
     // The promise of an emptied node does not count unless it was admitted: it may come from the wrong database.
     const promised = nodesOf(next).filter(
@@ -152,7 +159,7 @@ async function configure(parts: RoundParts): Promise<boolean> {
       isFenced: false,
       emptied: stillEmpty,
       pass: null,
-      leftovers: [...new Set(had)].filter(
+      leftovers: [...new Set(formerNodes)].filter(
         (node) => !nodesOf(next).includes(node) || staysStale(node),
       ),
     });
@@ -182,11 +189,11 @@ async function clean(
 ): Promise<void> {
   const { partition, current } = row;
   for (const node of names) {
-    const reply = await answerOf(() => nodes.forget(node, { partition, epoch: current.epoch }));
+    const reply = await orNull(() => nodes.forget(node, { partition, epoch: current.epoch }));
     if (reply === null) continue;
-    const now = ledger.row(partition);
-    if (reply === "more" || now.current.epoch !== current.epoch) return;
-    ledger.save({ ...now, leftovers: now.leftovers.filter((one) => one !== node) });
+    const latest = ledger.row(partition);
+    if (reply === "more" || latest.current.epoch !== current.epoch) return;
+    ledger.save({ ...latest, leftovers: latest.leftovers.filter((other) => other !== node) });
   }
 }
 
@@ -199,16 +206,16 @@ export async function inspect(
   node: string,
 ): Promise<void> {
   const rows = ledger.rows().filter(({ current }) => nodesOf(current).includes(node));
-  const told = await nodes.told(
+  const statuses = await nodes.told(
     node,
     rows.map(({ partition }) => partition),
   );
-  const newestEpoch = told.reduce((newest, known) => Math.max(newest, known?.promised ?? 0), 0);
+  const newestEpoch = statuses.reduce((newest, known) => Math.max(newest, known?.promised ?? 0), 0);
   if (ledger.isForeign(newestEpoch)) return;
   for (const [at, { partition, current }] of rows.entries()) {
     const row = ledger.row(partition);
     if (row.current.epoch !== current.epoch) continue;
-    const next = afterInspection(row, node, told[at]?.promised ?? null);
+    const next = afterInspection(row, node, statuses[at]?.promised ?? null);
     if (next !== row) ledger.save(next);
   }
 }

@@ -18,20 +18,20 @@ export interface Operation {
   readonly detail: string;
 }
 
-export type RefusalCode =
+export type RejectionCode =
   | "operation_running"
   | "already_member"
   | "unknown_node"
   | "would_lose_quorum"
   | "not_started";
 
-export interface Refused {
+export interface Rejection {
   readonly kind: "refused";
-  readonly code: RefusalCode;
+  readonly code: RejectionCode;
   readonly detail: string;
 }
 
-export type Begun = Refused | { readonly kind: "begun"; readonly operation: string };
+export type StartResult = Rejection | { readonly kind: "begun"; readonly operation: string };
 
 export interface RingMembers {
   /**
@@ -46,43 +46,43 @@ export interface RingMembers {
   readonly down: readonly string[];
 }
 
-export function refuseJoin(node: string, ring: RingMembers): Refused | null {
+export function validateJoin(node: string, ring: RingMembers): Rejection | null {
   const { isReady, configured, members, down } = ring;
   if (!configured.includes(node)) {
     const detail = `REDIS_NODES has no node "${node}". Add it there, or use one of ${configured.join(", ")}.`;
-    return refused("unknown_node", detail);
+    return rejection("unknown_node", detail);
   }
-  if (!isReady) return refuseWhileRunning(ring, null) ?? notStarted();
+  if (!isReady) return rejectWhileRunning(ring, null) ?? notStarted();
   if (members.includes(node))
-    return refused(
+    return rejection(
       "already_member",
       `${node} is already in the ring, so there is no need to add it.`,
     );
   if (down.includes(node)) {
     const detail = `${node} is not responding, so no data can be copied to it. Start it first.`;
-    return refused("would_lose_quorum", detail);
+    return rejection("would_lose_quorum", detail);
   }
-  return refuseWhileRunning(ring, { kind: "leave", node });
+  return rejectWhileRunning(ring, { kind: "leave", node });
 }
 
-export function refuseLeave(node: string, ring: RingMembers): Refused | null {
+export function validateLeave(node: string, ring: RingMembers): Rejection | null {
   const { isReady, members, down } = ring;
-  if (!isReady) return refuseWhileRunning(ring, null) ?? notStarted();
+  if (!isReady) return rejectWhileRunning(ring, null) ?? notStarted();
   if (!members.includes(node)) {
     const detail = `The ring has no node "${node}". Use one of ${members.join(", ")}.`;
-    return refused("unknown_node", detail);
+    return rejection("unknown_node", detail);
   }
-  const left = members.filter((one) => one !== node);
+  const left = members.filter((member) => member !== node);
   if (left.length < REPLICAS) {
     const detail = `The ring needs ${REPLICAS} nodes, and only ${left.length} would be left. Add another node first: POST /coordinator-ring/nodes.`;
-    return refused("would_lose_quorum", detail);
+    return rejection("would_lose_quorum", detail);
   }
-  const silent = left.filter((one) => down.includes(one));
+  const silent = left.filter((member) => down.includes(member));
   if (silent.length > 0) {
     const detail = `These nodes are not responding: ${silent.join(", ")}. Removing ${node} would leave some keys with a single working replica. Start those nodes first, or remove them instead.`;
-    return refused("would_lose_quorum", detail);
+    return rejection("would_lose_quorum", detail);
   }
-  return refuseWhileRunning(ring, { kind: "join", node });
+  return rejectWhileRunning(ring, { kind: "join", node });
 }
 
 /**
@@ -90,32 +90,32 @@ export function refuseLeave(node: string, ring: RingMembers): Refused | null {
  * @param opposite the operation that the request undoes. If it is running, it is cancelled instead, because it may be
  * waiting for a node that never returns.
  */
-function refuseWhileRunning(
+function rejectWhileRunning(
   { running }: RingMembers,
   opposite: Pick<Operation, "kind" | "node"> | null,
-): Refused | null {
+): Rejection | null {
   if (running === null) return null;
   if (running.kind === opposite?.kind && running.node === opposite.node) return null;
-  const what = running.node === null ? running.kind : `${running.kind} of ${running.node}`;
-  const detail = `The ${what} is still running. Wait until GET /coordinator-ring/operations/${running.id} shows that it is done.`;
-  return refused("operation_running", detail);
+  const description = running.node === null ? running.kind : `${running.kind} of ${running.node}`;
+  const detail = `The ${description} is still running. Wait until GET /coordinator-ring/operations/${running.id} shows that it is done.`;
+  return rejection("operation_running", detail);
 }
 
 /** Rejects a recovery because the unresponsive nodes may have data that no other node has. */
-export function refuseRecovery(silent: readonly string[]): Refused {
+export function rejectRecovery(silent: readonly string[]): Rejection {
   const detail = `These nodes are not responding: ${silent.join(", ")}. Start them, give them an empty database, or remove them from REDIS_NODES.`;
-  return refused("would_lose_quorum", detail);
+  return rejection("would_lose_quorum", detail);
 }
 
 /** Returns the running operation with its progress updated. */
-export function progressOf(
+export function withProgress(
   operation: Operation,
   partitions: readonly PartitionRow[],
   assignment: Assignment,
 ): Operation {
   const isDone = ({ partition, current }: PartitionRow) => {
-    const wanted = assignment[partition] ?? [];
-    return isStable(current) && current.members.every((node) => wanted.includes(node));
+    const targetMembers = assignment[partition] ?? [];
+    return isStable(current) && current.members.every((node) => targetMembers.includes(node));
   };
   const left = partitions.filter((row) => !isDone(row)).length;
   if (left === 0) return { ...operation, moved: operation.total, state: "done", detail: "Done." };
@@ -124,10 +124,10 @@ export function progressOf(
   return { ...operation, moved, detail: `Partitions still to copy: ${left}.` };
 }
 
-export function notStarted(): Refused {
-  return refused("not_started", "The ring is being created. Try again in a moment.");
+export function notStarted(): Rejection {
+  return rejection("not_started", "The ring is being created. Try again in a moment.");
 }
 
-function refused(code: RefusalCode, detail: string): Refused {
+function rejection(code: RejectionCode, detail: string): Rejection {
   return { kind: "refused", code, detail };
 }

@@ -3,10 +3,10 @@
  * Schedules the coordinator's next round. It sleeps while idle, because Workers report events to it. A healthy ring
  * therefore costs no Redis command, alarm or written row unless keys are deleted or expire.
  */
-import { steadyAtMs, type Watched } from "./failure-detector.ts";
+import { type NodeLiveness, steadyAtMs } from "./failure-detector.ts";
 
-export interface Unsettled {
-  readonly nodes: readonly Watched[];
+export interface PendingWork {
+  readonly nodes: readonly NodeLiveness[];
   /** When tombstone sweeps are due. */
   readonly sweepsAtMs: readonly number[];
   /** Since when other work has been blocked, or null if none is. */
@@ -21,8 +21,8 @@ const PAUSE_MS_MIN = 1_000;
 const PAUSE_MS_MAX = 10 * 60_000;
 
 /** Returns the milliseconds until the next round, or null if none is needed. */
-export function nextWakeupMs(unsettled: Unsettled, nowMs: number): number | null {
-  const { nodes, sweepsAtMs, stuckSinceMs, isUsed } = unsettled;
+export function nextWakeupMs(pending: PendingWork, nowMs: number): number | null {
+  const { nodes, sweepsAtMs, stuckSinceMs, isUsed } = pending;
   const sinceMs = nodes.flatMap((node) => (node.state === "down" ? [node.sinceMs] : []));
   if (stuckSinceMs !== null) sinceMs.push(stuckSinceMs);
   const pauses = sinceMs.map((ms) => pauseMs(ms, nowMs));
@@ -42,7 +42,7 @@ function pauseMs(sinceMs: number, nowMs: number): number {
 /**
  * Returns the time until a node that has come back may lead again, or an empty list if there is nothing to wait for.
  */
-function steadyInMs(node: Watched, nowMs: number): readonly number[] {
+function steadyInMs(node: NodeLiveness, nowMs: number): readonly number[] {
   const inMs = steadyAtMs(node) - nowMs;
   return node.state !== "down" && inMs > 0 ? [inMs] : [];
 }

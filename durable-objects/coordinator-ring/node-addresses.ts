@@ -10,12 +10,12 @@
  */
 import { nodesOf, withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
-import { answerOf } from "./node-calls.ts";
+import { orNull } from "./node-calls.ts";
 import type { NodeRow, RingRows } from "./ring-rows.ts";
-import { ledgerOf } from "./save-round.ts";
+import { createLedger } from "./save-round.ts";
 
 /** Stores the configured addresses. Returns whether a node's address has changed. */
-export function noteAddresses({ rows, configured, clock }: CoordinatorParts): boolean {
+export function recordAddresses({ rows, configured, clock }: CoordinatorParts): boolean {
   if (rows.facts.phase !== "ready") return false;
   let hasChanged = false;
   for (const { id, url } of configured) {
@@ -50,7 +50,7 @@ export async function reinstateNodes(parts: CoordinatorParts): Promise<void> {
   for (const { id } of configured) {
     const node = rows.node(id);
     if (!isReturning(node) || node.state !== "alive") continue;
-    const isDone = await answerOf(() => reinstate(parts, id));
+    const isDone = await orNull(() => reinstate(parts, id));
     if (isDone) rows.saveNode(id, { ...rows.node(id), intactAtUrl: undefined });
   }
 }
@@ -59,7 +59,7 @@ export async function reinstateNodes(parts: CoordinatorParts): Promise<void> {
 async function reinstate({ rows, nodes, clock }: CoordinatorParts, node: string): Promise<true> {
   const emptied = emptiedRows(rows, node);
   if (emptied.length === 0) return true;
-  const ledger = ledgerOf(rows, clock);
+  const ledger = createLedger(rows, clock);
   const epoch = ledger.nextEpoch();
   const partitions = emptied.map((row) => {
     if (!row.isFenced) ledger.save({ ...row, isFenced: true });
@@ -72,8 +72,8 @@ async function reinstate({ rows, nodes, clock }: CoordinatorParts, node: string)
     ledger.save({
       ...row,
       current: withPromises(row.current, [node], epoch),
-      emptied: row.emptied.filter((one) => one !== node),
-      leftovers: row.leftovers.filter((one) => one !== node),
+      emptied: row.emptied.filter((other) => other !== node),
+      leftovers: row.leftovers.filter((other) => other !== node),
     });
   }
   return true;

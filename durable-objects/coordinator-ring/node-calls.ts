@@ -5,9 +5,9 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 
 /** Returns the result of a call to a node, or null if the node fails to respond. */
-export async function answerOf<Reply>(ask: () => Promise<Reply>): Promise<Reply | null> {
+export async function orNull<Result>(call: () => Promise<Result>): Promise<Result | null> {
   try {
-    return await ask();
+    return await call();
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     return null;
@@ -15,9 +15,9 @@ export async function answerOf<Reply>(ask: () => Promise<Reply>): Promise<Reply 
 }
 
 /** Returns the error message of a failed call to a node, or null if the call succeeds. */
-export async function faultOf(ask: () => Promise<unknown>): Promise<string | null> {
+export async function failureMessage(call: () => Promise<unknown>): Promise<string | null> {
   try {
-    await ask();
+    await call();
     return null;
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;

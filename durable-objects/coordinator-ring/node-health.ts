@@ -8,8 +8,8 @@ import { isFull } from "../../shared/redis/even-if-full.ts";
 import { afterProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
 import { inspect } from "./maintenance-round.ts";
-import { faultOf } from "./node-calls.ts";
-import { ledgerOf } from "./save-round.ts";
+import { failureMessage } from "./node-calls.ts";
+import { createLedger } from "./save-round.ts";
 
 /** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_EVERY_MS = 1_000;
@@ -88,7 +88,7 @@ export class NodeHealthMonitor {
     const timeoutMs = this.timeoutMs();
     const rounds = await Promise.all(
       this.#watched().map(async (node) => {
-        const fault = await faultOf(() => this.#identify(node));
+        const fault = await failureMessage(() => this.#identify(node));
         return { node, fault, isAnswered: fault === null, endedAtMs: clock() };
       }),
     );
@@ -96,8 +96,8 @@ export class NodeHealthMonitor {
     const expected = rounds.filter(
       ({ node }) => members.includes(node) && rows.node(node).state !== "down",
     );
-    const answered = expected.filter(({ isAnswered }) => isAnswered).length;
-    const didMostAnswer = answered >= QUORUM && 2 * answered >= expected.length;
+    const respondedCount = expected.filter(({ isAnswered }) => isAnswered).length;
+    const didMostAnswer = respondedCount >= QUORUM && 2 * respondedCount >= expected.length;
     for (const { node, fault, ...round } of rounds) {
       const before = rows.node(node);
       const probe = { ...round, startedAtMs, timeoutMs, didMostAnswer };
@@ -120,7 +120,7 @@ export class NodeHealthMonitor {
     });
     const text = identity === null ? "none" : `${identity.nonce} ${identity.createdAt}`;
     if (rows.node(node).identity === text) return;
-    await inspect({ ledger: ledgerOf(rows, clock), nodes }, node);
+    await inspect({ ledger: createLedger(rows, clock), nodes }, node);
     rows.saveNode(node, { ...rows.node(node), identity: text });
   }
 }

@@ -103,11 +103,11 @@ function nextChange(state: PartitionState, target: Target, health: Health): Step
   const { current, synced, hasMoved } = state;
   const { leader, members } = current;
   const holders = hasMoved ? members : current.holders;
-  const keepers = holders.filter((node) => !health.isEmptied(node));
-  if (keepers.length < QUORUM) return closing(current, keepers);
-  const isUsable = (node: string) => health.isAlive(node) && keepers.includes(node);
-  if (keepers.filter(isUsable).length < QUORUM) return { kind: "waiting" };
-  const leaderOf = (nodes: readonly string[]) =>
+  const intactHolders = holders.filter((node) => !health.isEmptied(node));
+  if (intactHolders.length < QUORUM) return closePartition(current, intactHolders);
+  const isUsable = (node: string) => health.isAlive(node) && intactHolders.includes(node);
+  if (intactHolders.filter(isUsable).length < QUORUM) return { kind: "waiting" };
+  const chooseLeader = (nodes: readonly string[]) =>
     [target.leader, ...target.members, ...nodes].find(
       (node) => nodes.includes(node) && isUsable(node),
     );
@@ -116,7 +116,7 @@ function nextChange(state: PartitionState, target: Target, health: Health): Step
     (node) => health.isEmptied(node) && health.isAlive(node),
   );
   if (!isUsable(leader) || returned.length > 0) {
-    const elected = isUsable(leader) ? leader : leaderOf(members);
+    const elected = isUsable(leader) ? leader : chooseLeader(members);
     if (elected === undefined) return { kind: "waiting" };
     const why = elected === leader ? "repair" : "election";
     // A node that is down stays a holder: it may return with its data.
@@ -136,9 +136,9 @@ function nextChange(state: PartitionState, target: Target, health: Health): Step
  * Closes a partition that may have lost acknowledged writes, so that it stays unused until an operator decides. With a
  * single holder it has no quorum, even if other nodes return with data from an old backup.
  */
-function closing(current: Configuration, keepers: readonly string[]): Step {
+function closePartition(current: Configuration, intactHolders: readonly string[]): Step {
   if (current.holders.length < QUORUM) return { kind: "lost" };
-  const [holder = current.leader] = keepers;
+  const [holder = current.leader] = intactHolders;
   const next = { leader: holder, holders: [holder], members: nodesOf(current) };
   return { kind: "configure", next, why: "lost" };
 }
@@ -153,14 +153,20 @@ function stepToTarget(
   const isMoving = !sameNodes(members, target.members);
   const stays = (node: string) =>
     holders.includes(node) && members.includes(node) && target.members.includes(node);
-  const heir = [target.leader, ...target.members].find((node) => stays(node) && isUsable(node));
+  const successor = [target.leader, ...target.members].find(
+    (node) => stays(node) && isUsable(node),
+  );
   if (isMoving && target.members.includes(leader)) {
     return { kind: "configure", next: { leader, holders, members: target.members }, why: "move" };
   }
-  if (heir === undefined || heir === leader || (!isMoving && heir !== target.leader)) {
+  if (
+    successor === undefined ||
+    successor === leader ||
+    (!isMoving && successor !== target.leader)
+  ) {
     return { kind: "settled" };
   }
-  return { kind: "configure", next: { leader: heir, holders, members }, why: "balance" };
+  return { kind: "configure", next: { leader: successor, holders, members }, why: "balance" };
 }
 
 function sameNodes(a: readonly string[], b: readonly string[]): boolean {

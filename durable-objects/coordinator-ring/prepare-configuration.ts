@@ -25,7 +25,7 @@ export interface Change {
   readonly newcomers: readonly string[];
 }
 
-export interface Established {
+export interface PrepareResult {
   /** Partitions whose configuration may be published. */
   readonly ready: readonly number[];
   /** Whether the node has promised the partition's new epoch, or was admitted in that epoch. */
@@ -39,7 +39,7 @@ export interface Established {
   readonly newestEpoch: number;
 }
 
-export interface EstablishParts {
+export interface PrepareParts {
   readonly nodes: RingMaintenance;
   /**
    * If true, nodes that already have a partition keep its data, because another coordinator may have just created the
@@ -55,22 +55,22 @@ const ADMISSION_MS = 2_000;
 const FORGET_CALLS_MAX = 100;
 
 export async function prepareConfiguration(
-  parts: EstablishParts,
+  parts: PrepareParts,
   changes: readonly Change[],
-): Promise<Established> {
+): Promise<PrepareResult> {
   const names = new Set(changes.flatMap(({ next }) => nodesOf(next)));
   const replies = new Map<string, ReadonlyMap<number, PartitionReply["kind"] | "admitted">>();
   let newestEpoch = 0;
   await Promise.all(
     [...names].map(async (node) => {
       const isNew = (change: Change) => change.newcomers.includes(node);
-      const own = changes.filter(({ next }) => nodesOf(next).includes(node));
+      const nodeChanges = changes.filter(({ next }) => nodesOf(next).includes(node));
       try {
-        const admitted = await admit(parts, node, own.filter(isNew));
+        const admitted = await admit(parts, node, nodeChanges.filter(isNew));
         const promises = await promise(
           parts,
           node,
-          own.filter((change) => !isNew(change)),
+          nodeChanges.filter((change) => !isNew(change)),
         );
         for (const { reply } of promises) {
           if (reply?.kind === "stale") newestEpoch = Math.max(newestEpoch, reply.epoch);
@@ -82,26 +82,28 @@ export async function prepareConfiguration(
       }
     }),
   );
-  const saysOf = (node: string, partition: number) => replies.get(node)?.get(partition);
+  const replyKind = (node: string, partition: number) => replies.get(node)?.get(partition);
   const isReady = ({ partition, next, newcomers }: Change) => {
-    const promised = next.holders.filter((node) => saysOf(node, partition) === "promised");
-    const admitted = newcomers.every((node) => saysOf(node, partition) === "admitted");
+    const promised = next.holders.filter((node) => replyKind(node, partition) === "promised");
+    const admitted = newcomers.every((node) => replyKind(node, partition) === "admitted");
     return promised.length >= QUORUM && promised.includes(next.leader) && admitted;
   };
   return {
     newestEpoch,
     hasPromised: (node, partition) =>
-      ["promised", "admitted"].includes(saysOf(node, partition) ?? ""),
+      ["promised", "admitted"].includes(replyKind(node, partition) ?? ""),
     ready: changes.filter(isReady).map(({ partition }) => partition),
-    emptied: [...replies].flatMap(([node, says]) =>
-      [...says].filter(([, kind]) => kind === "absent").map(([partition]) => ({ partition, node })),
+    emptied: [...replies].flatMap(([node, kinds]) =>
+      [...kinds]
+        .filter(([, kind]) => kind === "absent")
+        .map(([partition]) => ({ partition, node })),
     ),
   };
 }
 
-async function promise({ nodes }: EstablishParts, node: string, changes: readonly Change[]) {
+async function promise({ nodes }: PrepareParts, node: string, changes: readonly Change[]) {
   if (changes.length === 0) return [];
-  const replies = await nodes.promise(node, { partitions: changes.map(configuredBy) });
+  const replies = await nodes.promise(node, { partitions: changes.map(toConfigured) });
   return changes.flatMap(({ partition }, at) => {
     const reply = replies[at];
     return reply === undefined ? [] : [{ partition, reply }];
@@ -109,29 +111,30 @@ async function promise({ nodes }: EstablishParts, node: string, changes: readonl
 }
 
 async function admit(
-  { nodes, newId, isFounding = false }: EstablishParts,
+  { nodes, newId, isFounding = false }: PrepareParts,
   node: string,
   changes: readonly Change[],
 ): Promise<readonly (readonly [number, "admitted"])[]> {
   if (changes.length === 0) return [];
-  const told = await nodes.told(
+  const statuses = await nodes.told(
     node,
     changes.map(({ partition }) => partition),
   );
   const cleared: Change[] = [];
   for (const [at, change] of changes.entries()) {
-    const isClear = told[at] === null || (!isFounding && (await isForgotten(nodes, node, change)));
+    const isClear =
+      statuses[at] === null || (!isFounding && (await clearPartition(nodes, node, change)));
     if (isClear) cleared.push(change);
   }
   if (cleared.length === 0) return [];
   const { identity, nowMs } = await nodes.identify(node, newId());
   const expiresAtMs = nowMs + ADMISSION_MS;
-  const partitions = cleared.map(configuredBy);
+  const partitions = cleared.map(toConfigured);
   const reply = await nodes.admit(node, { partitions, identity, expiresAtMs });
   return reply === "admitted" ? cleared.map(({ partition }) => [partition, "admitted"]) : [];
 }
 
-async function isForgotten(
+async function clearPartition(
   nodes: RingMaintenance,
   node: string,
   { partition, next }: Change,
@@ -143,7 +146,7 @@ async function isForgotten(
   return false;
 }
 
-const configuredBy = ({ partition, next }: Change): Configured => ({
+const toConfigured = ({ partition, next }: Change): Configured => ({
   partition,
   configuration: next,
 });

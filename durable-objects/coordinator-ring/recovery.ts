@@ -15,7 +15,7 @@ import {
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { newRow } from "./bootstrap.ts";
-import { answerOf } from "./node-calls.ts";
+import { orNull } from "./node-calls.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import { isLost } from "./ring-state.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
@@ -29,7 +29,7 @@ export interface Recovered {
 }
 
 /** These nodes did not respond, and may have data that no other node has. Nothing was changed. */
-export interface Silent {
+export interface UnresponsiveNodes {
   readonly kind: "silent";
   readonly nodes: readonly string[];
 }
@@ -45,17 +45,17 @@ type NodeStatuses = ReadonlyMap<string, ReadonlyMap<number, NodePartitionStatus>
 export async function recover(
   parts: Parts,
   configured: readonly string[],
-): Promise<Recovered | Silent> {
+): Promise<Recovered | UnresponsiveNodes> {
   const { ledger } = parts;
   const lost = ledger.rows().filter(isLost);
   if (lost.length === 0) return { kind: "recovered", recovered: 0, lost: 0 };
-  const asked = new Set(lost.flatMap(({ current }) => nodesOf(current)));
-  const names = configured.filter((node) => asked.has(node));
+  const involved = new Set(lost.flatMap(({ current }) => nodesOf(current)));
+  const names = configured.filter((node) => involved.has(node));
   const statuses = await readStatuses(parts, names, lost);
   const silent = names.filter((node) => !statuses.has(node));
   if (silent.length > 0) return { kind: "silent", nodes: silent };
   const epoch = ledger.nextEpoch();
-  const changes = lost.flatMap((row) => changeOf(parts, row, { statuses, epoch }));
+  const changes = lost.flatMap((row) => planChange(parts, row, { statuses, epoch }));
   for (const { partition } of changes) {
     ledger.save({ ...ledger.row(partition), isFenced: true });
   }
@@ -75,41 +75,41 @@ async function readStatuses(
 ): Promise<NodeStatuses> {
   const partitions = lost.map(({ partition }) => partition);
   const statuses = new Map<string, ReadonlyMap<number, NodePartitionStatus>>();
-  const ask = async (node: string) => {
-    const told = await answerOf(() => nodes.told(node, partitions));
-    if (told === null) return;
+  const readStatus = async (node: string) => {
+    const reported = await orNull(() => nodes.told(node, partitions));
+    if (reported === null) return;
     const known = partitions.flatMap((partition, at) => {
-      const one = told[at] ?? null;
-      return one === null ? [] : [[partition, one] as const];
+      const status = reported[at] ?? null;
+      return status === null ? [] : [[partition, status] as const];
     });
     statuses.set(node, new Map(known));
   };
-  await Promise.all(names.map(ask));
+  await Promise.all(names.map(readStatus));
   return statuses;
 }
 
 /** Plans the change that reopens a partition. Returns an empty list if no node has any of its data. */
-function changeOf(
+function planChange(
   { targetFor }: Parts,
   row: PartitionRow,
   { statuses, epoch }: { readonly statuses: NodeStatuses; readonly epoch: number },
 ): readonly Change[] {
   const { partition, current, emptied } = row;
-  const toldBy = (node: string) => statuses.get(node)?.get(partition);
+  const statusOn = (node: string) => statuses.get(node)?.get(partition);
   const nodes = nodesOf(current).filter((node) => statuses.has(node));
   // The node that still has its data ranks first, followed by the backup with the most recent epoch.
   const rank = (node: string) => {
-    const told = toldBy(node);
-    if (told === undefined) return -1;
+    const reported = statusOn(node);
+    if (reported === undefined) return -1;
     if (!emptied.includes(node)) return Number.POSITIVE_INFINITY;
-    return told.digest === EMPTY_DIGEST ? 0 : told.promised;
+    return reported.digest === EMPTY_DIGEST ? 0 : reported.promised;
   };
   const ranked = nodes.toSorted((a, b) => rank(b) - rank(a));
   const [leader = ""] = ranked;
-  if (toldBy(leader) === undefined) return [];
+  if (statusOn(leader) === undefined) return [];
   const members = [...new Set([...ranked, ...targetFor(row).members])].slice(0, REPLICAS);
   const holders = members.slice(0, QUORUM);
-  const newcomers = holders.filter((node) => toldBy(node) === undefined);
+  const newcomers = holders.filter((node) => statusOn(node) === undefined);
   return [{ partition, next: { epoch, leader, holders, members }, newcomers }];
 }
 

@@ -43,25 +43,25 @@ import { needsNoBinding } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { Coordinator } from "./coordinator.ts";
-import type { Begun, Operation, Refused } from "./membership-changes.ts";
+import type { Operation, Rejection, StartResult } from "./membership-changes.ts";
 import type { Recovered } from "./recovery.ts";
 import { type RingEvent, RingRows } from "./ring-rows.ts";
 import {
+  buildPartitionViews,
+  buildRingState,
   isLost,
   type Location,
-  locationOf,
   type PartitionViews,
   type RingState,
-  stateOf,
-  viewsOf,
+  toLocation,
 } from "./ring-state.ts";
 
 /** Deadline of a call to a node. Most calls have a shorter timeout of their own. */
 const CALL_MS = 20_000;
 /** Delay until the next round after a round has thrown. The platform would retry the alarm only a few times. */
-const AFTER_BUG_MS = 5_000;
+const RETRY_AFTER_ERROR_MS = 5_000;
 /** Maximum time to wait for probes before an operator gets the last known node states. */
-const EXAMINED_MS = 700;
+const EXAMINE_TIMEOUT_MS = 700;
 const EXAMINE_AGAIN_MS = 100;
 
 const clock = () => Date.now();
@@ -92,10 +92,10 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     this.#rows = new RingRows(ctx.storage.sql);
     const stores = objectStores(env, clock);
     const configured = storeNodes(stores.config) ?? [];
-    const databaseOf = new Map(configured.map(({ id, database }) => [id, database]));
+    const databaseByNode = new Map(configured.map(({ id, database }) => [id, database]));
     const urls = new Map(redisDatabases(stores.config).map(({ name, url }) => [name, url]));
     const redisOf = (node: string) => {
-      const database = databaseOf.get(node);
+      const database = databaseByNode.get(node);
       if (database === undefined) throw nodeGone();
       return stores.redisNamed(database, deadlineAfter(clock, CALL_MS));
     };
@@ -138,7 +138,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
   async state(): Promise<RingState> {
     await this.#examine();
     await this.#plan();
-    return stateOf(this.#rows, this.#coordinator.members());
+    return buildRingState(this.#rows, this.#coordinator.members());
   }
 
   /** The number of partitions that only an operator can repair. This call does not count as use of the ring. */
@@ -152,30 +152,30 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
     const row = this.#rows.partitions[partition];
     return row === undefined || this.#rows.facts.phase !== "ready"
       ? null
-      : locationOf(this.#rows, row);
+      : toLocation(this.#rows, row);
   }
 
   /** Returns the leader and state of each partition without calling any node, or null if there is no ring yet. */
   async partitions(): Promise<PartitionViews | null> {
     await this.#plan();
-    return this.#rows.facts.phase === "ready" ? viewsOf(this.#rows) : null;
+    return this.#rows.facts.phase === "ready" ? buildPartitionViews(this.#rows) : null;
   }
 
   async events(after: number, limit: number): Promise<readonly RingEvent[]> {
     return this.#rows.events(after, limit);
   }
 
-  async join(node: string): Promise<Begun> {
-    const begun = await this.#coordinator.join(node);
+  async join(node: string): Promise<StartResult> {
+    const result = await this.#coordinator.join(node);
     await this.#plan();
-    return begun;
+    return result;
   }
 
-  async leave(node: string): Promise<Begun> {
+  async leave(node: string): Promise<StartResult> {
     await this.#examine();
-    const begun = this.#coordinator.leave(node);
+    const result = this.#coordinator.leave(node);
     await this.#plan();
-    return begun;
+    return result;
   }
 
   async discard(): Promise<string> {
@@ -186,7 +186,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
   }
 
   /** Reopens partitions that have lost their data on two nodes, with the data that the nodes still have. */
-  async recover(): Promise<Recovered | Refused> {
+  async recover(): Promise<Recovered | Rejection> {
     const reply = await this.#coordinator.recover();
     await this.#plan();
     return reply;
@@ -201,7 +201,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
    * Runs one round. The alarm may fire late or twice, which is safe because every round starts from the stored rows.
    */
   override async alarm(): Promise<void> {
-    let delayMs: number | null = AFTER_BUG_MS;
+    let delayMs: number | null = RETRY_AFTER_ERROR_MS;
     try {
       delayMs = await this.#coordinator.round();
     } finally {
@@ -211,10 +211,10 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
 
   /** Probes the nodes if the last results are stale. */
   async #examine(): Promise<void> {
-    const examined = async () => {
+    const examineUntilSettled = async () => {
       while (await this.#coordinator.examine()) await sleep(EXAMINE_AGAIN_MS);
     };
-    await Promise.race([examined(), sleep(EXAMINED_MS)]);
+    await Promise.race([examineUntilSettled(), sleep(EXAMINE_TIMEOUT_MS)]);
   }
 
   /** Sets the alarm if work remains, such as work that a previous instance left or a ring that does not exist yet. */

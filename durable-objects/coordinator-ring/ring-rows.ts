@@ -7,7 +7,7 @@
 import type { Assignment } from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { OperationTable } from "../admin-operations-table.ts";
 import { readRows, type Sql } from "../sql.ts";
-import { UNKNOWN, type Watched } from "./failure-detector.ts";
+import { type NodeLiveness, UNKNOWN } from "./failure-detector.ts";
 import type { Operation } from "./membership-changes.ts";
 import type { PartitionRow } from "./round-context.ts";
 
@@ -55,7 +55,7 @@ export type RingEvent = {
   readonly detail: string;
 };
 
-export interface NodeRow extends Watched {
+export interface NodeRow extends NodeLiveness {
   /** The node's identity at the last inspection, or null if the node must be inspected again. */
   readonly identity: string | null;
   /** The node's configured URL. Missing until the ring exists, and in rows written by earlier releases. */
@@ -78,7 +78,7 @@ type StoredPartition = Omit<PartitionRow, "sweepsAtMs"> &
     readonly sweptAtMs?: number;
   };
 
-function partitionRowOf({ sweptAtMs, ...stored }: StoredPartition): PartitionRow {
+function toPartitionRow({ sweptAtMs, ...stored }: StoredPartition): PartitionRow {
   // Copying cannot resume from the cursor of a version 2 sweep, because a node may lack keys that the sweep has passed.
   const pass = stored.pass?.isSweep ? null : stored.pass;
   return { ...stored, pass, sweepsAtMs: (sweptAtMs === 0 && stored.sweepsAtMs) || [0] };
@@ -100,7 +100,7 @@ export class RingRows {
     const [facts] = readRows<{ value: string }>(sql, "SELECT value FROM facts WHERE name = 'ring'");
     this.#facts = facts === undefined ? NO_FACTS : (JSON.parse(facts.value) as RingMetadata);
     this.#partitions = readRows<Stored>(sql, "SELECT row FROM partitions ORDER BY partition").map(
-      ({ row }) => partitionRowOf(JSON.parse(row)),
+      ({ row }) => toPartitionRow(JSON.parse(row)),
     );
     const nodes = readRows<Stored & { id: string }>(sql, "SELECT id, row FROM nodes");
     this.#nodes = new Map(nodes.map(({ id, row }) => [id, JSON.parse(row) as NodeRow]));
@@ -151,9 +151,9 @@ export class RingRows {
    */
   saveNode(id: string, row: NodeRow): void {
     const { lastProbeAt, probeMs } = row;
-    const isKnown = JSON.stringify({ ...this.#nodes.get(id), lastProbeAt, probeMs });
+    const unchangedJson = JSON.stringify({ ...this.#nodes.get(id), lastProbeAt, probeMs });
     this.#nodes.set(id, row);
-    if (isKnown === JSON.stringify(row)) return;
+    if (unchangedJson === JSON.stringify(row)) return;
     this.revision += 1;
     this.#sql.exec("INSERT OR REPLACE INTO nodes VALUES (?, ?)", id, JSON.stringify(row));
   }

@@ -30,9 +30,9 @@ export interface Location {
   readonly replicas: readonly string[];
 }
 
-export function locationOf(rows: RingRows, row: PartitionRow): Location {
+export function toLocation(rows: RingRows, row: PartitionRow): Location {
   const { epoch, leader, members } = row.current;
-  return { epoch, leader, inSync: syncedOf(rows, row), replicas: members };
+  return { epoch, leader, inSync: syncedNodes(rows, row), replicas: members };
 }
 
 /** Whether fewer than two nodes still have the data of the partition. Only an operator can reopen it. */
@@ -44,13 +44,16 @@ export function isLost({ current: { holders }, emptied }: PartitionRow): boolean
  * Returns the nodes that have all data. Excludes a node that has been down since the last copy, because it may have
  * missed writes.
  */
-export function syncedOf(rows: RingRows, { synced, syncedAtMs }: PartitionRow): readonly string[] {
+export function syncedNodes(
+  rows: RingRows,
+  { synced, syncedAtMs }: PartitionRow,
+): readonly string[] {
   return synced.filter((node) => rows.node(node).sinceMs < syncedAtMs);
 }
 
 /** Whether a node of the partition lacks data: it is down, has just returned, or is new. */
 function isIncomplete(rows: RingRows, row: PartitionRow): boolean {
-  const synced = syncedOf(rows, row);
+  const synced = syncedNodes(rows, row);
   return nodesOf(row.current).some((node) => !synced.includes(node));
 }
 
@@ -67,12 +70,12 @@ export interface PartitionViews {
 }
 
 /** Returns the leader and state of each partition from the stored rows, without querying any node. */
-export function viewsOf(rows: RingRows): PartitionViews {
-  const partitions = rows.partitions.map((row) => viewOf(rows, row));
+export function buildPartitionViews(rows: RingRows): PartitionViews {
+  const partitions = rows.partitions.map((row) => buildPartitionView(rows, row));
   return { epoch: rows.facts.epoch, partitions };
 }
 
-function viewOf(rows: RingRows, row: PartitionRow): PartitionView {
+function buildPartitionView(rows: RingRows, row: PartitionRow): PartitionView {
   const { current, emptied, isFenced } = row;
   const { leader } = current;
   const isUsable = (node: string) => rows.node(node).state !== "down" && !emptied.includes(node);
@@ -95,7 +98,7 @@ export interface RingState {
   readonly copying: number;
 }
 
-export function stateOf(rows: RingRows, members: readonly string[]): RingState {
+export function buildRingState(rows: RingRows, members: readonly string[]): RingState {
   const { partitions, facts } = rows;
   const running = rows.operations.last();
   const moving = running?.state === "running" ? running : null;

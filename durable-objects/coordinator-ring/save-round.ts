@@ -3,7 +3,7 @@ import type { RingRows } from "./ring-rows.ts";
 import type { Ledger, PartitionRow } from "./round-context.ts";
 
 /** Creates the ledger that stores a round's changes in the coordinator's rows. */
-export function ledgerOf(rows: RingRows, clock: Clock): Ledger {
+export function createLedger(rows: RingRows, clock: Clock): Ledger {
   return {
     rows: () => rows.partitions,
     row: (partition) => rows.partitions[partition] as PartitionRow,
@@ -20,10 +20,10 @@ export function ledgerOf(rows: RingRows, clock: Clock): Ledger {
     },
     published: (changes) => {
       for (const why of new Set(changes.map((change) => change.why))) {
-        const some = changes.filter((change) => change.why === why);
-        const leaders = [...new Set(some.map(({ next }) => next.leader))].sort();
-        const partition = some.length === 1 ? (some[0]?.partition ?? null) : null;
-        const detail = `${some.length} partitions, led by ${leaders.join(", ")}`;
+        const group = changes.filter((change) => change.why === why);
+        const leaders = [...new Set(group.map(({ next }) => next.leader))].sort();
+        const partition = group.length === 1 ? (group[0]?.partition ?? null) : null;
+        const detail = `${group.length} partitions, led by ${leaders.join(", ")}`;
         rows.log({ at: clock(), kind: why, node: null, partition, detail });
       }
     },

@@ -86,9 +86,9 @@ export async function copyPage(parts: CopyParts, page: Page & PageRange): Promis
   const lists = await listOnAll(
     page,
     async (node) =>
-      accepted(await parts.nodes.list(node, { ...callTo(page, node), after, limit })).entries,
+      assertAccepted(await parts.nodes.list(node, { ...callTo(page, node), after, limit })).entries,
   );
-  const { keys, next } = merged(lists, limit);
+  const { keys, next } = mergeKeys(lists, limit);
   await sync(parts, page, keys, lists);
   return { after: next };
 }
@@ -102,7 +102,7 @@ export async function syncKeys(
   const lists = await listOnAll(page, async (node) =>
     listRecords(
       keys,
-      accepted(await parts.nodes.read(node, { ...callTo(page, node), keys, isWhole: false })),
+      assertAccepted(await parts.nodes.read(node, { ...callTo(page, node), keys, isWhole: false })),
     ).filter(({ ballot }) => ballot.epoch > 0),
   );
   return await sync(parts, page, new Map(keys.map((key) => [indexMember(key), key])), lists);
@@ -114,23 +114,23 @@ function listOnAll(
   list: (node: string) => Promise<readonly Listed[]>,
 ): Promise<(readonly Listed[])[]> {
   const own = list(leader);
-  const listOf = (node: string) => {
+  const listNode = (node: string) => {
     if (node === leader || known.like.includes(node)) return own;
     return known.empty.includes(node) ? [] : list(node);
   };
-  return Promise.all([leader, ...others].map(listOf));
+  return Promise.all([leader, ...others].map(listNode));
 }
 
 async function sync(
-  given: CopyParts,
+  baseParts: CopyParts,
   page: Page,
   keys: ReadonlyMap<string, RingKey>,
   lists: readonly (readonly Listed[])[],
 ): Promise<Synced> {
-  const parts = { ...given, nodes: onTheirClocks(given) };
+  const parts = { ...baseParts, nodes: withNodeClocks(baseParts) };
   const { configuration, others } = page;
   const names = [configuration.leader, ...others];
-  const found = rowsOf(keys, names, lists);
+  const found = buildRows(keys, names, lists);
   const isWhole =
     names.length === new Set([...configuration.holders, ...configuration.members]).size;
   const oldest = parts.clock() - parts.collectAfterMs;
@@ -158,18 +158,20 @@ export function callTo({ partition, configuration }: Page, node: string): InPart
 }
 
 /** Wraps the node calls so that they are retried when a node rejects them as expired because its clock is ahead. */
-function onTheirClocks({ nodes, clock }: CopyParts): RingMaintenance {
-  const timely =
+function withNodeClocks({ nodes, clock }: CopyParts): RingMaintenance {
+  const withClockRetry =
     <Reply extends { readonly kind: string }>(
-      send: (node: string, ask: RecordsAsk) => Promise<Reply | Expired>,
+      send: (node: string, request: RecordsAsk) => Promise<Reply | Expired>,
     ) =>
-    (node: string, ask: RecordsAsk) =>
-      onNodeClock({ clock }, ask.expiresAtMs, (expiresAtMs) => send(node, { ...ask, expiresAtMs }));
+    (node: string, request: RecordsAsk) =>
+      onNodeClock({ clock }, request.expiresAtMs, (expiresAtMs) =>
+        send(node, { ...request, expiresAtMs }),
+      );
   return {
     ...nodes,
-    accept: timely(nodes.accept),
-    settle: timely(nodes.settle),
-    collect: timely(nodes.collect),
+    accept: withClockRetry(nodes.accept),
+    settle: withClockRetry(nodes.settle),
+    collect: withClockRetry(nodes.collect),
   };
 }
 
@@ -181,7 +183,7 @@ interface Row {
 }
 
 /** Merges the keys of the lists, up to the last key that every list has reached. */
-function merged(lists: readonly (readonly Listed[])[], limit: number) {
+function mergeKeys(lists: readonly (readonly Listed[])[], limit: number) {
   const ends = lists.filter((list) => list.length >= limit).map(lastMember);
   const next = ends.length === 0 ? null : ends.reduce((a, b) => (a < b ? a : b));
   const keys = new Map<string, RingKey>();
@@ -197,7 +199,7 @@ function lastMember(list: readonly Listed[]): string {
   return entry === undefined ? "" : indexMember(entry.key);
 }
 
-function rowsOf(
+function buildRows(
   keys: ReadonlyMap<string, RingKey>,
   names: readonly string[],
   lists: readonly (readonly Listed[])[],
@@ -256,10 +258,10 @@ function isAcknowledged(configuration: Configuration, row: Row): boolean {
   const own = ballotAt(row, 0);
   if (own.epoch === configuration.epoch) return true;
   const isNewest = row.names.every((_, at) => compareBallots(ballotAt(row, at), own) <= 0);
-  return isNewest && isHeldAlike(configuration, row);
+  return isNewest && isOnQuorum(configuration, row);
 }
 
-function isHeldAlike(configuration: Configuration, row: Row): boolean {
+function isOnQuorum(configuration: Configuration, row: Row): boolean {
   const isSame = (node: string) =>
     compareBallots(ballotAt(row, row.names.indexOf(node)), ballotAt(row, 0)) === 0;
   return hasQuorum(configuration, (node) => row.names.includes(node) && isSame(node));
@@ -269,9 +271,9 @@ function isHeldAlike(configuration: Configuration, row: Row): boolean {
  * Chooses the node whose record wins. If a quorum has the leader's record, a newer record on another node was never
  * acknowledged. The newer record is dropped, because the leader's record may have been read since.
  */
-function sourceOf(configuration: Configuration, row: Row): string {
+function chooseSource(configuration: Configuration, row: Row): string {
   const [leader = ""] = row.names;
-  if (isHeldAlike(configuration, row)) return leader;
+  if (isOnQuorum(configuration, row)) return leader;
   return row.names.reduce((best, node) => {
     const order = compareBallots(
       ballotAt(row, row.names.indexOf(node)),
@@ -286,9 +288,11 @@ async function settle({ nodes, clock }: CopyParts, page: Page, rows: readonly Ro
   const { leader } = configuration;
   for (const row of rows) {
     const expiresAtMs = clock() + WRITE_MS;
-    const [record] = await whole(nodes, page, sourceOf(configuration, row), [row.key]);
+    const [record] = await readFullRecords(nodes, page, chooseSource(configuration, row), [
+      row.key,
+    ]);
     const records = record === undefined ? [] : [record];
-    accepted(await nodes.settle(leader, { ...callTo(page, leader), expiresAtMs, records }));
+    assertAccepted(await nodes.settle(leader, { ...callTo(page, leader), expiresAtMs, records }));
   }
 }
 
@@ -302,34 +306,34 @@ async function send(
   const { configuration, others } = page;
   const { leader } = configuration;
   for (let from = 0; from < rows.length; from += RECORDS_MAX) {
-    const some = rows.slice(from, from + RECORDS_MAX);
+    const batch = rows.slice(from, from + RECORDS_MAX);
     const expiresAtMs = clock() + WRITE_MS;
-    const records = await whole(
+    const records = await readFullRecords(
       nodes,
       page,
       leader,
-      some.map(({ key }) => key),
+      batch.map(({ key }) => key),
     );
     const lacks = (row: Row, at: number) =>
       settled.has(row) || compareBallots(ballotAt(row, at), ballotAt(row, 0)) < 0;
     await Promise.all(
       others.map(async (node, at) => {
-        const lacking = records.filter((_, which) => lacks(some[which] as Row, at + 1));
+        const lacking = records.filter((_, index) => lacks(batch[index] as Row, at + 1));
         if (lacking.length === 0) return;
-        const ask = { ...callTo(page, node), expiresAtMs, records: lacking };
-        accepted(await nodes.accept(node, ask));
+        const request = { ...callTo(page, node), expiresAtMs, records: lacking };
+        assertAccepted(await nodes.accept(node, request));
       }),
     );
   }
 }
 
-async function whole(
+async function readFullRecords(
   nodes: RingMaintenance,
   page: Page,
   node: string,
   keys: readonly RingKey[],
 ): Promise<readonly Keyed[]> {
-  const { records } = accepted(
+  const { records } = assertAccepted(
     await nodes.read(node, { ...callTo(page, node), keys, isWhole: true }),
   );
   return keys.flatMap((key, at) => {
@@ -349,7 +353,7 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
       const { ballot, atMs } = entry;
       return [{ key, record: { ballot, atMs, value: null, ops: "" } }];
     });
-    accepted(await nodes.collect(node, { ...callTo(page, node), expiresAtMs, records }));
+    assertAccepted(await nodes.collect(node, { ...callTo(page, node), expiresAtMs, records }));
   }
 }
 
@@ -357,7 +361,7 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
  * Returns the reply of a successful call.
  * @throws UpstreamError if the node rejected the call.
  */
-export function accepted<Reply extends { readonly kind: string }>(
+export function assertAccepted<Reply extends { readonly kind: string }>(
   reply: Reply | Refusal | Expired,
 ): Exclude<Reply, Refusal | Expired> {
   if (reply.kind === "stale" || reply.kind === "absent" || reply.kind === "expired") {

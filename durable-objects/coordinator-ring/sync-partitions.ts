@@ -12,7 +12,7 @@ import {
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
-import { answerOf } from "./node-calls.ts";
+import { orNull } from "./node-calls.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
 import { type Copied, copyPage } from "./sync-page.ts";
 
@@ -28,7 +28,7 @@ const AT_ONCE = 3;
 
 /** Returns the partition's row, updated with a Worker's report that the node has missed a write. */
 export function withMissed(row: PartitionRow, node: string): PartitionRow {
-  const synced = row.synced.filter((one) => one !== node);
+  const synced = row.synced.filter((other) => other !== node);
   return { ...row, synced, missed: [...row.missed, node] };
 }
 
@@ -36,28 +36,28 @@ export function withMissed(row: PartitionRow, node: string): PartitionRow {
  * Copies data for one round. Returns whether the next round should follow immediately, which is not the case if too few
  * nodes respond.
  */
-export async function copyRound(parts: RoundParts, wanted: readonly Pass[]): Promise<boolean> {
-  const begun = await promised(parts, wanted.slice(0, PASSES_MAX));
-  for (const { row } of begun) {
+export async function copyRound(parts: RoundParts, requested: readonly Pass[]): Promise<boolean> {
+  const started = await collectPromises(parts, requested.slice(0, PASSES_MAX));
+  for (const { row } of started) {
     if (row.missed.length > 0)
       parts.ledger.save({ ...parts.ledger.row(row.partition), missed: [] });
   }
-  const digests = await digestsOf(parts, begun);
-  const copied = begun.filter((pass) => isAlike(pass, digests.get(pass)));
-  const waiting = begun.filter((pass) => !copied.includes(pass));
+  const digests = await readDigests(parts, started);
+  const copied = started.filter((pass) => hasEqualDigests(pass, digests.get(pass)));
+  const waiting = started.filter((pass) => !copied.includes(pass));
   let isCutShort = false;
-  await sideBySide(waiting, async (pass) => {
+  await forEachConcurrently(waiting, async (pass) => {
     const outcome = parts.hasTime() ? await copyPartition(parts, pass, digests.get(pass)) : "more";
     if (outcome === "done") copied.push(pass);
     if (outcome === "more") isCutShort = true;
   });
   // Check the promises again: a node may have lost its data while it was being read, which leaves the copy incomplete.
-  const whole = await promised(parts, copied);
-  return (await complete(parts, whole)) || isCutShort;
+  const confirmed = await collectPromises(parts, copied);
+  return (await complete(parts, confirmed)) || isCutShort;
 }
 
 /** Runs `work` for each pass, with limited concurrency. */
-export async function sideBySide(
+export async function forEachConcurrently(
   passes: readonly Pass[],
   work: (pass: Pass) => Promise<void>,
 ): Promise<void> {
@@ -69,22 +69,25 @@ export async function sideBySide(
 }
 
 /** Requests promises, and returns the passes whose nodes have all promised to reject older epochs. */
-async function promised({ nodes }: RoundParts, passes: readonly Pass[]): Promise<readonly Pass[]> {
-  const refused = new Set<Pass>();
+async function collectPromises(
+  { nodes }: RoundParts,
+  passes: readonly Pass[],
+): Promise<readonly Pass[]> {
+  const rejected = new Set<Pass>();
   const names = new Set(passes.flatMap(({ others }) => others));
-  const ask = async (node: string) => {
+  const queryNode = async (node: string) => {
     const own = passes.filter(({ others }) => others.includes(node));
     const partitions = own.map(({ row: { partition, current } }) => ({
       partition,
       configuration: current,
     }));
-    const replies = await answerOf(() => nodes.promise(node, { partitions }));
+    const replies = await orNull(() => nodes.promise(node, { partitions }));
     for (const [at, pass] of own.entries()) {
-      if (replies?.[at]?.kind !== "promised") refused.add(pass);
+      if (replies?.[at]?.kind !== "promised") rejected.add(pass);
     }
   };
-  await Promise.all([...names].map(ask));
-  return passes.filter((pass) => !refused.has(pass));
+  await Promise.all([...names].map(queryNode));
+  return passes.filter((pass) => !rejected.has(pass));
 }
 
 /**
@@ -93,26 +96,26 @@ async function promised({ nodes }: RoundParts, passes: readonly Pass[]): Promise
  */
 export type Digests = ReadonlyMap<string, string>;
 
-export async function digestsOf(
+export async function readDigests(
   { nodes }: RoundParts,
   passes: readonly Pass[],
 ): Promise<ReadonlyMap<Pass, Digests>> {
   const digests = new Map(passes.map((pass) => [pass, new Map<string, string>()]));
   const names = new Set(passes.flatMap(nodesIn));
-  const ask = async (node: string) => {
+  const queryNode = async (node: string) => {
     const own = passes.filter((pass) => nodesIn(pass).includes(node));
     const partitions = own.map(({ row }) => row.partition);
-    const told = await answerOf(() => nodes.told(node, partitions));
+    const statuses = await orNull(() => nodes.told(node, partitions));
     for (const [at, pass] of own.entries()) {
-      const digest = told?.[at]?.digest;
+      const digest = statuses?.[at]?.digest;
       if (digest !== undefined) digests.get(pass)?.set(node, digest);
     }
   };
-  await Promise.all([...names].map(ask));
+  await Promise.all([...names].map(queryNode));
   return digests;
 }
 
-function isAlike(pass: Pass, digests: Digests = new Map()): boolean {
+function hasEqualDigests(pass: Pass, digests: Digests = new Map()): boolean {
   const own = digests.get(pass.row.current.leader);
   return own !== undefined && pass.others.every((node) => digests.get(node) === own);
 }
@@ -120,7 +123,7 @@ function isAlike(pass: Pass, digests: Digests = new Map()): boolean {
 const nodesIn = ({ row, others }: Pass) => [row.current.leader, ...others];
 
 /** Returns the nodes that need not be read, because their digests show that they match the leader or are empty. */
-export function knownBy(
+export function classifyByDigest(
   { row, others }: Pass,
   digests: Digests = new Map(),
 ): { readonly like: readonly string[]; readonly empty: readonly string[] } {
@@ -139,12 +142,12 @@ async function copyPartition(
   const { row, others } = pass;
   const { partition, current: configuration } = row;
   const { ledger } = parts;
-  const known = knownBy(pass, digests);
+  const known = classifyByDigest(pass, digests);
   let after = row.pass?.others.join() === others.join() ? row.pass.after : "";
   const resumedAt = after;
   for (;;) {
     const page = { partition, configuration, others, known, after, limit: parts.pageKeys };
-    const copied: Copied | "limited" | null = await answerOf(() =>
+    const copied: Copied | "limited" | null = await orNull(() =>
       copyPage(parts, page).catch(atSubrequestLimit),
     );
     if (copied === null || !isCurrent(parts, row)) return "failed";
@@ -174,36 +177,39 @@ async function complete(
     hasQuorum(current, (node) => node === current.leader || others.includes(node)),
   );
   const leaders = new Set(ready.map(({ row }) => row.current.leader));
-  const tell = async (leader: string) => {
+  const notifyLeader = async (leader: string) => {
     const own = ready.filter(({ row }) => row.current.leader === leader);
-    const asks = own.map(({ row: { partition, current } }) => ({
+    const requests = own.map(({ row: { partition, current } }) => ({
       partition,
       epoch: current.epoch,
       minEpoch: minEpochOf(current, leader),
     }));
-    const replies = await answerOf(() => nodes.complete(leader, asks));
+    const replies = await orNull(() => nodes.complete(leader, requests));
     for (const [at, { row, others }] of own.entries()) {
       if (replies?.[at]?.kind !== "completed" || !isCurrent({ ledger }, row)) continue;
-      const now = ledger.row(row.partition);
+      const latest = ledger.row(row.partition);
       const synced = [leader, ...others];
       ledger.save({
-        ...now,
-        synced: synced.filter((node) => !now.missed.includes(node)),
+        ...latest,
+        synced: synced.filter((node) => !latest.missed.includes(node)),
         syncedAtMs: parts.clock(),
-        hasMoved: now.hasMoved || holdAll(row.current, synced),
+        hasMoved: latest.hasMoved || anyQuorumIsSynced(row.current, synced),
         pass: null,
       });
       isAnyComplete = true;
     }
   };
-  await Promise.all([...leaders].map(tell));
+  await Promise.all([...leaders].map(notifyLeader));
   return isAnyComplete;
 }
 
 /**
  * Whether any two members together have every write: at most one member was not synced, and that member is a holder.
  */
-function holdAll({ holders, members }: Configuration, synced: readonly string[]): boolean {
+function anyQuorumIsSynced(
+  { holders, members }: Configuration,
+  synced: readonly string[],
+): boolean {
   const missing = members.filter((node) => !synced.includes(node));
   return (
     missing.length <= members.length - QUORUM && missing.every((node) => holders.includes(node))
@@ -212,11 +218,11 @@ function holdAll({ holders, members }: Configuration, synced: readonly string[])
 
 /** Whether the partition's configuration and the state of its nodes are unchanged since `row` was read. */
 export function isCurrent({ ledger }: Pick<RoundParts, "ledger">, row: PartitionRow): boolean {
-  const now = ledger.row(row.partition);
+  const latest = ledger.row(row.partition);
   return (
-    now.current.epoch === row.current.epoch &&
-    !now.isFenced &&
-    now.emptied.join() === row.emptied.join() &&
-    nodesOf(now.current).length === nodesOf(row.current).length
+    latest.current.epoch === row.current.epoch &&
+    !latest.isFenced &&
+    latest.emptied.join() === row.emptied.join() &&
+    nodesOf(latest.current).length === nodesOf(row.current).length
   );
 }

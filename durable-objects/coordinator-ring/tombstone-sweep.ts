@@ -15,10 +15,10 @@ import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.t
 import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import type { RingKey } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { answerOf } from "./node-calls.ts";
+import { orNull } from "./node-calls.ts";
 import type { Backfill, PartitionRow, RoundParts, Sweep } from "./round-context.ts";
 import {
-  accepted,
+  assertAccepted,
   callTo,
   dueAtMs,
   goneAtMs,
@@ -28,12 +28,12 @@ import {
 } from "./sync-page.ts";
 import {
   atSubrequestLimit,
+  classifyByDigest,
   type Digests,
-  digestsOf,
+  forEachConcurrently,
   isCurrent,
-  knownBy,
   type Pass,
-  sideBySide,
+  readDigests,
 } from "./sync-partitions.ts";
 
 /** Maximum number of partitions that one round sweeps. */
@@ -51,14 +51,14 @@ export function withDeleted(
   { inMs = 0, ...times }: SweepTimes & { readonly inMs?: number },
 ): PartitionRow {
   const soonestMs = roundedUp(nowMs + times.deletedReportMs + times.collectAfterMs, times);
-  const wantedMs = roundedUp(nowMs + inMs + waitMs(inMs) + times.collectAfterMs, times);
-  const atMs = Math.max(soonestMs, wantedMs);
+  const dueMs = roundedUp(nowMs + inMs + waitMs(inMs) + times.collectAfterMs, times);
+  const atMs = Math.max(soonestMs, dueMs);
   const { sweepsAtMs } = row;
   // Each sweep schedules its successor. The new sweep is therefore unnecessary if an earlier one is late enough to
   // cover the unreported deletions. Otherwise it supersedes all later sweeps. Overdue sweeps collapse into one.
-  if (sweepsAtMs.some((one) => one >= soonestMs && one <= atMs)) return row;
-  const due = sweepsAtMs.filter((one) => one <= nowMs).slice(0, 1);
-  const soon = sweepsAtMs.filter((one) => one > nowMs && one < atMs);
+  if (sweepsAtMs.some((sweepMs) => sweepMs >= soonestMs && sweepMs <= atMs)) return row;
+  const due = sweepsAtMs.filter((sweepMs) => sweepMs <= nowMs).slice(0, 1);
+  const soon = sweepsAtMs.filter((sweepMs) => sweepMs > nowMs && sweepMs < atMs);
   return { ...row, sweepsAtMs: [...due, ...soon, atMs] };
 }
 
@@ -92,8 +92,8 @@ export async function sweepRound(
     .slice(0, SWEEPS_MAX)
     .map((row) => ({ row, others: nodesOf(row.current).slice(1) }));
   if (passes.length === 0) return false;
-  const digests = await digestsOf(parts, passes);
-  await sideBySide(passes, (pass) => sweepPartition(parts, pass, digests.get(pass)));
+  const digests = await readDigests(parts, passes);
+  await forEachConcurrently(passes, (pass) => sweepPartition(parts, pass, digests.get(pass)));
   return true;
 }
 
@@ -106,17 +106,17 @@ async function sweepPartition(
   const { partition, current: configuration } = row;
   const { sweeps, clock } = parts;
   const { epoch } = configuration;
-  const page = { partition, configuration, others, known: knownBy(pass, digests) };
-  const begun = sweeps.get(partition);
+  const page = { partition, configuration, others, known: classifyByDigest(pass, digests) };
+  const previous = sweeps.get(partition);
   const start = { nodes: nodesOf(configuration), cursor: null, backfill: null, leftAtMs: null };
-  let sweep: Sweep = begun?.epoch === epoch ? begun : { ...start, epoch, begunAtMs: clock() };
+  let sweep: Sweep = previous?.epoch === epoch ? previous : { ...start, epoch, begunAtMs: clock() };
   for (let node = sweep.nodes[0]; node !== undefined; node = sweep.nodes[0]) {
     if (!parts.hasTime()) return;
     const step: Promise<Sweep> =
       sweep.backfill === null
         ? sweepMarks(parts, { ...page, node }, sweep)
         : backfillMarks(parts, { ...page, node }, sweep, sweep.backfill);
-    const next = await answerOf(() => step.catch(atSubrequestLimit));
+    const next = await orNull(() => step.catch(atSubrequestLimit));
     if (next === "limited") return;
     if (next === null || !isCurrent(parts, row)) {
       sweep = { ...sweep, leftAtMs: clock() };
@@ -126,7 +126,7 @@ async function sweepPartition(
     sweeps.set(partition, sweep);
   }
   sweeps.delete(partition);
-  end(parts, partition, sweep);
+  finishSweep(parts, partition, sweep);
 }
 
 type NodePage = Page & { readonly node: string };
@@ -154,9 +154,11 @@ async function sweepMarks(parts: RoundParts, page: NodePage, sweep: Sweep): Prom
     const keys = due.slice(from, from + pageKeys);
     const synced = await syncKeys(parts, page, keys);
     leftAtMs = earliest(leftAtMs, synced.leftAtMs);
-    const kept = keys.filter((key) => !synced.removed.includes(key));
-    if (kept.length === 0) continue;
-    accepted(await nodes.refresh(node, { ...callTo(page, node), keys: kept, covers: null }));
+    const remaining = keys.filter((key) => !synced.removed.includes(key));
+    if (remaining.length === 0) continue;
+    assertAccepted(
+      await nodes.refresh(node, { ...callTo(page, node), keys: remaining, covers: null }),
+    );
   }
   return { ...sweep, nodes: sweep.nodes.slice(cursor === null ? 1 : 0), cursor, leftAtMs };
 }
@@ -169,12 +171,14 @@ async function backfillMarks(
   { after, unmarked }: Backfill,
 ): Promise<Sweep> {
   const { node } = page;
-  const { entries } = accepted(await nodes.list(node, { ...callTo(page, node), after, limit }));
+  const { entries } = assertAccepted(
+    await nodes.list(node, { ...callTo(page, node), after, limit }),
+  );
   const keys = entries.filter((entry) => goneAtMs(entry) !== null).map(({ key }) => key);
   const last = entries[limit - 1];
   const covers = last === undefined ? unmarked : null;
   if (keys.length > 0 || covers !== null) {
-    accepted(await nodes.refresh(node, { ...callTo(page, node), keys, covers }));
+    assertAccepted(await nodes.refresh(node, { ...callTo(page, node), keys, covers }));
   }
   return last === undefined
     ? { ...sweep, backfill: null, backfilled: node }
@@ -184,7 +188,7 @@ async function backfillMarks(
 /**
  * Finishes a sweep and schedules the next. Deletions that were reported after this sweep started need another sweep.
  */
-function end(parts: RoundParts, partition: number, { begunAtMs, leftAtMs }: Sweep): void {
+function finishSweep(parts: RoundParts, partition: number, { begunAtMs, leftAtMs }: Sweep): void {
   const row = parts.ledger.row(partition);
   const later = row.sweepsAtMs.filter((atMs) => atMs > begunAtMs);
   // Never sweep again immediately, because a record may be impossible to remove.

@@ -49,7 +49,7 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS facts (one INTEGER PRIMARY KEY CHECK (one = 1), json TEXT NOT NULL);
 `;
 
-const NOTHING_YET: MaintenanceState = {
+const INITIAL_STATE: MaintenanceState = {
   isFounded: false,
   founding: null,
   repairFrom: null,
@@ -72,7 +72,7 @@ export class MaintenanceRows {
     sql.exec(SCHEMA);
     this.operations = new OperationTable(sql, { order: "seq", json: "json" });
     const [row] = readRows<{ json: string }>(sql, "SELECT json FROM facts");
-    this.#facts = row === undefined ? NOTHING_YET : { ...NOTHING_YET, ...JSON.parse(row.json) };
+    this.#facts = row === undefined ? INITIAL_STATE : { ...INITIAL_STATE, ...JSON.parse(row.json) };
   }
 
   get facts(): MaintenanceState {

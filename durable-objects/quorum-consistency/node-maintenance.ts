@@ -40,10 +40,10 @@ import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
 import { VOTERS } from "../../shared/protocols/quorum-consistency/voters.ts";
 import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
-type KeptNode = Node & Pick<RedisNode, "look" | "resign" | "discard">;
+type MaintainedNode = Node & Pick<RedisNode, "look" | "resign" | "discard">;
 
 interface KeeperQuorum extends KeepingQuorum {
-  readonly voters: readonly KeptNode[];
+  readonly voters: readonly MaintainedNode[];
 }
 
 export interface KeeperParts {
@@ -53,7 +53,7 @@ export interface KeeperParts {
   readonly newId: () => string;
 }
 
-export interface Next {
+export interface RoundResult {
   /** Milliseconds until the next round, or null if no work remains. */
   readonly inMs: number | null;
   /** A node has a problem that this round could not repair. */
@@ -61,10 +61,10 @@ export interface Next {
 }
 
 /** What a Worker observed: a node has missed a record, has lost its data, or is back after an outage. */
-export type News = "missed" | "empty" | "back";
+export type NodeEvent = "missed" | "empty" | "back";
 
-const AT_ONCE: Next = { inMs: 0, isBlocked: false };
-const BLOCKED: Next = { inMs: 500, isBlocked: true };
+const IMMEDIATELY: RoundResult = { inMs: 0, isBlocked: false };
+const BLOCKED: RoundResult = { inMs: 500, isBlocked: true };
 /** The longest pause while a node stays unavailable. Each round costs a request to each node. */
 const BLOCKED_MS_MAX = 3_600_000;
 /** Number of stripes that are compared in one step. */
@@ -115,21 +115,21 @@ export class NodeMaintenance {
   }
 
   /** Runs the maintenance steps that are due. */
-  async round(): Promise<Next> {
+  async round(): Promise<RoundResult> {
     try {
       return await this.#round();
     } catch (error) {
       if (!isOutOfSubrequests(error)) throw error;
-      return AT_ONCE;
+      return IMMEDIATELY;
     }
   }
 
-  async #round(): Promise<Next> {
+  async #round(): Promise<RoundResult> {
     const { rows } = this.#parts;
     const quorum = this.#parts.quorum();
     // REDIS_NODES is misconfigured. An operation without nodes would appear to succeed.
     if (quorum.voters.length < VOTERS) return BLOCKED;
-    const standings = await standingsOf(quorum.voters);
+    const standings = await probeVoters(quorum.voters);
     const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
     if (awaited.join() !== rows.facts.awaited.join()) rows.note({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
@@ -148,7 +148,7 @@ export class NodeMaintenance {
     }
     if (!rows.facts.isFounded) {
       const isFresh = empty.length === quorum.voters.length || rows.facts.founding !== null;
-      return isFresh && (await this.#found(quorum)) ? AT_ONCE : BLOCKED;
+      return isFresh && (await this.#bootstrap(quorum)) ? IMMEDIATELY : BLOCKED;
     }
     const lostNodes = empty.length > VOTERS - MAJORITY ? empty.length : 0;
     if (lostNodes !== rows.facts.lostNodes) rows.note({ lostNodes });
@@ -161,17 +161,17 @@ export class NodeMaintenance {
   }
 
   /** Whether the next scheduled round already covers this event, so that no immediate round is needed. */
-  isKnown(what: News): boolean {
+  isKnown(event: NodeEvent): boolean {
     const { blockedSinceMs, lostNodes, awaited } = this.#parts.rows.facts;
-    if (what === "empty") return lostNodes > 0;
-    return blockedSinceMs !== null && (what === "missed" || awaited.length === 0);
+    if (event === "empty") return lostNodes > 0;
+    return blockedSinceMs !== null && (event === "missed" || awaited.length === 0);
   }
 
   /**
    * Returns the delay after a round, or null if no work remains. While the rounds are blocked, the delay is a quarter
    * of the time for which they have been blocked.
    */
-  pauseMs({ inMs, isBlocked }: Next, nowMs: number): number | null {
+  pauseMs({ inMs, isBlocked }: RoundResult, nowMs: number): number | null {
     const { rows } = this.#parts;
     const sinceMs = rows.facts.blockedSinceMs;
     const blockedSinceMs = isBlocked ? (sinceMs ?? nowMs) : null;
@@ -181,7 +181,7 @@ export class NodeMaintenance {
   }
 
   /** Admits all nodes as voters for the first time. Stores the candidates before any node votes. */
-  async #found(quorum: KeeperQuorum): Promise<boolean> {
+  async #bootstrap(quorum: KeeperQuorum): Promise<boolean> {
     const { rows, newId } = this.#parts;
     const { clock, random } = quorum.attempts;
     if (rows.facts.founding === null) {
@@ -202,30 +202,30 @@ export class NodeMaintenance {
   }
 
   /** Recovers a node and readmits it as a voter, persisting each step. */
-  async #recover(quorum: KeeperQuorum, lost: KeptNode): Promise<Next> {
+  async #recover(quorum: KeeperQuorum, lost: MaintainedNode): Promise<RoundResult> {
     const { rows, newId } = this.#parts;
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
     const { recovery } = rows.facts;
     const resumed = recovery?.lost === lost.id ? recovery : null;
-    if (resumed === null && !(await this.#clear(lost, () => clock() < untilMs))) return AT_ONCE;
+    if (resumed === null && !(await this.#clear(lost, () => clock() < untilMs))) return IMMEDIATELY;
     let step = resumed ?? (await beginRecovery(quorum, lost, newId()));
     this.#clearing = null;
     while (typeof step !== "string") {
       rows.note({ recovery: step });
-      if (clock() >= untilMs) return AT_ONCE;
-      const { cursors } = this.#progressOf(`recovery ${step.epoch} ${step.settled}`);
+      if (clock() >= untilMs) return IMMEDIATELY;
+      const { cursors } = this.#stepProgress(`recovery ${step.epoch} ${step.settled}`);
       step = await continueRecovery(quorum, step, cursors);
     }
     rows.note({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
-    return step === "admitted" ? AT_ONCE : BLOCKED;
+    return step === "admitted" ? IMMEDIATELY : BLOCKED;
   }
 
   /**
    * Deletes what a replaced database still holds, because it would resurrect keys that were deleted since. Every node
    * is cleared before its recovery, because a partly cleared node also looks empty. Returns false if time ran out.
    */
-  async #clear(node: KeptNode, hasTime: () => boolean): Promise<boolean> {
+  async #clear(node: MaintainedNode, hasTime: () => boolean): Promise<boolean> {
     if (this.#clearing?.node !== node.id) {
       await node.resign();
       this.#clearing = { node: node.id, stripe: 0 };
@@ -240,12 +240,12 @@ export class NodeMaintenance {
     return true;
   }
 
-  async #catchUp(quorum: KeeperQuorum, voting: readonly KeptNode[]): Promise<Next> {
+  async #catchUp(quorum: KeeperQuorum, voting: readonly MaintainedNode[]): Promise<RoundResult> {
     const { rows } = this.#parts;
     if (voting.length < quorum.voters.length) return BLOCKED;
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
-    let [isAllReplayed, movedInAll] = [true, 0];
+    let [isAllReplayed, totalMoved] = [true, 0];
     const replay = rows.operations.running().filter(({ kind }) => kind === "replay");
     await this.#restoreHint(quorum);
     for (const { id } of quorum.voters) {
@@ -255,7 +255,7 @@ export class NodeMaintenance {
         this.#scan = null;
       }
       isAllReplayed &&= isDone;
-      movedInAll += moved;
+      totalMoved += moved;
       for (const operation of replay.filter(({ node }) => node === "" || node === id)) {
         const before = rows.operations.find(operation.id) ?? operation;
         rows.operations.save({
@@ -266,18 +266,18 @@ export class NodeMaintenance {
       }
       if (interruptedAt !== undefined) {
         this.#interruptedHint = { node: id, name: interruptedAt };
-        return AT_ONCE;
+        return IMMEDIATELY;
       }
     }
     if (isAllReplayed)
       for (const { id } of replay) this.#end(id, "All missed writes were replayed.");
     let isRepairing = await this.#repair(quorum);
     while (isRepairing && clock() < untilMs) isRepairing = await this.#repair(quorum);
-    if (isRepairing) return AT_ONCE;
+    if (isRepairing) return IMMEDIATELY;
     if (isAllReplayed) return await this.#collect(quorum);
-    if (movedInAll > 0) return AT_ONCE;
+    if (totalMoved > 0) return IMMEDIATELY;
     // A full node responds but accepts no records. Collecting tombstones may free its space.
-    return (await this.#collect(quorum)).inMs === 0 ? AT_ONCE : BLOCKED;
+    return (await this.#collect(quorum)).inMs === 0 ? IMMEDIATELY : BLOCKED;
   }
 
   async #restoreHint({ voters }: KeeperQuorum): Promise<void> {
@@ -292,7 +292,7 @@ export class NodeMaintenance {
   }
 
   /** The progress that earlier rounds have made with this step. It is lost on a restart, which only repeats some work. */
-  #progressOf(step: string): RepairProgress {
+  #stepProgress(step: string): RepairProgress {
     if (this.#scan?.step !== step)
       this.#scan = { step, progress: { cursors: new Map(), moved: 0 } };
     return this.#scan.progress;
@@ -310,7 +310,7 @@ export class NodeMaintenance {
   }
 
   /** Removes tombstones if a collection is due, and returns when the next collection is due. */
-  async #collect(quorum: KeeperQuorum): Promise<Next> {
+  async #collect(quorum: KeeperQuorum): Promise<RoundResult> {
     const { rows } = this.#parts;
     const { clock } = quorum.attempts;
     const dueMs = rows.facts.collectAtMs;
@@ -340,7 +340,7 @@ export class NodeMaintenance {
     if (from === null) return false;
     const until = Math.min(STRIPES, from + STRIPES_AT_ONCE);
     const stripes = Array.from({ length: until - from }, (_, at) => from + at);
-    const progress = this.#progressOf(`repair ${operation?.id ?? ""} ${from}`);
+    const progress = this.#stepProgress(`repair ${operation?.id ?? ""} ${from}`);
     await Promise.all(stripes.map((stripe) => repairStripe(quorum, stripe, progress)));
     this.#scan = null;
     if (operation === undefined) rows.note({ repairFrom: until < STRIPES ? until : null });
@@ -358,7 +358,7 @@ export class NodeMaintenance {
   }
 
   /** Deletes all records, starting at stripe `operation.moved` and persisting each step. */
-  async #discard(quorum: KeeperQuorum, operation: Operation): Promise<Next> {
+  async #discard(quorum: KeeperQuorum, operation: Operation): Promise<RoundResult> {
     const { rows } = this.#parts;
     const { clock } = quorum.attempts;
     const untilMs = clock() + STEPS_MS;
@@ -366,14 +366,14 @@ export class NodeMaintenance {
     // Revoke all votes first: two nodes that still vote would acknowledge writes that are about to be deleted.
     for (const node of quorum.voters) await node.resign();
     for (let stripe = operation.moved; stripe < STRIPES; stripe += 1) {
-      if (stripe > operation.moved && clock() >= untilMs) return AT_ONCE;
+      if (stripe > operation.moved && clock() >= untilMs) return IMMEDIATELY;
       for (const node of quorum.voters) await node.discard(stripe);
       rows.operations.save({ ...operation, moved: stripe + 1 });
     }
-    const nothing = { founding: null, repairFrom: null, recovery: null, lostNodes: 0 };
-    rows.note({ isFounded: false, ...nothing });
+    const reset = { founding: null, repairFrom: null, recovery: null, lostNodes: 0 };
+    rows.note({ isFounded: false, ...reset });
     this.#end(operation.id, "All keys were deleted. The nodes start empty.");
-    return AT_ONCE;
+    return IMMEDIATELY;
   }
 
   #end(id: string, detail?: string): void {
@@ -388,7 +388,9 @@ export class NodeMaintenance {
 }
 
 /** Probes the voters. The result is null for a node that does not respond. */
-async function standingsOf(voters: readonly KeptNode[]): Promise<(Standing["kind"] | null)[]> {
+async function probeVoters(
+  voters: readonly MaintainedNode[],
+): Promise<(Standing["kind"] | null)[]> {
   const probes = await Promise.all(
     voters.map(async (node) => ({ id: node.id, probed: await node.look().catch(() => null) })),
   );

@@ -21,12 +21,12 @@ import { needsNoBinding } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
-import { type News, type Next, NodeMaintenance } from "./node-maintenance.ts";
+import { type NodeEvent, NodeMaintenance, type RoundResult } from "./node-maintenance.ts";
 
 const ROUND_MS = 20_000;
 /** Timeout of a call to a node. It can be generous, because no caller is waiting. */
-const NODE_MS = 1_000;
-const RETRY: Next = { inMs: 500, isBlocked: true };
+const NODE_TIMEOUT_MS = 1_000;
+const RETRY: RoundResult = { inMs: 500, isBlocked: true };
 /** Delay until the next round if an alarm handler never finishes. */
 const WATCHDOG_MS = 60_000;
 
@@ -39,7 +39,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #keeper: NodeMaintenance;
   readonly #addresses: string;
   /** The time for which the next round was requested during the running round. Null while no round is running. */
-  #askedForMs: number | null = null;
+  #requestedAtMs: number | null = null;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
@@ -51,7 +51,9 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     const quorum = () => {
       const deadline = deadlineAfter(clock, ROUND_MS);
       return {
-        voters: makeVoters((name) => redisNamed(name, deadline), { timeoutMs: () => NODE_MS }),
+        voters: makeVoters((name) => redisNamed(name, deadline), {
+          timeoutMs: () => NODE_TIMEOUT_MS,
+        }),
         attempts: { deadline, clock, random: Math.random, sleep },
         after,
         peers,
@@ -85,16 +87,16 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
   /** Schedules a round in `inMs`, or earlier. */
   async #wake(inMs: number): Promise<void> {
     const atMs = clock() + inMs;
-    if (this.#askedForMs !== null) {
-      this.#askedForMs = Math.min(this.#askedForMs, atMs);
+    if (this.#requestedAtMs !== null) {
+      this.#requestedAtMs = Math.min(this.#requestedAtMs, atMs);
       return;
     }
     await wakeBy(this.ctx.storage, atMs);
   }
 
   /** Called when a Worker finds a node that may need repair. Starts a round, unless the problem is already known. */
-  async notice(what: News): Promise<void> {
-    if (!this.#keeper.isKnown(what)) await this.#wake(0);
+  async notice(event: NodeEvent): Promise<void> {
+    if (!this.#keeper.isKnown(event)) await this.#wake(0);
   }
 
   async begin(kind: Operation["kind"], node: string): Promise<string> {
@@ -116,7 +118,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
   override async alarm(): Promise<void> {
     const { storage } = this.ctx;
     let atMs = Number.POSITIVE_INFINITY;
-    this.#askedForMs = atMs;
+    this.#requestedAtMs = atMs;
     try {
       await storage.setAlarm(clock() + WATCHDOG_MS);
       const addresses = this.#addresses;
@@ -124,14 +126,14 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
         this.#rows.note({ addresses, blockedSinceMs: null });
       const inMs = this.#keeper.pauseMs(await this.#round(), clock());
       if (inMs !== null) atMs = clock() + inMs;
-      atMs = Math.min(atMs, this.#askedForMs);
+      atMs = Math.min(atMs, this.#requestedAtMs);
     } finally {
-      this.#askedForMs = null;
+      this.#requestedAtMs = null;
     }
     await (atMs === Number.POSITIVE_INFINITY ? storage.deleteAlarm() : storage.setAlarm(atMs));
   }
 
-  async #round(): Promise<Next> {
+  async #round(): Promise<RoundResult> {
     try {
       return await this.#keeper.round();
     } catch (error) {

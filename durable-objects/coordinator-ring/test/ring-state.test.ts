@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { newRow } from "../bootstrap.ts";
 import { RingRows } from "../ring-rows.ts";
-import { viewsOf } from "../ring-state.ts";
+import { buildPartitionViews } from "../ring-state.ts";
 import type { PartitionRow } from "../round-context.ts";
 
 const NODES = ["a", "b", "c"];
@@ -15,7 +15,7 @@ function viewWith(change: Partial<PartitionRow>, down: readonly string[] = []) {
   for (const node of down) {
     rows.saveNode(node, { ...rows.node(node), state: "down", sinceMs: 6 });
   }
-  return viewsOf(rows).partitions[0];
+  return buildPartitionViews(rows).partitions[0];
 }
 
 describe("the view of a partition", () => {

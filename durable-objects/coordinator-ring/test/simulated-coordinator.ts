@@ -19,8 +19,8 @@ import type {
 import type { RingNews } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import { beginningOf, newRow } from "../bootstrap.ts";
-import { inspect, leftAfter, runRound } from "../maintenance-round.ts";
+import { newRow, planBootstrap } from "../bootstrap.ts";
+import { inspect, remainingWork, runRound } from "../maintenance-round.ts";
 import { PROBE_EVERY_MS } from "../node-health.ts";
 import { nextStep, type Target } from "../partition-plan.ts";
 import { prepareConfiguration } from "../prepare-configuration.ts";
@@ -207,7 +207,7 @@ export class SimulatedCoordinator {
         await Promise.all(nodes.map((node) => this.#examine(parts, node)));
       }
       const isBusy = await runRound(parts);
-      const { isStuck, sweepsAtMs } = leftAfter(parts);
+      const { isStuck, sweepsAtMs } = remainingWork(parts);
       const isOver = !isBusy && !isStuck && !this.#isAsked && this.#down.size === 0;
       await (isOver ? this.#rest(sweepsAtMs[0]) : world.sleep(ROUND_EVERY_MS));
       if (life !== this.#life) throw new Died();
@@ -248,7 +248,7 @@ export class SimulatedCoordinator {
       };
       await Promise.all(nodes.map(ask));
       if (life !== this.#life) throw new Died();
-      const beginning = beginningOf(statuses, { nodes, partitions: [partition] });
+      const beginning = planBootstrap(statuses, { nodes, partitions: [partition] });
       if (beginning.kind === "recover") {
         this.#row = beginning.rows[0] ?? null;
         this.#epoch = beginning.epoch;

@@ -2,7 +2,7 @@
  * @module
  * Error responses specific to coordinator-ring.
  */
-import type { Refused } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
+import type { Rejection } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { problemsOf, Refusal } from "../../http/problems/problem.ts";
@@ -64,7 +64,7 @@ const REFUSALS = {
   would_lose_quorum: { status: 422, title: "Too few working nodes" },
 } as const;
 
-export function refusedOperation({ code, detail }: Refused): Refusal {
+export function refusedOperation({ code, detail }: Rejection): Refusal {
   if (code === "not_started") return noRingYet();
   return new Refusal({ ...REFUSALS[code], code, detail, outcome: "not_applied" });
 }

@@ -3,8 +3,8 @@
  * The HTTP routes of the ring.
  */
 import type {
-  Begun,
-  Refused,
+  Rejection,
+  StartResult,
 } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import type { Recovered } from "../../../durable-objects/coordinator-ring/recovery.ts";
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
@@ -76,13 +76,13 @@ const ringRoutes = [
   endpoint("POST /nodes", JOIN, async (call) => {
     const { id } = call.body;
     return begun(
-      await coordinatorOf(call.deps, async (stub): Promise<Begun> => await stub.join(id)),
+      await coordinatorOf(call.deps, async (stub): Promise<StartResult> => await stub.join(id)),
     );
   }),
   endpoint("DELETE /nodes/{id}", LEAVE, async (call) => {
     const { id } = call.params;
     return begun(
-      await coordinatorOf(call.deps, async (stub): Promise<Begun> => await stub.leave(id)),
+      await coordinatorOf(call.deps, async (stub): Promise<StartResult> => await stub.leave(id)),
     );
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
@@ -93,7 +93,7 @@ const ringRoutes = [
     const { deps } = call;
     const reply = await coordinatorOf(
       deps,
-      async (stub): Promise<Recovered | Refused> => await stub.recover(),
+      async (stub): Promise<Recovered | Rejection> => await stub.recover(),
       RECOVERY_MS,
     );
     if (reply.kind === "refused") return refusedOperation(reply);
@@ -116,7 +116,7 @@ function served(call: Call, { epoch }: Configuration, node: string): void {
   call.setHeader("Kv-Node", node);
 }
 
-function begun(reply: Begun) {
+function begun(reply: StartResult) {
   if (reply.kind === "refused") return refusedOperation(reply);
   return json({ operation: reply.operation }, 202);
 }

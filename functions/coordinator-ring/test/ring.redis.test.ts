@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
-import { stateOf } from "../../../durable-objects/coordinator-ring/ring-state.ts";
+import { buildRingState } from "../../../durable-objects/coordinator-ring/ring-state.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -153,7 +153,7 @@ describe("the ring", () => {
     await other.worker().put("missed", "1");
     other.down.delete("node-2");
     await other.settle();
-    expect(stateOf(other.rows, other.coordinator.members()).copying).toBe(0);
+    expect(buildRingState(other.rows, other.coordinator.members()).copying).toBe(0);
   });
 
   it("moves data to a node that joins, and off a node that leaves", async ({ expect }) => {

@@ -5,8 +5,8 @@
 
 import { MaintenanceRows } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
 import {
-  type Next,
   NodeMaintenance,
+  type RoundResult,
 } from "../../../durable-objects/quorum-consistency/node-maintenance.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -78,7 +78,7 @@ export class Fixture {
   /** Runs rounds of the keeper until nothing is left to do. */
   async settle(): Promise<void> {
     const blocked = { inMs: 50, isBlocked: true };
-    let next: Next = { inMs: 0, isBlocked: false };
+    let next: RoundResult = { inMs: 0, isBlocked: false };
     for (let round = 0; next.isBlocked || next.inMs === 0; round += 1) {
       if (round === ROUNDS_MAX) throw new Error("the keeper still has work after the last round");
       await sleep(Math.min(next.inMs ?? 0, 50));
@@ -90,7 +90,7 @@ export class Fixture {
   }
 
   /** A round during which the keeper's clock stands still. Any other one ends after half a second, wherever it is. */
-  unhurriedRound(): Promise<Next> {
+  unhurriedRound(): Promise<RoundResult> {
     this.#stoppedAtMs = clock();
     return this.keeper.round().finally(() => {
       this.#stoppedAtMs = null;
