@@ -47,9 +47,9 @@ import { isReturning, recordAddresses, reinstateNodes } from "./node-addresses.t
 import { failureMessage } from "./node-calls.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
 import { type Recovered, recover, type UnresponsiveNodes } from "./recovery.ts";
+import { createLedger } from "./ring-rows.ts";
 import { syncedNodes } from "./ring-state.ts";
 import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
-import { createLedger } from "./save-round.ts";
 import { withMissed } from "./sync-partitions.ts";
 import { withDeleted } from "./tombstone-sweep.ts";
 

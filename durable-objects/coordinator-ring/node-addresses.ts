@@ -12,7 +12,7 @@ import { nodesOf, withPromises } from "../../shared/protocols/coordinator-ring/c
 import type { CoordinatorParts } from "./lifecycle.ts";
 import { orNull } from "./node-calls.ts";
 import type { NodeRow, RingRows } from "./ring-rows.ts";
-import { createLedger } from "./save-round.ts";
+import { createLedger } from "./ring-rows.ts";
 
 /** Stores the configured addresses. Returns whether a node's address has changed. */
 export function recordAddresses({ rows, configured, clock }: CoordinatorParts): boolean {
