@@ -1,7 +1,8 @@
 /**
  * @module
- * Makes the value of a secret: `npx node local/make-secret.ts API_KEYS | npx wrangler secret put API_KEYS`. The value
- * goes to stdout. The API key itself goes to stderr and is stored nowhere: the value holds only its hash.
+ * Generates the value of a secret: `npx node local/make-secret.ts API_KEYS | npx wrangler secret put API_KEYS`. The
+ * value goes to stdout. The API key itself goes to stderr and is not stored anywhere, since the value holds only its
+ * hash.
  */
 import { createHash, randomBytes } from "node:crypto";
 import {

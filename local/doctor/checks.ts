@@ -17,14 +17,14 @@ export interface Finding {
   /** `optional`: only the lab needs it. `warning`: the Worker runs, but is not ready for production. */
   readonly grade: "fine" | "missing" | "warning" | "optional";
   readonly detail: string;
-  /** The command that fixes it; `null` when nothing is wrong. */
+  /** The command that fixes the problem, or `null` if there is none. */
   readonly fix: string | null;
 }
 
 export interface Examined {
   readonly dataDir: string;
   readonly bases: PortBases;
-  /** The options that `npm start` will get. */
+  /** The arguments that `npm start` will be run with. */
   readonly argv?: readonly string[];
 }
 

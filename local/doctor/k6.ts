@@ -15,7 +15,7 @@ const run = promisify(execFile);
 
 const K6_MODULE = "go.k6.io/k6@v1.8.1";
 const K6_MAJORS: readonly number[] = [1, 2];
-/** Since 1.3 its summary can be switched off in the same way as in 2.x. */
+/** The oldest supported k6. From 1.3 on, the summary is disabled the same way as in 2.x. */
 const [FIRST_MAJOR, FIRST_MINOR] = [1, 3];
 const GO_MINIMUM: readonly [major: number, minor: number] = [1, 25];
 const PROGRESS_INTERVAL_MS = 10_000;
@@ -25,12 +25,12 @@ export interface K6 {
   readonly version: string;
 }
 
-/** There is no k6 and it cannot be built here. The message says how to install it. */
+/** Thrown when k6 is not installed and cannot be built here. The message explains how to install it. */
 export class K6MissingError extends Error {
   override readonly name = "K6MissingError";
 }
 
-/** Finds k6 or builds it (two minutes, once). Aborting ends the build. */
+/** Finds k6, or builds it once, which takes about two minutes. Aborting `signal` cancels the build. */
 export async function k6(say: (line: string) => void, signal: AbortSignal): Promise<K6> {
   const found = await findK6();
   if (found !== null) return found;
@@ -51,7 +51,7 @@ export async function findK6(): Promise<K6 | null> {
   return null;
 }
 
-/** Null if k6 can be built here. Otherwise the reason, and how to install it. */
+/** Returns null if k6 can be built here. Otherwise returns the reason, with installation instructions. */
 export async function whyNotBuildable(): Promise<string | null> {
   const go = await programVersion("go", ["version"]);
   if (go === null) return installAdvice("Go is not installed");

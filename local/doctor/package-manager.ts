@@ -1,21 +1,21 @@
 /**
  * @module
- * How the package manager of this system installs redis-server, and whether that is possible without sudo.
+ * Determines how this system's package manager installs redis-server, and whether that is possible without sudo.
  */
 import { spawn } from "node:child_process";
 import { findProgram } from "./programs.ts";
 
 export interface Installation {
-  /** As a person types it. */
+  /** The command line, as a user would type it. */
   readonly text: string;
-  /** The same as programs and arguments; empty if the user has to run it. */
+  /** The same commands as programs and arguments. Empty if the user has to run them manually. */
   readonly commands: readonly (readonly [string, ...string[]])[];
 }
 
 interface Manager {
   readonly program: string;
   readonly commands: readonly (readonly [string, ...string[]])[];
-  /** Who may run it without being asked. `root`: only root. `user`: only a normal user. */
+  /** The account under which the commands may run automatically: `root` only, or only a regular `user`. */
   readonly runs: "root" | "user" | "by hand";
 }
 
@@ -34,7 +34,7 @@ const MANAGERS: readonly Manager[] = [
   { program: "pacman", commands: [["pacman", "-S", "--noconfirm", "redis"]], runs: "by hand" },
 ];
 
-/** `null` when this system has none of the package managers above. */
+/** Returns `null` if this system has none of the package managers above. */
 export function redisInstallation(isRoot: boolean): Installation | null {
   const manager = MANAGERS.find(({ program }) => findProgram(program) !== null);
   if (manager === undefined) return null;
@@ -46,12 +46,12 @@ export function redisInstallation(isRoot: boolean): Installation | null {
   return { text, commands: mayRun ? manager.commands : [] };
 }
 
-/** Runs the commands with their output shown. Returns whether all of them succeeded. */
+/** Runs the install commands and shows their output. Returns whether all of them succeeded. */
 export async function install({ commands }: Installation): Promise<boolean> {
   for (const [program, ...args] of commands) {
     const isDone = await new Promise<boolean>((resolve) => {
       const child = spawn(program, args, {
-        // Their output is progress: it must not mix with the output of our command on stdout.
+        // Send the installer's progress to stderr, so that it does not mix with this command's stdout.
         stdio: ["ignore", process.stderr, process.stderr],
         env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" },
       });

@@ -14,13 +14,13 @@ export function findProgram(name: string): string | null {
       accessSync(path, constants.X_OK);
       return path;
     } catch {
-      // Not there: the next folder.
+      // Not in this folder, so try the next one.
     }
   }
   return null;
 }
 
-/** The first `major.minor[.patch]` that the program prints, or `null` when it does not run. */
+/** Returns the first `major.minor[.patch]` that the program prints, or `null` if the program fails to run. */
 export function programVersion(program: string, args: readonly string[]): Promise<Version | null> {
   return new Promise((resolve) => {
     execFile(program, [...args], { timeout: TIMEOUT_MS }, (error, stdout, stderr) => {

@@ -73,7 +73,10 @@ function fixText(project: Project, { fix }: Gap): string {
   return [`change ${basename(file.path)}:`, ...lines].join("\n");
 }
 
-/** Without its class, the limiter uses Redis and a queue works without long polling. */
+/**
+ * Reports missing Durable Object exports. Two are optional: without its class, the rate limiter uses Redis, and a queue
+ * works without long polling.
+ */
 function exportsGap(project: Project, { patterns, exportedObjects }: Usage): Gap | null {
   const missing = patterns
     .filter((id) => id !== "line-streams")

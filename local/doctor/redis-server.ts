@@ -1,13 +1,13 @@
 /**
  * @module
- * Finds or installs redis-server 7.0 or newer, the one program that `npm install` does not bring.
+ * Finds or installs redis-server 7.0 or newer, the one program that `npm install` does not provide.
  */
 import { install, redisInstallation } from "./package-manager.ts";
 import { findProgram, isAtLeast, programVersion } from "./programs.ts";
 
 export type RedisState =
   | { readonly kind: "fine"; readonly detail: string }
-  /** `fix`: the command that fixes it. */
+  /** `fix` is the command that installs it. */
   | { readonly kind: "missing"; readonly detail: string; readonly fix: string };
 
 const MAJOR_MIN = 7;
@@ -29,8 +29,8 @@ export async function redisState(): Promise<RedisState> {
 }
 
 /**
- * Installs redis-server if it is missing and the package manager works without sudo; else prints the command that
- * installs it. Returns whether there is a redis-server afterwards.
+ * Installs redis-server if it is missing and the package manager works without sudo. Otherwise prints the install
+ * command. Returns whether redis-server is available afterwards.
  */
 export async function ensureRedisServer(say: (line: string) => void): Promise<boolean> {
   const state = await redisState();

@@ -2,8 +2,8 @@
  * @module
  * Tests the alert with a real Prometheus, under each fault or in normal use.
  *
- * Each fault gets its own Worker on one stack's stores, with new Durable Objects and a different `INSTANCE`. That
- * isolates the faults, and lets three run concurrently when they need different stores.
+ * Each fault gets its own Worker on the stores of a shared stack, with new Durable Objects and a different `INSTANCE`.
+ * That isolates the faults, and lets three run concurrently when they need different stores.
  *
  * `--normal 60` checks that the alert stays quiet for an hour.
  */
@@ -24,7 +24,7 @@ import { FAULTS, type Fault, hiccup, type Scene } from "./faults.ts";
 import { dashboardQueries, type Prometheus, startPrometheus } from "./prometheus.ts";
 
 const ALARM_MS_MAX = 120_000;
-/** Errors before it belong to a fail-over. */
+/** Errors within this time after a fault are attributed to failover, and do not count as user impact. */
 const HURT_AFTER_MS = 10_000;
 const WATCHED_MS_MIN = 25_000;
 const FIRST_SCRAPE_MS_MAX = 90_000;
@@ -82,7 +82,7 @@ interface Drill {
   readonly bundleDir: string;
 }
 
-/** The causes of the alerts that fire for this Worker. */
+/** Returns the causes of the alerts that are firing for this Worker. */
 type Firing = () => Promise<string[]>;
 
 const parent = resolve(options.data ?? tmpdir());
@@ -112,7 +112,8 @@ async function tryFaults(drill: Drill): Promise<boolean> {
   const waiting = [...chosen];
   const running = new Set<Fault>();
   let wrong = 0;
-  // cache-aside needs the main Redis too, and a Worker without nodes or shards falls back on it.
+  // A shared fault in the main Redis disturbs every other fault: cache-aside also needs it, and a Worker without nodes
+  // or shards falls back to it.
   const disturbs = (one: Fault, other: Fault) =>
     one.isShared && (one.use === "main" || one.use === other.use);
   const canBegin = (fault: Fault) =>
@@ -196,7 +197,7 @@ function useNormally(drill: Drill, minutes: number): Promise<boolean> {
   });
 }
 
-/** Calls `work` when a new Worker has customers, and Prometheus has scraped it. */
+/** Starts a new Worker with background traffic, and calls `work` once Prometheus has scraped it. */
 async function withWorker(
   { stack, prometheus, bundleDir }: Drill,
   { port, uses }: { readonly port: number; readonly uses: readonly Use[] },

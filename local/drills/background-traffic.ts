@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const ROUND_MS = 2_000;
 const CALL_MS = 15_000;
-/** A message that is not received for so long hurts. */
+/** Users count as affected when no message has been received for this long. */
 const LATE_MS = 15_000;
 
 const BOARD = "leaderboard/boards/arena";
@@ -16,7 +16,7 @@ const LOCK = "distributed-lock/garden/locks/hose";
 export type Use = "main" | "postgres" | "nodes" | "shards" | "objects";
 
 export class Customers {
-  /** By `performance.now()`. */
+  /** The failures that users have seen. `atMs` is a `performance.now()` timestamp. */
   readonly hurts: { readonly atMs: number; readonly what: string }[] = [];
   /** How many responses had each status. */
   readonly statuses = new Map<number, number>();
@@ -32,7 +32,7 @@ export class Customers {
     this.#uses = uses;
   }
 
-  /** Resolves when each use has had its data and one round. */
+  /** Starts the traffic. Resolves once each workload has created its data and completed one round. */
   async start(): Promise<void> {
     const uses = this.#uses;
     if (uses.includes("main")) {
@@ -130,7 +130,11 @@ export class Customers {
     for (let round = 1; !this.#isOver; round += 1) await Promise.all([work(round), sleep(pauseMs)]);
   }
 
-  /** The body; null if the call has hurt. @param normal statuses beside 2xx that hurt nobody */
+  /**
+   * Returns the response body, or null if the call failed.
+   *
+   * @param normal statuses besides 2xx that are expected and do not count as failures
+   */
   async #call(method: string, path: string, body?: object, normal: readonly number[] = []) {
     const { url, key } = this.#service;
     try {

@@ -10,7 +10,10 @@ export interface Scene {
   readonly stack: StackFile;
   readonly customers: Customers;
   readonly bindings: Bindings;
-  /** Starts the Worker again with these changes; an empty one is not set. Null leaves it stopped. */
+  /**
+   * Restarts the Worker with these bindings changed. An empty value unsets a binding, and null leaves the Worker
+   * stopped.
+   */
   deploy(changed: Bindings | null): Promise<void>;
 }
 
@@ -19,11 +22,11 @@ type Begin = (scene: Scene) => Promise<Mend | undefined>;
 
 export interface Fault {
   readonly name: string;
-  /** What the customers use. */
+  /** The workload that runs during the fault. */
   readonly use: Use;
-  /** It breaks that store for every Worker. */
+  /** Whether the fault breaks the store for every Worker, not just its own. */
   readonly isShared: boolean;
-  /** A malformed secret is an alarm before anybody is hurt. */
+  /** The alert must fire even if no user is affected, as it does for a malformed secret. */
   readonly isAlwaysAlarm?: true;
   readonly begin: Begin;
 }
@@ -43,7 +46,7 @@ const BREAKS = {
   },
   async emptied(stack, id) {
     if (id !== "postgres") await control(stack, "POST", `/processes/${id}/wipe`);
-    // As a new database is: `wipe` would leave empty tables.
+    // Drop the tables, as in a new database. `wipe` would only empty them.
     else
       await callSql(stack, "DO $$ BEGIN DROP SCHEMA public CASCADE; CREATE SCHEMA public; END $$");
     return undefined;
@@ -77,7 +80,7 @@ const BREAKS = {
   },
 } satisfies Record<string, Break>;
 
-/** Each write gets the error of a full disk. */
+/** Makes every write fail with a disk-full error. */
 const POSTGRES_FULL = `DO $$ BEGIN
   CREATE FUNCTION is_full() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
   CREATE TRIGGER is_full BEFORE INSERT OR UPDATE ON edge_kv_items FOR EACH ROW EXECUTE FUNCTION is_full();
@@ -107,7 +110,7 @@ function deployed(name: string, use: Use, change: (bindings: Bindings) => Bindin
   return { name, use, isShared: false, begin };
 }
 
-/** With what is wrong in a value that has the right form. */
+/** The secrets to break. `wrong` matches where to insert a character so that the value is well-formed but wrong. */
 const SECRETS: readonly (readonly [name: string, use: Use, wrong?: RegExp])[] = [
   ["UPSTASH_REDIS_REST_TOKEN", "main", /^/g],
   ["DATABASE_URL", "postgres", /(?<=local:)/g],
@@ -149,7 +152,7 @@ export const FAULTS: readonly Fault[] = [
   ...["CORS_ORIGINS", "SESSION_ORIGINS", "WEBHOOKS"].map((name) => malformed(name, "objects")),
 ];
 
-/** What normal use has now and then: a lost response, a database that wakes, a restart. */
+/** Injects one of the transient problems of normal operation: a lost response, a database waking up, or a restart. */
 export function hiccup(stack: StackFile, turn: number): Promise<unknown> {
   const fault = (spec: object) => control(stack, "POST", "/faults", { count: 1, ...spec });
   const hiccups = [

@@ -1,4 +1,7 @@
-/** @module A real Prometheus on loopback, with the files of `docs/monitoring/`. Only the scheme and the targets differ. */
+/**
+ * @module
+ * Runs a real Prometheus on loopback with the files in `docs/monitoring/`. Only the scheme and the targets differ.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -13,9 +16,9 @@ const START_MS = 60_000;
 type Labels = Readonly<Record<string, string>>;
 
 export interface Prometheus {
-  /** Scrapes this port, with the label `run`. Null ends that. */
+  /** Starts scraping `port` with the label `run`. A null port stops scraping that run. */
   scrape(run: string, port: number | null): void;
-  /** The labels of each series. Throws if the expression is wrong. */
+  /** Returns the labels of each matching series. Throws if the expression is invalid. */
   query(expression: string): Promise<Labels[]>;
   stop(): Promise<void>;
 }

@@ -1,4 +1,8 @@
-/** @module The stores of `exec --stores-only`: empty ones, but only those that the project's code uses, and no service. */
+/**
+ * @module
+ * Starts the stores for `exec --stores-only`: empty instances of just the stores that the project's code uses, without
+ * the service.
+ */
 
 import { commandText } from "../command/install-location.ts";
 import { startStores } from "../dev/app-stores.ts";
@@ -22,7 +26,7 @@ export async function startAppStores({ name, dir, stopped, say }: Run): Promise<
     stopped,
     say,
   });
-  // Empty is the same as unset, and replaces what the user's shell may have for a deployment.
+  // An empty value counts as unset, and overrides any production value in the user's shell.
   const absent = Object.entries(STORE_VARIABLES)
     .filter(([store]) => !stores.some((one) => one === store))
     .flatMap(([, names]) => names.map((one) => [one, ""]));

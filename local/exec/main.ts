@@ -53,11 +53,11 @@ With a running stack, Redis keys that your code writes without INSTANCE are shar
 With LOCAL_POSTGRES_URL, all runs share that database.
 Exit code: the command's, 128 + n after signal n, 127 if there is no such command.`,
   },
-  // Some package managers take the first `--` away.
+  // Some package managers remove the first `--`.
   argv[0]?.startsWith("-") ? argv : ["--", ...argv],
 );
 const say = (line: string) => void process.stderr.write(`${line}\n`);
-// If the terminal is gone, writing to it fails; everything must stop all the same.
+// Writing to a closed terminal fails, and that must not prevent the shutdown.
 process.stderr.on("error", () => undefined);
 const [program, ...args] = passedOn;
 if (!program) {
@@ -71,12 +71,12 @@ if (options["stores-only"] && options.host !== null) {
 }
 
 const usersEnvironment = { ...process.env };
-// For the processes of the stack, whose own folder is new each time.
+// Share a compile cache with the stack's processes, whose data folder is new on every run.
 const { directory } = enableCompileCache();
 if (directory !== undefined) process.env["NODE_COMPILE_CACHE"] ??= directory;
 const stop = new AbortController();
 const stopped = stop.signal;
-// The first one counts: under npm, one Ctrl-C arrives several times.
+// Only the first signal counts, because under npm a single Ctrl-C arrives several times.
 for (const signal of STOP_SIGNALS) process.on(signal, () => stop.abort(signal));
 whenLauncherGone(() => stop.abort("SIGTERM"));
 
@@ -96,7 +96,8 @@ async function exec(program: string): Promise<number> {
     try {
       stopped.throwIfAborted();
       if (existsSync(".dev.vars")) say(devVarsNotice());
-      // With the first, wrangler and its vitest plugin give a Worker the variables of their process.
+      // CLOUDFLARE_INCLUDE_PROCESS_ENV makes wrangler and its Vitest plugin pass their environment variables to the
+      // Worker.
       const env = {
         CLOUDFLARE_INCLUDE_PROCESS_ENV: "true",
         ...usersEnvironment,
@@ -117,7 +118,7 @@ async function wholeStack(run: Run): Promise<StackOfRun> {
     const runtime = usedMiniflare() === null ? (["miniflare"] as const) : [];
     await installParts(ROOT, ["redis", "postgres", ...runtime], stopped);
   }
-  // It imports the packages of those parts.
+  // Imported lazily, because it depends on the packages that were just installed.
   const { startOwnStack, useRunningStack } = await import("./run-stack.ts");
   const needsOwn = options["own-stack"] || isSingleDatabase || host !== null;
   const running = needsOwn ? null : readStack(run.projectDir);

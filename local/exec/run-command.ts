@@ -1,10 +1,11 @@
 /**
  * @module
- * Runs the user's command, and ends whatever it has started.
+ * Runs the user's command, then terminates any processes that it left behind.
  *
- * 1. It has a process group of its own. So Ctrl-C reaches it once, from here, and its children can be found.
- * 2. On Linux, a child that has left the group is found by a variable in its environment that identifies the run.
- * 3. What does not end within 5 s of being asked is killed.
+ * 1. The command has its own process group, so Ctrl-C reaches it only once, forwarded from here, and its children can
+ *    be found.
+ * 2. On Linux, a child that has left the group is found by an environment variable that identifies the run.
+ * 3. A process that is still running 5 s after being signaled is killed.
  */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -17,7 +18,7 @@ import { groupOf, signal, startedWith } from "../supervisor/processes/process-id
 const RUN_VARIABLE = "EDGE_KV_PATTERNS_RUN";
 const GRACE_MS = 5000;
 const POLL_MS = 25;
-/** As shells have them. */
+/** The exit codes that shells use. */
 const EXIT_CANNOT_RUN = 126;
 const EXIT_NOT_FOUND = 127;
 const EXIT_SIGNAL_BASE = 128;
@@ -26,14 +27,14 @@ export interface Command {
   readonly program: string;
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** Its reason is the name of the signal to pass on. */
+  /** Stops the command. The abort reason is the name of the signal to forward. */
   readonly stopped: AbortSignal;
   readonly say: (line: string) => void;
-  /** Receives what it writes to stdout. Without this, it inherits stdout. */
+  /** Receives the command's stdout. If omitted, the command inherits stdout. */
   readonly onOutput?: (text: string) => void;
 }
 
-/** Resolves with its exit code, when it and its children have ended. */
+/** Resolves with the command's exit code once the command and its children have exited. */
 export async function runCommand(command: Command): Promise<number> {
   const { program, args, env, stopped, say, onOutput } = command;
   const run = randomUUID();
@@ -68,7 +69,7 @@ export async function runCommand(command: Command): Promise<number> {
   return name === null ? code : exitCodeOf(name);
 }
 
-/** Of a program that this signal has ended. */
+/** Returns the exit code of a program that was terminated by this signal. */
 export function exitCodeOf(name: NodeJS.Signals): number {
   return EXIT_SIGNAL_BASE + constants.signals[name];
 }
@@ -77,10 +78,10 @@ async function endChildren(
   group: number,
   { mark, wereAsked }: { readonly mark: string; readonly wereAsked: boolean },
 ): Promise<void> {
-  // On Linux not by the group: its zombies would count, and many containers never remove those.
+  // On Linux, do not look processes up by group: zombies would count, and many containers never reap them.
   const left = () =>
     process.platform === "linux" ? startedWith(mark) : signal(-group, "SIGCONT") ? [-group] : [];
-  // A second signal would interrupt those of the group that are cleaning up.
+  // A second signal would interrupt the group members that are already cleaning up.
   const isAsked = (pid: number) => wereAsked && (groupOf(pid) ?? group) === group;
   for (const pid of left()) if (!isAsked(pid)) signal(pid, "SIGTERM");
   const untilMs = performance.now() + GRACE_MS;

@@ -1,4 +1,7 @@
-/** @module The name and the temporary folder of one run of `exec`. A run that is killed leaves its folder to the next one. */
+/**
+ * @module
+ * The name and temporary folder of one `exec` run. If a run is killed, the next run removes its folder.
+ */
 import { randomBytes } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -9,21 +12,21 @@ const PREFIX = "edge-kv-patterns-";
 const OF_A_RUN = new RegExp(`^${PREFIX}run_[0-9a-f]{12}$`);
 
 export interface RunFolder {
-  /** No other run has it. It can be an `INSTANCE`, and the name of a database. */
+  /** Unique to this run, and valid both as an `INSTANCE` and as a database name. */
   readonly name: string;
-  /** It exists, and is empty. */
+  /** An existing, empty folder. */
   readonly dir: string;
   remove(): Promise<void>;
 }
 
-/** Also removes the folders of runs that were killed. */
+/** Creates the folder for a new run, and removes the folders of runs that were killed. */
 export async function openRunFolder(): Promise<RunFolder> {
   await removeAbandoned();
   const name = `run_${randomBytes(6).toString("hex")}`;
   const folder = join(tmpdir(), PREFIX + name);
-  // The lock first: without one, the folder looks abandoned.
+  // Take the lock first, because an unlocked folder looks abandoned.
   const lock = await lockFolder(folder);
-  // Inside it, because a stack locks its own folder.
+  // Use a subfolder, because a stack locks its own data folder.
   const dir = join(folder, "data");
   await mkdir(dir, { recursive: true, mode: 0o700 });
   return { name, dir, remove: () => remove(folder, lock) };
@@ -33,14 +36,14 @@ async function removeAbandoned(): Promise<void> {
   for (const entry of await readdir(tmpdir())) {
     if (!OF_A_RUN.test(entry)) continue;
     const folder = join(tmpdir(), entry);
-    // It may be another user's.
+    // Locking fails if the folder belongs to another user.
     const lock = await tryLockFolder(folder).catch(() => null);
     if (lock !== null) await remove(folder, lock);
   }
 }
 
 async function remove(folder: string, lock: FolderLock): Promise<void> {
-  // What cannot be removed fails no run: the next one tries again.
+  // A failed removal must not fail the run. The next run tries again.
   await rm(folder, { recursive: true, force: true }).catch(() => undefined);
   await lock.release();
 }

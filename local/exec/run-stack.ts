@@ -24,22 +24,25 @@ const BUNDLE_TIMEOUT_MS = 120_000;
 
 export interface Run {
   readonly name: string;
-  /** Its own, and empty. */
+  /** An empty folder that belongs to this run. */
   readonly dir: string;
   /** The data folder of the project. */
   readonly projectDir: string;
-  /** Ends a start. What has started stays until `stop`: the command may need it to clean up. */
+  /**
+   * Aborts the startup. A stack that has started keeps running until `stop`, because the command may need it to clean
+   * up.
+   */
   readonly stopped: AbortSignal;
   readonly say: (line: string) => void;
 }
 
 export interface StackOfRun {
-  /** For the command. */
+  /** Environment variables for the command. */
   readonly variables: Readonly<Record<string, string>>;
   stop(): Promise<void>;
 }
 
-/** On free ports. Rejects with a text for users, and with nothing left running. */
+/** Starts a new stack on free ports. On failure, rejects with a user-facing message and leaves nothing running. */
 export async function startOwnStack(
   run: Run,
   shape: { readonly host: string | null; readonly isSingleDatabase: boolean },
@@ -90,7 +93,10 @@ export async function startOwnStack(
   };
 }
 
-/** The command gets no `CONTROL`: a fault would hit the others, too. Rejects like `startOwnStack`. */
+/**
+ * Starts a Worker on the stores of a running stack. The command gets no `CONTROL` URL, because a fault would also
+ * affect the stack's other users. Rejects like `startOwnStack`.
+ */
 export async function useRunningStack(run: Run, running: StackFile): Promise<StackOfRun> {
   run.say(`Using the running stack's Redis and Postgres (pid ${running.pid}).`);
   const ofStack = bindingsIn(run.projectDir);
@@ -119,19 +125,25 @@ export async function useRunningStack(run: Run, running: StackFile): Promise<Sta
   }
 }
 
-/** Not that of the user's Worker: two Workers with Durable Objects of their own must not share keys. */
+/**
+ * The service's `INSTANCE` differs from that of the user's Worker, because two Workers with separate Durable Objects
+ * must not share keys.
+ */
 function instanceOfService({ name }: Run): string {
   return `${name}_service`;
 }
 
 function bindingsIn(dataDir: string): Readonly<Record<string, string>> {
   const variables = Object.entries(parseEnv(readFileSync(devVarsOf(dataDir), "utf8")));
-  // Empty is the same as unset, and replaces what the user's shell may have for a deployment.
+  // An empty value counts as unset, and overrides any production value in the user's shell.
   const spread = { REDIS_NODES: "", REDIS_SHARDS: "" };
   return { ...spread, ...Object.fromEntries(variables.map(([name, value = ""]) => [name, value])) };
 }
 
-/** With `LOCAL_POSTGRES_URL` the stack serves one database only. Runs then share it, and `INSTANCE` keeps their items apart. */
+/**
+ * Creates a Postgres database for the run. With `LOCAL_POSTGRES_URL` the stack serves only one database, so runs share
+ * it and `INSTANCE` keeps their items apart.
+ */
 async function createDatabase(
   { postgres }: StackFile,
   name: string,
@@ -144,13 +156,15 @@ async function createDatabase(
       `Postgres could not create a database for this run. Restart the running stack, or pass --own-stack to use a new one. Postgres reported: ${text}`,
     );
   const drop = async () => {
-    // The stack may have been stopped meanwhile.
+    // The stack may have been stopped in the meantime.
     await sendSql(postgres, `DROP DATABASE ${name} WITH (FORCE)`).catch(() => undefined);
   };
   return { url: Object.assign(new URL(postgres.url), { pathname: name }).href, drop };
 }
 
-/** A checkout bundles its present sources, once for all runs. */
+/**
+ * Returns the folder of the Worker bundle. A checkout bundles its current sources into a folder that all runs share.
+ */
 async function bundleOf({ projectDir, stopped }: Run): Promise<string> {
   if (IS_PACKAGE) return join(ROOT, "worker");
   makeDataDir(projectDir);

@@ -1,14 +1,13 @@
 /**
  * @module
- * Carries out a fault on an HTTP request. redis-http and neon-http both answer through `replyWithFaults`, so that a
- * fault has the same effect on a Redis client and on a Postgres client.
+ * Applies a fault to an HTTP request. redis-http and neon-http both respond through `replyWithFaults`, so that a fault
+ * has the same effect on a Redis client as on a Postgres client.
  *
  * Invariants:
- *
- * 1. A delayed request is applied when its time comes, even if its client has gone: a slow network does the same to a
- *    write, and the patterns must survive it.
- * 2. Nothing is applied, and no timer is left, once `closing` has fired.
- * 3. A connection that a fault ends is reset, so that its client sees the failure at once.
+ * 1. A delayed request is applied after its delay even if the client has disconnected. A slow network does the same to
+ *    a write, and the patterns must survive it.
+ * 2. Once `closing` has fired, nothing is applied and no timer remains.
+ * 3. When a fault ends a connection, it resets it, so that the client sees the failure immediately.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,7 +15,7 @@ import type { FaultEngine, FaultPlan } from "./engine.ts";
 
 export interface HttpReply {
   readonly status: number;
-  /** Sent as they are, beside `content-length`. Lower-case names. */
+  /** Headers with lowercase names, sent unchanged. `content-length` is added. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array;
 }
@@ -26,15 +25,15 @@ export interface FaultyExchange {
   readonly target: string;
   /** The first command's name, or the first word of the SQL. */
   readonly label: string;
-  /** The name that the client gave itself, if it did. */
+  /** The client name from the request's URL, if any. */
   readonly client?: string | null;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   /** Fires when the server closes. */
   readonly closing: AbortSignal;
-  /** Applies the request and makes its reply. Called 0, 1 or 2 times; must not reject. */
+  /** Applies the request and builds its response. Called zero, one or two times, and must not reject. */
   readonly apply: () => Promise<HttpReply>;
-  /** Makes the reply to an injected error, in the format of the store. */
+  /** Builds the response for an injected error, in the store's format. */
   readonly storeError: (status: number, message: string) => HttpReply;
 }
 
@@ -44,7 +43,9 @@ const GARBAGE: HttpReply = {
   body: "<html><body>upstream said something else</body></html>",
 };
 
-/** To be called before the body is read. Returns true when the connection was destroyed. */
+/**
+ * Destroys the connection if a `refuse` fault hits it, and returns whether it did. Call this before reading the body.
+ */
 export function refuseConnection(
   faults: FaultEngine | undefined,
   target: string,
@@ -56,7 +57,10 @@ export function refuseConnection(
   return true;
 }
 
-/** Decides, applies and answers. Resolves when the reply was handed to the socket, or dropped. */
+/**
+ * Applies the request under the active faults, and responds. Resolves once the response has been handed to the socket
+ * or dropped.
+ */
 export async function replyWithFaults(exchange: FaultyExchange): Promise<void> {
   const { faults, target, label, client, response, apply } = exchange;
   const plan = faults?.decide(target, label, client) ?? null;
@@ -67,7 +71,7 @@ export async function replyWithFaults(exchange: FaultyExchange): Promise<void> {
   await carryOut(plan, exchange);
 }
 
-/** Writes a whole reply; a client that has gone is not an error. */
+/** Writes a complete response. Does nothing if the client has disconnected. */
 export function send(response: ServerResponse, reply: HttpReply): void {
   if (response.destroyed || response.headersSent) return;
   leaveOutDefaults(response);
@@ -79,9 +83,9 @@ export function send(response: ServerResponse, reply: HttpReply): void {
 }
 
 /**
- * Leaves out the date, and how long the connection stays open for clients that say nothing about it. The Worker is such a
- * client: its runtime keeps every header until its next full garbage collection, and frees them one by one while all
- * requests wait. That is 10 % of such a pause.
+ * Omits the `Date` header and, if the client sent no `Connection` header, the keep-alive headers. The Worker is such a
+ * client. Its runtime retains every header until the next full garbage collection, then frees them one by one while all
+ * requests wait, which accounts for 10% of that pause.
  */
 function leaveOutDefaults(response: ServerResponse): void {
   response.sendDate = false;
@@ -123,7 +127,7 @@ async function applyAgain(afterMs: number, { closing, apply }: FaultyExchange): 
   if (await waited(afterMs, closing)) await apply();
 }
 
-/** False when the server closed meanwhile. */
+/** Waits for the delay. Returns false if the server closed in the meantime. */
 async function waited(delayMs: number, closing: AbortSignal): Promise<boolean> {
   if (delayMs === 0) return !closing.aborted;
   return sleep(delayMs, true, { signal: closing }).catch(() => false);

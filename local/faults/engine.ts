@@ -1,15 +1,15 @@
 /**
  * @module
- * Holds the active faults and decides for each request which of them hit it.
+ * Holds the active faults, and decides which of them hit each request.
  *
  * Invariants:
- *
- * 1. Decisions are synchronous and seeded: the same faults and the same requests in the same order give the same plans.
- * 2. Several faults on one target combine in this order: `refuse`, every `delay`, `drop-request`, `hang`, `error`,
- *    then those that act after the request was applied. Once a fault has ended the request, the later ones are not asked: their
- *    `skip`, `count` and random numbers stay as they were.
- * 3. A fault with a `count` leaves the list with its last hit.
- * 4. `lag` never hits a request: the relay that carries the replication stream reads `lagMs`.
+ * 1. Decisions are synchronous and seeded: the same faults and the same requests in the same order produce the same
+ *    plans.
+ * 2. Several faults on one target combine in this order: `refuse`, every `delay`, `drop-request`, `hang`, `error`, then
+ *    the faults that act after the request was applied. Once a fault has ended the request, later faults are not
+ *    evaluated, so their `skip`, `count` and random state do not advance.
+ * 3. A fault with a `count` is removed on its last hit.
+ * 4. `lag` never hits a request. Instead, the relay that carries the replication stream reads `lagMs`.
  */
 import { seededRandom } from "../../shared/kernel/seeded-random.ts";
 import { FAULTS_MAX, type Fault, type FaultKind, type FaultSpec } from "./fault.ts";
@@ -20,27 +20,27 @@ const EVERY_TARGET = "*";
 /** A store that can be the target of faults. */
 export interface FaultTarget {
   readonly id: string;
-  /** Whether it is a replica behind a relay, the only kind of store that can lag. */
+  /** Whether the store is a replica behind a relay, the only kind that can lag. */
   readonly canLag: boolean;
 }
 
-/** What a fault can select requests by, beside their target. */
+/** The properties, besides the target, by which a fault can select requests. */
 interface RequestTraits {
   readonly label: string;
   readonly client: string | null;
 }
 
-/** What to do with one request that was read. */
+/** What to do with a request once it has been read. */
 export interface FaultPlan {
-  /** Time to hold it before anything else; 0 for none. */
+  /** How long to hold the request before anything else happens; 0 for no delay. */
   readonly delayMs: number;
-  /** Whether the request reaches the store, and if not, what its sender sees. */
+  /** Whether the request reaches the store and, if not, what the client sees. */
   readonly fate:
     | { readonly kind: "apply" }
     | { readonly kind: "drop" }
     | { readonly kind: "hang" }
     | { readonly kind: "error"; readonly status: number; readonly message: string };
-  /** When set, it is applied once more so long after the first time. */
+  /** If set, the request is applied a second time, this long after the first. */
   readonly duplicateAfterMs: number | null;
   readonly delayResponseMs: number;
   readonly reply: "send" | "drop" | "garbage";
@@ -60,12 +60,12 @@ export class FaultEngine {
   #held: readonly Held[] = [];
   #lastId = 0;
 
-  /** With `targets`, a fault with any other target is refused; without, every name is accepted. */
+  /** If `targets` is given, faults for any other target are rejected. Otherwise every target name is accepted. */
   constructor(options: { readonly targets?: readonly FaultTarget[] } = {}) {
     this.#targets = options.targets ?? null;
   }
 
-  /** Starts injecting. Returns the fault with its id and defaults; throws `FaultSpecError`. */
+  /** Activates a fault, and returns it with its ID and defaults. Throws `FaultSpecError` if the input is invalid. */
   add(input: unknown): Fault {
     const spec = parseFaultSpec(input);
     this.#checkTarget(spec);
@@ -89,7 +89,7 @@ export class FaultEngine {
     return described(held);
   }
 
-  /** Returns whether there was one with this id. */
+  /** Removes a fault, and returns whether it existed. */
   remove(id: string): boolean {
     const left = this.#held.filter((held) => held.id !== id);
     const found = left.length < this.#held.length;
@@ -97,7 +97,7 @@ export class FaultEngine {
     return found;
   }
 
-  /** Ends every fault, or those whose target is exactly `target`. Returns how many ended. */
+  /** Removes all faults, or only those whose target is exactly `target`. Returns how many were removed. */
   clear(target?: string): number {
     const left =
       target === undefined ? [] : this.#held.filter((held) => held.spec.target !== target);
@@ -106,19 +106,19 @@ export class FaultEngine {
     return ended;
   }
 
-  /** In the order they were added. */
+  /** Lists the active faults in the order in which they were added. */
   list(): readonly Fault[] {
     return this.#held.map(described);
   }
 
-  /** To be called before a request is read: whether its connection must be destroyed. */
+  /** Returns whether a request's connection must be destroyed. Call this before reading the request. */
   refuses(target: string, client: string | null = null): boolean {
     return this.#held.length > 0 && this.#hit("refuse", target, { label: "", client }).length > 0;
   }
 
   /**
-   * To be called once for each request that was read. `label` is the name of its first command, or the first word of
-   * its SQL, in upper or lower case. `null`: no fault hits it.
+   * Returns the plan for a request, or `null` if no fault hits it. Call this once per request, after reading it.
+   * `label` is the name of the request's first command or the first word of its SQL, and is case-insensitive.
    */
   decide(target: string, label: string, client: string | null = null): FaultPlan | null {
     if (this.#held.length === 0) return null;

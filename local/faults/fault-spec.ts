@@ -1,8 +1,8 @@
 /**
  * @module
- * Checks the JSON of a fault and fills in its defaults, or says for each field what is wrong with it.
+ * Validates the JSON of a fault and fills in its defaults, or reports what is wrong with each field.
  *
- * A field that has no effect for the kind of fault is refused: if it were ignored, a test could pass for the wrong
+ * A field that has no effect for the kind of fault is rejected: if it were ignored, a test could pass for the wrong
  * reason.
  */
 import * as z from "zod";
@@ -27,7 +27,10 @@ const Shape = z.strictObject({
   client: z.string().min(1).max(64).optional(),
 });
 
-/** The fault cannot be injected. `message` of each issue follows the name of the field: `target` `is missing`. */
+/**
+ * Thrown for an invalid fault. Each issue's `message` continues a sentence that starts with the field name, as in
+ * "target is missing".
+ */
 export class FaultSpecError extends Error {
   readonly issues: readonly { readonly at: string; readonly message: string }[];
 
@@ -39,7 +42,7 @@ export class FaultSpecError extends Error {
 }
 
 /**
- * Takes any `input`. Returns the spec with its defaults, which can be parsed again with the same result. Throws
+ * Validates a fault and returns it with its defaults. Parsing the result again leaves it unchanged. Throws
  * `FaultSpecError`.
  */
 export function parseFaultSpec(input: unknown): FaultSpec {
@@ -67,7 +70,7 @@ export function parseFaultSpec(input: unknown): FaultSpec {
   };
 }
 
-/** What zod found wrong, as the second half of a sentence that begins with the name of the field. */
+/** Words a zod issue as the rest of a sentence that starts with the field name. */
 function wording(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case "invalid_type":
