@@ -21,7 +21,7 @@ export interface Finding {
   readonly fix: string | null;
 }
 
-export interface Examined {
+export interface ExamineOptions {
   readonly dataDir: string;
   readonly bases: PortBases;
   /** The arguments that `npm start` will be run with. */
@@ -30,13 +30,13 @@ export interface Examined {
 
 const DISK_MIN_BYTES = 1024 ** 3;
 
-export async function examine(examined: Examined): Promise<readonly Finding[]> {
+export async function examine(options: ExamineOptions): Promise<readonly Finding[]> {
   return [
     nodeFinding(process.version),
     await redisFinding(),
-    await portsFinding(examined),
-    dataFinding(examined.dataDir),
-    diskFinding(examined.dataDir),
+    await portsFinding(options),
+    dataFinding(options.dataDir),
+    diskFinding(options.dataDir),
     await k6Finding(),
   ];
 }
@@ -60,12 +60,12 @@ async function redisFinding(): Promise<Finding> {
     : missing("redis-server", state.detail, state.fix);
 }
 
-async function portsFinding({ dataDir, bases, argv = [] }: Examined): Promise<Finding> {
-  const bad = basesProblem(bases);
-  if (bad !== null)
+async function portsFinding({ dataDir, bases, argv = [] }: ExamineOptions): Promise<Finding> {
+  const problem = basesProblem(bases);
+  if (problem !== null)
     return missing(
       "ports",
-      bad,
+      problem,
       withArguments(commandText("start"), "--port 8787 --redis-port 7400"),
     );
   const span = `${bases.port} and ${bases.redisPort} to ${bases.redisPort + 31}`;

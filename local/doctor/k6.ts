@@ -45,7 +45,7 @@ export async function k6(say: (line: string) => void, signal: AbortSignal): Prom
 export async function findK6(): Promise<K6 | null> {
   const name = process.platform === "win32" ? "k6.exe" : "k6";
   for (const path of [findProgram(name) ?? name, join(TOOLS_DIR, name)]) {
-    const version = await versionOf(path);
+    const version = await readK6Version(path);
     if (version !== null) return { path, version };
   }
   return null;
@@ -60,7 +60,7 @@ export async function whyNotBuildable(): Promise<string | null> {
 }
 
 /** Returns the version of a supported k6, else `null`. */
-async function versionOf(path: string): Promise<string | null> {
+async function readK6Version(path: string): Promise<string | null> {
   try {
     const { stdout } = await run(path, ["version"], { timeout: 20_000 });
     return parseK6Version(stdout);

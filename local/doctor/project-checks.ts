@@ -124,10 +124,10 @@ async function secretsGap(
   const args = deployArgs ?? [];
   const file = optionOf(args, "--secrets-file");
   const uploaded = file === undefined ? {} : (await readSecretsFile(file)).values;
-  const open = needed.filter((name) => !variable(project, name) && !uploaded[name]);
+  const unresolved = needed.filter((name) => !variable(project, name) && !uploaded[name]);
   const isRequired = (names: readonly string[]) => names.some((name) => name !== "API_KEYS");
-  if (open.length === 0 || (deployArgs !== null && !isRequired(open))) return null;
-  const unchecked = `Not checked: ${open.join(", ")}.`;
+  if (unresolved.length === 0 || (deployArgs !== null && !isRequired(unresolved))) return null;
+  const unchecked = `Not checked: ${unresolved.join(", ")}.`;
   if (usesCf(project) || args.includes("--dry-run")) {
     const reason = usesCf(project)
       ? "doctor lists secrets only through Wrangler"
@@ -154,7 +154,9 @@ async function secretsGap(
       .trim()}`;
     return { isError: deployArgs !== null, problem, fix: "sign in with npx wrangler login" };
   }
-  const missing = open.filter((name) => listed?.kind !== "listed" || !listed.names.includes(name));
+  const missing = unresolved.filter(
+    (name) => listed?.kind !== "listed" || !listed.names.includes(name),
+  );
   if (missing.length === 0) return null;
   const isDefaultConfig = /^wrangler\.\w+$/.test(relative(".", config ?? ""));
   const options = [

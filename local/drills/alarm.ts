@@ -19,16 +19,16 @@ import { spawnStack } from "../supervisor/spawned-stack.ts";
 import { type HostedWorker, hostWorker } from "../supervisor/worker/hosted-worker.ts";
 import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
-import { Customers, type Use } from "./background-traffic.ts";
-import { FAULTS, type Fault, hiccup, type Scene } from "./faults.ts";
+import { BackgroundTraffic, type Workload } from "./background-traffic.ts";
+import { type DrillContext, FAULTS, type Fault, injectTransientFault } from "./faults.ts";
 import { dashboardQueries, type Prometheus, startPrometheus } from "./prometheus.ts";
 
-const ALARM_MS_MAX = 120_000;
+const ALERT_WAIT_MAX_MS = 120_000;
 /** Errors within this time after a fault are attributed to failover, and do not count as user impact. */
-const HURT_AFTER_MS = 10_000;
-const WATCHED_MS_MIN = 25_000;
-const FIRST_SCRAPE_MS_MAX = 90_000;
-const SIDE_BY_SIDE = 3;
+const FAILOVER_GRACE_MS = 10_000;
+const WATCH_MIN_MS = 25_000;
+const FIRST_SCRAPE_MAX_MS = 90_000;
+const CONCURRENCY = 3;
 
 const { options } = readCommandLine(
   {
@@ -67,9 +67,9 @@ const { options } = readCommandLine(
   process.argv.slice(2),
 );
 
-const wanted = options.only?.toLowerCase().split(",") ?? [""];
+const nameFilters = options.only?.toLowerCase().split(",") ?? [""];
 const chosen = FAULTS.filter(({ name }) =>
-  wanted.some((text) => name.toLowerCase().includes(text)),
+  nameFilters.some((text) => name.toLowerCase().includes(text)),
 );
 if (chosen.length === 0) {
   console.error(`No fault has "${options.only}" in its name. --help lists them.`);
@@ -101,7 +101,7 @@ try {
     stack.key,
   );
   const drill = { stack, prometheus, bundleDir: (await bundleWorker(ROOT, dataDir)).dir };
-  const run = options.normal === null ? tryFaults(drill) : useNormally(drill, options.normal);
+  const run = options.normal === null ? tryFaults(drill) : runWithoutFaults(drill, options.normal);
   process.exitCode = (await run.finally(prometheus.stop)) ? 0 : 1;
 } finally {
   await spawned.stop();
@@ -137,46 +137,51 @@ async function tryFaults(drill: Drill): Promise<boolean> {
   };
   printRow("fault", "customers hurt?", "alarm after", "cause");
   await Promise.all(
-    Array.from({ length: SIDE_BY_SIDE }, (_, which) => lane(options.port + 1 + which)),
+    Array.from({ length: CONCURRENCY }, (_, index) => lane(options.port + 1 + index)),
   );
   console.log(`${chosen.length - wrong} right, ${wrong} wrong`);
   return wrong === 0;
 }
 
-async function tryFault(fault: Fault, scene: Scene, firing: Firing): Promise<boolean> {
+async function tryFault(fault: Fault, context: DrillContext, firing: Firing): Promise<boolean> {
   const early = await firing();
   const beganAtMs = performance.now();
   const sinceMs = () => performance.now() - beganAtMs;
-  const mend = await fault.begin(scene);
+  const undo = await fault.begin(context);
   let causes: string[] = [];
-  while (causes.length === 0 && sinceMs() < ALARM_MS_MAX) causes = await sleep(1_000).then(firing);
+  while (causes.length === 0 && sinceMs() < ALERT_WAIT_MAX_MS)
+    causes = await sleep(1_000).then(firing);
   const after = causes.length === 0 ? "none" : `${Math.round(sinceMs() / 1_000)} s`;
-  await sleep(Math.max(0, WATCHED_MS_MIN - sinceMs()));
-  const hurt = scene.customers.hurts.findLast(({ atMs }) => atMs > beganAtMs + HURT_AFTER_MS);
-  await mend?.();
-  const isDue = hurt !== undefined || fault.isAlwaysAlarm === true;
-  const isRight = early.length === 0 && isDue === causes.length > 0;
-  const verdict = isRight ? "" : ` WRONG${early.length > 0 ? ": it fired before the fault" : ""}`;
-  printRow(fault.name, hurt ? `yes: ${hurt.what}` : "no", after, causes.join(", ") + verdict);
+  await sleep(Math.max(0, WATCH_MIN_MS - sinceMs()));
+  const impact = context.traffic.failures.findLast(
+    ({ atMs }) => atMs > beganAtMs + FAILOVER_GRACE_MS,
+  );
+  await undo?.();
+  const shouldFire = impact !== undefined || fault.mustAlert === true;
+  const isRight = early.length === 0 && shouldFire === causes.length > 0;
+  const remark = isRight ? "" : ` WRONG${early.length > 0 ? ": it fired before the fault" : ""}`;
+  printRow(fault.name, impact ? `yes: ${impact.what}` : "no", after, causes.join(", ") + remark);
   return isRight;
 }
 
-function printRow(...[fault, hurt, after, cause]: readonly [string, string, string, string]): void {
-  console.log(`${fault.padEnd(36)}${hurt.padEnd(32)}${after.padEnd(13)}${cause}`.trimEnd());
+function printRow(
+  ...[fault, impact, after, cause]: readonly [string, string, string, string]
+): void {
+  console.log(`${fault.padEnd(36)}${impact.padEnd(32)}${after.padEnd(13)}${cause}`.trimEnd());
 }
 
-function useNormally(drill: Drill, minutes: number): Promise<boolean> {
+function runWithoutFaults(drill: Drill, minutes: number): Promise<boolean> {
   const uses = ["main", "postgres", "nodes", "shards", "objects"] as const;
   const port = options.port + 1;
-  return withWorker(drill, { port, uses }, async ({ customers }, firing) => {
+  return withWorker(drill, { port, uses }, async ({ traffic }, firing) => {
     const fired = new Set<string>();
     let notReady = 0;
     for (let minute = 0; minute < minutes; minute += 1) {
       const ready = await fetch(`http://127.0.0.1:${port}/health/ready`);
       const text = await ready.text();
       if (!ready.ok) console.log(`minute ${minute}: /health/ready (${++notReady}) ${text}`);
-      await hiccup(drill.stack, minute);
-      for (let look = 0; look < 12; look += 1) {
+      await injectTransientFault(drill.stack, minute);
+      for (let poll = 0; poll < 12; poll += 1) {
         for (const cause of await sleep(5_000).then(firing))
           fired.add(`minute ${minute}: ${cause}`);
       }
@@ -186,9 +191,7 @@ function useNormally(drill: Drill, minutes: number): Promise<boolean> {
         `${String((await drill.prometheus.query(query)).length).padStart(3)} series: ${query}`,
       );
     }
-    const statuses = [...customers.statuses]
-      .sort()
-      .map(([status, count]) => `${count} × ${status}`);
+    const statuses = [...traffic.statuses].sort().map(([status, count]) => `${count} × ${status}`);
     console.log(
       `Responses: ${statuses.join(", ")}. /health/ready returned 503 in ${notReady} of ${minutes} checks.`,
     );
@@ -200,14 +203,14 @@ function useNormally(drill: Drill, minutes: number): Promise<boolean> {
 /** Starts a new Worker with background traffic, and calls `work` once Prometheus has scraped it. */
 async function withWorker(
   { stack, prometheus, bundleDir }: Drill,
-  { port, uses }: { readonly port: number; readonly uses: readonly Use[] },
-  work: (scene: Scene, firing: Firing) => Promise<boolean>,
+  { port, uses }: { readonly port: number; readonly uses: readonly Workload[] },
+  work: (context: DrillContext, firing: Firing) => Promise<boolean>,
 ): Promise<boolean> {
   runs += 1;
   const run = `drill-${runs}`;
   const bindings = { ...parseEnv(readFileSync(devVarsOf(dataDir), "utf8")), INSTANCE: run };
   let worker: HostedWorker | null = null;
-  const deploy: Scene["deploy"] = async (changed) => {
+  const deploy: DrillContext["deploy"] = async (changed) => {
     await worker?.stop();
     const host = {
       bundleDir,
@@ -219,16 +222,16 @@ async function withWorker(
         ? null
         : await hostWorker(host, { port, logFile: join(dataDir, `${run}.log`) });
   };
-  const customers = new Customers({ url: `http://127.0.0.1:${port}`, key: stack.key }, uses);
+  const traffic = new BackgroundTraffic({ url: `http://127.0.0.1:${port}`, key: stack.key }, uses);
   const firing = async () => {
     const alerts = await prometheus.query(`ALERTS{alertstate="firing",run="${run}"}`);
     return [...new Set(alerts.map(({ cause = "no answer" }) => cause))];
   };
   try {
     await deploy({});
-    await customers.start();
+    await traffic.start();
     prometheus.scrape(run, port);
-    const untilMs = performance.now() + FIRST_SCRAPE_MS_MAX;
+    const untilMs = performance.now() + FIRST_SCRAPE_MAX_MS;
     while ((await prometheus.query(`up{run="${run}"} == 1`)).length === 0) {
       if (performance.now() > untilMs)
         throw new Error(
@@ -236,10 +239,10 @@ async function withWorker(
         );
       await sleep(1_000);
     }
-    return await work({ stack, customers, bindings, deploy }, firing);
+    return await work({ stack, traffic, bindings, deploy }, firing);
   } finally {
     prometheus.scrape(run, null);
-    await customers.stop();
+    await traffic.stop();
     await deploy(null);
   }
 }

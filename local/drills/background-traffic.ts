@@ -13,21 +13,21 @@ const BOARD = "leaderboard/boards/arena";
 const MAILS = "line-streams/topics/orders/groups/mails";
 const LOCK = "distributed-lock/garden/locks/hose";
 
-export type Use = "main" | "postgres" | "nodes" | "shards" | "objects";
+export type Workload = "main" | "postgres" | "nodes" | "shards" | "objects";
 
-export class Customers {
+export class BackgroundTraffic {
   /** The failures that users have seen. `atMs` is a `performance.now()` timestamp. */
-  readonly hurts: { readonly atMs: number; readonly what: string }[] = [];
+  readonly failures: { readonly atMs: number; readonly what: string }[] = [];
   /** How many responses had each status. */
   readonly statuses = new Map<number, number>();
   isConsuming = true;
   readonly #service: { readonly url: string; readonly key: string };
-  readonly #uses: readonly Use[];
-  #isOver = false;
+  readonly #uses: readonly Workload[];
+  #isStopped = false;
   #loops: Promise<void>[] = [];
   #receivedAtMs = 0;
 
-  constructor(service: { readonly url: string; readonly key: string }, uses: readonly Use[]) {
+  constructor(service: { readonly url: string; readonly key: string }, uses: readonly Workload[]) {
     this.#service = service;
     this.#uses = uses;
   }
@@ -58,11 +58,11 @@ export class Customers {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await Promise.all(this.#loops);
   }
 
-  readonly #rounds: Readonly<Record<Use, (round: number) => Promise<void>>> = {
+  readonly #rounds: Readonly<Record<Workload, (round: number) => Promise<void>>> = {
     main: async (round) => {
       await this.#call("POST", `${BOARD}/scores`, { member: `player-${round % 50}`, score: round });
       await this.#call("POST", `${BOARD}/scores`, { score: "many" }, [400]);
@@ -70,19 +70,19 @@ export class Customers {
       await this.#call("POST", "rate-limiting/policies/few/check", { key: "ann" }, [429]);
       await this.#call("POST", "session-store/sessions", { userId: `user-${round}` });
       await this.#call("POST", "line-streams/topics/orders/messages", { payload: round });
-      if (performance.now() - this.#receivedAtMs > LATE_MS) this.#hurt("messages wait");
+      if (performance.now() - this.#receivedAtMs > LATE_MS) this.#recordFailure("messages wait");
     },
     postgres: async (round) => {
       await this.#call("PUT", "cache-aside/items/book", { round });
       await this.#call("GET", "cache-aside/items/book");
       const listed = await this.#call("GET", "cache-aside/items?prefix=first");
-      if (listed !== null && !listed.includes('"first"')) this.#hurt("an item is gone");
+      if (listed !== null && !listed.includes('"first"')) this.#recordFailure("an item is gone");
     },
     nodes: async (round) => {
       await Promise.all([
         this.#writeAndRead(`coordinator-ring/keys/key-${round % 20}`),
         this.#writeAndRead(`quorum-consistency/keys/key-${round % 20}`),
-        ...["ann", "bob", "cy"].map((owner, which) => this.#lock(owner, (2 - which) * 500)),
+        ...["ann", "bob", "cy"].map((owner, index) => this.#lock(owner, (2 - index) * 500)),
       ]);
     },
     shards: async () => {
@@ -127,7 +127,8 @@ export class Customers {
   }
 
   async #repeat(work: (round: number) => Promise<void>, pauseMs: number): Promise<void> {
-    for (let round = 1; !this.#isOver; round += 1) await Promise.all([work(round), sleep(pauseMs)]);
+    for (let round = 1; !this.#isStopped; round += 1)
+      await Promise.all([work(round), sleep(pauseMs)]);
   }
 
   /**
@@ -138,23 +139,23 @@ export class Customers {
   async #call(method: string, path: string, body?: object, normal: readonly number[] = []) {
     const { url, key } = this.#service;
     try {
-      const reply = await fetch(`${url}/${path}`, {
+      const response = await fetch(`${url}/${path}`, {
         method,
         headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
         body: body === undefined ? null : JSON.stringify(body),
         signal: AbortSignal.timeout(CALL_MS),
       });
-      const text = await reply.text();
-      this.statuses.set(reply.status, (this.statuses.get(reply.status) ?? 0) + 1);
-      if (reply.ok || normal.includes(reply.status)) return text;
-      this.#hurt(`${reply.status} ${/"code":"(\w+)"/.exec(text)?.[1]}`);
+      const text = await response.text();
+      this.statuses.set(response.status, (this.statuses.get(response.status) ?? 0) + 1);
+      if (response.ok || normal.includes(response.status)) return text;
+      this.#recordFailure(`${response.status} ${/"code":"(\w+)"/.exec(text)?.[1]}`);
     } catch {
-      this.#hurt("no answer");
+      this.#recordFailure("no answer");
     }
     return null;
   }
 
-  #hurt(what: string): void {
-    this.hurts.push({ atMs: performance.now(), what });
+  #recordFailure(what: string): void {
+    this.failures.push({ atMs: performance.now(), what });
   }
 }

@@ -2,13 +2,13 @@
 import { Redis } from "ioredis";
 import type { StackFile } from "../stack-file.ts";
 import { callControl, callSql } from "../testing/stack-calls.ts";
-import type { Customers, Use } from "./background-traffic.ts";
+import type { BackgroundTraffic, Workload } from "./background-traffic.ts";
 
 type Bindings = Readonly<Record<string, string>>;
 
-export interface Scene {
+export interface DrillContext {
   readonly stack: StackFile;
-  readonly customers: Customers;
+  readonly traffic: BackgroundTraffic;
   readonly bindings: Bindings;
   /**
    * Restarts the Worker with these bindings changed. An empty value unsets a binding, and null leaves the Worker
@@ -17,27 +17,27 @@ export interface Scene {
   deploy(changed: Bindings | null): Promise<void>;
 }
 
-type Mend = () => Promise<unknown>;
-type Begin = (scene: Scene) => Promise<Mend | undefined>;
+type Undo = () => Promise<unknown>;
+type Begin = (scene: DrillContext) => Promise<Undo | undefined>;
 
 export interface Fault {
   readonly name: string;
   /** The workload that runs during the fault. */
-  readonly use: Use;
+  readonly use: Workload;
   /** Whether the fault breaks the store for every Worker, not just its own. */
   readonly isShared: boolean;
   /** The alert must fire even if no user is affected, as it does for a malformed secret. */
-  readonly isAlwaysAlarm?: true;
+  readonly mustAlert?: true;
   readonly begin: Begin;
 }
 
 async function control(stack: StackFile, method: string, path: string, body?: object) {
-  const answer = await callControl(stack, method, path, body);
-  if (answer.status >= 300) throw new Error(`${path}: ${JSON.stringify(answer.body)}`);
-  return answer.body;
+  const response = await callControl(stack, method, path, body);
+  if (response.status >= 300) throw new Error(`${path}: ${JSON.stringify(response.body)}`);
+  return response.body;
 }
 
-type Break = (stack: StackFile, id: string) => Promise<Mend | undefined>;
+type Break = (stack: StackFile, id: string) => Promise<Undo | undefined>;
 
 const BREAKS = {
   async killed(stack, id) {
@@ -86,7 +86,7 @@ const POSTGRES_FULL = `DO $$ BEGIN
   CREATE TRIGGER is_full BEFORE INSERT OR UPDATE ON edge_kv_items FOR EACH ROW EXECUTE FUNCTION is_full();
 END $$`;
 
-const STORES: readonly (readonly [name: string, use: Use, ids: readonly string[]])[] = [
+const STORES: readonly (readonly [name: string, use: Workload, ids: readonly string[]])[] = [
   ["main Redis", "main", ["main"]],
   ["Postgres", "postgres", ["postgres"]],
   ["two nodes", "nodes", ["node-1", "node-2"]],
@@ -95,23 +95,27 @@ const STORES: readonly (readonly [name: string, use: Use, ids: readonly string[]
   ["replica", "shards", ["shard-2-replica-1"]],
 ];
 
-const ofStores = STORES.flatMap(([store, use, ids]) =>
+const storeFaults = STORES.flatMap(([store, use, ids]) =>
   Object.entries<Break>(BREAKS).map(([how, breakOne]): Fault => {
     const begin: Begin = async ({ stack }) => {
-      const mends = await Promise.all(ids.map((id) => breakOne(stack, id)));
-      return () => Promise.all(mends.map((mend) => mend?.()));
+      const undos = await Promise.all(ids.map((id) => breakOne(stack, id)));
+      return () => Promise.all(undos.map((undo) => undo?.()));
     };
     return { name: `${store} ${how}`, use, isShared: true, begin };
   }),
 );
 
-function deployed(name: string, use: Use, change: (bindings: Bindings) => Bindings | null): Fault {
+function configFault(
+  name: string,
+  use: Workload,
+  change: (bindings: Bindings) => Bindings | null,
+): Fault {
   const begin: Begin = async ({ deploy, bindings }) => void (await deploy(change(bindings)));
   return { name, use, isShared: false, begin };
 }
 
 /** The secrets to break. `wrong` matches where to insert a character so that the value is well-formed but wrong. */
-const SECRETS: readonly (readonly [name: string, use: Use, wrong?: RegExp])[] = [
+const SECRETS: readonly (readonly [name: string, use: Workload, wrong?: RegExp])[] = [
   ["UPSTASH_REDIS_REST_TOKEN", "main", /^/g],
   ["DATABASE_URL", "postgres", /(?<=local:)/g],
   ["REDIS_NODES", "nodes", /(?<="token":")/g],
@@ -121,39 +125,41 @@ const SECRETS: readonly (readonly [name: string, use: Use, wrong?: RegExp])[] = 
   ["SESSION_SECRETS", "main"],
 ];
 
-const malformed = (name: string, use: Use): Fault => ({
-  ...deployed(`${name} malformed`, use, () => ({ [name]: "not right" })),
-  isAlwaysAlarm: true,
+const malformed = (name: string, use: Workload): Fault => ({
+  ...configFault(`${name} malformed`, use, () => ({ [name]: "not right" })),
+  mustAlert: true,
 });
 
-const ofSecrets = SECRETS.flatMap(([name, use, wrong]) => [
+const secretFaults = SECRETS.flatMap(([name, use, wrong]) => [
   ...(wrong === undefined
     ? []
     : [
-        deployed(`${name} wrong`, use, (all) => ({ [name]: all[name]?.replace(wrong, "x") ?? "" })),
+        configFault(`${name} wrong`, use, (all) => ({
+          [name]: all[name]?.replace(wrong, "x") ?? "",
+        })),
       ]),
-  deployed(`${name} missing`, use, () => ({ [name]: "" })),
+  configFault(`${name} missing`, use, () => ({ [name]: "" })),
   malformed(name, use),
 ]);
 
 export const FAULTS: readonly Fault[] = [
-  ...ofStores,
+  ...storeFaults,
   {
     name: "consumer stopped",
     use: "main",
     isShared: false,
-    async begin({ customers }) {
-      customers.isConsuming = false;
+    async begin({ traffic }) {
+      traffic.isConsuming = false;
       return undefined;
     },
   },
-  deployed("Worker and objects killed", "objects", () => null),
-  ...ofSecrets,
+  configFault("Worker and objects killed", "objects", () => null),
+  ...secretFaults,
   ...["CORS_ORIGINS", "SESSION_ORIGINS", "WEBHOOKS"].map((name) => malformed(name, "objects")),
 ];
 
 /** Injects one of the transient problems of normal operation: a lost response, a database waking up, or a restart. */
-export function hiccup(stack: StackFile, turn: number): Promise<unknown> {
+export function injectTransientFault(stack: StackFile, turn: number): Promise<unknown> {
   const fault = (spec: object) => control(stack, "POST", "/faults", { count: 1, ...spec });
   const hiccups = [
     () => fault({ target: "main", kind: "drop-response" }),

@@ -56,14 +56,14 @@ export async function startPrometheus(dir: string, port: number, key: string): P
   exitWithThisProcess(child);
   const exited = once(child, "exit");
   const query = async (expression: string) => {
-    const reply = await fetch(
+    const response = await fetch(
       `http://${address}/api/v1/query?query=${encodeURIComponent(expression)}`,
     );
-    if (!reply.ok)
+    if (!response.ok)
       throw new Error(
-        `Prometheus rejected the query ${expression}. Fix it in docs/monitoring/: ${await reply.text()}`,
+        `Prometheus rejected the query ${expression}. Fix it in docs/monitoring/: ${await response.text()}`,
       );
-    const { data } = (await reply.json()) as { data: { result: { metric: Labels }[] } };
+    const { data } = (await response.json()) as { data: { result: { metric: Labels }[] } };
     return data.result.map(({ metric }) => metric);
   };
   for (let waitedMs = 0; (await query("up").catch(() => null)) === null; waitedMs += 500) {

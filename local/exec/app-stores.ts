@@ -11,9 +11,9 @@ import { neededStores } from "../project/app-needs.ts";
 import { findProject, projectSources, unconfiguredProject } from "../project/project.ts";
 import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
 import { workerBindings } from "../supervisor/worker/worker-bindings.ts";
-import type { Run, StackOfRun } from "./run-stack.ts";
+import type { Run, RunStack } from "./run-stack.ts";
 
-export async function startAppStores({ name, dir, stopped, say }: Run): Promise<StackOfRun> {
+export async function startAppStores({ name, dir, stopped, say }: Run): Promise<RunStack> {
   const project = findProject() ?? unconfiguredProject(process.cwd());
   const needed = neededStores(projectSources(project), project);
   const stores = needed.filter((store) => store !== "redis-nodes");

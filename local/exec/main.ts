@@ -16,9 +16,9 @@ import { readStack } from "../stack-file.ts";
 import { HOST_OPTION } from "../supervisor/host-forwarding.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
 import { startAppStores } from "./app-stores.ts";
-import { exitCodeOf, runCommand } from "./run-command.ts";
+import { exitCodeForSignal, runCommand } from "./run-command.ts";
 import { openRunFolder } from "./run-folder.ts";
-import type { Run, StackOfRun } from "./run-stack.ts";
+import type { Run, RunStack } from "./run-stack.ts";
 
 const USAGE = commandText("exec");
 const EXAMPLE = withArguments(USAGE, "-- npm test");
@@ -84,7 +84,7 @@ try {
   process.exitCode = await exec(program);
 } catch (error) {
   if (!stopped.aborted) say(error instanceof Error ? error.message : String(error));
-  process.exitCode = stopped.aborted ? exitCodeOf(stopped.reason) : 1;
+  process.exitCode = stopped.aborted ? exitCodeForSignal(stopped.reason) : 1;
 }
 
 async function exec(program: string): Promise<number> {
@@ -92,7 +92,7 @@ async function exec(program: string): Promise<number> {
   const folder = await openRunFolder();
   try {
     const run = { name: folder.name, dir: folder.dir, projectDir, stopped, say };
-    const stack = await (options["stores-only"] ? startAppStores(run) : wholeStack(run));
+    const stack = await (options["stores-only"] ? startAppStores(run) : startFullStack(run));
     try {
       stopped.throwIfAborted();
       if (existsSync(".dev.vars")) say(devVarsNotice());
@@ -112,7 +112,7 @@ async function exec(program: string): Promise<number> {
   }
 }
 
-async function wholeStack(run: Run): Promise<StackOfRun> {
+async function startFullStack(run: Run): Promise<RunStack> {
   const { host, "single-database": isSingleDatabase } = options;
   if (IS_PACKAGE) {
     const runtime = usedMiniflare() === null ? (["miniflare"] as const) : [];

@@ -65,26 +65,26 @@ export async function runCommand(command: Command): Promise<number> {
   const [code, name] = (await once(child, "exit")) as [number, null] | [null, NodeJS.Signals];
   process.off("SIGWINCH", onResize);
   stopped.removeEventListener("abort", onStop);
-  await endChildren(pid, { mark: `${RUN_VARIABLE}=${run}`, wereAsked: stopped.aborted });
-  return name === null ? code : exitCodeOf(name);
+  await terminateChildren(pid, { mark: `${RUN_VARIABLE}=${run}`, wereAsked: stopped.aborted });
+  return name === null ? code : exitCodeForSignal(name);
 }
 
 /** Returns the exit code of a program that was terminated by this signal. */
-export function exitCodeOf(name: NodeJS.Signals): number {
+export function exitCodeForSignal(name: NodeJS.Signals): number {
   return EXIT_SIGNAL_BASE + constants.signals[name];
 }
 
-async function endChildren(
+async function terminateChildren(
   group: number,
-  { mark, wereAsked }: { readonly mark: string; readonly wereAsked: boolean },
+  { mark, wereAsked: wereSignaled }: { readonly mark: string; readonly wereAsked: boolean },
 ): Promise<void> {
   // On Linux, do not look processes up by group: zombies would count, and many containers never reap them.
-  const left = () =>
+  const remaining = () =>
     process.platform === "linux" ? startedWith(mark) : signal(-group, "SIGCONT") ? [-group] : [];
   // A second signal would interrupt the group members that are already cleaning up.
-  const isAsked = (pid: number) => wereAsked && (groupOf(pid) ?? group) === group;
-  for (const pid of left()) if (!isAsked(pid)) signal(pid, "SIGTERM");
+  const isSignaled = (pid: number) => wereSignaled && (groupOf(pid) ?? group) === group;
+  for (const pid of remaining()) if (!isSignaled(pid)) signal(pid, "SIGTERM");
   const untilMs = performance.now() + GRACE_MS;
-  while (left().length > 0 && performance.now() < untilMs) await sleep(POLL_MS);
-  for (const pid of [-group, ...left()]) signal(pid, "SIGKILL");
+  while (remaining().length > 0 && performance.now() < untilMs) await sleep(POLL_MS);
+  for (const pid of [-group, ...remaining()]) signal(pid, "SIGKILL");
 }

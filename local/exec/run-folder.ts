@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { type FolderLock, lockFolder, tryLockFolder } from "../supervisor/processes/folder-lock.ts";
 
 const PREFIX = "edge-kv-patterns-";
-const OF_A_RUN = new RegExp(`^${PREFIX}run_[0-9a-f]{12}$`);
+const RUN_FOLDER_NAME = new RegExp(`^${PREFIX}run_[0-9a-f]{12}$`);
 
 export interface RunFolder {
   /** Unique to this run, and valid both as an `INSTANCE` and as a database name. */
@@ -34,7 +34,7 @@ export async function openRunFolder(): Promise<RunFolder> {
 
 async function removeAbandoned(): Promise<void> {
   for (const entry of await readdir(tmpdir())) {
-    if (!OF_A_RUN.test(entry)) continue;
+    if (!RUN_FOLDER_NAME.test(entry)) continue;
     const folder = join(tmpdir(), entry);
     // Locking fails if the folder belongs to another user.
     const lock = await tryLockFolder(folder).catch(() => null);

@@ -36,7 +36,7 @@ export interface Run {
   readonly say: (line: string) => void;
 }
 
-export interface StackOfRun {
+export interface RunStack {
   /** Environment variables for the command. */
   readonly variables: Readonly<Record<string, string>>;
   stop(): Promise<void>;
@@ -46,7 +46,7 @@ export interface StackOfRun {
 export async function startOwnStack(
   run: Run,
   shape: { readonly host: string | null; readonly isSingleDatabase: boolean },
-): Promise<StackOfRun> {
+): Promise<RunStack> {
   const { dir: dataDir, stopped, say } = run;
   if (!(await ensureRedisServer(say))) throw new Error("The command was not run.");
   const { bases } = await reserveStackPorts();
@@ -64,8 +64,8 @@ export async function startOwnStack(
       bases,
       origins: [LOCALHOST],
       worker: async ({ around }, ended) => {
-        const settings = { around, dataDir, instance: instanceOfService(run) };
-        const plan = workerPlan(settings, await bundleOf({ ...run, stopped: ended }));
+        const settings = { around, dataDir, instance: serviceInstance(run) };
+        const plan = workerPlan(settings, await prepareBundle({ ...run, stopped: ended }));
         return {
           ...plan,
           launch: async (gone) => ({ ...(await plan.launch(gone)), isQuiet: true }),
@@ -80,7 +80,7 @@ export async function startOwnStack(
   stopped.removeEventListener("abort", abort);
   return {
     variables: {
-      ...bindingsIn(dataDir),
+      ...readBindings(dataDir),
       INSTANCE: run.name,
       URL: url,
       KEY: key,
@@ -97,17 +97,17 @@ export async function startOwnStack(
  * Starts a Worker on the stores of a running stack. The command gets no `CONTROL` URL, because a fault would also
  * affect the stack's other users. Rejects like `startOwnStack`.
  */
-export async function useRunningStack(run: Run, running: StackFile): Promise<StackOfRun> {
+export async function useRunningStack(run: Run, running: StackFile): Promise<RunStack> {
   run.say(`Using the running stack's Redis and Postgres (pid ${running.pid}).`);
-  const ofStack = bindingsIn(run.projectDir);
+  const stackBindings = readBindings(run.projectDir);
   const database = await createDatabase(running, run.name);
   try {
-    const bindings = { ...ofStack, DATABASE_URL: database.url };
+    const bindings = { ...stackBindings, DATABASE_URL: database.url };
     await applyLocalSchema(ROOT, { ...running.postgres, url: database.url });
     const worker = await hostWorker({
-      bundleDir: await bundleOf(run),
+      bundleDir: await prepareBundle(run),
       persistDir: run.dir,
-      bindings: { ...bindings, INSTANCE: instanceOfService(run) },
+      bindings: { ...bindings, INSTANCE: serviceInstance(run) },
     });
     return {
       variables: {
@@ -129,15 +129,18 @@ export async function useRunningStack(run: Run, running: StackFile): Promise<Sta
  * The service's `INSTANCE` differs from that of the user's Worker, because two Workers with separate Durable Objects
  * must not share keys.
  */
-function instanceOfService({ name }: Run): string {
+function serviceInstance({ name }: Run): string {
   return `${name}_service`;
 }
 
-function bindingsIn(dataDir: string): Readonly<Record<string, string>> {
+function readBindings(dataDir: string): Readonly<Record<string, string>> {
   const variables = Object.entries(parseEnv(readFileSync(devVarsOf(dataDir), "utf8")));
   // An empty value counts as unset, and overrides any production value in the user's shell.
-  const spread = { REDIS_NODES: "", REDIS_SHARDS: "" };
-  return { ...spread, ...Object.fromEntries(variables.map(([name, value = ""]) => [name, value])) };
+  const unsetClusters = { REDIS_NODES: "", REDIS_SHARDS: "" };
+  return {
+    ...unsetClusters,
+    ...Object.fromEntries(variables.map(([name, value = ""]) => [name, value])),
+  };
 }
 
 /**
@@ -165,7 +168,7 @@ async function createDatabase(
 /**
  * Returns the folder of the Worker bundle. A checkout bundles its current sources into a folder that all runs share.
  */
-async function bundleOf({ projectDir, stopped }: Run): Promise<string> {
+async function prepareBundle({ projectDir, stopped }: Run): Promise<string> {
   if (IS_PACKAGE) return join(ROOT, "worker");
   makeDataDir(projectDir);
   const folder = join(projectDir, "exec");

@@ -68,13 +68,13 @@ export async function replyWithFaults(exchange: FaultyExchange): Promise<void> {
     send(response, await apply());
     return;
   }
-  await carryOut(plan, exchange);
+  await executePlan(plan, exchange);
 }
 
 /** Writes a complete response. Does nothing if the client has disconnected. */
 export function send(response: ServerResponse, reply: HttpReply): void {
   if (response.destroyed || response.headersSent) return;
-  leaveOutDefaults(response);
+  omitDefaultHeaders(response);
   response.writeHead(reply.status, {
     ...reply.headers,
     "content-length": Buffer.byteLength(reply.body),
@@ -87,15 +87,15 @@ export function send(response: ServerResponse, reply: HttpReply): void {
  * client. Its runtime retains every header until the next full garbage collection, then frees them one by one while all
  * requests wait, which accounts for 10% of that pause.
  */
-function leaveOutDefaults(response: ServerResponse): void {
+function omitDefaultHeaders(response: ServerResponse): void {
   response.sendDate = false;
-  const saysNothing = response.req.headers.connection === undefined;
-  if (response.shouldKeepAlive && saysNothing) response.removeHeader("connection");
+  const hasNoConnectionHeader = response.req.headers.connection === undefined;
+  if (response.shouldKeepAlive && hasNoConnectionHeader) response.removeHeader("connection");
 }
 
-async function carryOut(plan: FaultPlan, exchange: FaultyExchange): Promise<void> {
+async function executePlan(plan: FaultPlan, exchange: FaultyExchange): Promise<void> {
   const { request, response, closing, apply, storeError } = exchange;
-  if (!(await waited(plan.delayMs, closing))) return;
+  if (!(await waitUnlessClosing(plan.delayMs, closing))) return;
   if (plan.fate.kind === "drop") {
     destroy(request);
     return;
@@ -112,7 +112,7 @@ async function carryOut(plan: FaultPlan, exchange: FaultyExchange): Promise<void
   const reply = await apply();
   const again =
     plan.duplicateAfterMs === null ? undefined : applyAgain(plan.duplicateAfterMs, exchange);
-  if (await waited(plan.delayResponseMs, closing)) {
+  if (await waitUnlessClosing(plan.delayResponseMs, closing)) {
     if (plan.reply === "drop") destroy(request);
     else send(response, plan.reply === "garbage" ? GARBAGE : reply);
   }
@@ -124,11 +124,11 @@ function destroy({ socket }: IncomingMessage): void {
 }
 
 async function applyAgain(afterMs: number, { closing, apply }: FaultyExchange): Promise<void> {
-  if (await waited(afterMs, closing)) await apply();
+  if (await waitUnlessClosing(afterMs, closing)) await apply();
 }
 
 /** Waits for the delay. Returns false if the server closed in the meantime. */
-async function waited(delayMs: number, closing: AbortSignal): Promise<boolean> {
+async function waitUnlessClosing(delayMs: number, closing: AbortSignal): Promise<boolean> {
   if (delayMs === 0) return !closing.aborted;
   return sleep(delayMs, true, { signal: closing }).catch(() => false);
 }

@@ -46,7 +46,7 @@ export interface FaultPlan {
   readonly reply: "send" | "drop" | "garbage";
 }
 
-interface Held {
+interface ActiveFault {
   readonly spec: FaultSpec;
   readonly id: string;
   readonly roll: () => number;
@@ -57,7 +57,7 @@ interface Held {
 export class FaultEngine {
   readonly #targets: readonly FaultTarget[] | null;
   readonly #hanging = new Map<string, number>();
-  #held: readonly Held[] = [];
+  #active: readonly ActiveFault[] = [];
   #lastId = 0;
 
   /** If `targets` is given, faults for any other target are rejected. Otherwise every target name is accepted. */
@@ -69,7 +69,7 @@ export class FaultEngine {
   add(input: unknown): Fault {
     const spec = parseFaultSpec(input);
     this.#checkTarget(spec);
-    if (this.#held.length >= FAULTS_MAX) {
+    if (this.#active.length >= FAULTS_MAX) {
       throw new FaultSpecError([
         {
           at: "fault",
@@ -78,42 +78,42 @@ export class FaultEngine {
       ]);
     }
     this.#lastId += 1;
-    const held = {
+    const active = {
       spec,
       id: `fault-${this.#lastId}`,
       roll: seededRandom(spec.seed ?? 1),
       seen: 0,
       hits: 0,
     };
-    this.#held = [...this.#held, held];
-    return described(held);
+    this.#active = [...this.#active, active];
+    return toFault(active);
   }
 
   /** Removes a fault, and returns whether it existed. */
   remove(id: string): boolean {
-    const left = this.#held.filter((held) => held.id !== id);
-    const found = left.length < this.#held.length;
-    this.#held = left;
+    const remaining = this.#active.filter((active) => active.id !== id);
+    const found = remaining.length < this.#active.length;
+    this.#active = remaining;
     return found;
   }
 
   /** Removes all faults, or only those whose target is exactly `target`. Returns how many were removed. */
   clear(target?: string): number {
-    const left =
-      target === undefined ? [] : this.#held.filter((held) => held.spec.target !== target);
-    const ended = this.#held.length - left.length;
-    this.#held = left;
+    const remaining =
+      target === undefined ? [] : this.#active.filter((active) => active.spec.target !== target);
+    const ended = this.#active.length - remaining.length;
+    this.#active = remaining;
     return ended;
   }
 
   /** Lists the active faults in the order in which they were added. */
   list(): readonly Fault[] {
-    return this.#held.map(described);
+    return this.#active.map(toFault);
   }
 
   /** Returns whether a request's connection must be destroyed. Call this before reading the request. */
   refuses(target: string, client: string | null = null): boolean {
-    return this.#held.length > 0 && this.#hit("refuse", target, { label: "", client }).length > 0;
+    return this.#active.length > 0 && this.#hit("refuse", target, { label: "", client }).length > 0;
   }
 
   /**
@@ -121,23 +121,23 @@ export class FaultEngine {
    * `label` is the name of the request's first command or the first word of its SQL, and is case-insensitive.
    */
   decide(target: string, label: string, client: string | null = null): FaultPlan | null {
-    if (this.#held.length === 0) return null;
-    const asked = { label, client };
-    const delays = this.#hit("delay", target, asked);
-    const before = { ...UNHARMED, delayMs: sumMs(delays) };
-    if (this.#hit("drop-request", target, asked).length > 0) {
+    if (this.#active.length === 0) return null;
+    const traits = { label, client };
+    const delays = this.#hit("delay", target, traits);
+    const before = { ...PASS_THROUGH, delayMs: sumMs(delays) };
+    if (this.#hit("drop-request", target, traits).length > 0) {
       return { ...before, fate: { kind: "drop" } };
     }
-    if (this.#hit("hang", target, asked).length > 0) return { ...before, fate: { kind: "hang" } };
-    const error = this.#hit("error", target, asked)[0];
+    if (this.#hit("hang", target, traits).length > 0) return { ...before, fate: { kind: "hang" } };
+    const error = this.#hit("error", target, traits)[0];
     if (error !== undefined) {
       const { status = 500, message = "ERR injected fault" } = error;
       return { ...before, fate: { kind: "error", status, message } };
     }
-    const duplicates = this.#hit("duplicate", target, asked);
-    const late = this.#hit("delay-response", target, asked);
-    const dropped = this.#hit("drop-response", target, asked).length > 0;
-    const garbled = !dropped && this.#hit("garbage", target, asked).length > 0;
+    const duplicates = this.#hit("duplicate", target, traits);
+    const late = this.#hit("delay-response", target, traits);
+    const dropped = this.#hit("drop-response", target, traits).length > 0;
+    const garbled = !dropped && this.#hit("garbage", target, traits).length > 0;
     if (delays.length + duplicates.length + late.length === 0 && !dropped && !garbled) return null;
     return {
       ...before,
@@ -162,33 +162,37 @@ export class FaultEngine {
   /** How far this replica must stay behind its primary; 0 if it must not lag. */
   lagMs(target: string): number {
     return sumMs(
-      this.#held
-        .map((held) => held.spec)
-        .filter((spec) => spec.kind === "lag" && aims(spec, target)),
+      this.#active
+        .map((active) => active.spec)
+        .filter((spec) => spec.kind === "lag" && matchesTarget(spec, target)),
     );
   }
 
-  #hit(kind: FaultKind, target: string, asked: RequestTraits): readonly FaultSpec[] {
+  #hit(kind: FaultKind, target: string, traits: RequestTraits): readonly FaultSpec[] {
     const hits: FaultSpec[] = [];
-    for (const held of this.#held) {
-      const { spec } = held;
-      if (spec.kind !== kind || !aims(spec, target) || !names(spec, asked)) continue;
-      held.seen += 1;
-      if (held.seen <= (spec.skip ?? 0)) continue;
-      if (held.roll() >= (spec.probability ?? 1)) continue;
-      held.hits += 1;
+    for (const active of this.#active) {
+      const { spec } = active;
+      if (spec.kind !== kind || !matchesTarget(spec, target) || !matchesRequest(spec, traits))
+        continue;
+      active.seen += 1;
+      if (active.seen <= (spec.skip ?? 0)) continue;
+      if (active.roll() >= (spec.probability ?? 1)) continue;
+      active.hits += 1;
       hits.push(spec);
-      if (held.hits === spec.count) this.remove(held.id);
+      if (active.hits === spec.count) this.remove(active.id);
     }
     return hits;
   }
 
   #checkTarget(spec: FaultSpec): void {
     if (this.#targets === null) return;
-    const able = this.#targets.filter(({ canLag }) => spec.kind !== "lag" || canLag);
-    if (able.length > 0 && spec.target === EVERY_TARGET) return;
-    if (able.some(({ id }) => id === spec.target)) return;
-    const choices = [...able.map(({ id }) => id), ...(able.length > 0 ? [EVERY_TARGET] : [])];
+    const eligible = this.#targets.filter(({ canLag }) => spec.kind !== "lag" || canLag);
+    if (eligible.length > 0 && spec.target === EVERY_TARGET) return;
+    if (eligible.some(({ id }) => id === spec.target)) return;
+    const choices = [
+      ...eligible.map(({ id }) => id),
+      ...(eligible.length > 0 ? [EVERY_TARGET] : []),
+    ];
     throw new FaultSpecError([
       {
         at: "target",
@@ -201,7 +205,7 @@ export class FaultEngine {
   }
 }
 
-const UNHARMED: FaultPlan = {
+const PASS_THROUGH: FaultPlan = {
   delayMs: 0,
   fate: { kind: "apply" },
   duplicateAfterMs: null,
@@ -209,19 +213,19 @@ const UNHARMED: FaultPlan = {
   reply: "send",
 };
 
-function aims(spec: FaultSpec, target: string): boolean {
+function matchesTarget(spec: FaultSpec, target: string): boolean {
   return spec.target === EVERY_TARGET || spec.target === target;
 }
 
-function names({ command, client }: FaultSpec, asked: RequestTraits): boolean {
-  if (client !== undefined && client !== asked.client) return false;
-  return command === undefined || command.toLowerCase() === asked.label.toLowerCase();
+function matchesRequest({ command, client }: FaultSpec, traits: RequestTraits): boolean {
+  if (client !== undefined && client !== traits.client) return false;
+  return command === undefined || command.toLowerCase() === traits.label.toLowerCase();
 }
 
 function sumMs(specs: readonly FaultSpec[]): number {
   return specs.reduce((sum, { delayMs }) => sum + (delayMs ?? DELAY_DEFAULT_MS), 0);
 }
 
-function described({ spec, id, hits }: Held): Fault {
+function toFault({ spec, id, hits }: ActiveFault): Fault {
   return { ...spec, id, hits };
 }

@@ -46,14 +46,14 @@ export class FaultSpecError extends Error {
  * `FaultSpecError`.
  */
 export function parseFaultSpec(input: unknown): FaultSpec {
-  const parsed = Shape.safeParse(input, { error: wording });
+  const parsed = Shape.safeParse(input, { error: describeIssue });
   if (!parsed.success) {
     throw new FaultSpecError(
       parsed.error.issues.map(({ path, message }) => ({ at: path.join(".") || "fault", message })),
     );
   }
   const { target, kind, count, delayMs, status, message, command, client, ...rest } = parsed.data;
-  const issues = meaningless(kind, Object.keys(input as object));
+  const issues = findInapplicableFields(kind, Object.keys(input as object));
   if (issues.length > 0) throw new FaultSpecError(issues);
   if (kind === "lag") return { target, kind, delayMs: delayMs ?? DELAY_DEFAULT_MS };
   return {
@@ -71,7 +71,7 @@ export function parseFaultSpec(input: unknown): FaultSpec {
 }
 
 /** Words a zod issue as the rest of a sentence that starts with the field name. */
-function wording(issue: z.core.$ZodRawIssue): string | undefined {
+function describeIssue(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case "invalid_type":
       return issue.input === undefined
@@ -80,9 +80,9 @@ function wording(issue: z.core.$ZodRawIssue): string | undefined {
     case "invalid_value":
       return `must be one of ${issue.values.map((value) => JSON.stringify(value)).join(", ")}`;
     case "too_small":
-      return `must be ${issue.inclusive ? "at least" : "more than"} ${issue.minimum}${unitOf(issue.origin)}`;
+      return `must be ${issue.inclusive ? "at least" : "more than"} ${issue.minimum}${unitSuffix(issue.origin)}`;
     case "too_big":
-      return `must be at most ${issue.maximum}${unitOf(issue.origin)}`;
+      return `must be at most ${issue.maximum}${unitSuffix(issue.origin)}`;
     case "unrecognized_keys":
       return `has no field ${issue.keys.join(", ")}`;
     default:
@@ -90,28 +90,28 @@ function wording(issue: z.core.$ZodRawIssue): string | undefined {
   }
 }
 
-const unitOf = (origin: string) => (origin === "string" ? " characters long" : "");
+const unitSuffix = (origin: string) => (origin === "string" ? " characters long" : "");
 
-function meaningless(kind: FaultKind, given: readonly string[]) {
+function findInapplicableFields(kind: FaultKind, given: readonly string[]) {
   const issues: { at: string; message: string }[] = [];
-  const refuse = (fields: readonly string[], why: string) => {
+  const reject = (fields: readonly string[], why: string) => {
     for (const at of fields) if (given.includes(at)) issues.push({ at, message: why });
   };
-  if (kind !== "error") refuse(["status", "message"], 'is only allowed with the kind "error"');
+  if (kind !== "error") reject(["status", "message"], 'is only allowed with the kind "error"');
   if (!DELAYED.includes(kind)) {
-    refuse(
+    reject(
       ["delayMs"],
       `is only allowed with the kinds ${DELAYED.map((name) => `"${name}"`).join(", ")}`,
     );
   }
   if (kind === "refuse") {
-    refuse(
+    reject(
       ["command"],
       'is not allowed with the kind "refuse": the connection closes before its command is read',
     );
   }
   if (kind === "lag") {
-    refuse(
+    reject(
       ["probability", "count", "skip", "seed", "command", "client"],
       'is not allowed with the kind "lag": it delays the whole replica, not single requests',
     );
