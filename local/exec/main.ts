@@ -10,12 +10,17 @@ import { readCommandLine } from "../command/command-line.ts";
 import { commandText, DATA_DIR, IS_PACKAGE, pagePath, ROOT } from "../command/install-location.ts";
 import { STOP_SIGNALS } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
+import { startStores } from "../dev/app-stores.ts";
+import { STORE_VARIABLES } from "../dev/app-variables.ts";
 import { installParts } from "../package/install-dependencies.ts";
 import { usedMiniflare } from "../package/on-demand-dependencies.ts";
+import { neededStores } from "../project/app-needs.ts";
+import { findProject, projectSources, unconfiguredProject } from "../project/project.ts";
 import { readStack } from "../stack-file.ts";
 import { HOST_OPTION } from "../supervisor/host-forwarding.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
-import { startAppStores } from "./app-stores.ts";
+import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
+import { workerBindings } from "../supervisor/worker/worker-bindings.ts";
 import { exitCodeForSignal, runCommand } from "./run-command.ts";
 import { openRunFolder } from "./run-folder.ts";
 import type { Run, RunStack } from "./run-stack.ts";
@@ -129,4 +134,28 @@ async function startFullStack(run: Run): Promise<RunStack> {
 
 function devVarsNotice(): string {
   return `Wrangler prefers .dev.vars to this run's variables, so tests may write to the databases in that file. See "Tests" in ${pagePath("docs/local-development.md")}.`;
+}
+
+// Starts the stores for `exec --stores-only`: empty instances of just the stores that the project's code uses, without
+// the service.
+
+async function startAppStores({ name, dir, stopped, say }: Run): Promise<RunStack> {
+  const project = findProject() ?? unconfiguredProject(process.cwd());
+  const needed = neededStores(projectSources(project), project);
+  const stores = needed.filter((store) => store !== "redis-nodes");
+  const { bases } = await reserveStackPorts();
+  const { around, stop } = await startStores({
+    dataDir: dir,
+    stores,
+    redisPort: bases.redisPort,
+    typed: { usage: commandText("exec"), argv: [] },
+    stopped,
+    say,
+  });
+  // An empty value counts as unset, and overrides any production value in the user's shell.
+  const absent = Object.entries(STORE_VARIABLES)
+    .filter(([store]) => !stores.some((one) => one === store))
+    .flatMap(([, names]) => names.map((one) => [one, ""]));
+  const variables = { ...workerBindings(around, name), ...Object.fromEntries(absent) };
+  return { variables: { ...variables, KEY: around.secrets.key }, stop };
 }
