@@ -3,13 +3,16 @@
 export const LIMITS = {
   keyBytes: 512,
   valueBytes: 262_144,
-  /** Every copy of a value carries its type. */
+  /** Kept small because the content type is stored with every copy of a value. */
   contentTypeCharacters: 255,
   /** 366 days. */
   ttlMs: 31_622_400_000,
-  /** Of an id from another system, such as a user or a member of a board. */
+  /** Maximum size of an ID from another system, such as a user ID or a leaderboard member. */
   foreignIdBytes: 256,
   metadataBytes: 1_024,
-  /** Of a request body. Schemas are checked recursively: deeper nesting could exhaust the stack. */
+  /**
+   * Maximum nesting depth of a request body. Schemas are checked recursively, so deeper nesting could overflow the
+   * stack.
+   */
   jsonDepth: 128,
 } as const;

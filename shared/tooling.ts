@@ -2,16 +2,16 @@
 import type { KeyScope } from "./config/scopes-and-tenants.ts";
 import type { PatternId } from "./patterns.ts";
 
-/** Where commands look for the mount when they are given only the Worker's URL. */
+/** The path at which commands look for the mount when they are given only the Worker's URL. */
 export const TOOLING_PATH = "/_kv";
 
 /** The route, below the mount's path, that returns the `Manifest`. */
 export const MANIFEST_PATH = "/tooling";
 
-/** What a mount serves, and what the caller's API key may do there. */
+/** Describes the patterns that a mount serves, and the permissions of the caller's API key. */
 export interface Manifest {
   readonly patterns: readonly PatternId[];
-  /** Of this package, as the Worker has bundled it. */
+  /** The version of this package that the Worker has bundled. */
   readonly version: string;
   readonly instance: string;
   readonly tenant: string;
@@ -20,13 +20,13 @@ export interface Manifest {
   readonly databases: { readonly redis: boolean; readonly postgres: boolean };
 }
 
-/** Where the server of the `console` command forwards its page's API calls. */
+/** The path under which the `console` command's server proxies the page's API calls. */
 export const CONSOLE_API_PATH = "/api";
 
-/** Where that server returns the `ConsoleTarget`. */
+/** The path at which the `console` command's server returns the `ConsoleTarget`. */
 export const CONSOLE_TARGET_PATH = "/target";
 
-/** What the console's page may know about the Worker. It never includes the API key. */
+/** The information about the Worker that is exposed to the console's page. It never includes the API key. */
 export interface ConsoleTarget {
   readonly url: string;
   readonly patterns: readonly PatternId[];

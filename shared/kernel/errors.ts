@@ -1,31 +1,31 @@
 import { BrandedError } from "./isolate-wide.ts";
 
-/** A store or object that the Worker depends on. */
+/** A store or Durable Object that the Worker depends on. */
 export type Dependency = "redis" | "postgres" | "durable-object";
 
 /**
- * - `unreachable`: no connection, a reset, or a 5xx from the store's front.
- * - `timeout`: no answer within the time given to the attempt.
- * - `garbage`: an answer that does not follow the store's protocol.
- * - `refused`: the store answered with an error (out of memory, loading, read only, …).
- * - `circuit_open`: not sent, because the store has just failed too often (`circuit-breaker.ts`).
+ * - `unreachable`: no connection, a reset, or a 5xx from the store's gateway.
+ * - `timeout`: no response within the attempt's timeout.
+ * - `garbage`: a response that violates the store's protocol.
+ * - `refused`: the store responded with an error (out of memory, loading, read only, …).
+ * - `circuit_open`: not sent, because the store's circuit breaker is open (see `circuit-breaker.ts`).
  */
 export type UpstreamFault = "unreachable" | "timeout" | "garbage" | "refused" | "circuit_open";
 
-/** Whether a failed write has taken effect. Always true: where nobody can know, it is `unknown`. */
+/** Whether a failed write took effect. This is never a guess: if it cannot be determined, it is `unknown`. */
 export type Outcome = "not_applied" | "applied" | "unknown";
 
 export interface UpstreamErrorInit {
   readonly dependency: Dependency;
   readonly fault: UpstreamFault;
-  /** The store's error code (`OOM`, `WRONGTYPE`, `23505`), when it gave one. */
+  /** The store's error code (`OOM`, `WRONGTYPE`, `23505`), if any. */
   readonly storeCode?: string | undefined;
   readonly outcome: Outcome;
 }
 
 /**
- * A store or object has failed or did not answer in time. It has no command, no value and no cause, because all of these
- * would end up in logs. Only adapters throw it.
+ * A store or Durable Object failed or timed out. The error carries no command, value or cause, because they would end
+ * up in logs. Only adapters throw it.
  */
 export class UpstreamError extends BrandedError {
   protected static override readonly brand = "UpstreamError@1";
@@ -43,7 +43,7 @@ export class UpstreamError extends BrandedError {
     this.outcome = outcome;
   }
 
-  /** The same failure with the outcome of all attempts together. */
+  /** Returns a copy with a different outcome, usually the combined outcome of all attempts. */
   withOutcome(outcome: Outcome): UpstreamError {
     const { dependency, fault, storeCode } = this;
     return new UpstreamError({ dependency, fault, outcome, storeCode: storeCode ?? undefined });
@@ -51,13 +51,13 @@ export class UpstreamError extends BrandedError {
 }
 
 /**
- * The `storeCode` when one invocation has sent as many requests as the Workers plan allows: 50 on the Free plan, 10,000 on the
- * Paid plan unless more are configured (Workers limits, "Subrequests"). The runtime refuses the next one by itself. Nothing was
- * sent then, and it says nothing about the store.
+ * The `storeCode` for an invocation that has reached the subrequest limit of its Workers plan: 50 on the Free plan, and
+ * by default 10,000 on the Paid plan (Workers limits, "Subrequests"). The runtime rejects further requests without
+ * sending them, so the error does not reflect the store's health.
  */
 export const SUBREQUESTS = "SUBREQUESTS";
 
-/** Whether the runtime has thrown this instead of sending a request. */
+/** Whether `error` is the runtime's own error for the subrequest limit. */
 export function isSubrequestLimit(error: unknown): boolean {
   return error instanceof Error && error.message.includes("Too many subrequests");
 }
@@ -65,17 +65,19 @@ export function isSubrequestLimit(error: unknown): boolean {
 /** The `storeCode` when a Durable Object has reached the storage limit of its plan. */
 export const SQLITE_FULL = "SQLITE_FULL";
 
-/** Whether SQLite has thrown this because of that limit. */
+/** Whether `error` is SQLite's error for a Durable Object's storage limit. */
 export function isStorageFull(error: unknown): boolean {
   return error instanceof Error && error.message.includes("database or disk is full");
 }
 
-/** Whether an adapter has thrown this because of the limit. */
+/** Whether `error` is an adapter's `UpstreamError` for the subrequest limit. */
 export function isBeyondPlan(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === SUBREQUESTS;
 }
 
-/** The error of work that the limit has stopped. `outcome` is that of the work as a whole. */
+/**
+ * Creates the error for an operation that the subrequest limit interrupted. `outcome` describes the whole operation.
+ */
 export function subrequestLimitError(
   dependency: Dependency,
   outcome: Outcome = "not_applied",

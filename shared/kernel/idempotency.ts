@@ -1,42 +1,49 @@
 /**
  * @module
- * Idempotency for writes whose record cannot hold operation ids: the store retains each operation's result under its
- * own key for a limited time, so a retry is recognised.
+ * Idempotency for writes whose record cannot hold operation IDs: the store retains each operation's result under its
+ * own key for a limited time, so that it can recognize a retry.
  */
 
-/** How long an answer is kept after the write has expired, for a caller with an idempotency key. */
+/** How long a result is retained after the write has expired, if the caller passed an idempotency key. */
 export const CALLER_ANSWER_MS = 86_400_000;
 
 /**
- * Begins an idempotency key that is needed for a minute only. The client makes such keys for its own repeats: a day of them
- * would fill the store.
+ * Prefix of idempotency keys whose result is retained for only a minute. The client generates such keys for its own
+ * retries, because retaining those results for a day would fill the store.
  */
 export const MINUTE_KEY = "kv-minute-";
 const MINUTE_MS = 60_000;
 
-/** The same without an idempotency key: only for late copies, and for stores whose clock is a little behind. */
+/**
+ * How long a result is retained if there is no idempotency key. This only has to cover late copies of the write, and
+ * stores whose clock is slightly behind.
+ */
 export const ANSWER_MARGIN_MS = 1_000;
 
-/** By which a repeat of a call is recognised. */
+/** Identifies the retries of a call. */
 export interface CallerOperation {
   readonly idempotencyKey: string;
-  /** The last part of the path: the key counts for it alone. */
+  /** The last segment of the request path. The idempotency key is valid only within this scope. */
   readonly scope: string;
 }
 
-/** The name under which an answer is kept, and what distinguishes two requests with the same name. */
+/**
+ * A write's identity: the ID under which its result is stored, and a fingerprint that distinguishes different requests
+ * with the same ID.
+ */
 export interface Operation {
   readonly id: string;
   readonly fingerprint: string;
-  /** Unique to this request: it tells the answer to an earlier request from its own. */
+  /** Unique to this request, so that it can distinguish its own stored result from that of an earlier request. */
   readonly nonce: string;
-  /** How long the answer is kept beyond the expiry of the write. */
+  /** How long the result is retained after the write has expired. */
   readonly answerMs: number;
 }
 
 /**
  * @param caller null for a call without an idempotency key
- * @param fingerprint of the request, without spaces; computed only if another request may have the same name
+ * @param fingerprint computes the request's fingerprint, which must not contain spaces. Called only if another request
+ * could have the same ID
  */
 export function operationOf(
   nonce: string,

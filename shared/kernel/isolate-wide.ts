@@ -1,21 +1,21 @@
 /**
  * @module
- * State and class identity that hold across copies of this package in one isolate.
+ * Shares state and class identity between copies of this package in one isolate.
  *
- * A framework bundles its routes with one copy of the package, and the Worker's entry with another. A module variable then
- * exists twice. That is fine for a cache or a connection, since each copy behaves like another isolate. It is wrong for anything
- * that one copy writes and the other must read, and for `instanceof`.
+ * A framework bundles its routes with one copy of the package, and the Worker's entry with another. A module variable
+ * then exists twice. That is fine for a cache or a connection, since each copy behaves like another isolate. It is
+ * wrong for anything that one copy writes and the other must read, and for `instanceof`.
  *
- * The copies may be different versions, so everything shared has a versioned key. Keep shared values minimal and only add
- * optional members. After any other change, raise the key's version: the copies then ignore each other's value instead of
- * misreading it.
+ * The copies may be different versions, so everything shared has a versioned key. Keep shared values minimal and only
+ * add optional members. After any other change, raise the key's version: the copies then ignore each other's value
+ * instead of misreading it.
  */
 
 /** A name and the version of its contract, such as `consumer-groups@1`. */
 export type SharedKey = `${string}@${number}`;
 
 /**
- * Returns the isolate's one value for `key`, which the first copy to ask creates. Annotate module-level calls as pure, so that
+ * Returns the isolate's singleton for `key`, and creates it on first use. Annotate module-level calls as pure, so that
  * bundlers can drop unused ones.
  */
 export function isolateWide<Value>(key: SharedKey, create: () => Value): Value {

@@ -1,24 +1,30 @@
 /**
  * @module
- * Lets the writers of one key in an isolate take turns. This is not needed for safety: concurrent writers only make each
- * other retry, and with many of them some would reach their deadline.
+ * Serializes the writers of each key within an isolate. This is not needed for safety: concurrent writers only force
+ * each other to retry, but under heavy contention some would miss their deadline.
  *
- * Each writer polls whether it is its turn, because on Workers a request must not await a promise of another request. A
- * writer that stops without releasing its turn, as one does whose request is cancelled, is skipped after a timeout.
+ * Each writer polls for its turn, because on Workers a request must not await another request's promise. A writer that
+ * never releases its turn, for example because its request was cancelled, is skipped after a timeout.
  */
 import { boundedCache } from "./bounded-cache.ts";
 import type { Clock, Sleep } from "./time.ts";
 
-/** A waiter polls after this share of the current turn's age, times its place in the queue, within these bounds. */
+/**
+ * The poll interval is this fraction of the current turn's age, clamped to the minimum, times the waiter's position in
+ * the queue, up to the maximum.
+ */
 const POLL_SHARE = 1 / 8;
 const POLL_MS_MIN = 2;
 const POLL_MS_MAX = 100;
 
-/** A writer is skipped after this multiple of the last turn, within these bounds. So the timeout follows the distance. */
+/**
+ * A writer is skipped after this multiple of the previous turn's duration, within the bounds below. The timeout thus
+ * adapts to the store's latency.
+ */
 const SKIP_FACTOR = 3;
 const SKIP_MS_MIN = 500;
 const SKIP_MS_MAX = 2_500;
-/** Assumed until a turn has ended. */
+/** The assumed duration of a turn, until one has been measured. */
 const FIRST_TURN_MS = 500;
 
 /** A cancelled writer leaves its queue behind, so the queues of the least recently written keys are dropped beyond this number. */
@@ -32,7 +38,7 @@ export interface TurnOptions {
 }
 
 interface Turn {
-  /** When it last polled. For the writer at the head of the queue, that is when its turn began. */
+  /** When the writer last polled. For the writer at the head of the queue, this is when its turn began. */
   seenAtMs: number;
 }
 
@@ -43,7 +49,7 @@ export class KeyMutex {
   });
   #lastTurnMs = FIRST_TURN_MS;
 
-  /** Runs `work` when it is the caller's turn; synchronously if nobody is ahead. */
+  /** Runs `work` when it is the caller's turn. If the queue is empty, `work` starts synchronously. */
   async take<Result>(
     name: string,
     { clock, sleep, waitMsMax }: TurnOptions,
@@ -70,7 +76,7 @@ export class KeyMutex {
     }
   }
 
-  /** Skips writers that are overdue, and returns how long `turn` should sleep. Null if it may write. */
+  /** Skips overdue writers, and returns how long `turn` should sleep, or null if it may write now. */
   #pollMs(queue: Turn[], turn: Turn): number | null {
     const skipMs = Math.min(SKIP_MS_MAX, Math.max(SKIP_MS_MIN, SKIP_FACTOR * this.#lastTurnMs));
     for (let first = queue[0]; first !== undefined && first !== turn; first = queue[0]) {

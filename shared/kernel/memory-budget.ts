@@ -1,19 +1,18 @@
 /**
  * @module
- * Bounds the memory that the requests of an isolate use together. The platform ends an isolate that needs more than
- * 128 MB, with all requests in it.
+ * Limits the total memory that an isolate's requests use. The platform terminates an isolate that exceeds 128 MB, along
+ * with all its requests.
  *
  * Invariants:
+ * 1. The sum of all claims never exceeds `bytesMax`. Large claims leave `reservedBytes` free for small claims.
+ * 2. A claim is released exactly once: by `release`, or after `CLAIM_MS_MAX`. The timeout is needed because the
+ *    platform silently cancels a request whose client has disconnected, without running any more of its code.
  *
- * 1. All claims together never exceed `bytesMax`. Large ones leave `reservedBytes` free, so that small ones find room.
- * 2. A claim is given back once: by `release`, or after `CLAIM_MS_MAX`. The platform ends a request whose client is gone
- *    without a word, and nothing of its code runs after that.
- *
- * When the budget is exhausted, a large write is rejected with 503 `overloaded`. A read first waits for up to half of its
- * remaining time.
+ * When the budget is exhausted, a large write is rejected with 503 `overloaded`. A read first waits for up to half of
+ * its remaining time.
  */
 
-/** No request lasts longer, except one whose client sends its body slower than that. */
+/** No request lasts longer than this, unless its client uploads the body very slowly. */
 export const CLAIM_MS_MAX = 60_000;
 
 export interface MemoryLimits {
@@ -23,7 +22,7 @@ export interface MemoryLimits {
   readonly largeBytes: number;
 }
 
-/** What one request uses. Only the budget changes it. */
+/** The memory reserved by one request. Only `MemoryBudget` may modify it. */
 export interface MemoryClaim {
   bytes: number;
   readonly sinceMs: number;
@@ -31,7 +30,7 @@ export interface MemoryClaim {
 
 export class MemoryBudget {
   readonly #limits: MemoryLimits;
-  /** The oldest first. */
+  /** Ordered from oldest to newest. */
   readonly #claims = new Set<MemoryClaim>();
   #usedBytes = 0;
 
@@ -43,14 +42,14 @@ export class MemoryBudget {
     return this.#usedBytes;
   }
 
-  /** A claim of nothing so far. */
+  /** Opens a claim of zero bytes. */
   begin(nowMs: number): MemoryClaim {
     const claim = { bytes: 0, sinceMs: nowMs };
     this.#claims.add(claim);
     return claim;
   }
 
-  /** Returns false when there is no room. The claim then stays as it is. */
+  /** Returns false, and leaves the claim unchanged, if the new size does not fit. */
   resize(claim: MemoryClaim, bytes: number, nowMs: number): boolean {
     if (!this.#claims.has(claim)) return true;
     const more = bytes - claim.bytes;

@@ -2,7 +2,7 @@
 
 export const NAME_LENGTH_MAX = 128;
 
-/** For regular expressions that contain a name. It is not strict about where `=` may be. */
+/** A fragment for regular expressions that contain a name. Unlike `NAME`, it allows `=` anywhere. */
 export const NAME_CHARACTERS = "[A-Za-z0-9._~:@=-]{1,128}";
 
 /** A name that is never escaped and never a segment of a URL path, such as a tenant or `INSTANCE`. It may be `.` or `..`. */

@@ -1,7 +1,8 @@
 /**
  * @module
- * Recognises Cloudflare's error 1042: a Worker's `fetch` does not reach another Worker of its zone or `workers.dev` account.
- * The `fetch` resolves, usually with status 404, so only the body tells it from a response of the other Worker.
+ * Recognizes Cloudflare's error 1042: a Worker's `fetch` cannot reach another Worker in the same zone or `workers.dev`
+ * account. The `fetch` resolves, usually with status 404, so only the body distinguishes this error from a response of
+ * the other Worker.
  */
 
 /** The plain-text, JSON and HTML forms of Cloudflare's error pages. */
@@ -13,7 +14,7 @@ export const SAME_ZONE_ADVICE =
   'Add "global_fetch_strictly_public" to compatibility_flags of the calling Worker, or use a service binding. ' +
   "Otherwise, check that a Worker is deployed at this address.";
 
-/** @param body of a response that is not 2xx, or its beginning */
+/** @param body the body of a non-2xx response, or a prefix of it */
 export function isSameZoneError(body: string): boolean {
   return ERROR_1042.test(body);
 }

@@ -1,6 +1,6 @@
 /**
- * Seeded dice (mulberry32): the same seed gives the same throws, 0 <= throw < 1, so a run with
- * random faults can be repeated. Not for secrets.
+ * A seeded PRNG (mulberry32) with values in [0, 1). The same seed yields the same sequence, so a run with random faults
+ * can be reproduced. It is not cryptographically secure.
  */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;

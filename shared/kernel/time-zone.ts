@@ -1,6 +1,6 @@
 /**
  * @module
- * When the days of a time zone begin, also those on which clocks are set.
+ * Computes when a day starts in a time zone, including days with a daylight saving transition.
  */
 import { assert } from "./assert.ts";
 import { boundedCache } from "./bounded-cache.ts";
@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000;
 
 const zones = boundedCache<true>({ entriesMax: 1_000, ttlMs: DAY_MS });
 
-/** From memory after the first time, because policies that are chosen for each request are checked each time. */
+/** Caches valid names, because a policy that is chosen per request is validated on every request. */
 export function isTimeZone(name: string): boolean {
   try {
     if (zones.get(name, 0) === undefined) offsetsOf(name);
@@ -21,7 +21,7 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
-/** By how many milliseconds the clocks of a time zone are ahead of UTC. */
+/** Returns a time zone's UTC offset at the given time, in milliseconds. */
 type OffsetAt = (atMs: number) => number;
 
 const OFFSET = /^GMT(?:([+-])(\d+):(\d+)(?::(\d+))?)?$/;
@@ -39,21 +39,22 @@ export function offsetsOf(timeZone: string): OffsetAt {
   };
 }
 
-/** No clock is further from UTC. */
+/** No time zone has a larger UTC offset. */
 const OFFSET_MS_MAX = 16 * 60 * 60 * 1_000;
 
 /**
- * The instant at which a local day begins.
+ * Returns the time at which a local day starts.
  *
- * @param midnightMs when it begins in UTC
+ * @param midnightMs the start of the same date in UTC
  */
 export function startOfDay(midnightMs: number, offsetAt: OffsetAt): number {
   let [beforeMs, afterMs] = [midnightMs - OFFSET_MS_MAX, midnightMs + OFFSET_MS_MAX];
-  // Two, if clocks are set on this day. When they are set back over midnight, it comes twice: the first one counts.
+  // The two offsets differ if the clocks change on this day. If they go back across midnight, midnight occurs twice,
+  // and the first occurrence counts.
   const offsets = [offsetAt(beforeMs), offsetAt(afterMs)].sort((a, b) => b - a);
   const offset = offsets.find((ms) => offsetAt(midnightMs - ms) === ms);
   if (offset !== undefined) return midnightMs - offset;
-  // They are set ahead over midnight. The day begins at that moment.
+  // The clocks skip midnight, so the day starts at the transition. Find it by binary search.
   while (afterMs - beforeMs > 1) {
     const middleMs = Math.floor((beforeMs + afterMs) / 2);
     if (middleMs + offsetAt(middleMs) < midnightMs) beforeMs = middleMs;

@@ -1,10 +1,10 @@
-/** Milliseconds since 1970 UTC. An argument everywhere, so that tests can replay every race. */
+/** Returns milliseconds since the Unix epoch. Always injected, so that tests can replay any race. */
 export type Clock = () => number;
 
-/** Uniform in [0, 1). An argument everywhere, so that every run has a seed. */
+/** Returns a uniform number in [0, 1). Always injected, so that any run can be seeded. */
 export type Random = () => number;
 
-/** Resolves after `ms` milliseconds. An argument like the clock. */
+/** Resolves after `ms` milliseconds. Injected, like the clock. */
 export type Sleep = (ms: number) => Promise<void>;
 
 /** The platform's own timer. */
@@ -14,7 +14,7 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Runs `work` once, `ms` from now, unless it is cancelled before. */
+/** Runs `work` once after `ms` milliseconds, unless the timer is cancelled first. */
 export type After = (ms: number, work: () => void) => Timer;
 
 /** The platform's own timer. */

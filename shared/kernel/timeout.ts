@@ -1,11 +1,11 @@
 import type { After } from "./time.ts";
 
-/** Raised by `within`. It has the name of what an `AbortSignal.timeout` raises. */
+/** Thrown by `within`. Its name matches the error of `AbortSignal.timeout`. */
 export class TimedOut extends Error {
   override readonly name = "TimeoutError";
 }
 
-/** Settles as `work` does, or fails with `TimedOut` after `ms`. What `work` does then is dropped. */
+/** Settles like `work`, or rejects with `TimedOut` after `ms`. A later result of `work` is ignored. */
 export function within<Reply>(after: After, ms: number, work: Promise<Reply>): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const timer = after(ms, () => reject(new TimedOut()));

@@ -1,12 +1,15 @@
 /**
  * @module
- * Warnings about an outage. They apply to every request while it lasts, so only one per interval is logged.
+ * Warnings about an outage. An outage affects every request, so only one warning per interval is logged.
  */
 import type { Clock } from "./time.ts";
 
 const WARNING_INTERVAL_MS = 10_000;
 
-/** Returns a function that logs a warning, unless it has just logged one. The next one says how many were skipped. */
+/**
+ * Returns a function that logs at most one warning per interval. Each logged warning includes the number of skipped
+ * warnings.
+ */
 export function throttledWarning(clock: Clock): (message: string) => void {
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   let skipped = 0;

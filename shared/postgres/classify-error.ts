@@ -2,8 +2,8 @@
  * @module
  * Classifies errors from Postgres and from Neon's proxy: the error code, and whether the statement took effect.
  *
- * The proxy has no SQLSTATE for what it rejects itself, so such errors get codes of their own here. It connects to the
- * database before it sends a statement: a call that could not connect has applied nothing (neondatabase/neon,
+ * The proxy's own errors have no SQLSTATE, so this module assigns codes to them. The proxy connects to the database
+ * before it sends a statement, so a call that could not connect has applied nothing (neondatabase/neon,
  * `sql_over_http.rs`, `serverless/error.rs` and `control_plane/messages.rs`).
  */
 import type { Outcome, UpstreamFault } from "../kernel/errors.ts";
@@ -14,14 +14,17 @@ export interface Refusal {
   readonly storeCode?: string;
 }
 
-/** How the driver writes an answer that has another status than 200 and 400. */
+/** Matches the driver's message for an HTTP status other than 200 or 400. */
 const OTHER_STATUS = /^Server error \(HTTP status (\d+)\): (.*)$/s;
 const PAYMENT_REQUIRED = "402";
 
-/** A monthly amount of the plan is used up, such as compute time or transferred data. */
+/** A monthly quota of the plan is exhausted, such as compute time or data transfer. */
 const QUOTA = "QUOTA";
 
-/** How the proxy begins what it says before a statement was sent. Without a code: it did not reach the database. */
+/**
+ * Prefixes of the errors that the proxy returns before it sends a statement. An entry without a code means that the
+ * database was unreachable.
+ */
 const NOT_SENT: readonly (readonly [start: RegExp, storeCode?: string])[] = [
   [/^Your (?:account or )?project has exceeded /, QUOTA],
   [/^(?:The endpoint has been|Control plane request failed: endpoint is) disabled/, "DISABLED"],
@@ -36,16 +39,17 @@ const NOT_SENT: readonly (readonly [start: RegExp, storeCode?: string])[] = [
   [/^(?:Control plane request failed|Couldn't connect to compute|error connecting to server)/],
 ];
 
-/** The statement ran, but its rows are more than the proxy returns. */
+/** The statement ran, but its result exceeds the proxy's size limit. */
 const TOO_MANY_ROWS = /^response is too large/;
 
 /**
- * SQLSTATE classes after which a statement may have committed: connection exceptions, operator intervention, system errors
- * (PostgreSQL docs, appendix A). In any other class it was rolled back. The exceptions say that there was no connection.
+ * SQLSTATE classes after which a statement may have committed: connection exceptions, operator intervention and system
+ * errors (PostgreSQL docs, appendix A). In any other class, the statement was rolled back. The excluded codes mean that
+ * no connection was established.
  */
 const MAYBE_COMMITTED = /^(?:08(?!00[14])|57P(?!03)|58|XX)/;
 
-/** Null when the text is no answer of Neon or Postgres. */
+/** Returns null if the message is not an error from Neon or Postgres. */
 export function refusalOf(message: string, sqlState: string | undefined): Refusal | null {
   const [, status, body = ""] = OTHER_STATUS.exec(message) ?? [];
   const said = status === undefined ? { message, code: sqlState } : partsOf(body);
@@ -67,7 +71,9 @@ function notApplied(storeCode: string | undefined): Refusal {
     : { fault: "refused", outcome, storeCode };
 }
 
-/** The body is JSON if the proxy wrote it, and any text if something before the proxy did. */
+/**
+ * The body is JSON if it comes from the proxy, but may be any text if it comes from a gateway in front of the proxy.
+ */
 function partsOf(body: string): { readonly message: string; readonly code: string | undefined } {
   try {
     const parsed: unknown = JSON.parse(body);

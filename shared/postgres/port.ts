@@ -1,21 +1,26 @@
-/** A row with every column as Postgres' own text, or null. Decoding is the caller's, who knows the types. */
+/**
+ * A row in which each column is in Postgres' text format, or null. The caller decodes the columns according to their
+ * types.
+ */
 export type PostgresRow = Readonly<Record<string, string | null>>;
 
 export type PostgresParameter = string | number | boolean | null | readonly string[];
 
 export interface QueryOptions {
-  /** The timeout if the database is nearby. One that is farther away gets longer (`store-link.ts`). */
+  /** The timeout for a nearby database. It is extended for a more distant database (see `store-link.ts`). */
   readonly timeoutMs?: number;
-  /** The statement changes and locks nothing, so it can share a request with the other reads of its tick. */
+  /**
+   * Set this if the statement neither changes nor locks anything. It can then be batched with the other reads of its
+   * tick.
+   */
   readonly isRead?: boolean;
 }
 
 export interface PostgresPort {
   /**
-   * Runs one statement in its own transaction, unless it is a read.
+   * Runs one statement. A write gets its own transaction, while reads may share one.
    *
-   * @throws UpstreamError; `storeCode` is the SQLSTATE when Postgres refused the statement, and then
-   * nothing of it was applied.
+   * @throws UpstreamError; if Postgres rejected the statement, `storeCode` is the SQLSTATE and nothing was applied.
    */
   query(
     text: string,

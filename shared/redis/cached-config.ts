@@ -1,13 +1,13 @@
 /**
  * @module
- * Configuration that an isolate caches, such as that of a board or a topic.
+ * Configuration that an isolate caches, such as that of a leaderboard or a topic.
  *
- * A script is given the cached configuration and compares it with the stored one in the same step in which it works.
- * When they differ it does nothing and returns the stored one. So a stale cache costs one round trip, and never leads
- * to a wrong result.
+ * A script receives the cached configuration, and atomically compares it with the stored configuration before doing its
+ * work. If they differ, the script does nothing and returns the stored configuration. A stale cache therefore costs one
+ * round trip, and never leads to a wrong result.
  *
- * An isolate that has nothing cached can send a guess instead of reading the configuration first. A script that
- * supports this works with the stored configuration if the guess covers it, and returns it along with its result.
+ * An isolate with an empty cache can send a guess instead of reading the configuration first. If the guess covers the
+ * stored configuration, a script that supports guesses uses the stored one and returns it along with the result.
  */
 import type { Attempts, Expired } from "../kernel/attempts.ts";
 import type { BoundedCache } from "../kernel/bounded-cache.ts";
@@ -15,22 +15,25 @@ import { UpstreamError } from "../kernel/errors.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort, RedisReply } from "./port.ts";
 import { decodedRead, expired, list, nullable, text } from "./reply.ts";
 
-/** How often one call may find its configuration outdated. */
+/** Maximum number of times that one call is retried with a corrected configuration. */
 export const CORRECTIONS_MAX = 3;
 
-/** What a script answers instead of working: the cached configuration is outdated. */
+/** A script's reply when the cached configuration is outdated. The script has done nothing. */
 export interface Stale {
   readonly kind: "stale";
-  /** The stored configuration; null when there is none any more. */
+  /** The stored configuration, or null if it has been deleted. */
   readonly text: string | null;
 }
 
-/** What `send` returns when the store corrected something else: it is called again with the same configuration. */
+/**
+ * Returned by `send` when the store corrected something other than the configuration. `send` is then called again with
+ * the same configuration.
+ */
 export interface Again {
   readonly kind: "again";
 }
 
-/** Reads what every such script may answer: `{ 'stale', configuration }`, or that a write came too late. */
+/** Decodes the two replies that all such scripts share: `{ 'stale', configuration }` and `{ 'expired', now }`. */
 export function staleOrExpired(reply: RedisReply): Stale | Expired {
   const [kind, stored] = list(reply);
   return kind === "stale" ? { kind, text: nullable(stored, text) } : expired(reply);
@@ -38,12 +41,12 @@ export function staleOrExpired(reply: RedisReply): Stale | Expired {
 
 export interface CachedConfig<Config> {
   readonly cache: BoundedCache<Config>;
-  /** Under which the cache has it. */
+  /** The configuration's key in `cache`. */
   readonly key: string;
-  /** Reads the stored text. */
+  /** The Redis command that reads the stored configuration. */
   readonly command: readonly [string, ...RedisArgument[]];
   readonly parse: (text: string) => Config;
-  /** What `withConfig` sends when nothing is cached. Without it, the configuration is read first. */
+  /** Returns the configuration that `withConfig` sends on a cache miss. If omitted, the configuration is read first. */
   readonly guess?: (() => Config) | undefined;
 }
 
@@ -53,10 +56,10 @@ export interface ConfigAccess {
 }
 
 /**
- * Calls `send` with the configuration until the store agrees with it; null when there is none.
+ * Calls `send` until its configuration matches the stored one. Returns null if no configuration is stored.
  *
- * @throws UpstreamError when the store has not agreed after `CORRECTIONS_MAX` corrections: the configuration is being
- * replaced all the time
+ * @throws UpstreamError if they still differ after `CORRECTIONS_MAX` corrections, which means that the configuration
+ * keeps changing
  */
 export async function withConfig<Config, Reply extends { readonly kind: string }>(
   access: ConfigAccess,
@@ -90,7 +93,7 @@ function isAgain(reply: { readonly kind: string }): reply is Again {
   return reply.kind === "again";
 }
 
-/** Asks the store, whatever is cached, and caches the answer. One round trip. */
+/** Reads the configuration from the store, bypassing the cache, and then caches it. Costs one round trip. */
 export async function readConfig<Config>(
   access: ConfigAccess,
   cached: CachedConfig<Config>,
@@ -102,7 +105,11 @@ export async function readConfig<Config>(
   });
 }
 
-/** Caches what the store has. @throws MalformedReply when this version cannot read it */
+/**
+ * Parses and caches the stored configuration.
+ *
+ * @throws MalformedReply if this version cannot parse it
+ */
 export function rememberConfig<Config>(
   { attempts }: Pick<ConfigAccess, "attempts">,
   { cache, key, parse }: CachedConfig<Config>,

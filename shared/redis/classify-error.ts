@@ -10,8 +10,8 @@ export interface Refusal {
 }
 
 /**
- * Codes with which Redis refuses before it executes anything (redis.io, "Error replies"). Any other
- * error may come from the middle of a script or from the front of the store, so its outcome is unknown.
+ * Codes with which Redis rejects a command before executing anything (redis.io, "Error replies"). Any other error may
+ * come from the middle of a script or from a gateway in front of Redis, so its outcome is unknown.
  */
 const REFUSED_BEFORE_EXECUTION = new Set([
   "NOSCRIPT",
@@ -27,15 +27,16 @@ const REFUSED_BEFORE_EXECUTION = new Set([
   "NOREPLICAS",
 ]);
 
-/** The plan of the database, or the budget that its owner has set, allows no further commands this month. */
+/** The database has reached the monthly command limit of its plan, or the budget that its owner has set. */
 export const MAX_REQUESTS = "MAX_REQUESTS";
 
 /** A request, or its response, is larger than the plan of the database allows. */
 export const MAX_REQUEST_SIZE = "MAX_REQUEST_SIZE";
 
 /**
- * With these errors Upstash refuses a whole command because of a limit of the plan (Upstash docs, "Troubleshooting"). All of
- * them have the code `ERR`, so they get codes of their own here. `OOM` is what Redis says when it is full.
+ * Errors with which Upstash rejects a whole command because of a plan limit (Upstash docs, "Troubleshooting"). They all
+ * have the code `ERR`, so they are mapped to more specific codes here. `OOM` is the code that Redis itself uses when it
+ * is full.
  */
 const LIMITS: readonly (readonly [start: string, storeCode: string])[] = [
   ["ERR max requests limit exceeded", MAX_REQUESTS],
@@ -49,28 +50,29 @@ const LIMITS: readonly (readonly [start: string, storeCode: string])[] = [
 /** The token is wrong, or it is the database's read-only token. */
 const TOKEN_REJECTIONS: ReadonlySet<string | null> = new Set(["WRONGPASS", "NOAUTH", "NOPERM"]);
 
-/** Unlike an outage, this lasts until someone corrects the secret. */
+/** Whether the database rejected its token. Unlike an outage, this lasts until the secret is corrected. */
 export function isTokenRejected({ storeCode }: UpstreamError): boolean {
   return TOKEN_REJECTIONS.has(storeCode);
 }
 
-/** With which every error of Redis begins. One without it comes from the front, which could not ask Redis. */
+/** Every Redis error starts with a code. An error without a code comes from a gateway that could not reach Redis. */
 const REDIS_CODE = /^[A-Z]{2,}/;
 
-/** How Redis ends an error that stopped a script. The script may have changed something before. */
+/** The suffix of a Redis error that aborted a script. The script may already have changed data. */
 const STOPPED_SCRIPT = / script: \S+, on @\w+:\d+\.$/;
 
 /**
- * How Upstash starts such an error. The original error and a stack trace follow (upstash/redis-js,
- * `functions.integration.test.ts`). An error that is raised again has more than one position.
+ * The prefix of an Upstash error that aborted a script. The original error and a stack trace follow (upstash/redis-js,
+ * `functions.integration.test.ts`). A rethrown error has more than one position.
  */
 const STOPPED_UPSTASH_SCRIPT = /^ERR Error running script: (?:@\w+:\d+: )*/;
 
-/** Null when the text is no error of Redis. */
+/** Returns null if the text is not a Redis error. */
 export function refusalOf(error: string): Refusal | null {
   const inner = error.replace(STOPPED_UPSTASH_SCRIPT, "");
   if (inner !== error) {
-    // Whatever the code: Upstash checks each command of a script, so earlier ones may have taken effect.
+    // The outcome is unknown for any code: Upstash checks each command of a script separately, so earlier commands may
+    // have taken effect.
     return { storeCode: refusalOf(inner)?.storeCode ?? "ERR", outcome: "unknown" };
   }
   // The other form of Upstash's 401 (Upstash docs, "REST API").

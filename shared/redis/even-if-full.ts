@@ -3,9 +3,9 @@
  * Lets a script that frees space run on a full database.
  *
  * A full Redis rejects every script with a `#!lua` line, even one that only deletes, unless the script has the flag
- * `allow-oom`. Upstash does not document that flag. It only says that reads and deletes keep working (Upstash docs, "ERR
- * DB capacity quota exceeded"). So the flag is added only after a full database has rejected the script, and nothing
- * depends on it while there is space.
+ * `allow-oom`. Upstash does not document that flag. It only documents that reads and deletes keep working (Upstash
+ * docs, "ERR DB capacity quota exceeded"). The flag is therefore added only after a full database has rejected the
+ * script, and nothing depends on it while there is space.
  */
 import { UpstreamError } from "../kernel/errors.ts";
 import type { RedisPort, Script } from "./port.ts";
@@ -14,14 +14,14 @@ export function isFull(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === "OOM";
 }
 
-/** The error of work that a full database has stopped. `outcome` is that of the work as a whole. */
+/** Creates the error for an operation that a full database interrupted. `outcome` describes the whole operation. */
 export function fullError(outcome: UpstreamError["outcome"]): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "refused", storeCode: "OOM", outcome });
 }
 
 /**
- * The same port, whose scripts may exceed the size limit of the database. Use it only for scripts that are safe to retry,
- * and that free space or store a bounded amount on the way to freeing it.
+ * Wraps a port so that its scripts may exceed the database's size limit. Use it only for scripts that are safe to
+ * retry, and that either free space or store a bounded amount in order to free space.
  */
 export function evenIfFull(redis: RedisPort): RedisPort {
   return {
@@ -34,7 +34,7 @@ export function evenIfFull(redis: RedisPort): RedisPort {
         return await redis.script(await allowingOom(script), ...call).catch((second: unknown) => {
           if (!(second instanceof UpstreamError)) throw second;
           const outcome = first.outcome === "unknown" ? "unknown" : second.outcome;
-          // `ERR`: the database does not know the flag.
+          // `ERR` means that the database does not support the flag.
           throw (second.storeCode === "ERR" ? first : second).withOutcome(outcome);
         });
       }

@@ -1,4 +1,4 @@
-/** Where a key lives. `node` is null for the stores that are not one of several equal nodes. */
+/** The namespace of a key. `node` is null unless the store is one of several equal nodes. */
 export interface KeySpace {
   /** Separates deployments that share a store. */
   readonly instance: string;
@@ -8,10 +8,10 @@ export interface KeySpace {
 }
 
 /**
- * `{instance}:{pattern}:{node or -}:{tenant}:{parts…}`, each component percent-encoded. Injective: no two
- * lists of components share a key, because an encoded component holds no colon and is `-` only for itself.
+ * Builds `{instance}:{pattern}:{node or -}:{tenant}:{parts…}`, with each component percent-encoded. Different
+ * components never yield the same key, because an encoded component contains no colon and a node named `-` is escaped.
  *
- * @throws URIError when a component is not well-formed Unicode; callers validate names first.
+ * @throws URIError if a component is not well-formed Unicode. Callers validate names first.
  */
 export function storeKey(space: KeySpace, ...parts: readonly string[]): string {
   const node = space.node === null ? "-" : component(space.node).replace(/^-$/, "%2D");
@@ -19,12 +19,15 @@ export function storeKey(space: KeySpace, ...parts: readonly string[]): string {
   return `${component(space.instance)}:${component(space.pattern)}:${node}:${component(space.tenant)}${path}`;
 }
 
-/** A tenant's key as one name: `{tenant}:{key}`, encoded alike, so that names sort alike everywhere. */
+/**
+ * Combines a tenant and a key into `{tenant}:{key}`. The parts are encoded as in `storeKey`, so that names sort in the
+ * same order everywhere.
+ */
 export function tenantKey(tenant: string, key: string): string {
   return `${component(tenant)}:${component(key)}`;
 }
 
-/** The key in a `tenantKey`. */
+/** Extracts the key from the result of `tenantKey`. */
 export function keyOf(name: string): string {
   return decodeURIComponent(name.slice(name.indexOf(":") + 1));
 }

@@ -15,8 +15,8 @@ const runMembers = defineScript<[set: string], [from: string, most: number], rea
 );
 
 /**
- * A page of a sorted set that is an index: all its scores are the same. The database's primary answers, for a replica may
- * lack what has been acknowledged. Fewer than the limit are the last ones.
+ * Reads a page of a sorted set that serves as an index, in which all scores are equal. The read goes to the primary,
+ * because a replica may lack acknowledged writes. A page with fewer than `limit` members is the last.
  */
 export function membersOf(
   redis: RedisPort,

@@ -1,10 +1,10 @@
 /**
  * @module
- * What goes into one Redis pipeline. Upstash limits a request and its response to 10 MB each (Upstash docs, "ERR max request
- * size exceeded").
+ * Size limits and encoding of a Redis pipeline. Upstash limits a request and its response to 10 MB each (Upstash docs,
+ * "ERR max request size exceeded").
  *
- * After an oversized response, reads are resent in smaller batches, writes are handled as if their response was lost, and
- * the isolate keeps the smaller size for a minute.
+ * After an oversized response, reads are resent in smaller batches, writes are handled as if their response was lost,
+ * and the isolate keeps the smaller size for a minute.
  */
 import type { Clock } from "../kernel/time.ts";
 import type { RedisArgument } from "./port.ts";
@@ -12,7 +12,7 @@ import type { RedisArgument } from "./port.ts";
 /** Bounds the response, whose size is not known in advance, and the time that the first command waits for the last. */
 const PIPELINE_COMMANDS_MAX = 64;
 
-/** In characters. JSON needs at most six bytes for one. */
+/** In characters. A character takes at most six bytes in JSON. */
 const PIPELINE_SIZE_MAX = 1_000_000;
 
 /** How long pipelines stay smaller after a response was too large. */
@@ -23,13 +23,13 @@ const SLOW = new Set(["SCAN", "INFO", "REPLICAOF", "WAIT"]);
 
 export interface Command {
   readonly args: readonly [string, ...RedisArgument[]];
-  /** It changes nothing, so it can be sent twice. */
+  /** Whether the command is read-only, and therefore safe to resend. */
   readonly isRead: boolean;
   /** For an `EVAL`: the `EVALSHA` that replaces it if an earlier command of the pipeline carries the same source. */
   readonly onceLoaded?: Command["args"];
 }
 
-/** The arguments of each command, with each script's source only once. */
+/** Returns the arguments of each command, including each script's source only once. */
 export function encode(commands: readonly Command[]): readonly Command["args"][] {
   const loaded = new Set<RedisArgument | undefined>();
   return commands.map(({ args, onceLoaded }) => {
@@ -41,7 +41,7 @@ export function encode(commands: readonly Command[]): readonly Command["args"][]
   });
 }
 
-/** Characters, with the quotes and the comma of each argument. */
+/** Returns a command's size in characters, including the quotes and comma around each argument. */
 export function sizeOf({ args }: Command): number {
   if (SLOW.has(args[0])) return Number.POSITIVE_INFINITY;
   return args.reduce<number>((size, argument) => size + String(argument).length + 3, 0);
@@ -63,7 +63,10 @@ export class PipelineLimits {
     return { commandsMax, sizeMax: PIPELINE_SIZE_MAX };
   }
 
-  /** The response to this many commands was too large. A quarter of the longest pipeline fits even with the largest values. */
+  /**
+   * Shrinks pipelines after the response to this many commands was too large. A quarter of the maximum pipeline length
+   * fits even with values of maximum size.
+   */
   shrinkBelow(commands: number): void {
     this.#shrunkTo = Math.min(this.current().commandsMax, Math.ceil(commands / 4));
     this.#shrunkUntilMs = this.#clock() + SHRUNK_MS;

@@ -1,39 +1,40 @@
 /**
  * @module
- * What the patterns need of one Redis database. Strings are UTF-8 text; bytes are encoded as base64 before (`base64.ts`).
+ * The interface through which the patterns use a Redis database. Strings are UTF-8 text, so callers encode bytes as
+ * base64 first (see `base64.ts`).
  *
- * Calls that are made in the same tick share a request, even through different ports. Each still succeeds or fails by itself,
- * and their order is not guaranteed: await a call before one that depends on it.
+ * Calls made in the same tick share a request, even through different ports. Each call still succeeds or fails
+ * independently, and their order is not guaranteed: await a call before making another that depends on it.
  */
 export type RedisReply = string | number | null | readonly RedisReply[];
 
 export type RedisArgument = string | number;
 
-/** A Lua script, its SHA-1, and whether replicas may run it. Made by `defineScript` only. */
+/** A Lua script with its SHA-1. Only `defineScript` creates these. */
 export interface Script {
   readonly source: string;
   readonly sha1: string;
-  /** True for `#!lua flags=no-writes,…`: then replicas may run it. */
+  /** True for a `#!lua flags=no-writes,…` script, which replicas may run. */
   readonly isReadOnly: boolean;
 }
 
 export interface RedisCallOptions {
-  /** Timeout of this attempt if the store is nearby. One that is farther away gets longer (`store-link.ts`). */
+  /** The attempt's timeout for a nearby store. It is extended for a more distant store (see `store-link.ts`). */
   readonly timeoutMs?: number;
-  /** The longest wait, however far away the store is. The caller's deadline always applies as well. */
+  /** Upper bound on the timeout, however distant the store is. The caller's deadline always applies as well. */
   readonly timeoutMaxMs?: number;
-  /** The caller treats a timeout as permission (`store-link.ts`). */
+  /** Whether the caller fails open on a timeout (see `store-link.ts`). */
   readonly failsOpen?: boolean | undefined;
-  /** The reply to a reading command may be a moment old: then it costs one command less. */
+  /** Allows a replica to serve a read. The reply may be slightly stale, but the read costs one command less. */
   readonly mayBeBehind?: true;
 }
 
 export interface RedisPort {
   /**
-   * Sends one command once.
+   * Sends a command, without retrying.
    *
-   * @throws UpstreamError with the outcome `not_applied` only if Redis has refused the command or it was never sent;
-   * when the response is lost, with `unknown`.
+   * @throws UpstreamError with outcome `not_applied` only if Redis rejected the command or it was never sent, and with
+   * outcome `unknown` if the response was lost
    * @throws TypeError if `routing.ts` does not list the command
    */
   command(
@@ -41,7 +42,10 @@ export interface RedisPort {
     options?: RedisCallOptions,
   ): Promise<RedisReply>;
 
-  /** Runs a script once: EVALSHA, and EVAL when Redis does not know it yet (a second round trip). */
+  /**
+   * Runs a script with EVALSHA, without retrying. If Redis has not cached the script, this falls back to EVAL, which
+   * costs a second round trip.
+   */
   script(
     script: Script,
     keys: readonly string[],

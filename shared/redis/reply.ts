@@ -7,12 +7,16 @@ import type { Expired } from "../kernel/attempts.ts";
 import { UpstreamError } from "../kernel/errors.ts";
 import type { RedisReply } from "./port.ts";
 
-/** Raised by the readers below; `defineScript` turns it into an UpstreamError. */
+/** Thrown by the decoders below. `defineScript` converts it to an UpstreamError. */
 export class MalformedReply extends Error {
   override readonly name = "MalformedReply";
 }
 
-/** Runs a read. When it fails, nothing was applied, whatever the failure says of a write. @throws UpstreamError */
+/**
+ * Runs a read and its decoding. Any failure gets the outcome `not_applied`, because a read changes nothing.
+ *
+ * @throws UpstreamError
+ */
 export async function decodedRead<Value>(read: () => Promise<Value>): Promise<Value> {
   try {
     return await read();
@@ -48,7 +52,7 @@ export function nullable<Value>(
   return reply === null || reply === undefined ? null : read(reply);
 }
 
-/** Reads `{ 'expired', now }`: the script has refused a write, because the store's clock is past its expiry. */
+/** Decodes `{ 'expired', now }`: the script rejected a write that has expired by the store's clock. */
 export function expired(reply: RedisReply): Expired {
   const [kind, now] = list(reply);
   if (kind !== "expired") throw new MalformedReply();

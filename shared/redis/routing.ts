@@ -1,34 +1,34 @@
 /**
  * @module
- * How each command reaches the primary. Upstash lets any replica of a paid database serve a plain read, however far behind it is
- * (Upstash docs, "Replication"). So every command must be listed here, and one that is not is rejected.
+ * Routes each command to the primary. Upstash lets any replica of a paid database serve a plain read, however stale it
+ * is (Upstash docs, "Replication"). Every command must therefore be listed here, and unlisted commands are rejected.
  */
 import type { RedisArgument } from "./port.ts";
 
 const setOf = (names: string): ReadonlySet<string> => new Set(names.split(" "));
 
-/** Only the primary accepts these. */
+/** Commands that only the primary accepts. */
 const WRITES = setOf(
   "DEL EVAL FLUSHALL GETEX HDEL HINCRBY HSET INCR LPUSH MSET PERSIST PEXPIRE PEXPIREAT RENAME RPUSH SADD SET SREM UNLINK XADD ZADD ZREM",
 );
 
-/** These read no key, so any server will do. */
+/** Commands that read no key, so any server can handle them. */
 const KEYLESS = setOf("ECHO INFO PING REPLICAOF TIME WAIT");
 
-/** The first argument is the only key. */
+/** Reads whose first argument is their only key. */
 const READS_OF_ONE_KEY = setOf(
   "GET HEXISTS HGET HGETALL HKEYS HLEN HMGET HVALS LRANGE PEXPIRETIME PTTL SMEMBERS TYPE XLEN XRANGE ZCARD ZRANGE ZSCORE",
 );
 
-/** Every argument is a key. */
+/** Reads whose arguments are all keys. */
 const READS_OF_KEYS = setOf("EXISTS MGET");
 
 type Args = readonly [string, ...RedisArgument[]];
 
 export type Route =
-  /** `isRead`: it changes nothing, so it can be sent twice. */
+  /** `isRead` means that the command is read-only, and therefore safe to resend. */
   | { readonly kind: "command"; readonly args: Args; readonly isRead: boolean }
-  /** Through `plain-read.lua`, which costs one command more. */
+  /** The read is wrapped in `plain-read.lua`, which costs one extra command. */
   | { readonly kind: "script"; readonly keys: readonly string[]; readonly args: Args };
 
 /**

@@ -11,13 +11,13 @@ export const SCAN_START = "0";
 export interface Scan {
   readonly from: string;
   readonly glob: string;
-  /** About how many keys to look at, whether they match or not. */
+  /** Roughly how many keys to examine, including keys that do not match. */
   readonly count: number;
 }
 
 /**
- * One step of a scan; `next` is null after the last one. A key that exists all the time is found, now and then in two steps.
- * A key that was just written may be missed.
+ * Runs one step of a scan. `next` is null after the last step. A key that exists throughout the scan is returned at
+ * least once. A key that was just written may be missed.
  */
 export function scanKeys(
   redis: RedisPort,
@@ -26,7 +26,7 @@ export function scanKeys(
 ): Promise<{ readonly keys: readonly string[]; readonly next: string | null }> {
   return decodedRead(async () => {
     const command = ["SCAN", from, "MATCH", glob, "COUNT", count] as const;
-    // No script may scan without locking the whole database, so a replica may serve this.
+    // A script cannot scan without locking the whole database, so this read is allowed to go to a replica.
     const [next, keys] = list(await redis.command(command, { ...options, mayBeBehind: true }));
     return {
       keys: [...new Set(list(keys).map(text))],
@@ -35,7 +35,7 @@ export function scanKeys(
   });
 }
 
-/** Redis refuses any other cursor. */
+/** Whether Redis would accept the cursor, which must be an unsigned 64-bit integer. */
 export function isScanCursor(cursor: string): boolean {
   return /^\d{1,20}$/.test(cursor) && BigInt(cursor) < 2n ** 64n;
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * A Lua script with types. All scripts are called through `defineScript`, so the compiler checks the number and order of
- * KEYS and ARGV, and each reply is decoded in one place.
+ * Typed Lua scripts. All scripts are called through `defineScript`, so the compiler checks the number and order of KEYS
+ * and ARGV, and each reply is decoded in one place.
  */
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
@@ -18,12 +18,12 @@ export type RunScript<
 > = (redis: RedisPort, keys: Keys, args: Args, options?: RedisCallOptions) => Promise<Reply>;
 
 /**
- * Gives a script its types. `decode` uses the readers of `reply.ts`. Redis gets the script without comments and
- * indentation. In the package, `lua` arrives compiled (`local/package/library/lua-scripts.ts`).
+ * Creates a typed function that runs a script. `decode` uses the decoders of `reply.ts`. The script is sent without
+ * comments and indentation. In the published package, `lua` is precompiled (see
+ * `local/package/library/lua-scripts.ts`).
  *
- * Requires the first line to be `#!lua flags=allow-key-locking`, or
- * `#!lua flags=no-writes,allow-key-locking` for a script that replicas may run: without the flag Upstash
- * locks the whole database (Upstash docs, "Key locking").
+ * The first line must be `#!lua flags=allow-key-locking`, or `#!lua flags=no-writes,allow-key-locking` for a script
+ * that replicas may run. Without `allow-key-locking`, Upstash locks the whole database (Upstash docs, "Key locking").
  */
 export function defineScript<
   Keys extends readonly string[],
@@ -33,7 +33,7 @@ export function defineScript<
   const isReadOnly = typeof lua === "string" ? hasNoWritesFlag(lua) : lua.isReadOnly;
   let script = lua;
   return async (redis, keys, args, options) => {
-    // On first use: an isolate loads many scripts and runs few of them.
+    // Compiled lazily, because an isolate loads many scripts but runs few of them.
     if (typeof script === "string") script = compileScript(script);
     const reply = await redis.script(script, keys, args, options);
     try {
@@ -51,7 +51,7 @@ export function joinedSource(first: string, ...others: readonly string[]): strin
   return [first, ...others.map((source) => source.slice(source.indexOf("\n") + 1))].join("");
 }
 
-/** The script as Redis gets it, with the SHA-1 of exactly that text. */
+/** Strips a script for sending to Redis, and computes the SHA-1 of the stripped text. */
 export function compileScript(lua: string): Script {
   const source = stripLua(lua);
   return { source, sha1: bytesToHex(sha1(utf8ToBytes(source))), isReadOnly: hasNoWritesFlag(lua) };

@@ -1,9 +1,12 @@
 /**
  * @module
- * Removes what only human readers need from a Lua script, for the package build and for what is sent to Redis.
+ * Strips comments and indentation from Lua scripts, both in the package build and at run time.
  */
 
-/** Group 1 is kept: a long string or block comment, or a quoted string. The rest is a line comment or indentation. */
+/**
+ * Group 1 is preserved: a long string, a block comment or a quoted string. Any other match is a line comment or
+ * indentation.
+ */
 const TOKEN =
   /((?:--)?\[(=*)\[[\s\S]*?\]\2\]|'(?:[^'\\]|\\[\s\S])*'|"(?:[^"\\]|\\[\s\S])*")|[ \t]*--(?!\[=*\[)[^\n]*|^[ \t]+/gm;
 

@@ -1,9 +1,12 @@
 /**
  * @module
- * Numbers as they were written. `JSON.parse` rounds ids of 17 digits, and `JSON.stringify` makes 1 of 1.0.
+ * Preserves JSON numbers exactly as written. `JSON.parse` rounds 17-digit IDs, and `JSON.stringify` turns 1.0 into 1.
  */
 
-/** ECMA-262, "JSON.parse source text access". TypeScript does not know it yet; a runtime without it rounds. */
+/**
+ * ECMA-262, "JSON.parse source text access". TypeScript has no types for it yet. On a runtime without it, numbers are
+ * rounded.
+ */
 interface Json {
   readonly rawJSON?: (text: string) => unknown;
   readonly isRawJSON?: (value: unknown) => boolean;
@@ -14,18 +17,19 @@ interface Source {
   readonly source?: string;
 }
 
-/** What each number that `JSON.stringify` would change has in its text, and much else. */
+/** Matches every number that a JSON round trip would change. False positives are common and harmless. */
 const MAY_CHANGE = /[\d.]{16}|\d[eE][-+]?\d|\.\d*0(?!\d)|\.0{6}|-0/;
 
-/** False where `JSON.parse` keeps all numbers anyway. */
+/** Returns false if a plain JSON round trip is certain to preserve all numbers. */
 export function mayChangeNumbers(text: string): boolean {
   return MAY_CHANGE.test(text);
 }
 
 /**
- * `JSON.parse`, but `JSON.stringify` writes each number of the result as it was.
+ * Like `JSON.parse`, but `JSON.stringify` reproduces each number of the result exactly as it was written.
  *
- * @param isKept for `Number.isFinite` one beyond the range of a double, such as 1e400, is infinite as usual
+ * @param shouldPreserve selects the numbers to preserve. With `Number.isFinite`, a number outside the range of a
+ * double, such as 1e400, becomes Infinity as usual
  */
 export function parseExactly(
   text: string,
@@ -40,14 +44,14 @@ export function parseExactly(
   });
 }
 
-/** Whether this is a number that `parseExactly` has kept. Its `typeof` is "object". */
+/** Whether `value` is a number that `parseExactly` preserved as raw JSON. Its `typeof` is "object". */
 export function isKeptNumber(value: unknown): boolean {
   return (JSON as Json).isRawJSON?.(value) ?? false;
 }
 
 /**
- * The text with each number as the nearest double. Earlier versions stored it like this, so the fingerprints of requests are
- * made of it: a repeat is recognised whichever version gets it.
+ * Rounds each number in `text` to the nearest double. Earlier versions stored this form, so request fingerprints are
+ * computed from it. That way, any version recognizes a retry.
  */
 export function roundedJson(text: string): string {
   return JSON.stringify(JSON.parse(text));

@@ -1,22 +1,22 @@
 /**
  * @module
- * Values whose content `JSON.stringify` drops without an error, such as a `Map`, an `ArrayBuffer` or a `Response`.
+ * Detects values whose content `JSON.stringify` silently drops, such as a `Map`, an `ArrayBuffer` or a `Response`.
  *
- * As the whole value, one is a mistake and throws. Nested in a value, the program may not need it, so its path is logged.
- * Such a part becomes `{}`, so a value is searched only if its JSON contains that.
+ * At the top level, such a value is a mistake and causes an error. When nested, it may be irrelevant to the program, so
+ * only its path is logged. A nested one is serialized as `{}`, so a value is searched only if its JSON contains `{}`.
  */
 import { warnOnce } from "../warn-once.ts";
 
-/** Of one value, whose keys may be IDs. */
+/** Maximum number of warnings per value, because paths may contain IDs and so be unbounded. */
 const WARNINGS_MAX = 10;
 
 const ADVICE = "Convert it to an array, a plain object or a string first.";
 
 /**
- * Returns `value`, without looking into it.
+ * Checks the top level of `value`, and returns it unchanged.
  *
- * @param name of the value, for the start of a sentence
- * @throws TypeError if JSON would drop its content
+ * @param name the value's name, which starts the error message
+ * @throws TypeError if JSON would drop the value's content
  */
 export function jsonValue<Value>(name: string, value: Value): Value {
   const kind = opaqueKind(value);
@@ -27,14 +27,14 @@ export function jsonValue<Value>(name: string, value: Value): Value {
   return value;
 }
 
-/** `JSON.stringify`, which logs the parts that it drops. */
+/** Like `JSON.stringify`, but logs a warning for each part whose content is dropped. */
 export function toJson(value: unknown, path = ""): string {
   const json = JSON.stringify(value);
   warnOfDropped(value, json, path);
   return json;
 }
 
-/** @param json of `value` */
+/** @param json the serialized form of `value` */
 export function warnOfDropped(value: unknown, json: string | undefined, path: string): void {
   if (!json?.includes("{}")) return;
   const steps = [path];
@@ -59,7 +59,10 @@ export function warnOfDropped(value: unknown, json: string | undefined, path: st
   for (const message of messages) warnOnce(message);
 }
 
-/** Built-in classes have a tag, except for those of Workers with an old compatibility date and for Node's streams. */
+/**
+ * Built-in classes have a `Symbol.toStringTag`, except for Node.js streams and for the classes of Workers with an old
+ * compatibility date.
+ */
 function opaqueKind(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
   const prototype = Object.getPrototypeOf(value);

@@ -2,17 +2,17 @@ export type ParsedJson =
   | { readonly kind: "json"; readonly value: unknown }
   | {
       readonly kind: "malformed";
-      /** To be read behind what the text is: `API_KEYS is empty`. Has no full stop at its end. */
+      /** Completes a sentence that starts with the input's name, as in `API_KEYS is empty`. It has no final period. */
       readonly fault: string;
     };
 
 const BYTE_ORDER_MARK = 0xfeff;
 
 /**
- * Parses the text of a file, a setting or a request. A byte-order mark in front of it is not content. For a text that is
- * not JSON, says where the first fault is, and what it is. Quotes nothing of the text but symbols: it may be secret.
+ * Parses the JSON of a file, a setting or a request, ignoring a leading byte-order mark. For invalid JSON, the result
+ * describes the first error and its position. It quotes only punctuation from the text, which may be secret.
  *
- * With `isSingleLine`, the text is one line of a file, and a fault names only the column.
+ * With `isSingleLine`, the text is one line of a file, and the position includes only the column.
  *
  * @example
  * parseJson('{"a" 1}');
@@ -30,7 +30,9 @@ export function parseJson(
   }
 }
 
-/** A message of V8 that names a place. Only these are passed on: the others quote the text. */
+/**
+ * Matches the V8 messages that include a position. Only these are passed on, because the other messages quote the text.
+ */
 const WITH_PLACE =
   /^SyntaxError: ([^"]+?)(?: in JSON)? at position (\d+)(?: \(line \d+ column \d+\))?$/;
 const ENDS_EARLY = "SyntaxError: Unexpected end of JSON input";
@@ -48,14 +50,14 @@ function faultOf(text: string, message: string, isSingleLine: boolean): string {
   }
   let at = unexpectedTokenAt(text);
   if (at === null) return "is not valid JSON";
-  // A word that begins like `true`, `false` or `null` is wrong as a whole.
+  // If a word only starts like `true`, `false` or `null`, point at the start of the word.
   while (/[a-z]/.test(text.charAt(at - 1))) at -= 1;
   return faultAt(at, hintAt(text, at) ?? unexpected(text.charAt(at)));
 }
 
 const lowered = (sentence: string) => sentence.charAt(0).toLowerCase() + sentence.slice(1);
 
-/** Line and column are counted from 1, as editors do. */
+/** Formats a position. Lines and columns count from 1, as in editors. */
 function positionOf(text: string, at: number, isSingleLine: boolean): string {
   let [line, lineStart] = [1, 0];
   for (let before = 0; before < at; before += 1) {
@@ -68,12 +70,12 @@ function positionOf(text: string, at: number, isSingleLine: boolean): string {
   return isSingleLine && line === 1 ? column : `line ${line}, ${column}`;
 }
 
-/** The search parses 16 beginnings of the text, so it looks no further. */
+/** Limits the cost of the binary search, which parses up to 16 prefixes of the text. */
 const SEARCHED_CHARS_MAX = 32 * 1024;
 
 /**
- * V8 names no place for an unexpected token. It is the last character of the shortest beginning of the text that has it.
- * Null when it is too far into the text.
+ * Finds an unexpected token, for which V8 reports no position. The token is the last character of the shortest prefix
+ * that causes the error. Returns null if the token is beyond `SEARCHED_CHARS_MAX`.
  */
 function unexpectedTokenAt(text: string): number | null {
   let [without, within] = [0, Math.min(text.length, SEARCHED_CHARS_MAX)];
@@ -112,7 +114,7 @@ const HINTS: Readonly<Record<string, string>> = {
   $: "an unexpanded variable. A shell does not expand variables inside single quotes",
 };
 
-/** What V8 does not tell and the writer does not see: the text looks right, or a shell or a tool has changed it. */
+/** Explains common mistakes that V8's message does not: the text looks correct, or a shell or tool has altered it. */
 function hintAt(text: string, at: number): string | null {
   const char = text.charAt(at);
   if (TYPOGRAPHIC_QUOTE.test(char)) {

@@ -2,13 +2,12 @@
  * @module
  * A circuit breaker for one store.
  *
- * It opens after `FAILURES_TO_OPEN` failures in a row within at least `OPEN_AFTER_MS`. While it is open, requests fail at
- * once, with the outcome `not_applied`. After `OPEN_MS` one trial request decides whether it closes.
+ * It opens after `FAILURES_TO_OPEN` consecutive failures that span at least `OPEN_AFTER_MS`. While it is open, requests
+ * fail immediately with the outcome `not_applied`. After `OPEN_MS`, one trial request decides whether it closes.
  *
  * Invariants:
- *
- * 1. Any response from the store, even an error, closes the breaker: it is about reachability only.
- * 2. There is at most one trial at a time. A trial that never ends is given up after `OPEN_MS`.
+ * 1. Any response from the store, even an error, closes the breaker: it tracks only reachability.
+ * 2. There is at most one trial at a time. A trial that never ends is abandoned after `OPEN_MS`.
  * 3. A timeout counts only if the store had at least `SILENCE_MS` to respond.
  * 4. A pause of this isolate does not open the breaker: the calls that it delayed all fail at the same instant, and
  *    their retries get a response.
@@ -16,19 +15,22 @@
 import type { UpstreamFault } from "../errors.ts";
 
 export const FAILURES_TO_OPEN = 5;
-/** A slow disk may stop a store for a second. Callers with a later deadline wait for it instead of being refused. */
+/**
+ * A slow disk can stall a store for a second. Callers with a later deadline should wait for the store instead of being
+ * rejected.
+ */
 export const OPEN_AFTER_MS = 900;
 export const OPEN_MS = 1_000;
-/** A shorter timeout says nothing about the store. */
+/** A shorter timeout is no evidence that the store is down. */
 export const SILENCE_MS = 300;
 
 export type BreakerState = "closed" | "open" | "half_open";
 
 export interface Breaker {
-  /** True when a request may be sent. In the half-open state this claims the trial. */
+  /** Whether a request may be sent. In the half-open state, a true result makes the caller's request the trial. */
   admits(nowMs: number): boolean;
   succeeded(): void;
-  /** A request with a timeout of `boundMs` has failed. */
+  /** Records the failure of a request whose timeout was `boundMs`. */
   failed(fault: UpstreamFault, boundMs: number, nowMs: number): void;
   state(nowMs: number): BreakerState;
   /** Milliseconds until the next trial; 0 when requests are admitted. */

@@ -1,11 +1,11 @@
 /**
  * @module
- * Estimates the round-trip time to one store, and from it the shortest timeout that is fair to that store. It follows
- * RFC 6298 ("Computing TCP's Retransmission Timer"), with three changes:
+ * Estimates the round-trip time to one store, and derives the shortest timeout that a healthy store would meet. It
+ * follows RFC 6298 ("Computing TCP's Retransmission Timer"), with three changes:
  *
  * - The second sample replaces the first, which includes opening a connection and starting the isolate.
  * - Only responses that are slower than the average add to the variation, so a fast one never lengthens the timeout.
- * - The timeout leaves room for a new connection, because the runtime does not say when it opens one.
+ * - The timeout leaves room for a new connection, because the runtime does not reveal when it opens a connection.
  *
  * There is no backoff. Every response belongs to exactly one request, so one that arrives late is a valid sample.
  */
@@ -13,7 +13,7 @@
 /** The timeout before the first response: enough for a new connection to the other side of the world. */
 export const INITIAL_TIMEOUT_MS = 1_200;
 
-/** The longest timeout that an estimate leads to. */
+/** Upper bound on the estimated timeout. */
 export const TIMEOUT_MAX_MS = 3_000;
 
 /** TCP handshake, TLS handshake, request. */
@@ -24,11 +24,14 @@ const AVERAGE_GAIN = 1 / 8;
 const VARIATION_GAIN = 1 / 4;
 const VARIATIONS = 4;
 
-/** What an isolate has seen of one store. */
+/** An isolate's latency estimate for one store. */
 export interface RoundTripTime {
   /** The smoothed round-trip time. Null before the first response. */
   smoothedMs(): number | null;
-  /** How long a healthy store may take to respond, in whole milliseconds. Only a few for a store nearby. */
+  /**
+   * How long a healthy store may take to respond, in whole milliseconds. For a nearby store, this is just a few
+   * milliseconds.
+   */
   timeoutMs(): number;
 }
 

@@ -1,14 +1,13 @@
 /**
  * @module
- * Counts one request's use of the stores: calls, round trips, time.
+ * Counts one request's use of the stores: calls, round trips and time.
  *
  * Invariants:
- *
  * 1. At most `STORE_CALLS_IN_FLIGHT_MAX` calls of a request run at once. The platform would queue a seventh connection
  *    silently; here the queue is visible to tests.
  * 2. A free slot goes to the call that has waited longest.
- * 3. `requests` counts HTTP requests to stores: a batch is one. `trips` counts round trips: the length of the longest chain of calls of which each
- *    began after the one before had ended. Calls that overlap are one round trip.
+ * 3. `requests` counts HTTP requests to stores, so a batch counts once. `trips` counts round trips: the length of the
+ *    longest chain of sequential calls. Overlapping calls count as one round trip.
  * 4. A Durable Object is not a store: a call to one counts as time only. The object's own store calls for this request
  *    are added with `add`.
  */
@@ -18,10 +17,12 @@ import type { Clock } from "../time.ts";
 /** Connections that may wait for response headers at once (Workers limits, "Simultaneous open connections"). */
 export const STORE_CALLS_IN_FLIGHT_MAX = 6;
 
-/** One more request may stay open after its timeout (`store-link.ts`), which still leaves a connection free. */
+/**
+ * One additional request may stay open after its timeout (see `store-link.ts`), which still leaves a connection free.
+ */
 const DATABASE_CALLS_IN_FLIGHT_MAX = STORE_CALLS_IN_FLIGHT_MAX - 2;
 
-/** More waiting calls than this are a bug in the caller's fan-out. */
+/** A longer queue indicates a bug in the caller's fan-out. */
 const STORE_CALLS_QUEUED_MAX = 1_000;
 
 export interface Spent {
@@ -32,25 +33,28 @@ export interface Spent {
 }
 
 export interface StoreTraffic {
-  /** Runs one call to a store when a place is free. */
+  /** Runs a store call as soon as a connection slot is free. */
   run<Reply>(dependency: Dependency, call: () => Promise<Reply>): Promise<Reply>;
-  /** Counts the round trip and the time of a shared request that another count pays for. */
+  /** Counts the round trip and duration of a shared request that is charged to another counter. */
   join(dependency: Dependency, request: Promise<unknown>): void;
-  /** Adds what a Durable Object asked of stores for this request. */
+  /** Adds the store calls that a Durable Object made on behalf of this request. */
   add(asked: Pick<Spent, "trips" | "requests">): void;
   spent(): Spent;
   /** Sequential calls to Durable Objects, which `trips` leaves out. Calls that overlap count once. */
   objectTrips(): number;
 }
 
-/** What an adapter needs to send requests. */
+/** The part of `StoreTraffic` that an adapter needs to send requests. */
 export type RequestPlaces = Pick<StoreTraffic, "run" | "join">;
 
 export function storeTraffic(clock: Clock): StoreTraffic {
   return new Traffic(clock, STORE_CALLS_IN_FLIGHT_MAX);
 }
 
-/** One database's share of `traffic`. If that database hangs, its requests queue up here and leave places for the others. */
+/**
+ * Limits one database to a share of `traffic`. If that database hangs, its requests queue up here and leave slots free
+ * for other databases.
+ */
 export function databaseShare(traffic: StoreTraffic, clock: Clock): RequestPlaces {
   const share = new Traffic(clock, DATABASE_CALLS_IN_FLIGHT_MAX);
   return {
@@ -59,13 +63,15 @@ export function databaseShare(traffic: StoreTraffic, clock: Clock): RequestPlace
   };
 }
 
-/** The open calls to one dependency, and since when there is at least one. */
+/** A period in which at least one call to a dependency is open: the number of open calls, and when the period began. */
 interface Window {
   calls: number;
   sinceMs: number;
 }
 
-/** A class, because there is one for every request: methods of a prototype cost nothing to make. */
+/**
+ * A class rather than a closure, because every request creates an instance and prototype methods need no allocation.
+ */
 class Traffic implements StoreTraffic {
   readonly #clock: Clock;
   readonly #placesMax: number;
@@ -74,7 +80,7 @@ class Traffic implements StoreTraffic {
   readonly #durationMs: Partial<Record<Dependency, number>> = {};
   #placesTaken = 0;
   #requests = 0;
-  /** Round trips of the longest chain that has begun, and of the longest that has ended. */
+  /** Length of the longest chain of calls that has started. `#tripsEnded` is the longest chain that has finished. */
   #trips = 0;
   #tripsEnded = 0;
   #objectTrips = 0;
@@ -115,7 +121,7 @@ class Traffic implements StoreTraffic {
 
   spent(): Spent {
     const durationMs = { ...this.#durationMs };
-    // A quorum answers while the call to its slowest node is still open.
+    // Includes open calls, because a quorum returns while the call to its slowest node is still pending.
     for (const dependency of Object.keys(this.#windows) as Dependency[]) {
       const window = this.#windows[dependency];
       if (window?.calls)

@@ -1,20 +1,20 @@
 /**
  * @module
- * An isolate's link to one store. Every request passes through it: it sets the timeout, measures the round trip, and
- * keeps the circuit breaker informed.
+ * An isolate's link to one store. Every request passes through the link, which sets the timeout, measures the round
+ * trip, and updates the circuit breaker.
  *
  * Invariants:
- *
- * 1. A request gets at least the time that this store needs from here (`round-trip-time.ts`), however short its
- *    `timeoutMs`. Only `timeoutMaxMs` ends it sooner, and such a timeout does not count against the store.
- * 2. The timeout starts over when an earlier request gets its response. The runtime silently queues a seventh
- *    connection, so this one may only just have left.
+ * 1. A request gets at least the store's estimated response time (`round-trip-time.ts`), however short its `timeoutMs`.
+ *    Only `timeoutMaxMs` ends it sooner, and such a timeout does not count against the store.
+ * 2. The timeout restarts when an earlier request gets its response. The runtime silently queues a seventh connection,
+ *    so the current request may only just have been sent.
  * 3. A response that arrives after its timeout still updates the estimate and closes the breaker. That is how an
- *    isolate learns that a store has become slower.
- * 4. Every request ends, because Cloudflare allows six open connections and never times one out. It is aborted at its
- *    timeout. For the sake of invariant 3, one at a time stays open until `TIMEOUT_MAX_MS` after it was sent.
- * 5. Time that the isolate spent computing counts toward no timeout and no estimate (`store-timer.ts`). Where the clock hides
- *    that time, a call that would fail open gets a grace period instead.
+ *    isolate detects that a store has become slower.
+ * 4. Every request ends, because Cloudflare allows six open connections and never times one out. A request is aborted
+ *    at its timeout. To support invariant 3, one timed-out request at a time stays open until `TIMEOUT_MAX_MS` after it
+ *    was sent.
+ * 5. Time that the isolate spent computing counts toward neither timeouts nor the estimate (`store-timer.ts`). If the
+ *    clock hides that time, a call that would fail open gets a grace period instead.
  */
 
 import type { Deadline } from "../deadline.ts";
@@ -28,16 +28,16 @@ import { isFrozen, StoreTimer } from "./store-timer.ts";
 export interface StoreLinkOptions {
   readonly dependency: Dependency;
   readonly clock: Clock;
-  /** Durable Objects have none. */
+  /** Omitted for Durable Objects, which have no circuit breaker. */
   readonly breaker?: Breaker;
 }
 
 export interface Timeouts {
-  /** The timeout if the store is nearby. A store that is farther away gets longer. */
+  /** The timeout for a nearby store. It is extended for a more distant store. */
   readonly timeoutMs: number;
-  /** The most that the caller can wait, such as the time until its deadline. */
+  /** The longest the caller can wait, such as the time until its deadline. */
   readonly timeoutMaxMs: number;
-  /** The caller treats a timeout as permission, so a premature one does more harm than a late one. */
+  /** Whether the caller fails open on a timeout. If so, a premature timeout does more harm than a late one. */
   readonly failsOpen?: boolean | undefined;
 }
 
@@ -47,18 +47,19 @@ export interface StoreRequest<Reply> extends Timeouts {
   /** The deadlines of the calls in this request. */
   readonly deadlines: readonly Deadline[];
   readonly send: (signal: AbortSignal | null) => Promise<Reply>;
-  /** Translates what `send` throws, and `TimedOut`. The fault `refused` means that the store has responded. */
+  /** Converts `TimedOut` and the errors of `send`. The fault `refused` means that the store has responded. */
   readonly failureOf: (error: unknown) => UpstreamError;
 }
 
 export interface StoreLink {
   readonly clock: Clock;
   readonly roundTrip: RoundTripTime;
-  /** The timeout of a request that is sent now, or its error if there is no time left. */
+  /** Returns the timeout for a request sent now, or an error if there is no time left. */
   timeoutOf(timeouts: Timeouts): number | UpstreamError;
   /**
-   * How much longer to wait for a call whose `timeoutMs` has just passed. On a frozen clock, computing before the call may have
-   * used up the timeout unnoticed. So a call that fails open waits as long as it can, until the store has missed one timeout.
+   * Returns the extra time to wait for a call whose `timeoutMs` has just passed. With a frozen clock, computation
+   * before the call may have used up the timeout unnoticed. A call that fails open therefore waits as long as it can,
+   * unless the store has already missed a timeout.
    */
   graceMs(timeouts: Timeouts): number;
   /**
@@ -75,7 +76,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   /** Which request got the latest response, and when. */
   let latest = { number: 0, atMs: Number.NEGATIVE_INFINITY };
   let leftOpenUntilMs = Number.NEGATIVE_INFINITY;
-  /** The store has missed a timeout that gave it enough time, and has not responded since. */
+  /** Whether the store has missed an adequate timeout and has not responded since. */
   let isSilent = false;
   let hasFrozenClock: boolean | undefined;
 

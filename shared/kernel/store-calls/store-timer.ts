@@ -1,14 +1,18 @@
 /**
  * @module
- * The timer of a store call. It does not count the time in which the isolate was computing, because a response that arrives
- * meanwhile cannot be read.
+ * The timer of a store call. It excludes time that the isolate spent computing, because a response that arrives during
+ * that time cannot be read.
  *
- * A stall shows as a timer that fires late. So the timeout is split into steps, and a late step extends it.
+ * Such a stall shows up as a timer that fires late. The timeout is therefore split into steps, and a late step extends
+ * it.
  */
 import { type Deadline, STALLED_MS_MAX } from "../deadline.ts";
 import type { After, Clock, Timer } from "../time.ts";
 
-/** The first step, and the least that remains after a stall. Later steps double, so a long poll needs few of them. */
+/**
+ * Length of the first step, and the minimum time left after a stall. Later steps double, so a long poll needs few
+ * steps.
+ */
 const STEP_MS = 100;
 
 /** A shorter delay is ordinary jitter. */
@@ -20,7 +24,7 @@ const CLOCK_READS = 100_000;
 export interface StoreTimerOptions {
   readonly clock: Clock;
   readonly after: After;
-  /** The deadlines of the calls that wait. Stalls extend them too. */
+  /** The deadlines of the waiting calls, which stalls also extend. */
   readonly deadlines: readonly Deadline[];
 }
 
@@ -33,17 +37,17 @@ export class StoreTimer implements Timer {
     this.#options = options;
   }
 
-  /** The stalls since this timer was created. */
+  /** Total duration of the stalls since this timer was created. */
   get stalledMs(): number {
     return this.#stalledMs;
   }
 
-  /** Runs `work` after `ms` in which the isolate could have read a response. The timer must not be running. */
+  /** Runs `work` after `ms` milliseconds, not counting stalls. The timer must not already be running. */
   start(ms: number, work: () => void): void {
     this.#wait({ leftMs: ms, waitedMs: 0 }, work);
   }
 
-  /** A response may be read before the overdue step fires, so this looks for a stall too. */
+  /** Also checks for a stall, because a response may be read before the overdue step fires. */
   cancel(): void {
     this.#step?.timer.cancel();
     this.#endStep();
