@@ -60,8 +60,8 @@ export class OperationTable<Operation extends StoredOperation> {
     );
   }
 
-  #read(which: string, ...bindings: readonly string[]): readonly Operation[] {
-    const query = `SELECT ${this.#columns.json} AS json FROM operations ${which}`;
+  #read(clause: string, ...bindings: readonly string[]): readonly Operation[] {
+    const query = `SELECT ${this.#columns.json} AS json FROM operations ${clause}`;
     const rows = readRows<{ json: string }>(this.#sql, query, ...bindings);
     return rows.map(({ json }) => JSON.parse(json) as Operation);
   }

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { bundleSource } from "../local/testing/bundle-source.ts";
 import { hash32 } from "../shared/kernel/encoding/hash32.ts";
 
-const PATIENT = { timeout: 30_000, interval: 50 };
+const POLL_OPTIONS = { timeout: 30_000, interval: 50 };
 
 /** Calls one method of a store or a limiter, and returns its result or its error. */
 const APP = `
@@ -32,7 +32,7 @@ const APP = `
   };
 `;
 
-interface Reply {
+interface CallResult {
   readonly result?: unknown;
   readonly code?: string;
   readonly outcome?: string;
@@ -41,11 +41,11 @@ interface Reply {
 
 let worker: Miniflare;
 
-async function call(...steps: readonly unknown[]): Promise<Reply> {
+async function call(...steps: readonly unknown[]): Promise<CallResult> {
   const body = JSON.stringify(steps);
   return (await (
     await worker.dispatchFetch("http://app", { method: "POST", body })
-  ).json()) as Reply;
+  ).json()) as CallResult;
 }
 
 beforeAll(async () => {
@@ -75,7 +75,7 @@ describe("a Durable Object at its storage limit", () => {
     const store = (method: string, key: string, ...args: unknown[]) =>
       call("store", "files", method, key, ...args, { deadlineMs: 20_000 });
     const keys: string[] = [];
-    let reply: Reply = {};
+    let reply: CallResult = {};
     while (reply.code === undefined || reply.code === "stalled") {
       const key = crypto.randomUUID();
       reply = await store("set", key, value);
@@ -86,7 +86,9 @@ describe("a Durable Object at its storage limit", () => {
     expect(keys.length).toBeGreaterThan(20);
 
     for (const key of keys.splice(0, 10)) expect((await store("delete", key)).code).toBeUndefined();
-    await expect.poll(async () => (await store("set", "new", value)).code, PATIENT).toBeUndefined();
+    await expect
+      .poll(async () => (await store("set", "new", value)).code, POLL_OPTIONS)
+      .toBeUndefined();
     for (const key of keys) expect((await store("get", key)).result).toBe(value);
   });
 
@@ -96,13 +98,13 @@ describe("a Durable Object at its storage limit", () => {
     const policy = { name: "brief", algorithm: "gcra", limit: 1, windowMs: 50 };
     const check = (key: string) => call("limiter", policy, "check", key, { deadlineMs: 20_000 });
     let key = "";
-    let reply: Reply = {};
+    let reply: CallResult = {};
     while (reply.code === undefined) {
       key = crypto.randomUUID().repeat(7);
       // Keys are spread over 32 objects. Filling one of them is enough.
       if (hash32(`user:${key}`) % 32 === 0) reply = await check(key);
     }
     expect(reply.message).toContain("has reached its storage limit");
-    await expect.poll(async () => (await check(key)).code, PATIENT).toBeUndefined();
+    await expect.poll(async () => (await check(key)).code, POLL_OPTIONS).toBeUndefined();
   });
 });

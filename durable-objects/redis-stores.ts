@@ -9,7 +9,7 @@ import type { Deadline } from "../shared/kernel/deadline.ts";
 import { UpstreamError } from "../shared/kernel/errors.ts";
 import {
   databaseShare,
-  type RequestPlaces,
+  type RequestSlots,
   storeTraffic,
 } from "../shared/kernel/store-calls/store-call-counter.ts";
 import type { Clock } from "../shared/kernel/time.ts";
@@ -30,7 +30,7 @@ export function objectStores(env: WorkerEnv, clock: Clock): ObjectStores {
   const config = readStores({ ...env });
   const databases = new Map(redisDatabases(config).map((database) => [database.name, database]));
   // Clients are created lazily: an isolate may host thousands of objects, and most of them use only one database.
-  const clients = new Map<string, { database: RedisDatabase; share: RequestPlaces }>();
+  const clients = new Map<string, { database: RedisDatabase; share: RequestSlots }>();
   const traffic = storeTraffic(clock);
   return {
     config,

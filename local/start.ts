@@ -5,7 +5,7 @@
  */
 import { enableCompileCache } from "node:module";
 import { basename, resolve } from "node:path";
-import { originsIn } from "../shared/config/origins.ts";
+import { parseOrigins } from "../shared/config/origins.ts";
 import { nearest, type OptionSpec, readCommandLine } from "./command/command-line.ts";
 import { CORS_OPTION } from "./command/cors-option.ts";
 import { commandText, DATA_DIR, ROOT } from "./command/install-location.ts";
@@ -98,7 +98,7 @@ With --host, the console's static pages, the latest lab report and the patterns'
     bases: { port: options.port, redisPort: options["redis-port"] },
     isSingleDatabase: options["single-database"],
     host: options.host,
-    origins: originsIn(options.cors),
+    origins: parseOrigins(options.cors),
     isolatesAheadMs: [skewMs, -skewMs].slice(0, options.isolates - 1),
     typed: { usage: USAGE, argv },
     ...(options["dev-vars"] === null ? {} : { devVarsPath: resolve(options["dev-vars"]) }),

@@ -12,7 +12,7 @@ import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { storeKey } from "../../shared/redis/keys.ts";
 import { upstashDatabase } from "../../shared/redis/upstash.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
 import { workForOneAlarm } from "./compaction/alarm-budget.ts";
 import { Corrupt, type CorruptLocation } from "./corruption.ts";
@@ -88,7 +88,7 @@ interface StoreBindings {
   readonly SSTABLES?: R2Bucket;
 }
 
-needsNoBinding("SstableStore");
+registerExportedClass("SstableStore");
 
 export class SstableStore extends DurableObject<WorkerEnv> {
   /** The engine. If the log or the manifest is damaged so badly that no key can be served: the place of the damage. */

@@ -39,7 +39,7 @@ import type { RingNews } from "../../shared/protocols/coordinator-ring/protocol-
 import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-keys.ts";
 import { redisMaintenance } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
 import { nodeGone } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { Coordinator } from "./coordinator.ts";
@@ -81,7 +81,7 @@ export interface FailureReport {
   readonly inMs?: number;
 }
 
-needsNoBinding("RingCoordinator");
+registerExportedClass("RingCoordinator");
 
 export class RingCoordinator extends DurableObject<WorkerEnv> {
   readonly #rows: RingRows;

@@ -3,7 +3,7 @@
  * Copies data between the nodes of many partitions at once. Nodes with the same digest have the same data, so only
  * partitions with different digests are copied. A single call to a node covers all its partitions.
  */
-import { isBeyondPlan } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit } from "../../shared/kernel/errors.ts";
 import {
   type Configuration,
   hasQuorum,
@@ -163,7 +163,7 @@ async function copyPartition(
 
 /** The subrequest limit ends a round like its time limit: no node has failed, and the next round has a new budget. */
 export function atSubrequestLimit(error: unknown): "limited" {
-  if (isBeyondPlan(error)) return "limited";
+  if (isUpstreamSubrequestLimit(error)) return "limited";
   throw error;
 }
 

@@ -42,7 +42,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
-import { lockStoreOf } from "../../shared/config/lock-store.ts";
+import { resolveLockStore } from "../../shared/config/lock-store.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";
@@ -51,7 +51,7 @@ import {
   type SpaceRef,
   spaceKeys,
 } from "../../shared/protocols/distributed-lock/redis-keys.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
 import { objectStores } from "../redis-stores.ts";
 import { BatchScheduler } from "./batches/batch-scheduler.ts";
@@ -76,7 +76,7 @@ interface Lists {
   getByName(name: string): { addSpace(space: string): Promise<void> };
 }
 
-needsNoBinding("LockServer");
+registerExportedClass("LockServer");
 
 export class LockServer extends DurableObject<WorkerEnv> {
   readonly #rows: LockRows;
@@ -205,7 +205,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
 
 function nodesOf(env: WorkerEnv, of: SpaceRef, object: string): readonly LockNode[] {
   const { config, redisNamed } = objectStores(env, clock);
-  if (lockStoreOf(config).kind === "objects") return WITHOUT_REDIS;
+  if (resolveLockStore(config).kind === "objects") return WITHOUT_REDIS;
   const keys = spaceKeys(of);
   const gate = new BatchScheduler(after);
   return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {

@@ -31,7 +31,7 @@ import {
   WAITERS_HEADER,
   type Wake,
 } from "../../shared/protocols/waiting/monitor.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import {
@@ -67,7 +67,7 @@ const attachedTo = (socket: WebSocket): Attached | null => socket.deserializeAtt
 
 const clock = () => Date.now();
 
-needsNoBinding("StreamMonitor");
+registerExportedClass("StreamMonitor");
 
 export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorObject {
   readonly #room = new WaitingPolls({ clock, after });

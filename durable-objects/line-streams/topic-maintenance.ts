@@ -17,8 +17,8 @@
  */
 
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { isBeyondPlan } from "../../shared/kernel/errors.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { isUpstreamSubrequestLimit } from "../../shared/kernel/errors.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
   partitionKeys,
   type TopicKeys,
@@ -102,7 +102,7 @@ export async function maintainTopic(
     nextInMs = Math.min(nextInMs, trimmed.nextInMs);
     unexpired = trimmed.unexpired;
   } catch (error) {
-    if (!isBeyondPlan(error)) throw error;
+    if (!isUpstreamSubrequestLimit(error)) throw error;
     // The next round does the rest.
     nextInMs = 0;
   }
@@ -139,7 +139,7 @@ async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: strin
         [
           config,
           expiresAtMs,
-          expiresAtMs + ANSWER_MARGIN_MS,
+          expiresAtMs + RESULT_MARGIN_MS,
           name,
           from,
           to,

@@ -17,7 +17,7 @@ import { after, sleep } from "../../shared/kernel/time.ts";
 import { NoAgreement } from "../../shared/protocols/quorum-consistency/round-failure.ts";
 import { VoterHealth } from "../../shared/protocols/quorum-consistency/voter-health.ts";
 import { votersOf } from "../../shared/protocols/quorum-consistency/voters.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { MaintenanceRows, type Operation } from "./maintenance-rows.ts";
@@ -32,7 +32,7 @@ const WATCHDOG_MS = 60_000;
 
 const clock = () => Date.now();
 
-needsNoBinding("QuorumKeeper");
+registerExportedClass("QuorumKeeper");
 
 export class QuorumKeeper extends DurableObject<WorkerEnv> {
   readonly #rows: MaintenanceRows;

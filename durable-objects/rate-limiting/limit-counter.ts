@@ -26,7 +26,7 @@ import type {
   StepName,
   VerifiedReply,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { wakeBy } from "../set-alarm.ts";
 import { type Run, runIfExpected } from "./expected-policy.ts";
 import { STEPS } from "./operations.ts";
@@ -44,7 +44,7 @@ interface Peers {
   getByName(name: string): { readonly run: Run };
 }
 
-needsNoBinding("LimitCounter");
+registerExportedClass("LimitCounter");
 
 export class LimitCounter extends DurableObject<WorkerEnv> {
   #isSweepPlanned = false;

@@ -5,7 +5,7 @@
  */
 
 import type { StoreShard } from "../../shared/config/databases.ts";
-import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock, Sleep } from "../../shared/kernel/time.ts";
 import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
@@ -224,7 +224,7 @@ export class Directory {
         return waitMs ?? (this.hasWork() ? RETRY_MS : null);
       } catch (error) {
         // No shard is failing, and the next alarm has a new budget.
-        if (isBeyondPlan(error)) return 0;
+        if (isUpstreamSubrequestLimit(error)) return 0;
         this.#noteStall(error);
         throw error;
       }
@@ -320,7 +320,7 @@ function watched(
       note(null, isWrite);
       return reply;
     } catch (error) {
-      if (error instanceof UpstreamError && !isBeyondPlan(error)) note(error, isWrite);
+      if (error instanceof UpstreamError && !isUpstreamSubrequestLimit(error)) note(error, isWrite);
       throw error;
     }
   };

@@ -6,7 +6,7 @@
  * Everything is decided from rows. This code may stop at any moment, and the next call continues.
  */
 
-import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import {
   MAP_TTL_MS,
   WRITE_ATTEMPT_MS_MAX,
@@ -114,7 +114,7 @@ const forget: Work = async (movers, { target, slots }) => {
   try {
     await empty(movers, target, slots);
   } catch (error) {
-    if (!(error instanceof UpstreamError) || isBeyondPlan(error)) throw error;
+    if (!(error instanceof UpstreamError) || isUpstreamSubrequestLimit(error)) throw error;
     if (movesOf(movers.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
       movers.notify(
         `The rollback could not delete the copies on shard ${target}, because its database ${isFull(error) ? "is full and rejects even deletes" : "failed"}. They are never read, but take up space. To delete them, fix the database, then start the migration again and let it finish or roll it back.`,

@@ -15,7 +15,7 @@
  * 3. A running migration continues afterwards. Slots that it left between two shards get an owner first.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
-import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Sleep } from "../../shared/kernel/time.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
 import {
@@ -245,7 +245,7 @@ async function answered<Reply>(call: Promise<Reply>): Promise<Reply | null> {
   try {
     return await call;
   } catch (error) {
-    if (!(error instanceof UpstreamError) || isBeyondPlan(error)) throw error;
+    if (!(error instanceof UpstreamError) || isUpstreamSubrequestLimit(error)) throw error;
     return null;
   }
 }

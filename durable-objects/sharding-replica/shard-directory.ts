@@ -23,7 +23,7 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { needsNoBinding } from "../binding-fallback.ts";
+import { registerExportedClass } from "../binding-fallback.ts";
 import { type ObjectStores, objectStores } from "../redis-stores.ts";
 import {
   Directory,
@@ -48,7 +48,7 @@ const BLOCKED_SINCE = "blockedSinceMs";
 
 const clock = () => Date.now();
 
-needsNoBinding("ShardDirectory");
+registerExportedClass("ShardDirectory");
 
 export class ShardDirectory extends DurableObject<WorkerEnv> {
   readonly #directory: Directory;

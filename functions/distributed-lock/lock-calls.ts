@@ -25,7 +25,7 @@ import {
   RETRY_TIME_MIN_MS,
 } from "../../shared/kernel/attempts.ts";
 import { exponentialDelayMs } from "../../shared/kernel/backoff.ts";
-import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Random } from "../../shared/kernel/time.ts";
 import type { SpaceRef } from "../../shared/protocols/distributed-lock/redis-keys.ts";
 
@@ -142,7 +142,8 @@ export async function acquire(
       await sleep(pauseMs(calls, random));
     } catch (error) {
       const ms = pauseMs(calls, random);
-      const isLast = calls === CALLS_MAX || isBeyondPlan(error) || deadline.remainingMs() <= ms;
+      const isLast =
+        calls === CALLS_MAX || isUpstreamSubrequestLimit(error) || deadline.remainingMs() <= ms;
       if (!(error instanceof UpstreamError) || isLast || signal.aborted) {
         leave();
         throw error;

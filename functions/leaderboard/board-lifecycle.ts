@@ -7,7 +7,7 @@
  */
 
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { evenIfFull, isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { type BoardDefinition, definitionText } from "./board-config.ts";
@@ -36,7 +36,7 @@ export async function createBoard(
       runCreateBoard(
         redis,
         [operation, keys.board, keys.metadata],
-        [definitionText(definition), revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+        [definitionText(definition), revision, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
         { timeoutMs },
       );
     try {
@@ -81,7 +81,7 @@ async function clear(access: LeaderboardAccess, name: string, revision: string):
           keys.sequence,
           ...everyRankingId(day).flatMap((id) => [keys.ranking(id), keys.scores(id)]),
         ],
-        [revision, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day],
+        [revision, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS, day],
         { timeoutMs },
       ),
     ),

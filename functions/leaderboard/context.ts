@@ -10,8 +10,8 @@ import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/boun
 import {
   type CachedConfig,
   CORRECTIONS_MAX,
-  neverAgreed,
   readConfig,
+  unstableConfigError,
   withConfig,
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
@@ -122,7 +122,7 @@ export async function withDay<Reply extends { readonly kind: string }>(
     if (!isOtherDay(reply)) return reply;
     day = dayOf(reply.storeNowMs);
   }
-  throw neverAgreed();
+  throw unstableConfigError();
 }
 
 function isOtherDay(reply: { readonly kind: string }): reply is OtherDay {

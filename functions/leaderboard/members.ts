@@ -4,7 +4,7 @@
  */
 
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { type LeaderboardAccess, withDay } from "./context.ts";
 import { everyRankingId } from "./open-rankings.ts";
@@ -28,7 +28,7 @@ export async function setMetadata(
     runSetMetadata(
       access.redis,
       [operation, keys.board, keys.metadata, keys.members, keys.ranking(ALL_TIME)],
-      [member, metadata, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+      [member, metadata, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
       { timeoutMs },
     ),
   );
@@ -61,7 +61,7 @@ export async function removeMember(
           ...ids.map(keys.ranking),
           ...ids.map(keys.scores),
         ],
-        [member, expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS, day, ...ids, definition],
+        [member, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS, day, ...ids, definition],
         { timeoutMs },
       );
     }),

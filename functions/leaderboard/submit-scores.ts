@@ -14,7 +14,7 @@
  *    is a new submit. So a retry after a lost response counts once on the new board.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
-import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
+import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
 import type { Board } from "./board-config.ts";
 import { type LeaderboardAccess, type NoSuchBoard, rememberBoard, withBoard } from "./context.ts";
 import { closedRankingIds, openRankings } from "./open-rankings.ts";
@@ -46,7 +46,7 @@ export async function submitScores(
   caller: CallerOperation | null,
 ): Promise<Submitted | Ambiguous> {
   const keys = boardKeys(access.space, name);
-  const operation = operationOf(access.newId(), caller, () => fingerprint(submissions));
+  const operation = createOperation(access.newId(), caller, () => fingerprint(submissions));
   const onAdopted = (board: Board) => rememberBoard(access, name, board);
   const { reply, wasAmbiguous } = await attemptWrite(
     "redis",

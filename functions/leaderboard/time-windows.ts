@@ -10,7 +10,7 @@
  * 3. No two periods share an id, whatever their windows.
  */
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
-import { offsetsOf, startOfDay } from "../../shared/kernel/time-zone.ts";
+import { createOffsetLookup, startOfDay } from "../../shared/kernel/time-zone.ts";
 
 export const WINDOWS = ["daily", "weekly", "monthly"] as const;
 
@@ -44,7 +44,7 @@ const starts = boundedCache<number>({ entriesMax: 5_000, ttlMs: DAY_MS });
 function startMsOf(day: number, timeZone: string | undefined): number {
   if (timeZone === undefined) return day * DAY_MS;
   const name = `${day} ${timeZone}`;
-  const startMs = starts.get(name, 0) ?? startOfDay(day * DAY_MS, offsetsOf(timeZone));
+  const startMs = starts.get(name, 0) ?? startOfDay(day * DAY_MS, createOffsetLookup(timeZone));
   starts.set(name, startMs, 0);
   return startMs;
 }

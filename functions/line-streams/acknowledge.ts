@@ -13,7 +13,7 @@
 import { deadLetterNotice, type Failure } from "../../shared/client/consumer/failure.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
@@ -158,5 +158,5 @@ function operationId(group: string, receipts: readonly Receipt[], settlement: Se
 }
 
 function answerMsOf({ kind }: Settlement): number {
-  return kind === "extend" ? ANSWER_MARGIN_MS : SETTLED_ANSWER_MS;
+  return kind === "extend" ? RESULT_MARGIN_MS : SETTLED_ANSWER_MS;
 }

@@ -12,7 +12,7 @@
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
 import type { GroupName, StreamsAccess } from "./context.ts";
@@ -143,7 +143,7 @@ async function lookUntil(
     const found: FetchResult = await lookFor(access, options, attempts, how).catch(
       (error: unknown) => {
         // Others took the messages for which it was woken, too often for one request. Its caller polls again.
-        if (nothing !== null && isBeyondPlan(error)) return nothing;
+        if (nothing !== null && isUpstreamSubrequestLimit(error)) return nothing;
         throw error;
       },
     );

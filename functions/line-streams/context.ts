@@ -6,7 +6,7 @@
 import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import type { Random } from "../../shared/kernel/time.ts";
 import {
   type StreamSpace,
@@ -131,7 +131,7 @@ export async function writeToGroup<Reply extends { readonly kind: string }>(
   const operation = keysOf(access, topic).operation(workerOperationId(access.newId()));
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     withGroup(access, topic, name, { timeoutMs }, (group) => {
-      const until = [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS] as const;
+      const until = [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS] as const;
       return send(group, { operation, until, timeoutMs });
     }),
   );

@@ -5,7 +5,7 @@
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { withConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
@@ -102,7 +102,7 @@ async function removeEmpty(access: StreamsAccess, name: string): Promise<boolean
           keys.delayed,
           keys.delayedMessages,
         ],
-        [known.text, name, attempt.expiresAtMs, attempt.expiresAtMs + ANSWER_MARGIN_MS],
+        [known.text, name, attempt.expiresAtMs, attempt.expiresAtMs + RESULT_MARGIN_MS],
         { timeoutMs: attempt.timeoutMs },
       );
     });

@@ -4,7 +4,7 @@
  */
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { rememberConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
@@ -82,7 +82,7 @@ export async function putGroup(
           groupText(definition),
           sinceMs > 0 ? streamIdBefore(sinceMs) : streamIdOf(definition.from),
           attempt.expiresAtMs,
-          attempt.expiresAtMs + ANSWER_MARGIN_MS,
+          attempt.expiresAtMs + RESULT_MARGIN_MS,
           GROUPS_MAX,
           definitionRevision ?? 0,
           sinceMs,

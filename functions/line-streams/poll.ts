@@ -22,7 +22,7 @@ import {
   type Expired,
   type WriteAttempt,
 } from "../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import {
   CONSUMERS_MAX,
@@ -221,7 +221,7 @@ async function lookAt(
     [
       group.text,
       expiresAtMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
       nonce,
       storedConsumer(consumer),
       max,

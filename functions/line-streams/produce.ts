@@ -23,11 +23,11 @@ import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kern
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import {
-  ANSWER_MARGIN_MS,
-  CALLER_ANSWER_MS,
+  CALLER_RESULT_TTL_MS,
   callerOperationId,
+  createOperation,
   type Operation,
-  operationOf,
+  RESULT_MARGIN_MS,
   workerOperationId,
 } from "../../shared/kernel/idempotency.ts";
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
@@ -101,7 +101,7 @@ export async function produce(
 ): Promise<Produced> {
   const caller = idempotencyKey === null ? null : { idempotencyKey, scope: SCOPE };
   const hasDelays = isDelayed(messages);
-  const operation = operationOf(access.newId(), caller, () => fingerprintOf(messages));
+  const operation = createOperation(access.newId(), caller, () => fingerprintOf(messages));
   const keyless = Math.floor(access.random() * SPREAD);
   const send = hasDelays ? delay : append;
   const startedAtMs = access.attempts.clock();
@@ -159,7 +159,7 @@ export async function cancel(
     runCancel(
       evenIfFull(access.redis),
       [operation, sent, keys.topic, keys.delayed, keys.delayedMessages],
-      [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+      [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
       { timeoutMs },
     ),
   );
@@ -202,7 +202,7 @@ async function append(
       topic.text,
       expiresAtMs,
       expiresAtMs + operation.answerMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
       isIdle ? 0 : (topic.maxLength ?? LENGTH_MAX),
@@ -241,7 +241,7 @@ async function delay(
   maintain(topic);
   const groups = groupNames.get(topic) ?? "";
   // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.
-  const isOwn = operation.answerMs === CALLER_ANSWER_MS;
+  const isOwn = operation.answerMs === CALLER_RESULT_TTL_MS;
   const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
   const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
   const waitsMs = isOwn ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs)) : 0;
@@ -261,7 +261,7 @@ async function delay(
       topic.text,
       expiresAtMs,
       expiresAtMs + waitsMs + operation.answerMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       // By this cancel.lua knows the answer: that for appended messages has the same form.
       `delayed:${waitsMs}:${longestDelayMs}:${operation.nonce}`,

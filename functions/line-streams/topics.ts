@@ -5,7 +5,7 @@
 
 import { attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
   type Again,
   readConfig,
@@ -149,7 +149,7 @@ async function put(
         definition.partitions,
         limitsText(definition),
         expiresAtMs,
-        expiresAtMs + ANSWER_MARGIN_MS,
+        expiresAtMs + RESULT_MARGIN_MS,
         TOPICS_MAX,
         mode,
         definitionRevision,

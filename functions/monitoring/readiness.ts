@@ -5,7 +5,7 @@
  */
 import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
-import { lockStoreOf } from "../../shared/config/lock-store.ts";
+import { resolveLockStore } from "../../shared/config/lock-store.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import { VERSION } from "../../shared/version.ts";
@@ -118,7 +118,7 @@ async function hubAndPostgres(
 const NOT_ASKED: DependencyState = { name: "postgres", state: "up", latencyMs: null };
 
 function notPromisedBy(config: Config): string[] {
-  const locksUseRedis = lockStoreOf(config).kind !== "objects";
+  const locksUseRedis = resolveLockStore(config).kind !== "objects";
   const reason = config.isWithoutRedis ? "no Redis is configured" : "LOCK_STORE is durable-objects";
   const ofLocks = locksUseRedis
     ? []

@@ -5,7 +5,7 @@
 import { listNames, type NamesPage } from "../../shared/protocols/quorum-consistency/list.ts";
 import type { Quorum } from "../../shared/protocols/quorum-consistency/query-voters.ts";
 import { type FoundValue, readMany } from "../../shared/protocols/quorum-consistency/read-many.ts";
-import { keyOf, tenantKey } from "../../shared/redis/keys.ts";
+import { stripTenant, tenantKey } from "../../shared/redis/keys.ts";
 
 export interface ListKeys {
   readonly tenant: string;
@@ -34,7 +34,7 @@ export async function listKeys(
     most: limit,
   });
   const page = await pageOf(quorum, { names, next }, valueBytes);
-  return { ...page, next: page.next === null ? null : keyOf(page.next) };
+  return { ...page, next: page.next === null ? null : stripTenant(page.next) };
 }
 
 /** The keys up to the first one whose value is missing. */
@@ -55,7 +55,7 @@ async function pageOf(
   }
   const items = (end < 0 ? names : names.slice(0, end)).flatMap((name) => {
     const value = values.get(name) ?? null;
-    return value === null ? [] : [{ key: keyOf(name), ...value }];
+    return value === null ? [] : [{ key: stripTenant(name), ...value }];
   });
   return { items, next: end < 0 ? next : (names[end - 1] ?? null) };
 }

@@ -2,7 +2,7 @@ import { type Attempts, attemptWrite, type Expired } from "../../shared/kernel/a
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
 import type { Dependency } from "../../shared/kernel/errors.ts";
-import { ANSWER_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
 import type {
   CallOf,
@@ -81,7 +81,7 @@ export async function writeOnce<Reply extends { readonly kind: string }>(
 ): Promise<Reply> {
   const operation = limitKeys(space).operation(workerOperationId(newId()));
   const { reply } = await attemptWrite(store.dependency, attempts, ({ timeoutMs, expiresAtMs }) =>
-    send({ operation, expiresAtMs, answerUntilMs: expiresAtMs + ANSWER_MARGIN_MS }, timeoutMs),
+    send({ operation, expiresAtMs, answerUntilMs: expiresAtMs + RESULT_MARGIN_MS }, timeoutMs),
   );
   return reply;
 }

@@ -1,10 +1,15 @@
-import { plainUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "../../shared/config/main-redis.ts";
+import {
+  normalizeRedisUrl,
+  readMainRedis,
+  TOKEN_FORM,
+  URL_FORM,
+} from "../../shared/config/main-redis.ts";
 import { readLimitStore } from "../../shared/config/rate-limit-store.ts";
 import {
-  given,
-  required,
+  requiredFault,
   textRule,
   textSetting,
+  valueOrNull,
   type WorkerEnv,
 } from "../../shared/config/read-binding.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
@@ -125,9 +130,12 @@ function databaseOf({ url, token }: LimiterOptions): {
     url: textSetting(settings, "url", textRule(URL_FORM)),
     token: textSetting(settings, "token", textRule(TOKEN_FORM)),
   };
-  const fault = required(found.url) ?? required(found.token);
+  const fault = requiredFault(found.url) ?? requiredFault(found.token);
   if (fault !== null) throw new TypeError(`createLimiter: ${fault.sentence}`);
-  return { url: plainUrl(given(found.url) ?? ""), token: given(found.token) ?? "" };
+  return {
+    url: normalizeRedisUrl(valueOrNull(found.url) ?? ""),
+    token: valueOrNull(found.token) ?? "",
+  };
 }
 
 /** What an isolate remembers between requests. */

@@ -14,7 +14,7 @@
  */
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import { type Operation, operationOf } from "../../shared/kernel/idempotency.ts";
+import { createOperation, type Operation } from "../../shared/kernel/idempotency.ts";
 import {
   type Settle,
   type SettleReply,
@@ -58,7 +58,7 @@ export async function settleUsage(
   const name = reservation ?? idempotencyKey;
   const caller = name === null ? null : { idempotencyKey: name, scope };
   const fingerprint = () => shortHash(reservation ? key : `${units} ${key}`);
-  const operation = operationOf(access.newId(), caller, fingerprint);
+  const operation = createOperation(access.newId(), caller, fingerprint);
   const settle = hasLevels(policy) ? settleLevel : settleWindow;
   const { reply } = await attemptWrite(access.store.dependency, access.attempts, (attempt) =>
     settle(access, callOf(access, settlement, operation, attempt)),

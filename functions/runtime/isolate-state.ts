@@ -8,7 +8,7 @@ import { type Config, readConfig } from "../../shared/config/config.ts";
 import { redisDatabases } from "../../shared/config/databases.ts";
 import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import { withIncluded } from "../../shared/config/scopes-and-tenants.ts";
+import { expandScopes } from "../../shared/config/scopes-and-tenants.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
@@ -94,7 +94,7 @@ function keyringOf({ apiKeys }: Config): Keyring | null {
       {
         keyId: id,
         tenant,
-        scopes: withIncluded(scopes, { isOnlyTenant }),
+        scopes: expandScopes(scopes, { isOnlyTenant }),
         // Not by `admin`: tenants can have data and no key.
         isForAnyTenant: scopes.includes("operator"),
       },

@@ -4,7 +4,7 @@
  * several operations share: no session, and the successor of a rotated cookie.
  */
 import type { SessionSecret } from "../../shared/config/session-secrets.ts";
-import { secretOf } from "../../shared/config/signatures.ts";
+import { findSecret } from "../../shared/config/signatures.ts";
 import type { Attempts, Written } from "../../shared/kernel/attempts.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { type SessionCookie, sealCookie } from "./cookie.ts";
@@ -97,7 +97,7 @@ export function successorCookie(
   cookie: SessionCookie,
   { kid, lifeMs }: SuccessorInfo,
 ): Successor {
-  const secret = kid === "" ? null : secretOf(access.secrets, kid);
+  const secret = kid === "" ? null : findSecret(access.secrets, kid);
   if (secret === null) return { cookie: null };
   const token = successorOf(cookie.token, secret);
   return { cookie: sealed(access, { ...cookie, token }, { kid, secret }), lifeMs };

@@ -9,7 +9,7 @@
  * session and of its user in the cookie itself. Only the token is secret.
  */
 import type { SessionSecret } from "../../shared/config/session-secrets.ts";
-import { isSame, mac, secretOf } from "../../shared/config/signatures.ts";
+import { findSecret, isTimingSafeEqual, mac } from "../../shared/config/signatures.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { SessionName } from "./redis/keys.ts";
 import { TOKEN_CHARACTERS } from "./tokens.ts";
@@ -53,12 +53,12 @@ const verified = /* @__PURE__ */ boundedCache<string>({
 export function openCookie(text: string, { instance, secrets }: CookieKeys): SessionCookie | null {
   const [, kid, tenant, userHash, publicId, token, seal] = COOKIE.exec(text) ?? [];
   if (!kid || !tenant || !userHash || !publicId || !token || !seal) return null;
-  const secret = secretOf(secrets, kid);
+  const secret = findSecret(secrets, kid);
   if (secret === null) return null;
   const key = `${instance}\n${text}`;
   if (verified.get(key, 0) !== secret) {
     const sealed = text.slice(0, text.length - seal.length - SEPARATOR.length);
-    if (!isSame(sealOf(sealed, instance, secret), seal)) return null;
+    if (!isTimingSafeEqual(sealOf(sealed, instance, secret), seal)) return null;
     verified.set(key, secret, 0);
   }
   return { tenant, userHash, publicId, token };

@@ -13,10 +13,10 @@
  * rejected. A session is adopted once: signing in again with its cookie, after a lost response or a double click,
  * returns the same new session, with or without an idempotency key.
  */
-import { secretOf } from "../../shared/config/signatures.ts";
+import { findSecret } from "../../shared/config/signatures.ts";
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
+import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
 import { type Fields, sizeBytes } from "./changes.ts";
 import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
@@ -88,8 +88,8 @@ export async function createSession(
   const caller = callerOf(options, adopted);
   const operation =
     adopted === null
-      ? operationOf(access.newId(), caller, () => fingerprint(options))
-      : { ...operationOf(access.newId(), caller, () => "-"), answerMs: ADOPTED_AGAIN_MS };
+      ? createOperation(access.newId(), caller, () => fingerprint(options))
+      : { ...createOperation(access.newId(), caller, () => "-"), answerMs: ADOPTED_AGAIN_MS };
   const publicId = access.newId();
   const randomToken = newToken(access);
   const tokenOf = (secret: string, nonce: string) =>
@@ -115,7 +115,7 @@ export async function createSession(
   removeAfterReply(access, tenant, reply.ended);
   // An earlier request with this key may have created the session, with another secret and nonce.
   const { kid, nonce } = reply;
-  const secret = secretOf(access.secrets, kid);
+  const secret = findSecret(access.secrets, kid);
   if (secret === null) {
     const ageMs = access.attempts.clock() - reply.createdAtMs;
     return { kind: "unknown_secret", isRemoved: ageMs > DEPLOYMENT_MS };

@@ -1,5 +1,5 @@
 import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
-import { jsonValue, warnOfDropped } from "../../shared/kernel/json/opaque-values.ts";
+import { jsonValue, warnAboutDroppedContent } from "../../shared/kernel/json/opaque-values.ts";
 import { NAME, NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { isTooDeep, JSON_DEPTH_MAX } from "../http/request/json-depth.ts";
 import type { Fields } from "./changes.ts";
@@ -38,7 +38,7 @@ export function encodeFields(values: readonly (readonly [string, unknown])[]): E
 export function fieldJson(field: string, value: unknown): string {
   if (!NAME.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
   const json = jsonOf(field, jsonValue(`the value of the field "${field}"`, value));
-  warnOfDropped(value, json, `session.${field}`);
+  warnAboutDroppedContent(value, json, `session.${field}`);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
   // In a request body, two more objects surround the value.
   const asSent = `[[${json}]]`;

@@ -11,7 +11,7 @@
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
-import { type CallerOperation, operationOf } from "../../shared/kernel/idempotency.ts";
+import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
 import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
 import type { Change } from "./changes.ts";
 import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
@@ -38,7 +38,7 @@ export async function updateSession(
   cookie: SessionCookie,
   { changes, version = null, needsCart = false, caller = null }: UpdateOptions,
 ): Promise<Updated> {
-  const operation = operationOf(access.newId(), caller, () =>
+  const operation = createOperation(access.newId(), caller, () =>
     shortHash(JSON.stringify(changes.map(asEverStored))),
   );
   const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>

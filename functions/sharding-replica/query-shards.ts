@@ -11,7 +11,7 @@
  *    confirms that map. Its validity begins when it was requested, so it covers those queries.
  */
 import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts";
-import { isBeyondPlan, UpstreamError } from "../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
   type MappedShard,
@@ -230,7 +230,7 @@ async function askGroup<TQuery extends Question, TResult extends Reply>(
     return { group, replies };
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    if (!isBeyondPlan(error)) measure.failed();
+    if (!isUpstreamSubrequestLimit(error)) measure.failed();
     return { group, replies: error };
   }
 }

@@ -1,10 +1,10 @@
 /** @module The `--cors` option of the commands that run the Worker: which origins may call it. */
-import { isOrigin, LOCALHOST, originsIn } from "../../shared/config/origins.ts";
+import { isOrigin, LOCALHOST, parseOrigins } from "../../shared/config/origins.ts";
 import type { OptionSpec } from "./command-line.ts";
 
 const EXAMPLE = "http://localhost:3000";
 
-/** Read its value with `originsIn`. */
+/** Read its value with `parseOrigins`. */
 export const CORS_OPTION = {
   kind: "text",
   value: "ORIGINS",
@@ -15,7 +15,7 @@ export const CORS_OPTION = {
 
 /** Why the value cannot be used, or null. */
 export function corsProblem(value: string): string | null {
-  const origins = originsIn(value);
+  const origins = parseOrigins(value);
   if (origins.length === 0) return `must be an origin, such as ${EXAMPLE}.`;
   const wrong = origins.find((origin) => !isOrigin(origin));
   if (wrong === undefined) return null;

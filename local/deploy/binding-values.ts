@@ -2,7 +2,7 @@
  * @module
  * The values of bindings that are known on this machine, each with its source.
  */
-import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
 
 export type Source = "secrets file" | "wrangler.toml" | "shell";
 
@@ -18,7 +18,7 @@ const GROUPS: readonly (readonly string[])[] = [
   ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
   ["DATABASE_URL"],
   ["SESSION_SECRETS"],
-  ...CONTINUED_LISTS.map(partNames),
+  ...SPLITTABLE_LISTS.map(partNames),
 ];
 
 /**
@@ -49,7 +49,7 @@ export function knownValues({
 
 /** Returns the list that a variable is part of: `API_KEYS` for `API_KEYS_2`. Any other name is returned unchanged. */
 export function baseListName(name: string): string {
-  return CONTINUED_LISTS.find((list) => partNames(list).includes(name)) ?? name;
+  return SPLITTABLE_LISTS.find((list) => partNames(list).includes(name)) ?? name;
 }
 
 export function toPlainValues(known: KnownValues): Readonly<Record<string, string>> {

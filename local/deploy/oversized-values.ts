@@ -5,8 +5,8 @@
  * could stay valid there.
  */
 import {
-  CONTINUED_LISTS,
   partNames,
+  SPLITTABLE_LISTS,
   VARIABLE_MAX_BYTES,
 } from "../../shared/config/split-variables.ts";
 import { baseListName } from "./binding-values.ts";
@@ -19,7 +19,7 @@ export function oversizedValues({ known }: Pick<Deployment, "known">): readonly 
     const list = baseListName(name);
     const next = partNames(list).find((part) => (known[part]?.value ?? "") === "");
     const fix =
-      CONTINUED_LISTS.includes(list) && next !== undefined
+      SPLITTABLE_LISTS.includes(list) && next !== undefined
         ? `move some of its entries to ${next}, in the same format. The Worker reads ${list} and ${list}_2, ${list}_3, … together`
         : "make it shorter";
     const what = `${name} is ${sizeBytes} bytes long, but Cloudflare allows at most ${VARIABLE_MAX_BYTES} per variable`;
@@ -32,7 +32,7 @@ export function leftoverParts(
   deployment: Pick<Deployment, "env" | "name" | "secrets" | "known">,
 ): readonly Problem[] {
   const { secrets, known } = deployment;
-  return CONTINUED_LISTS.flatMap((list) => {
+  return SPLITTABLE_LISTS.flatMap((list) => {
     const names = partNames(list);
     const first = names.findIndex((name) => known[name]?.source === "secrets file");
     if (first === -1) return [];

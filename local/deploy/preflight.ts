@@ -6,7 +6,11 @@
  * checked only if it is also known locally.
  */
 import * as z from "zod";
-import { given, jsonListSetting, type SettingFault } from "../../shared/config/read-binding.ts";
+import {
+  jsonListSetting,
+  type SettingFault,
+  valueOrNull,
+} from "../../shared/config/read-binding.ts";
 import { readStores } from "../../shared/config/redis-stores.ts";
 import { partNames } from "../../shared/config/split-variables.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
@@ -90,7 +94,7 @@ export function usablePatterns(deployment: Deployment): readonly PatternId[] | n
 const Keys = z.array(z.object({ tenant: z.string(), scopes: z.array(z.string()) }));
 
 function operatorNotes({ known }: Deployment): readonly string[] {
-  const keys = given(jsonListSetting(toPlainValues(known), "API_KEYS", Keys)) ?? [];
+  const keys = valueOrNull(jsonListSetting(toPlainValues(known), "API_KEYS", Keys)) ?? [];
   const tenants = new Set(keys.map(({ tenant }) => tenant));
   if (tenants.size < 2 || keys.some(({ scopes }) => scopes.includes("operator"))) return [];
   return [

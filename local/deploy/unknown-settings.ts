@@ -4,8 +4,8 @@
  * rollback works with newer secrets, which leaves the deploy as the only place to catch a typo.
  */
 import * as z from "zod";
-import { given, jsonSetting } from "../../shared/config/read-binding.ts";
-import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+import { jsonSetting, valueOrNull } from "../../shared/config/read-binding.ts";
+import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
 import { WEBHOOK_FIELDS } from "../../shared/config/webhooks.ts";
 import { editDistance, nearest } from "../command/command-line.ts";
 import { toPlainValues } from "./binding-values.ts";
@@ -13,7 +13,7 @@ import { correctionHint, type Deployment, MAIN_SECRETS, type Problem } from "./p
 
 const SETTINGS = [
   ...MAIN_SECRETS,
-  ...CONTINUED_LISTS.flatMap(partNames),
+  ...SPLITTABLE_LISTS.flatMap(partNames),
   "INSTANCE",
   "RATE_LIMIT_STORE",
   "LOCK_STORE",
@@ -46,7 +46,8 @@ const WebhookList = z.array(z.record(z.string(), z.unknown()));
 
 function unknownWebhookFields(deployment: Deployment): readonly UnknownName[] {
   return partNames("WEBHOOKS").flatMap((part) => {
-    const entries = given(jsonSetting(toPlainValues(deployment.known), part, WebhookList)) ?? [];
+    const entries =
+      valueOrNull(jsonSetting(toPlainValues(deployment.known), part, WebhookList)) ?? [];
     return entries.flatMap((entry, index) =>
       findUnknown(Object.keys(entry), WEBHOOK_FIELDS).map(({ name, hint, isTypo }) => ({
         what: `${part}.${index} has the field ${name}, which the Worker does not read.${hint}`,

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
-import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
 import type { Store } from "../project/app-needs.ts";
 import { asList, asText, isTable } from "../project/config-file.ts";
 import { type Invocation, optionValues } from "../project/invocation.ts";
@@ -144,7 +144,7 @@ export function appVariables(ofStack: Variables, { project, own, stores }: App):
     // It is only there to keep earlier data reachable, which was stored regardless of the configuration.
     if (name === "INSTANCE") return name in own ? [] : [[name, value]];
     if (!isSet(name)) return [[name, value]];
-    const next = CONTINUED_LISTS.includes(name)
+    const next = SPLITTABLE_LISTS.includes(name)
       ? partNames(name).find((part) => !isSet(part))
       : undefined;
     if (next === undefined) return [];

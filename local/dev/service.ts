@@ -4,7 +4,7 @@
  * that runs on the data folder; if none runs, it starts the stores and stops them with itself.
  */
 import { resolve } from "node:path";
-import { originsIn } from "../../shared/config/origins.ts";
+import { parseOrigins } from "../../shared/config/origins.ts";
 import { readCommandLine } from "../command/command-line.ts";
 import { CORS_OPTION } from "../command/cors-option.ts";
 import { DATA_DIR, ROOT } from "../command/install-location.ts";
@@ -41,7 +41,7 @@ if (running === null) {
     dataDir,
     bases: { port, redisPort: options["redis-port"] },
     isSingleDatabase: options["single-database"],
-    origins: originsIn(options.cors),
+    origins: parseOrigins(options.cors),
     typed: { usage: "npm run dev", argv: process.argv.slice(2) },
     worker: async ({ around }) => wranglerDevPlan({ root: ROOT, dataDir, port, around, passedOn }),
   });

@@ -7,7 +7,7 @@ import { Redis, ReplyError } from "ioredis";
 import { Client } from "pg";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { PostgresPort, PostgresRow } from "../../shared/postgres/port.ts";
-import { refusalOf } from "../../shared/redis/classify-error.ts";
+import { classifyRedisError } from "../../shared/redis/classify-error.ts";
 import type { RedisArgument, RedisPort, RedisReply } from "../../shared/redis/port.ts";
 import { isErrorResponse } from "../neon-http/postgres/error.ts";
 import { temporaryPostgres } from "../neon-http/test/temporary-postgres.ts";
@@ -46,7 +46,7 @@ export function directRedis(port: number, password?: string): DirectRedis {
           outcome: "unknown",
         });
       if (!(error instanceof ReplyError)) throw error;
-      const storeCode = refusalOf(error.message)?.storeCode ?? "";
+      const storeCode = classifyRedisError(error.message)?.storeCode ?? "";
       const outcome = "not_applied";
       throw new UpstreamError({ dependency: "redis", fault: "refused", outcome, storeCode });
     }

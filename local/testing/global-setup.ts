@@ -5,14 +5,14 @@
  */
 import { createHash } from "node:crypto";
 import type { TestProject } from "vitest/node";
-import { CONTINUED_LISTS, partNames } from "../../shared/config/split-variables.ts";
+import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
 import { startTestPostgres, startTestRedis } from "./stores.ts";
 
 /** The key that the Worker under test accepts, with every scope, for the tenant `test`. */
 const API_KEY = "test-key";
 
 /** Empty counts as not set. Without these the Worker under test would read the values of a running stack from `.dev.vars`. */
-const UNSET = Object.fromEntries(CONTINUED_LISTS.flatMap(partNames).map((name) => [name, ""]));
+const UNSET = Object.fromEntries(SPLITTABLE_LISTS.flatMap(partNames).map((name) => [name, ""]));
 
 /** The secrets that the Worker under test signs session cookies with, newest first. */
 const SESSION_SECRETS = { new: "n".repeat(32), old: "o".repeat(32) };

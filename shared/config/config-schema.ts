@@ -4,7 +4,7 @@
  * value.
  */
 import * as z from "zod";
-import { isOrigin, originsIn } from "./origins.ts";
+import { isOrigin, parseOrigins } from "./origins.ts";
 import { Instance, isUniqueBy } from "./redis-stores.ts";
 import { isKeyScope, isMixed, type KeyScope, SCOPES } from "./scopes-and-tenants.ts";
 
@@ -56,7 +56,7 @@ export const DatabaseUrl = z
 /** Origins, separated by commas or spaces. */
 export const Origins = z
   .string("it must be a string")
-  .transform(originsIn)
+  .transform(parseOrigins)
   .refine(
     (origins) => origins.every((origin) => origin === "*" || isOrigin(origin)),
     "each must be * or an origin like https://host",

@@ -53,7 +53,7 @@ describe("the configuration", () => {
       webhooks: [],
       durability: "replicated",
       isWithoutRedis: false,
-      limitStore: { kind: "redis", isSaid: false },
+      limitStore: { kind: "redis", isExplicit: false },
       faults: NO_FAULTS,
     });
   });
@@ -74,7 +74,7 @@ describe("the configuration", () => {
       webhooks: [],
       durability: "single-database",
       isWithoutRedis: true,
-      limitStore: { kind: "objects", isSaid: false },
+      limitStore: { kind: "objects", isExplicit: false },
       faults: {
         ...NO_FAULTS,
         apiKeys: { kind: "unset", name: "API_KEYS", sentence: "API_KEYS is not set." },

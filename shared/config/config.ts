@@ -16,15 +16,15 @@ import { allowsLanHttp } from "./origins.ts";
 import { type LimitStoreChoice, readLimitStore } from "./rate-limit-store.ts";
 import {
   type Bindings,
-  given,
   jsonListSetting,
   jsonSetting,
-  optional,
-  required,
+  optionalFault,
+  requiredFault,
   type Setting,
   type SettingFault,
   textListSetting,
   textSetting,
+  valueOrNull,
 } from "./read-binding.ts";
 import {
   type ReadStores,
@@ -82,7 +82,7 @@ export function settingFaults({
 }
 
 export function readConfig(env: Bindings): Config {
-  const { faults, isSpread, ...stores } = readStores(env);
+  const { faults, isReplicated, ...stores } = readStores(env);
   const apiKeys = jsonListSetting(env, "API_KEYS", ApiKeys);
   const databaseUrl = textSetting(env, "DATABASE_URL", DatabaseUrl);
   const corsOrigins = textListSetting(env, "CORS_ORIGINS", Origins);
@@ -91,24 +91,24 @@ export function readConfig(env: Bindings): Config {
   const webhooks = jsonListSetting(env, "WEBHOOKS", Webhooks);
   return {
     ...stores,
-    apiKeys: given(apiKeys),
-    databaseUrl: given(databaseUrl),
-    corsOrigins: given(corsOrigins) ?? [],
-    sessionSecrets: given(sessionSecrets),
-    sessionOrigins: given(sessionOrigins) ?? [],
+    apiKeys: valueOrNull(apiKeys),
+    databaseUrl: valueOrNull(databaseUrl),
+    corsOrigins: valueOrNull(corsOrigins) ?? [],
+    sessionSecrets: valueOrNull(sessionSecrets),
+    sessionOrigins: valueOrNull(sessionOrigins) ?? [],
     allowsLanHttp: allowsLanHttp(env),
     cookieDomain: readCookieDomain(env),
     limitStore: readLimitStore(env),
-    webhooks: given(webhooks) ?? [],
-    durability: isSpread ? "replicated" : "single-database",
+    webhooks: valueOrNull(webhooks) ?? [],
+    durability: isReplicated ? "replicated" : "single-database",
     faults: {
       ...faults,
-      apiKeys: required(apiKeys),
-      postgres: required(databaseUrl),
-      corsOrigins: optional(corsOrigins),
-      sessionSecrets: required(sessionSecrets),
-      sessionOrigins: optional(sessionOrigins),
-      webhooks: optional(webhooks),
+      apiKeys: requiredFault(apiKeys),
+      postgres: requiredFault(databaseUrl),
+      corsOrigins: optionalFault(corsOrigins),
+      sessionSecrets: requiredFault(sessionSecrets),
+      sessionOrigins: optionalFault(sessionOrigins),
+      webhooks: optionalFault(webhooks),
     },
   };
 }

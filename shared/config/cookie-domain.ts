@@ -1,5 +1,5 @@
 /** @module `SESSION_COOKIE_DOMAIN`: the domain whose subdomains share the session cookie. */
-import { ruleOf, type Setting, textSetting } from "./read-binding.ts";
+import { defineRule, type Setting, textSetting } from "./read-binding.ts";
 
 /**
  * Browsers ignore a leading dot, but it is customary. The last label must start with a letter, which rules out IP
@@ -7,7 +7,7 @@ import { ruleOf, type Setting, textSetting } from "./read-binding.ts";
  */
 const DOMAIN = /^\.?((?:[a-z0-9-]+\.)+[a-z][a-z0-9-]*)$/;
 
-const CookieDomain = /* @__PURE__ */ ruleOf<string>((value) => {
+const CookieDomain = /* @__PURE__ */ defineRule<string>((value) => {
   const data = DOMAIN.exec(String(value).toLowerCase())?.[1];
   return data ? { data } : { message: "it must be a domain such as shop.example" };
 });

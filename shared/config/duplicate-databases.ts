@@ -5,7 +5,7 @@
  */
 import type { StoresConfig } from "./redis-stores.ts";
 
-interface Listed {
+interface ListedDatabase {
   readonly id: string;
   readonly url: string;
 }
@@ -31,16 +31,16 @@ export function duplicateDatabaseWarnings({ redisNodes, redisShards }: StoresCon
   ];
 }
 
-function duplicates(listed: readonly Listed[]): string[] {
+function duplicates(listed: readonly ListedDatabase[]): string[] {
   const groups = new Map<string, string[]>();
   for (const { id, url } of listed) {
-    const address = withoutScheme(url);
+    const address = normalizeUrl(url);
     groups.set(address, [...(groups.get(address) ?? []), id]);
   }
   return [...groups.values()].filter((ids) => ids.length > 1).map((ids) => ids.join(" and "));
 }
 
 /** Normalizes a URL for comparison: lowercases it, and strips the scheme and any default port. */
-function withoutScheme(url: string): string {
+function normalizeUrl(url: string): string {
   return url.toLowerCase().replace(/^https?:\/\/([^/]*?)(?::(?:80|443))?(?=\/|$)/, "$1");
 }

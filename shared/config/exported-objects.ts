@@ -8,14 +8,14 @@
  */
 import { isolateWide } from "../kernel/isolate-wide.ts";
 
-const announced = /* @__PURE__ */ isolateWide(
+const registeredClasses = /* @__PURE__ */ isolateWide(
   "exported-objects@1",
   () => new Map<string, () => unknown>(),
 );
 
 /** @param find returns the Worker's export named `className` */
-export function announce(className: string, find: () => unknown): void {
-  announced.set(className, find);
+export function registerClass(className: string, find: () => unknown): void {
+  registeredClasses.set(className, find);
 }
 
 /**
@@ -23,13 +23,13 @@ export function announce(className: string, find: () => unknown): void {
  * storage for it.
  */
 export function exportedNamespace<Namespace>(binding: string): Namespace | undefined {
-  const found = announced.get(classOf(binding))?.();
+  const found = registeredClasses.get(toClassName(binding))?.();
   // A class that wrangler.toml does not declare is also exported, but not as a namespace.
   return "getByName" in Object(found) ? (found as Namespace) : undefined;
 }
 
 /** Converts a binding name to its class name: `LOCK_SERVER` becomes `LockServer`. */
-export function classOf(binding: string): string {
+export function toClassName(binding: string): string {
   return binding
     .toLowerCase()
     .replace(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase());

@@ -28,7 +28,7 @@ export function readLockStore(env: Bindings): LockStoreChoice | undefined {
  * Returns the effective lock store. A partially configured Redis counts as present, so that a forgotten token cannot
  * move the locks to another store.
  */
-export function lockStoreOf(config: {
+export function resolveLockStore(config: {
   readonly lockStore: LockStoreChoice | undefined;
   readonly isWithoutRedis: boolean;
 }): LockStoreChoice {

@@ -7,13 +7,13 @@
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../kernel/name-rule.ts";
 import {
   type Bindings,
-  given,
-  optional,
-  required,
+  optionalFault,
+  requiredFault,
   type SettingFault,
   type TextForm,
   textRule,
   textSetting,
+  valueOrNull,
 } from "./read-binding.ts";
 
 /** The format of names and IDs, which must be safe to use in a URL path. */
@@ -36,7 +36,7 @@ export interface MainRedis {
   readonly instance: string;
   readonly redis: { readonly url: string; readonly token: string } | null;
   /** Whether the URL or the token is set, even if malformed. */
-  readonly isNamed: boolean;
+  readonly isConfigured: boolean;
   /** The reason why each setting is unusable, or null if it is usable. */
   readonly faults: { readonly instance: SettingFault | null; readonly redis: SettingFault | null };
 }
@@ -45,19 +45,19 @@ export function readMainRedis(env: Bindings): MainRedis {
   const instance = textSetting(env, "INSTANCE", textRule(NAME_FORM));
   const redisUrl = textSetting(env, "UPSTASH_REDIS_REST_URL", textRule(URL_FORM));
   const redisToken = textSetting(env, "UPSTASH_REDIS_REST_TOKEN", textRule(TOKEN_FORM));
-  const [url, token] = [given(redisUrl), given(redisToken)];
+  const [url, token] = [valueOrNull(redisUrl), valueOrNull(redisToken)];
   return {
-    instance: given(instance) ?? INSTANCE_DEFAULT,
-    redis: url === null || token === null ? null : { url: plainUrl(url), token },
-    isNamed: redisUrl.kind !== "unset" || redisToken.kind !== "unset",
+    instance: valueOrNull(instance) ?? INSTANCE_DEFAULT,
+    redis: url === null || token === null ? null : { url: normalizeRedisUrl(url), token },
+    isConfigured: redisUrl.kind !== "unset" || redisToken.kind !== "unset",
     faults: {
-      instance: optional(instance),
-      redis: required(redisUrl) ?? required(redisToken),
+      instance: optionalFault(instance),
+      redis: requiredFault(redisUrl) ?? requiredFault(redisToken),
     },
   };
 }
 
 /** Normalizes a URL for the SDK: lowercases the scheme and strips trailing slashes. */
-export function plainUrl(url: string): string {
+export function normalizeRedisUrl(url: string): string {
   return url.replace(/^https?/i, (scheme) => scheme.toLowerCase()).replace(/\/+$/, "");
 }

@@ -11,7 +11,7 @@ export const LOCALHOST = "localhost";
  * Matches a loopback origin, or a URL that starts with one. Request URLs are normalized, so a regular expression
  * suffices.
  */
-const ON_THIS_MACHINE = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?(?:\/|$)/;
+const LOOPBACK_URL = /^https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?(?:\/|$)/;
 
 /** Whether the list allows a page from `origin` to call `url`. */
 export function isListed(
@@ -19,19 +19,19 @@ export function isListed(
   { origin, url }: { readonly origin: string; readonly url: string },
 ): boolean {
   if (origins.includes(origin)) return true;
-  return origins.includes(LOCALHOST) && ON_THIS_MACHINE.test(origin) && ON_THIS_MACHINE.test(url);
+  return origins.includes(LOCALHOST) && LOOPBACK_URL.test(origin) && LOOPBACK_URL.test(url);
 }
 
 export function isOnThisMachine(url: string): boolean {
-  return ON_THIS_MACHINE.test(url);
+  return LOOPBACK_URL.test(url);
 }
 
 /** Splits a list at commas and spaces, and normalizes each origin. */
-export function originsIn(text: string): string[] {
+export function parseOrigins(text: string): string[] {
   return text
     .split(/[\s,]+/)
     .filter((entry) => entry !== "")
-    .map(asBrowsersSendIt);
+    .map(normalizeOrigin);
 }
 
 export function isOrigin(text: string): boolean {
@@ -41,7 +41,7 @@ export function isOrigin(text: string): boolean {
 /**
  * Returns the origin as browsers send it: in lowercase, without a trailing slash. Any other text is returned unchanged.
  */
-function asBrowsersSendIt(text: string): string {
+function normalizeOrigin(text: string): string {
   if (!URL.canParse(text)) return text;
   const { origin, href } = new URL(text);
   return href === `${origin}/` ? origin : text;

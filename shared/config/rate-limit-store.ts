@@ -11,7 +11,7 @@ const STORE = textRule({
   message: "it must be redis or durable-objects",
 });
 
-const OF_REDIS = [
+const REDIS_SETTINGS = [
   "UPSTASH_REDIS_REST_URL",
   "UPSTASH_REDIS_REST_TOKEN",
   "REDIS_NODES",
@@ -20,14 +20,14 @@ const OF_REDIS = [
 
 export type LimitStoreChoice =
   /** `isExplicit` is false if the store is a default, chosen by whether Redis is configured. */
-  { readonly kind: "redis" | "objects"; readonly isSaid: boolean } | MalformedSetting;
+  { readonly kind: "redis" | "objects"; readonly isExplicit: boolean } | MalformedSetting;
 
 export function readLimitStore(env: Bindings): LimitStoreChoice {
-  const said = textSetting(env, "RATE_LIMIT_STORE", STORE);
-  if (said.kind === "malformed") return said;
-  if (said.kind === "set") {
-    return { kind: said.value === "redis" ? "redis" : "objects", isSaid: true };
+  const setting = textSetting(env, "RATE_LIMIT_STORE", STORE);
+  if (setting.kind === "malformed") return setting;
+  if (setting.kind === "set") {
+    return { kind: setting.value === "redis" ? "redis" : "objects", isExplicit: true };
   }
-  const hasRedis = OF_REDIS.some((name) => textSetting(env, name, STORE).kind !== "unset");
-  return { kind: hasRedis ? "redis" : "objects", isSaid: false };
+  const hasRedis = REDIS_SETTINGS.some((name) => textSetting(env, name, STORE).kind !== "unset");
+  return { kind: hasRedis ? "redis" : "objects", isExplicit: false };
 }

@@ -32,7 +32,7 @@ interface Issue {
  *
  * @param read returns the parsed data, or a description of the problem
  */
-export function ruleOf<Value>(
+export function defineRule<Value>(
   read: (value: unknown) => { readonly data: Value } | Partial<Issue>,
 ): Rule<Value> {
   return {
@@ -52,7 +52,7 @@ export interface TextForm {
 }
 
 export function textRule({ form, message }: TextForm): Rule<string> {
-  return ruleOf((value) =>
+  return defineRule((value) =>
     typeof value === "string" && form.test(value) ? { data: value } : { message },
   );
 }
@@ -80,18 +80,18 @@ export function unsetFault(name: string): SettingFault {
   return { kind: "unset", name, sentence: `${name} is not set.` };
 }
 
-export function given<Value>(setting: Setting<Value>): Value | null {
+export function valueOrNull<Value>(setting: Setting<Value>): Value | null {
   return setting.kind === "set" ? setting.value : null;
 }
 
 /** Returns the fault of an optional setting, or null if the setting is valid or unset. */
-export function optional(setting: Setting<unknown>): SettingFault | null {
+export function optionalFault(setting: Setting<unknown>): SettingFault | null {
   return setting.kind === "malformed" ? setting : null;
 }
 
 /** Returns the fault of a required setting, or null if the setting is valid. */
-export function required(setting: Setting<unknown>): SettingFault | null {
-  return setting.kind === "unset" ? unsetFault(setting.name) : optional(setting);
+export function requiredFault(setting: Setting<unknown>): SettingFault | null {
+  return setting.kind === "unset" ? unsetFault(setting.name) : optionalFault(setting);
 }
 
 export function textSetting<Value>(
@@ -101,7 +101,7 @@ export function textSetting<Value>(
 ): Setting<Value> {
   const value = trimmed(env[name]);
   if (value === "") return { kind: "unset", name };
-  return pastedAround(name, value) ?? checked(value, schema, placeIn(name));
+  return detectPasteMistake(name, value) ?? validate(value, schema, pathUnder(name));
 }
 
 /** Reads a JSON binding, which is either a string (a secret) or an object (a `[vars]` table). */
@@ -112,17 +112,17 @@ export function jsonSetting<Value>(
 ): Setting<Value> {
   const value = trimmed(env[name]);
   if (value === "") return { kind: "unset", name };
-  if (typeof value !== "string") return checked(value, schema, placeIn(name));
-  const pasted = pastedAround(name, value);
+  if (typeof value !== "string") return validate(value, schema, pathUnder(name));
+  const pasted = detectPasteMistake(name, value);
   if (pasted !== null) return pasted;
   const parsed = parseJson(value);
   if (parsed.kind === "malformed") {
     return { kind: "malformed", name, sentence: `${name} ${parsed.fault}.` };
   }
-  return checked(parsed.value, schema, placeIn(name));
+  return validate(parsed.value, schema, pathUnder(name));
 }
 
-const AnyList = ruleOf<readonly unknown[]>((value) =>
+const AnyList = defineRule<readonly unknown[]>((value) =>
   Array.isArray(value) ? { data: value } : { message: "it must be a list" },
 );
 
@@ -136,7 +136,7 @@ export function jsonListSetting<Value>(
   schema: Rule<Value>,
 ): Setting<Value> {
   const entries: { readonly at: readonly string[]; readonly entry: unknown }[] = [];
-  const known = new Set<string>();
+  const seen = new Set<string>();
   let isSet = false;
   for (const name of partNames(list)) {
     const part = jsonSetting(env, name, AnyList);
@@ -145,12 +145,12 @@ export function jsonListSetting<Value>(
     isSet = true;
     const texts = part.value.map((entry) => JSON.stringify(entry));
     for (const [index, entry] of part.value.entries()) {
-      if (!known.has(texts[index] ?? "")) entries.push({ at: [name, String(index)], entry });
+      if (!seen.has(texts[index] ?? "")) entries.push({ at: [name, String(index)], entry });
     }
-    for (const text of texts) known.add(text);
+    for (const text of texts) seen.add(text);
   }
   if (!isSet) return { kind: "unset", name: list };
-  return checked(
+  return validate(
     entries.map(({ entry }) => entry),
     schema,
     ([index, ...path]) => [...(entries[Number(index)]?.at ?? [list]), ...path],
@@ -176,19 +176,19 @@ function trimmed(value: unknown): unknown {
 
 type Path = readonly string[];
 
-const placeIn =
+const pathUnder =
   (name: string) =>
   (path: Path): Path => [name, ...path];
 
-function checked<Value>(
+function validate<Value>(
   value: unknown,
   schema: Rule<Value>,
-  place: (path: Path) => Path,
+  locate: (path: Path) => Path,
 ): Setting<Value> {
   const result = schema.safeParse(value);
   if (result.success) return { kind: "set", value: result.data };
   const [issue] = result.error.issues;
-  const at = place((issue?.path ?? []).map(String));
+  const at = locate((issue?.path ?? []).map(String));
   const [name = ""] = at;
   return { kind: "malformed", name, sentence: `${at.join(".")} is malformed: ${issue?.message}.` };
 }
@@ -199,13 +199,15 @@ const QUOTES = ['""', "''", "``", "“”", "„“", "‘’"];
  * Detects text that was accidentally pasted along with a value, from a shell or a `.env` snippet: quotes, `export` or
  * `NAME=`.
  */
-function pastedAround(name: string, value: unknown): MalformedSetting | null {
+function detectPasteMistake(name: string, value: unknown): MalformedSetting | null {
   if (typeof value !== "string") return null;
-  const said = (rule: string) =>
+  const malformed = (rule: string) =>
     ({ kind: "malformed", name, sentence: `${name} is malformed: ${rule}.` }) as const;
   if (value.startsWith("export ") || value.startsWith(`${name}=`)) {
-    return said(`it must be the value alone, without "export" and "${name}=" in front`);
+    return malformed(`it must be the value alone, without "export" and "${name}=" in front`);
   }
   const ends = `${value.slice(0, 1)}${value.slice(-1)}`;
-  return value.length > 1 && QUOTES.includes(ends) ? said("leave out the quotes around it") : null;
+  return value.length > 1 && QUOTES.includes(ends)
+    ? malformed("leave out the quotes around it")
+    : null;
 }

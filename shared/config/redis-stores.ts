@@ -4,15 +4,15 @@
  */
 import * as z from "zod";
 import { type LockStoreChoice, readLockStore } from "./lock-store.ts";
-import { NAME_FORM, plainUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
+import { NAME_FORM, normalizeRedisUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
 import {
   type Bindings,
-  given,
   jsonListSetting,
-  optional,
+  optionalFault,
   type Setting,
   type SettingFault,
   type TextForm,
+  valueOrNull,
 } from "./read-binding.ts";
 
 const text = ({ form, message }: TextForm): z.ZodString =>
@@ -22,7 +22,7 @@ export const Instance: z.ZodString = text(NAME_FORM);
 
 /** A Redis database that is accessed through Upstash's REST API. */
 const Database = z.object({
-  url: text(URL_FORM).transform(plainUrl),
+  url: text(URL_FORM).transform(normalizeRedisUrl),
   token: text(TOKEN_FORM),
 });
 
@@ -73,7 +73,7 @@ export type StoresFaults = Readonly<Record<keyof StoresConfig, SettingFault | nu
 export interface ReadStores extends StoresConfig {
   readonly faults: StoresFaults;
   /** Whether both REDIS_NODES and REDIS_SHARDS are set, even if malformed. */
-  readonly isSpread: boolean;
+  readonly isReplicated: boolean;
   /** Whether all Redis settings are absent. False if any is set, even if it is malformed or incomplete. */
   readonly isWithoutRedis: boolean;
   /** `LOCK_STORE`, if it is set. */
@@ -81,22 +81,22 @@ export interface ReadStores extends StoresConfig {
 }
 
 export function readStores(env: Bindings): ReadStores {
-  const { instance, redis, isNamed, faults } = readMainRedis(env);
+  const { instance, redis, isConfigured, faults } = readMainRedis(env);
   const redisNodes = jsonListSetting(env, "REDIS_NODES", RedisNodes);
   const redisShards = jsonListSetting(env, "REDIS_SHARDS", RedisShards);
   const isSet = (setting: Setting<unknown>) => setting.kind !== "unset";
   return {
     instance,
     redis,
-    redisNodes: given(redisNodes),
-    redisShards: given(redisShards),
+    redisNodes: valueOrNull(redisNodes),
+    redisShards: valueOrNull(redisShards),
     faults: {
       ...faults,
-      redisNodes: optional(redisNodes),
-      redisShards: optional(redisShards),
+      redisNodes: optionalFault(redisNodes),
+      redisShards: optionalFault(redisShards),
     },
-    isSpread: isSet(redisNodes) && isSet(redisShards),
-    isWithoutRedis: !isNamed && !isSet(redisNodes) && !isSet(redisShards),
+    isReplicated: isSet(redisNodes) && isSet(redisShards),
+    isWithoutRedis: !isConfigured && !isSet(redisNodes) && !isSet(redisShards),
     lockStore: readLockStore(env),
   };
 }

@@ -66,19 +66,19 @@ export const SCOPES_DEFAULT: readonly Scope[] = ["read", "write"];
  * Maps each operator scope to the scope that implies it in a single-tenant deployment, where no other tenant can be
  * affected.
  */
-export const ENOUGH_FOR_ONE_TENANT: ReadonlyMap<Scope, Scope> = new Map([
+export const SINGLE_TENANT_EQUIVALENTS: ReadonlyMap<Scope, Scope> = new Map([
   ["operator", "admin"],
   ["operator:read", "read"],
 ]);
 
 /** Returns the given scopes plus all scopes that they imply. */
-export function withIncluded(
+export function expandScopes(
   scopes: readonly KeyScope[],
   { isOnlyTenant }: { readonly isOnlyTenant: boolean },
 ): ReadonlySet<KeyScope> {
   const all = new Set(scopes);
-  for (const [scope, enough] of isOnlyTenant ? ENOUGH_FOR_ONE_TENANT : []) {
-    if (all.has(enough)) all.add(scope);
+  for (const [scope, equivalent] of isOnlyTenant ? SINGLE_TENANT_EQUIVALENTS : []) {
+    if (all.has(equivalent)) all.add(scope);
   }
   if (all.has("operator")) all.add("operator:read");
   return all;

@@ -1,4 +1,4 @@
-import { type Rule, ruleOf } from "./read-binding.ts";
+import { defineRule, type Rule } from "./read-binding.ts";
 
 export interface SessionSecret {
   readonly kid: string;
@@ -15,7 +15,7 @@ const SECRET = /^[\x21-\x7e]{32,256}$/;
 const SECRETS_MAX = 8;
 
 /** The value of SESSION_SECRETS: the secrets that sign session cookies, newest first. */
-export const SESSION_SECRETS: Rule<readonly [SessionSecret, ...SessionSecret[]]> = ruleOf(
+export const SESSION_SECRETS: Rule<readonly [SessionSecret, ...SessionSecret[]]> = defineRule(
   (value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) {
       return { message: "it must be an object that maps key ids to secrets" };

@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { isSame } from "./signatures.ts";
+import { isTimingSafeEqual } from "./signatures.ts";
 
 describe("two texts", () => {
   it("are the same if all their characters are", ({ expect }) => {
     fc.assert(
       fc.property(fc.string(), fc.string(), (a, b) => {
-        expect(isSame(a, b)).toBe(a === b);
-        expect(isSame(a, a)).toBe(true);
+        expect(isTimingSafeEqual(a, b)).toBe(a === b);
+        expect(isTimingSafeEqual(a, a)).toBe(true);
       }),
     );
   });

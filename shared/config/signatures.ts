@@ -8,7 +8,7 @@ import { utf8ToBytes } from "@noble/hashes/utils.js";
 import { toBase64Url } from "../kernel/encoding/base64.ts";
 import type { SessionSecret } from "./session-secrets.ts";
 
-export function secretOf(secrets: readonly SessionSecret[], kid: string): string | null {
+export function findSecret(secrets: readonly SessionSecret[], kid: string): string | null {
   return secrets.find((secret) => secret.kid === kid)?.secret ?? null;
 }
 
@@ -21,7 +21,7 @@ export function mac(secret: string, text: string): string {
 }
 
 /** Compares in constant time, so that timing does not reveal how many characters of a guess are correct. */
-export function isSame(a: string, b: string): boolean {
+export function isTimingSafeEqual(a: string, b: string): boolean {
   if (a.length !== b.length) return false;
   let difference = 0;
   for (let i = 0; i < a.length; i += 1) difference |= a.charCodeAt(i) ^ b.charCodeAt(i);

@@ -8,7 +8,7 @@ export const VARIABLE_MAX_BYTES = 5 * 1024;
 const PARTS_MAX = 16;
 
 /** The lists that may be split across several variables. */
-export const CONTINUED_LISTS: readonly string[] = [
+export const SPLITTABLE_LISTS: readonly string[] = [
   "API_KEYS",
   "REDIS_NODES",
   "REDIS_SHARDS",

@@ -77,7 +77,7 @@ function duration(min: number, max: number) {
 /** Equals the maximum number of receipts in one call. */
 const PARALLEL_MAX = 100;
 /** Cloudflare allows a Durable Object six open connections, and one must remain free for Redis. */
-const PARALLEL = 5;
+const PARALLEL_DEFAULT = 5;
 
 const Name = z
   .string("it must be text")
@@ -86,7 +86,7 @@ const Name = z
 const consumer = {
   topic: Name,
   group: Name,
-  parallel: between(1, PARALLEL_MAX).default(PARALLEL),
+  parallel: between(1, PARALLEL_MAX).default(PARALLEL_DEFAULT),
   perKey: between(1, PARALLEL_MAX).optional(),
   ordered: z.boolean("it must be true or false").default(false),
   retryMs: duration(0, 3_600_000).default(1_000),
@@ -125,7 +125,7 @@ const webhook = {
   tenant: Instance,
   url: z
     .string("it must be text")
-    .refine(isAddress, "it must begin with https:// and have no user name or password"),
+    .refine(isWebhookUrl, "it must begin with https:// and have no user name or password"),
   secret: Secret,
   previousSecret: Secret.optional(),
 };
@@ -135,12 +135,13 @@ export const WEBHOOK_FIELDS: readonly string[] = /* @__PURE__ */ Object.keys(web
 export const Webhooks: Rule<readonly Webhook[]> = z
   .array(z.object(webhook), "it must be a list")
   .refine(
-    (all) =>
-      new Set(all.map((one) => [one.tenant, one.topic, one.group].join())).size === all.length,
+    (entries) =>
+      new Set(entries.map((entry) => [entry.tenant, entry.topic, entry.group].join())).size ===
+      entries.length,
     "two entries name the same group",
   );
 
-function isAddress(text: string): boolean {
+function isWebhookUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, origin, href } = new URL(text);
   return href.startsWith(`${origin}/`) && (protocol === "https:" || isOnThisMachine(href));

@@ -99,7 +99,7 @@ export async function attemptRead<Reply>(
       const leftMs = attempts.deadline.remainingMs();
       // The last attempt may use all the remaining time, because a busy store responds slowly.
       const isLast = attempt + 1 === READ_ATTEMPTS_MAX;
-      return await send(isLast ? leftMs : timeoutOf(attempt, leftMs));
+      return await send(isLast ? leftMs : attemptTimeoutMs(attempt, leftMs));
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       const isLast = attempt + 1 >= READ_ATTEMPTS_MAX || isFinal(error);
@@ -139,7 +139,7 @@ export async function attemptWrite<Reply extends { readonly kind: string }>(
     if (leftMs <= 0) break;
     try {
       const reply = await send({
-        timeoutMs: timeoutOf(attempt, leftMs),
+        timeoutMs: attemptTimeoutMs(attempt, leftMs),
         expiresAtMs: expiresAtMs + (offsetMs ?? 0),
         wasAmbiguous,
       });
@@ -187,7 +187,7 @@ export function isFinal(error: UpstreamError): boolean {
   return error.fault === "circuit_open" || PERMANENT.has(error.storeCode ?? "");
 }
 
-function timeoutOf(attempt: number, leftMs: number): number {
+function attemptTimeoutMs(attempt: number, leftMs: number): number {
   return exponentialDelayMs(Math.min(attempt, 10), { firstMs: FIRST_TIMEOUT_MS, maxMs: leftMs });
 }
 

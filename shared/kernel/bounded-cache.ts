@@ -18,7 +18,7 @@ export interface BoundedCache<Value> {
   delete(key: string): void;
 }
 
-interface Entry<Value> {
+interface CacheEntry<Value> {
   readonly value: Value;
   readonly sinceMs: number;
   readonly bytes: number;
@@ -26,7 +26,7 @@ interface Entry<Value> {
 
 export function boundedCache<Value>(options: BoundedCacheOptions): BoundedCache<Value> {
   const { entriesMax, ttlMs, bytesMax = Number.POSITIVE_INFINITY } = options;
-  const entries = new Map<string, Entry<Value>>();
+  const entries = new Map<string, CacheEntry<Value>>();
   let usedBytes = 0;
   const remove = (key: string) => {
     usedBytes -= entries.get(key)?.bytes ?? 0;

@@ -71,7 +71,7 @@ export function isStorageFull(error: unknown): boolean {
 }
 
 /** Whether `error` is an adapter's `UpstreamError` for the subrequest limit. */
-export function isBeyondPlan(error: unknown): boolean {
+export function isUpstreamSubrequestLimit(error: unknown): boolean {
   return error instanceof UpstreamError && error.storeCode === SUBREQUESTS;
 }
 

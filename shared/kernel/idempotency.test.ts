@@ -1,5 +1,10 @@
 import { describe, it } from "vitest";
-import { callerOperationId, MINUTE_KEY, operationOf, workerOperationId } from "./idempotency.ts";
+import {
+  callerOperationId,
+  createOperation,
+  MINUTE_KEY_PREFIX,
+  workerOperationId,
+} from "./idempotency.ts";
 
 describe("operations", () => {
   it("are the same for the same key in the same scope, and for no other", ({ expect }) => {
@@ -20,7 +25,7 @@ describe("operations", () => {
     expect,
   }) => {
     const caller = { idempotencyKey: "k", scope: "scores" };
-    expect(operationOf("n", caller, () => "print")).toEqual({
+    expect(createOperation("n", caller, () => "print")).toEqual({
       id: "caller-scores-k",
       fingerprint: "print",
       nonce: "n",
@@ -29,15 +34,15 @@ describe("operations", () => {
   });
 
   it("are kept for a minute if their key says so", ({ expect }) => {
-    const caller = { idempotencyKey: `${MINUTE_KEY}k`, scope: "scores" };
-    expect(operationOf("n", caller, () => "print")).toMatchObject({ answerMs: 60_000 });
+    const caller = { idempotencyKey: `${MINUTE_KEY_PREFIX}k`, scope: "scores" };
+    expect(createOperation("n", caller, () => "print")).toMatchObject({ answerMs: 60_000 });
   });
 
   it("without an idempotency key are kept for a moment, without a fingerprint", ({ expect }) => {
     const never = () => {
       throw new Error("a fingerprint was taken");
     };
-    expect(operationOf("n", null, never)).toEqual({
+    expect(createOperation("n", null, never)).toEqual({
       id: "worker-n",
       fingerprint: "-",
       nonce: "n",

@@ -5,20 +5,20 @@
  */
 
 /** How long a result is retained after the write has expired, if the caller passed an idempotency key. */
-export const CALLER_ANSWER_MS = 86_400_000;
+export const CALLER_RESULT_TTL_MS = 86_400_000;
 
 /**
  * Prefix of idempotency keys whose result is retained for only a minute. The client generates such keys for its own
  * retries, because retaining those results for a day would fill the store.
  */
-export const MINUTE_KEY = "kv-minute-";
+export const MINUTE_KEY_PREFIX = "kv-minute-";
 const MINUTE_MS = 60_000;
 
 /**
  * How long a result is retained if there is no idempotency key. This only has to cover late copies of the write, and
  * stores whose clock is slightly behind.
  */
-export const ANSWER_MARGIN_MS = 1_000;
+export const RESULT_MARGIN_MS = 1_000;
 
 /** Identifies the retries of a call. */
 export interface CallerOperation {
@@ -45,17 +45,17 @@ export interface Operation {
  * @param fingerprint computes the request's fingerprint, which must not contain spaces. Called only if another request
  * could have the same ID
  */
-export function operationOf(
+export function createOperation(
   nonce: string,
   caller: CallerOperation | null,
   fingerprint: () => string,
 ): Operation {
   if (caller === null) {
-    return { id: workerOperationId(nonce), fingerprint: "-", nonce, answerMs: ANSWER_MARGIN_MS };
+    return { id: workerOperationId(nonce), fingerprint: "-", nonce, answerMs: RESULT_MARGIN_MS };
   }
   const id = callerOperationId(caller.scope, caller.idempotencyKey);
-  const isBrief = caller.idempotencyKey.startsWith(MINUTE_KEY);
-  const answerMs = isBrief ? MINUTE_MS : CALLER_ANSWER_MS;
+  const isShortLived = caller.idempotencyKey.startsWith(MINUTE_KEY_PREFIX);
+  const answerMs = isShortLived ? MINUTE_MS : CALLER_RESULT_TTL_MS;
   return { id, fingerprint: fingerprint(), nonce, answerMs };
 }
 

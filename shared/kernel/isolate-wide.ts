@@ -33,16 +33,16 @@ export function isolateWide<Value>(key: SharedKey, create: () => Value): Value {
  */
 export function isInstanceOf(type: { readonly prototype: object }, value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  const brand = brandOf(type);
+  const brand = getOwnBrand(type);
   // Only prototypes count, so parsed JSON cannot pass for an instance.
   for (let link = Object.getPrototypeOf(value); link; link = Object.getPrototypeOf(link)) {
     if (link === type.prototype) return true;
-    if (brand !== undefined && brandOf(link.constructor) === brand) return true;
+    if (brand !== undefined && getOwnBrand(link.constructor) === brand) return true;
   }
   return false;
 }
 
-function brandOf(type: unknown): unknown {
+function getOwnBrand(type: unknown): unknown {
   return Object.getOwnPropertyDescriptor(type ?? {}, "brand")?.value;
 }
 

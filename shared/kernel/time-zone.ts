@@ -12,7 +12,7 @@ const zones = boundedCache<true>({ entriesMax: 1_000, ttlMs: DAY_MS });
 /** Caches valid names, because a policy that is chosen per request is validated on every request. */
 export function isTimeZone(name: string): boolean {
   try {
-    if (zones.get(name, 0) === undefined) offsetsOf(name);
+    if (zones.get(name, 0) === undefined) createOffsetLookup(name);
     zones.set(name, true, 0);
     return true;
   } catch (error) {
@@ -27,7 +27,7 @@ type OffsetAt = (atMs: number) => number;
 const OFFSET = /^GMT(?:([+-])(\d+):(\d+)(?::(\d+))?)?$/;
 
 /** @throws RangeError when there is no such time zone */
-export function offsetsOf(timeZone: string): OffsetAt {
+export function createOffsetLookup(timeZone: string): OffsetAt {
   const format = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
   return (atMs) => {
     const parts = format.formatToParts(atMs);

@@ -8,7 +8,7 @@
  */
 import type { Outcome, UpstreamFault } from "../kernel/errors.ts";
 
-export interface Refusal {
+export interface ClassifiedError {
   readonly fault: Extract<UpstreamFault, "refused" | "unreachable">;
   readonly outcome: Outcome;
   readonly storeCode?: string;
@@ -50,21 +50,24 @@ const TOO_MANY_ROWS = /^response is too large/;
 const MAYBE_COMMITTED = /^(?:08(?!00[14])|57P(?!03)|58|XX)/;
 
 /** Returns null if the message is not an error from Neon or Postgres. */
-export function refusalOf(message: string, sqlState: string | undefined): Refusal | null {
+export function classifyPostgresError(
+  message: string,
+  sqlState: string | undefined,
+): ClassifiedError | null {
   const [, status, body = ""] = OTHER_STATUS.exec(message) ?? [];
-  const said = status === undefined ? { message, code: sqlState } : partsOf(body);
+  const error = status === undefined ? { message, code: sqlState } : parseErrorBody(body);
   if (status === PAYMENT_REQUIRED) return notApplied(QUOTA);
-  const known = NOT_SENT.find(([start]) => start.test(said.message));
+  const known = NOT_SENT.find(([start]) => start.test(error.message));
   if (known !== undefined) return notApplied(known[1]);
-  if (TOO_MANY_ROWS.test(said.message)) {
+  if (TOO_MANY_ROWS.test(error.message)) {
     return { fault: "refused", outcome: "unknown", storeCode: "RESPONSE_SIZE" };
   }
-  if (!said.code) return null;
-  const outcome = MAYBE_COMMITTED.test(said.code) ? "unknown" : "not_applied";
-  return { fault: "refused", outcome, storeCode: said.code };
+  if (!error.code) return null;
+  const outcome = MAYBE_COMMITTED.test(error.code) ? "unknown" : "not_applied";
+  return { fault: "refused", outcome, storeCode: error.code };
 }
 
-function notApplied(storeCode: string | undefined): Refusal {
+function notApplied(storeCode: string | undefined): ClassifiedError {
   const outcome = "not_applied";
   return storeCode === undefined
     ? { fault: "unreachable", outcome }
@@ -74,7 +77,10 @@ function notApplied(storeCode: string | undefined): Refusal {
 /**
  * The body is JSON if it comes from the proxy, but may be any text if it comes from a gateway in front of the proxy.
  */
-function partsOf(body: string): { readonly message: string; readonly code: string | undefined } {
+function parseErrorBody(body: string): {
+  readonly message: string;
+  readonly code: string | undefined;
+} {
   try {
     const parsed: unknown = JSON.parse(body);
     const { message, code } = Object(parsed) as Readonly<Record<string, unknown>>;

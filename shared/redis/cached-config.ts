@@ -50,7 +50,7 @@ export interface CachedConfig<Config> {
   readonly guess?: (() => Config) | undefined;
 }
 
-export interface ConfigAccess {
+export interface ConfigContext {
   readonly redis: RedisPort;
   readonly attempts: Attempts;
 }
@@ -62,26 +62,26 @@ export interface ConfigAccess {
  * keeps changing
  */
 export async function withConfig<Config, Reply extends { readonly kind: string }>(
-  access: ConfigAccess,
+  context: ConfigContext,
   cached: CachedConfig<Config>,
   options: RedisCallOptions,
   send: (config: Config) => Promise<Reply | Stale | Again>,
 ): Promise<Reply | null> {
   let config: Config | null =
-    cached.cache.get(cached.key, access.attempts.clock()) ??
+    cached.cache.get(cached.key, context.attempts.clock()) ??
     cached.guess?.() ??
-    (await readConfig(access, cached, options));
+    (await readConfig(context, cached, options));
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     if (config === null) return null;
     const reply = await send(config);
     if (isAgain(reply)) continue;
     if (!isStale(reply)) return reply;
-    config = await decodedRead(async () => rememberConfig(access, cached, reply.text));
+    config = await decodedRead(async () => rememberConfig(context, cached, reply.text));
   }
-  throw neverAgreed();
+  throw unstableConfigError();
 }
 
-export function neverAgreed(): UpstreamError {
+export function unstableConfigError(): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
 }
 
@@ -95,13 +95,13 @@ function isAgain(reply: { readonly kind: string }): reply is Again {
 
 /** Reads the configuration from the store, bypassing the cache, and then caches it. Costs one round trip. */
 export async function readConfig<Config>(
-  access: ConfigAccess,
+  context: ConfigContext,
   cached: CachedConfig<Config>,
   options: RedisCallOptions,
 ): Promise<Config | null> {
   return await decodedRead(async () => {
-    const reply = await access.redis.command(cached.command, options);
-    return rememberConfig(access, cached, nullable(reply, text));
+    const reply = await context.redis.command(cached.command, options);
+    return rememberConfig(context, cached, nullable(reply, text));
   });
 }
 
@@ -111,7 +111,7 @@ export async function readConfig<Config>(
  * @throws MalformedReply if this version cannot parse it
  */
 export function rememberConfig<Config>(
-  { attempts }: Pick<ConfigAccess, "attempts">,
+  { attempts }: Pick<ConfigContext, "attempts">,
   { cache, key, parse }: CachedConfig<Config>,
   stored: string | null,
 ): Config | null {

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { refusalOf } from "./classify-error.ts";
+import { classifyRedisError } from "./classify-error.ts";
 
 const SCRIPT = " script: e1391e42d1b1f1bfb9ba0d9c0c0d6ddc0e0e0a11, on @user_script:12.";
 
@@ -17,15 +17,15 @@ describe("an error of the store", () => {
       "ERR DB capacity quota exceeded. Threshold: 268435456 bytes, Usage: 268447091 bytes.": "OOM",
     };
     for (const [error, storeCode] of Object.entries(codes)) {
-      expect(refusalOf(error)).toEqual({ storeCode, outcome: "not_applied" });
+      expect(classifyRedisError(error)).toEqual({ storeCode, outcome: "not_applied" });
     }
   });
 
   it("that stopped a script may have come after a first change", ({ expect }) => {
-    const full = refusalOf(`ERR DB capacity quota exceeded.${SCRIPT}`);
+    const full = classifyRedisError(`ERR DB capacity quota exceeded.${SCRIPT}`);
     expect(full).toEqual({ storeCode: "OOM", outcome: "unknown" });
     for (const error of ["ERR max single record size exceeded", "ERR value is not an integer"]) {
-      expect(refusalOf(error + SCRIPT)).toEqual({ storeCode: "ERR", outcome: "unknown" });
+      expect(classifyRedisError(error + SCRIPT)).toEqual({ storeCode: "ERR", outcome: "unknown" });
     }
   });
 
@@ -42,18 +42,21 @@ describe("an error of the store", () => {
       "attempt to compare nil with string": "ERR",
     };
     for (const [error, storeCode] of Object.entries(codes)) {
-      const refusal = refusalOf(`ERR Error running script: @user_script:2: ${error}${trace}`);
+      const refusal = classifyRedisError(
+        `ERR Error running script: @user_script:2: ${error}${trace}`,
+      );
       expect(refusal, error).toEqual({ storeCode, outcome: "unknown" });
     }
   });
 
   it("that says that the store cannot work now has changed nothing", ({ expect }) => {
     for (const storeCode of ["LOADING", "BUSY", "MASTERDOWN", "READONLY", "OOM"]) {
-      expect(refusalOf(`${storeCode} why`)).toEqual({ storeCode, outcome: "not_applied" });
+      expect(classifyRedisError(`${storeCode} why`)).toEqual({ storeCode, outcome: "not_applied" });
     }
   });
 
   it("is none of Redis when it has no code", ({ expect }) => {
-    for (const error of ["Too many requests", "undefined", ""]) expect(refusalOf(error)).toBeNull();
+    for (const error of ["Too many requests", "undefined", ""])
+      expect(classifyRedisError(error)).toBeNull();
   });
 });

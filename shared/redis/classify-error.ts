@@ -4,7 +4,7 @@
  */
 import type { Outcome, UpstreamError } from "../kernel/errors.ts";
 
-export interface Refusal {
+export interface ClassifiedError {
   readonly storeCode: string;
   readonly outcome: Outcome;
 }
@@ -13,7 +13,7 @@ export interface Refusal {
  * Codes with which Redis rejects a command before executing anything (redis.io, "Error replies"). Any other error may
  * come from the middle of a script or from a gateway in front of Redis, so its outcome is unknown.
  */
-const REFUSED_BEFORE_EXECUTION = new Set([
+const REJECTED_BEFORE_EXECUTION = new Set([
   "NOSCRIPT",
   "OOM",
   "LOADING",
@@ -68,12 +68,12 @@ const STOPPED_SCRIPT = / script: \S+, on @\w+:\d+\.$/;
 const STOPPED_UPSTASH_SCRIPT = /^ERR Error running script: (?:@\w+:\d+: )*/;
 
 /** Returns null if the text is not a Redis error. */
-export function refusalOf(error: string): Refusal | null {
+export function classifyRedisError(error: string): ClassifiedError | null {
   const inner = error.replace(STOPPED_UPSTASH_SCRIPT, "");
   if (inner !== error) {
     // The outcome is unknown for any code: Upstash checks each command of a script separately, so earlier commands may
     // have taken effect.
-    return { storeCode: refusalOf(inner)?.storeCode ?? "ERR", outcome: "unknown" };
+    return { storeCode: classifyRedisError(inner)?.storeCode ?? "ERR", outcome: "unknown" };
   }
   // The other form of Upstash's 401 (Upstash docs, "REST API").
   if (/^Unauthorized\b/.test(error)) return { storeCode: "WRONGPASS", outcome: "not_applied" };
@@ -85,6 +85,6 @@ export function refusalOf(error: string): Refusal | null {
   }
   return {
     storeCode: code,
-    outcome: REFUSED_BEFORE_EXECUTION.has(code) ? "not_applied" : "unknown",
+    outcome: REJECTED_BEFORE_EXECUTION.has(code) ? "not_applied" : "unknown",
   };
 }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { type KeySpace, keyOf, storeKey, tenantKey } from "./keys.ts";
+import { type KeySpace, storeKey, stripTenant, tenantKey } from "./keys.ts";
 
 const SPACE: KeySpace = { instance: "main", pattern: "leaderboard", node: null, tenant: "acme" };
 
@@ -69,7 +69,7 @@ describe("a store key", () => {
 describe("a tenant's key", () => {
   it("ends the store key of its record, encoded in the same way", ({ expect }) => {
     expect(tenantKey("a:b", "ü")).toBe("a%3Ab:%C3%BC");
-    expect(keyOf("a%3Ab:%C3%BC")).toBe("ü");
+    expect(stripTenant("a%3Ab:%C3%BC")).toBe("ü");
     fc.assert(
       fc.property(component, component, (tenant, key) => {
         expect(storeKey({ ...SPACE, tenant }, key)).toBe(

@@ -28,7 +28,7 @@ export function tenantKey(tenant: string, key: string): string {
 }
 
 /** Extracts the key from the result of `tenantKey`. */
-export function keyOf(name: string): string {
+export function stripTenant(name: string): string {
   return decodeURIComponent(name.slice(name.indexOf(":") + 1));
 }
 

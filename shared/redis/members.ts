@@ -18,7 +18,7 @@ const runMembers = defineScript<[set: string], [from: string, most: number], rea
  * Reads a page of a sorted set that serves as an index, in which all scores are equal. The read goes to the primary,
  * because a replica may lack acknowledged writes. A page with fewer than `limit` members is the last.
  */
-export function membersOf(
+export function listMembers(
   redis: RedisPort,
   set: string,
   { after, limit }: MembersPage,

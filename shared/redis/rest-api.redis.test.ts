@@ -3,7 +3,7 @@ import { Redis } from "@upstash/redis/cloudflare";
 import { afterEach, describe, it, vi } from "vitest";
 import { useTestStores } from "../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../kernel/errors.ts";
-import { refusalOf } from "./classify-error.ts";
+import { classifyRedisError } from "./classify-error.ts";
 import { restApi } from "./rest-api.ts";
 
 const KEY = `rest-api-${crypto.randomUUID()}`;
@@ -30,7 +30,7 @@ function connect(token = stores.token) {
   return { sdk, ours };
 }
 
-const codeOf = (message: string) => refusalOf(message)?.storeCode;
+const codeOf = (message: string) => classifyRedisError(message)?.storeCode;
 
 describe("the adapter and the SDK's public API", () => {
   it("send the same requests, apart from the encoding", async ({ expect }) => {

@@ -5,23 +5,23 @@
  */
 import type { RedisArgument } from "./port.ts";
 
-const setOf = (names: string): ReadonlySet<string> => new Set(names.split(" "));
+const commandSet = (names: string): ReadonlySet<string> => new Set(names.split(" "));
 
 /** Commands that only the primary accepts. */
-const WRITES = setOf(
+const WRITES = commandSet(
   "DEL EVAL FLUSHALL GETEX HDEL HINCRBY HSET INCR LPUSH MSET PERSIST PEXPIRE PEXPIREAT RENAME RPUSH SADD SET SREM UNLINK XADD ZADD ZREM",
 );
 
 /** Commands that read no key, so any server can handle them. */
-const KEYLESS = setOf("ECHO INFO PING REPLICAOF TIME WAIT");
+const KEYLESS = commandSet("ECHO INFO PING REPLICAOF TIME WAIT");
 
 /** Reads whose first argument is their only key. */
-const READS_OF_ONE_KEY = setOf(
+const READS_OF_ONE_KEY = commandSet(
   "GET HEXISTS HGET HGETALL HKEYS HLEN HMGET HVALS LRANGE PEXPIRETIME PTTL SMEMBERS TYPE XLEN XRANGE ZCARD ZRANGE ZSCORE",
 );
 
 /** Reads whose arguments are all keys. */
-const READS_OF_KEYS = setOf("EXISTS MGET");
+const READS_OF_KEYS = commandSet("EXISTS MGET");
 
 type Args = readonly [string, ...RedisArgument[]];
 

@@ -4,7 +4,7 @@ import type { BatchOperation } from "../../../durable-objects/bloom-sstable/writ
 import { assert } from "../../../shared/kernel/assert.ts";
 import { fromBase64 } from "../../../shared/kernel/encoding/base64.ts";
 import { HASH_BYTES } from "../../../shared/kernel/encoding/short-hash.ts";
-import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
+import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import { neverApplied, refuseKey } from "../../http/key-value/problems.ts";
@@ -37,7 +37,7 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
   const body = idempotencyKey === undefined ? "" : await fingerprint(sent);
   const condition = hasConditions ? body : "";
   const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
-  const isBrief = idempotencyKey?.startsWith(MINUTE_KEY) ?? false;
+  const isBrief = idempotencyKey?.startsWith(MINUTE_KEY_PREFIX) ?? false;
   const fence = fenceOf(call);
   const operations = asked.map((one): BatchOperation => {
     return fence === null ? one : { ...one, condition: { kind: "none", ...one.condition, fence } };

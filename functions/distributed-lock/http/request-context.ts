@@ -1,5 +1,5 @@
 import { storeNodes } from "../../../shared/config/databases.ts";
-import { lockStoreOf } from "../../../shared/config/lock-store.ts";
+import { resolveLockStore } from "../../../shared/config/lock-store.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import type { StoreTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { after } from "../../../shared/kernel/time.ts";
@@ -62,7 +62,7 @@ function votersOf(deps: Deps): readonly string[] {
   const { faults } = deps.config;
   // INSTANCE is in the name of the object. With the default in its place, a held lock would look free.
   if (faults.instance !== null) throw new NotConfigured(faults.instance);
-  const store = lockStoreOf(deps.config);
+  const store = resolveLockStore(deps.config);
   if (store.kind === "malformed") throw new NotConfigured(store);
   const nodes = store.kind === "objects" ? [] : storeNodes(deps.config);
   if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");

@@ -3,7 +3,7 @@
  * Makes the OpenAPI 3.1 document of an app from the declarations that its endpoints check.
  */
 import type { RouterRoute } from "hono/types";
-import { ENOUGH_FOR_ONE_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
+import { SINGLE_TENANT_EQUIVALENTS } from "../../../shared/config/scopes-and-tenants.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { VERSION } from "../../../shared/version.ts";
 import type { EndpointSpec } from "../endpoint.ts";
@@ -111,7 +111,7 @@ function tagOf({ operation }: EndpointSpec): string {
 function securityOf({ scope, credential, guest }: EndpointSpec): Record<string, string[]>[] {
   if (credential !== undefined) return [{ [credential.scheme]: [] }];
   if (scope === null) return [];
-  const enough = ENOUGH_FOR_ONE_TENANT.get(scope);
+  const enough = SINGLE_TENANT_EQUIVALENTS.get(scope);
   return [
     ...(enough === undefined ? [] : [{ apiKey: [enough] }]),
     { apiKey: [scope] },

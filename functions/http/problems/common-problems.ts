@@ -3,9 +3,9 @@
  * Error responses that any endpoint can return. Pattern-specific ones are in each pattern's `http/problems.ts`.
  */
 import {
-  ENOUGH_FOR_ONE_TENANT,
   isKeyScope,
   type Scope,
+  SINGLE_TENANT_EQUIVALENTS,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -105,7 +105,7 @@ export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">
     ? "To grant it, return it in the scopes from the `caller` option of the app that mounts these routes."
     : "Add it to your key's entry in API_KEYS, or use another key.";
   const needed = isMounted ? "the scope" : "an API key with the scope";
-  const enough = ENOUGH_FOR_ONE_TENANT.get(scope);
+  const enough = SINGLE_TENANT_EQUIVALENTS.get(scope);
   const why =
     enough &&
     `The call affects all tenants, so "${enough}" is enough only while there is a single tenant. `;

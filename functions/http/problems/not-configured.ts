@@ -1,4 +1,4 @@
-import { classOf } from "../../../shared/config/exported-objects.ts";
+import { toClassName } from "../../../shared/config/exported-objects.ts";
 import type { SettingFault } from "../../../shared/config/read-binding.ts";
 import { BrandedError } from "../../../shared/kernel/isolate-wide.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
@@ -66,7 +66,7 @@ function withRemedy({ kind, name, sentence }: SettingFault): string {
 
 /** The message for a Durable Object class that the Worker does not have. */
 export function notBoundMessage(binding: string): string {
-  const object = classOf(binding);
+  const object = toClassName(binding);
   return `${binding} is not bound. Export ${object} from the Worker, and add to wrangler.toml (compatibility_date 2025-11-17 or later):
 [exports.${object}]
 type = "durable-object"

@@ -1,4 +1,4 @@
-import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
+import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { NAME_CHARACTERS } from "../../../shared/kernel/name-rule.ts";
 
 /** A request header with a meaning: how it is written, and what to say when it is not. */
@@ -19,7 +19,7 @@ export const IDEMPOTENCY_KEY: RequestHeader = {
   name: "Idempotency-Key",
   pattern: /^[\x21-\x7e]{1,128}$/,
   rule: "must be 1 to 128 visible ASCII characters, given once",
-  description: `Makes the call safe to retry: retries with the same key are applied once and get the first response. A key is scoped to one tenant, method and path. Where keys are retained for a day, one that starts with \`${MINUTE_KEY}\` is retained for a minute: use it if only your program's own retries need it.`,
+  description: `Makes the call safe to retry: retries with the same key are applied once and get the first response. A key is scoped to one tenant, method and path. Where keys are retained for a day, one that starts with \`${MINUTE_KEY_PREFIX}\` is retained for a minute: use it if only your program's own retries need it.`,
 };
 
 export const DEADLINE: RequestHeader = {

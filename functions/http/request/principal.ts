@@ -4,11 +4,11 @@
  */
 import type { Context } from "hono";
 import {
+  expandScopes,
   MAIN_TENANT,
   SCOPES,
   SCOPES_DEFAULT,
   type Scope,
-  withIncluded,
 } from "../../../shared/config/scopes-and-tenants.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import type { Authentication, Principal } from "./auth.ts";
@@ -59,5 +59,5 @@ export function principalOf(caller: Caller): Principal {
       `the scopes must be a list of ${SCOPES.join(", ")}, not ${JSON.stringify(scopes)}`,
     );
   }
-  return { keyId: tenant, tenant, scopes: withIncluded(scopes, { isOnlyTenant }) };
+  return { keyId: tenant, tenant, scopes: expandScopes(scopes, { isOnlyTenant }) };
 }

@@ -3,7 +3,7 @@
  * The script that submits scores, with its types: what goes where in KEYS and ARGV.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
+import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
@@ -70,7 +70,7 @@ export async function sendSubmit(
       board.text,
       expiresAtMs,
       expiresAtMs + operation.answerMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
       spanOf(day, board.timeZone),

@@ -4,7 +4,7 @@
  * score as it is. Entries that are there already keep their places, so a repeat changes nothing.
  */
 import { attemptWrite, type Expired } from "../../../shared/kernel/attempts.ts";
-import { operationOf } from "../../../shared/kernel/idempotency.ts";
+import { createOperation } from "../../../shared/kernel/idempotency.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
 import type { Board } from "../board-config.ts";
 import { type LeaderboardAccess, type NoSuchBoard, withBoard } from "../context.ts";
@@ -54,7 +54,7 @@ export async function restoreScores(
 ): Promise<Restored> {
   const keys = boardKeys(access.space, name);
   const caller = requestId === undefined ? null : { idempotencyKey: requestId, scope: "restore" };
-  const operation = operationOf(access.newId(), caller, () => fingerprint(submissions));
+  const operation = createOperation(access.newId(), caller, () => fingerprint(submissions));
   let dayOfStore: number | null = null;
   const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
     withBoard<Exclude<Restored, NoSuchBoard> | Expired>(

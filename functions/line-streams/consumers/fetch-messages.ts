@@ -4,7 +4,7 @@
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
-import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
@@ -237,7 +237,7 @@ export class MessageFetcher {
       try {
         return await request(access);
       } catch (error) {
-        if (!isBeyondPlan(error) || attempt === ALARMS_MAX) throw error;
+        if (!isUpstreamSubrequestLimit(error) || attempt === ALARMS_MAX) throw error;
       } finally {
         this.budget.spend(access.sent());
       }

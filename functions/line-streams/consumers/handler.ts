@@ -9,7 +9,7 @@
 import { failureOf } from "../../../shared/client/consumer/failure.ts";
 import { type Message, retryDelayMs } from "../../../shared/client/consumer/poll-loop.ts";
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
-import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import type { Settlement } from "../acknowledge.ts";
@@ -130,7 +130,7 @@ export class Handler {
         await source.settleOnce(message, nack);
         return this.#reportThrown(error, message);
       } catch (failure) {
-        if (!isBeyondPlan(failure)) {
+        if (!isUpstreamSubrequestLimit(failure)) {
           this.#reportThrown(error, message);
           throw failure;
         }

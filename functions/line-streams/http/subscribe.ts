@@ -13,7 +13,7 @@
  *    reconnects with the id of its last event.
  */
 
-import { isBeyondPlan } from "../../../shared/kernel/errors.ts";
+import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
@@ -162,7 +162,7 @@ async function consumeWithinPlan(...options: Parameters<typeof consume>): Promis
   try {
     return await consume(...options);
   } catch (error) {
-    if (isBeyondPlan(error)) return null;
+    if (isUpstreamSubrequestLimit(error)) return null;
     throw error;
   }
 }

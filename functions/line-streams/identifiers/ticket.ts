@@ -11,7 +11,7 @@
  * store, and fits no other subscription.
  */
 import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
-import { isSame, mac, secretOf } from "../../../shared/config/signatures.ts";
+import { findSecret, isTimingSafeEqual, mac } from "../../../shared/config/signatures.ts";
 import { fromBase64Url, toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
 import type { GroupName } from "../context.ts";
 import type { Group } from "../group-config.ts";
@@ -51,11 +51,11 @@ export function openTicket(
 ): Ticket | null {
   const [, version, revision, issuedAt, kid = "", expiresAt, name = "", seal = "", tenant = ""] =
     TICKET.exec(text) ?? [];
-  const secret = secretOf(secrets, kid);
+  const secret = findSecret(secrets, kid);
   if (secret === null) return null;
   const head = [version, kid, expiresAt, name].join(".");
   const bytes = fromBase64Url(name);
-  if (bytes === null || !isSame(sealOf(head, tenant, scope, secret), seal)) return null;
+  if (bytes === null || !isTimingSafeEqual(sealOf(head, tenant, scope, secret), seal)) return null;
   const consumer = new TextDecoder().decode(bytes);
   const issued = revision === undefined ? null : { revision, atMs: Number(issuedAt) };
   return { tenant, consumer, expiresAtMs: Number(expiresAt), issued };

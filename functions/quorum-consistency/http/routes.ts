@@ -3,7 +3,7 @@
  * The HTTP routes of the pattern. A route parses, makes one call and chooses a status.
  */
 import type { Operation } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
-import { MINUTE_KEY } from "../../../shared/kernel/idempotency.ts";
+import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import {
   type ReadRecord,
@@ -58,7 +58,7 @@ const keyRoutes = watchedKeyRoutes(
     },
     async write(call, { key, ...asked }) {
       const name = nameIn(call, key);
-      const isBrief = call.header("Idempotency-Key")?.startsWith(MINUTE_KEY) ?? false;
+      const isBrief = call.header("Idempotency-Key")?.startsWith(MINUTE_KEY_PREFIX) ?? false;
       const send = () => write(quorumOf(call), name, { ...asked, isBrief });
       const agreed = await inTurn(call.deps, name, send);
       tell(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });

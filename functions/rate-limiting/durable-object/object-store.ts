@@ -66,12 +66,12 @@ const MOVED_TO_REDIS =
 export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
   if (choice.kind === "malformed") throw new NotConfigured(choice);
   if (choice.kind === "redis") {
-    if (!choice.isSaid && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS);
+    if (!choice.isExplicit && objects(LIMIT_COUNTER) !== null) warnOnce(MOVED_TO_REDIS);
     return false;
   }
   if (objects(LIMIT_COUNTER) !== null) return true;
   const unbound = notBound(LIMIT_COUNTER);
-  if (choice.isSaid) throw unbound;
+  if (choice.isExplicit) throw unbound;
   throw new NotConfigured(
     unsetFault("UPSTASH_REDIS_REST_URL"),
     `Or count without Redis: ${unbound.message}`,

@@ -6,7 +6,7 @@
  * Workers know different rules of a time zone.
  */
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
-import { offsetsOf, startOfDay } from "../../../shared/kernel/time-zone.ts";
+import { createOffsetLookup, startOfDay } from "../../../shared/kernel/time-zone.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
@@ -61,7 +61,7 @@ export function knownPeriods(period: Period, timeZone: string, nowMs: number): P
 
 /** The periods around an instant. @throws RangeError when there is no such time zone */
 export function periodsAround(period: Period, timeZone: string, nowMs: number): Periods {
-  const offsetAt = offsetsOf(timeZone);
+  const offsetAt = createOffsetLookup(timeZone);
   const numbers = NUMBERS[period];
   const first = numbers.of(Math.floor((nowMs + offsetAt(nowMs)) / DAY_MS)) - 1;
   const startsMs = Array.from({ length: STARTS }, (_, i) =>

@@ -7,7 +7,7 @@ import { Redis } from "@upstash/redis/cloudflare";
 import { readMainRedis } from "../../../shared/config/main-redis.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { isSubrequestLimit, SUBREQUESTS, UpstreamError } from "../../../shared/kernel/errors.ts";
-import { refusalOf } from "../../../shared/redis/classify-error.ts";
+import { classifyRedisError } from "../../../shared/redis/classify-error.ts";
 import { SDK_OPTIONS } from "../../../shared/redis/rest-api.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { logged } from "../../runtime/middleware-redis.ts";
@@ -71,7 +71,7 @@ export function failureOf(error: unknown): UpstreamError {
   if (error instanceof UpstreamError) return error;
   const rejection = isSubrequestLimit(error)
     ? ({ storeCode: SUBREQUESTS, outcome: "not_applied" } as const)
-    : refusalOf(redisMessageOf(error));
+    : classifyRedisError(redisMessageOf(error));
   return rejection === null
     ? new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "unknown" })
     : new UpstreamError({ dependency: "redis", fault: "refused", ...rejection });

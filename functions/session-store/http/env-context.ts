@@ -1,8 +1,8 @@
 import type { Context } from "hono";
 import {
-  given,
   jsonSetting,
-  required,
+  requiredFault,
+  valueOrNull,
   type WorkerEnv,
 } from "../../../shared/config/read-binding.ts";
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-secrets.ts";
@@ -63,8 +63,8 @@ function secretsOf(env: WorkerEnv): Secrets {
   const read = known.get(env);
   if (read !== undefined) return read;
   const setting = jsonSetting({ ...env }, "SESSION_SECRETS", SESSION_SECRETS);
-  const secrets = given(setting);
-  if (secrets === null) throw logged(new NotConfigured(required(setting) ?? ""));
+  const secrets = valueOrNull(setting);
+  if (secrets === null) throw logged(new NotConfigured(requiredFault(setting) ?? ""));
   known.set(env, secrets);
   return secrets;
 }

@@ -1,4 +1,4 @@
-import { isOrigin, originsIn } from "../../../shared/config/origins.ts";
+import { isOrigin, parseOrigins } from "../../../shared/config/origins.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { partNames } from "../../../shared/config/split-variables.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
@@ -14,7 +14,7 @@ export function envOrigins(env: WorkerEnv): readonly string[] {
 
 function read(env: WorkerEnv): readonly string[] {
   const parts = partNames("SESSION_ORIGINS").map((name): unknown => Reflect.get(env, name) ?? "");
-  const origins = originsIn(parts.join(" "));
+  const origins = parseOrigins(parts.join(" "));
   if (parts.every((part) => typeof part === "string") && origins.every(isOrigin)) return origins;
   warnOnce(
     "SESSION_ORIGINS is ignored: it must be a string of origins like https://host, without *.",

@@ -5,7 +5,7 @@
  */
 import type { Context } from "hono";
 import { readCookieDomain } from "../../../shared/config/cookie-domain.ts";
-import { allowsLanHttp, originsIn } from "../../../shared/config/origins.ts";
+import { allowsLanHttp, parseOrigins } from "../../../shared/config/origins.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/writable-headers.ts";
@@ -50,7 +50,7 @@ type Origins = readonly string[] | string;
  */
 export function isFromPageOf(c: Context, origins: Origins = envOrigins(c.env ?? {})): boolean {
   const { method, url } = c.req;
-  const listed = [origins].flat().flatMap((origin) => originsIn(origin ?? ""));
+  const listed = [origins].flat().flatMap((origin) => parseOrigins(origin ?? ""));
   return isTrusted({ method, url, header: (name) => c.req.header(name) }, listed);
 }
 

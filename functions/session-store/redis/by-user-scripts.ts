@@ -4,7 +4,7 @@
  */
 
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
@@ -99,7 +99,7 @@ export function sendEndAllOfUser(
   return runEndAll(
     evenIfFull(redis),
     [operationKey, userKey],
-    [expiresAtMs, expiresAtMs + ANSWER_MARGIN_MS],
+    [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
     {
       timeoutMs,
     },

@@ -1,5 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
+import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { Fields } from "../changes.ts";
@@ -78,7 +78,7 @@ export function sendCreation(
     [
       expiresAtMs,
       expiresAtMs + operation.answerMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
       kid,

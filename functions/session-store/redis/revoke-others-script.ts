@@ -1,5 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -46,7 +46,7 @@ export function sendEndOthers(
       cookie.publicId,
       tokenHash(freshToken),
       expiresAtMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
     ],
     { timeoutMs },
   );

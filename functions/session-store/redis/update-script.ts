@@ -1,5 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
-import { ANSWER_MARGIN_MS, type Operation } from "../../../shared/kernel/idempotency.ts";
+import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
 import {
   expired,
   integer,
@@ -63,7 +63,7 @@ export function sendUpdate(
       tokenHash(cookie.token),
       expiresAtMs,
       expiresAtMs + operation.answerMs,
-      expiresAtMs + ANSWER_MARGIN_MS,
+      expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
       version ?? "",

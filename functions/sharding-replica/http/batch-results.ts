@@ -3,7 +3,7 @@
  * The items of a reply to `mget`, `mset` or a list. Each tells the result of its own key only.
  */
 import type * as z from "zod";
-import { keyOf } from "../../../shared/redis/keys.ts";
+import { stripTenant } from "../../../shared/redis/keys.ts";
 import {
   type ListReply,
   type ReadItem,
@@ -31,7 +31,7 @@ export function itemsListed(
   reads: ReadonlyMap<string, ShardReadResult>,
   hasValues: boolean,
 ): { readonly items: readonly ListItem[]; readonly next: ListPosition | null } {
-  const found = members.map(({ member }) => itemRead(keyOf(member), reads.get(member)));
+  const found = members.map(({ member }) => itemRead(stripTenant(member), reads.get(member)));
   const fitting = withinReply(found);
   const items: ListItem[] = [];
   for (const [index, { member, place }] of members.entries()) {
@@ -40,7 +40,7 @@ export function itemsListed(
     if (hasValues && fitting[index]?.status === 413) return { items, next: place };
     const { valueBase64, ...record } = read.found;
     const value = valueBase64 === null ? {} : { valueBase64 };
-    items.push({ key: keyOf(member), ...record, ...value });
+    items.push({ key: stripTenant(member), ...record, ...value });
   }
   return { items, next };
 }

@@ -4,7 +4,7 @@ import { startReplicatedShards } from "../../../local/testing/replicated-shards.
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
-import { keyOf } from "../../../shared/redis/keys.ts";
+import { stripTenant } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
 import { BEGIN, findPage, type ListPosition } from "../list.ts";
 import { writeRecords } from "../redis/records.ts";
@@ -44,7 +44,7 @@ async function listed(own: Fixture, { session, prefix, limit = 20, meanwhile }: 
     const page = await findPage(own.isolate().request(), session ?? newSession(), asked);
     if (page.kind !== "page") throw new Error(page.kind);
     if (page.members.length > limit) throw new Error("a page is too long");
-    keys.push(...page.members.map(({ member }) => keyOf(member)));
+    keys.push(...page.members.map(({ member }) => stripTenant(member)));
     place = page.next;
     await meanwhile?.(number);
   }

@@ -1,6 +1,6 @@
 /** @module Schemas for the lines of an import file. Their error messages have no final full stop. */
 import * as z from "zod";
-import { isKeptNumber } from "../../../shared/kernel/json/lossless-numbers.ts";
+import { isPreservedNumber } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 
@@ -29,7 +29,7 @@ export function sizeFault(
   let level = [value];
   for (let deep = depth; level.length > 0; deep += 1) {
     const nested = level.filter(
-      (one) => typeof one === "object" && one !== null && !isKeptNumber(one),
+      (one) => typeof one === "object" && one !== null && !isPreservedNumber(one),
     );
     if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deeply`;
     level = nested.flatMap((one) => Object.values(Object(one)));

@@ -12,7 +12,7 @@
  */
 import type { Deadline } from "../deadline.ts";
 import { type Dependency, UpstreamError } from "../errors.ts";
-import type { RequestPlaces } from "../store-calls/store-call-counter.ts";
+import type { RequestSlots } from "../store-calls/store-call-counter.ts";
 import type { StoreLink, Timeouts } from "../store-calls/store-link.ts";
 import { StoreTimer } from "../store-calls/store-timer.ts";
 import { after, type Timer } from "../time.ts";
@@ -41,7 +41,7 @@ export interface BatchedStore<Command, Reply> {
 }
 
 export interface CallScope {
-  readonly traffic: RequestPlaces;
+  readonly traffic: RequestSlots;
   readonly deadline: Deadline;
   /** The timeout for a nearby store (see `store-link.ts`). It starts when the request is sent. */
   readonly timeoutMs: number;
@@ -118,7 +118,7 @@ function dispatch<Command, Reply>(
   });
 }
 
-interface Timed<Command, Reply> extends Timeouts {
+interface TimedCall<Command, Reply> extends Timeouts {
   readonly call: Call<Command, Reply>;
 }
 
@@ -128,13 +128,13 @@ async function exchange<Command, Reply>(
   batch: readonly Call<Command, Reply>[],
 ): Promise<void> {
   const { dependency, link } = store;
-  const calls: Timed<Command, Reply>[] = [];
+  const calls: TimedCall<Command, Reply>[] = [];
   for (const call of batch) {
     const timeoutMaxMs = Math.min(
       call.scope.timeoutMaxMs ?? Number.POSITIVE_INFINITY,
       call.scope.deadline.remainingMs(),
     );
-    const timeoutMs = link.timeoutOf({ timeoutMs: call.scope.timeoutMs, timeoutMaxMs });
+    const timeoutMs = link.resolveTimeout({ timeoutMs: call.scope.timeoutMs, timeoutMaxMs });
     const { failsOpen } = call.scope;
     if (typeof timeoutMs === "number") calls.push({ call, timeoutMs, timeoutMaxMs, failsOpen });
     else call.reject(timeoutMs);
@@ -147,20 +147,20 @@ async function exchange<Command, Reply>(
     return new UpstreamError({ dependency, fault, outcome: "unknown" });
   };
   const longest = {
-    timeoutMs: Math.max(...calls.map((one) => one.timeoutMs)),
-    timeoutMaxMs: Math.max(...calls.map((one) => one.timeoutMaxMs)),
-    failsOpen: calls.some((one) => one.failsOpen),
+    timeoutMs: Math.max(...calls.map((timed) => timed.timeoutMs)),
+    timeoutMaxMs: Math.max(...calls.map((timed) => timed.timeoutMaxMs)),
+    failsOpen: calls.some((timed) => timed.failsOpen),
   };
   const deadlines = calls.map(({ call }) => call.scope.deadline);
   const timers: Timer[] = [];
-  const timeOutAfter = (ms: number, due: readonly Timed<Command, Reply>[]) => {
+  const timeOutAfter = (ms: number, due: readonly TimedCall<Command, Reply>[]) => {
     const timer = new StoreTimer({ clock: link.clock, after, deadlines });
     timers.push(timer);
     timer.start(ms, () => {
-      for (const one of due) {
-        const graceMs = link.graceMs({ ...one, timeoutMs: ms });
-        if (graceMs > 0) timeOutAfter(graceMs, [{ ...one, failsOpen: false }]);
-        else one.call.reject(failureOf(new TimedOut()));
+      for (const timed of due) {
+        const graceMs = link.graceMs({ ...timed, timeoutMs: ms });
+        if (graceMs > 0) timeOutAfter(graceMs, [{ ...timed, failsOpen: false }]);
+        else timed.call.reject(failureOf(new TimedOut()));
       }
     });
   };
@@ -184,9 +184,9 @@ async function exchange<Command, Reply>(
 
 /** Returns the calls that may time out before their request does, grouped by similar timeouts. */
 function shorterTimeouts<Command, Reply>(
-  calls: readonly Timed<Command, Reply>[],
+  calls: readonly TimedCall<Command, Reply>[],
   request: Timeouts,
-): ReadonlyMap<number, readonly Timed<Command, Reply>[]> {
+): ReadonlyMap<number, readonly TimedCall<Command, Reply>[]> {
   const ends = calls.map((call) => {
     const { timeoutMs, timeoutMaxMs, failsOpen } = call;
     // The link extends the request's timeout while it waits for a connection, up to `timeoutMaxMs`. The link's grace
@@ -195,7 +195,7 @@ function shorterTimeouts<Command, Reply>(
       timeoutMs < request.timeoutMs - TIMEOUT_SLACK_MS || (request.failsOpen && !failsOpen);
     return { call, ms: isShorter ? timeoutMs : timeoutMaxMs };
   });
-  const groups = new Map<number, Timed<Command, Reply>[]>();
+  const groups = new Map<number, TimedCall<Command, Reply>[]>();
   let groupMs = request.timeoutMaxMs;
   for (const { call, ms } of ends.sort((a, b) => b.ms - a.ms)) {
     if (ms < groupMs - TIMEOUT_SLACK_MS) {

@@ -33,19 +33,19 @@ export function mayChangeNumbers(text: string): boolean {
  */
 export function parseExactly(
   text: string,
-  isKept: (value: number) => boolean = () => true,
+  shouldPreserve: (value: number) => boolean = () => true,
 ): unknown {
   const { rawJSON } = JSON as Json;
   if (rawJSON === undefined || !mayChangeNumbers(text)) return JSON.parse(text);
   return JSON.parse(text, (_, value: unknown, at?: Source) => {
     const source = at?.source ?? "";
     const isChanged = typeof value === "number" && `${value}` !== source;
-    return isChanged && isKept(value) ? rawJSON(source) : value;
+    return isChanged && shouldPreserve(value) ? rawJSON(source) : value;
   });
 }
 
 /** Whether `value` is a number that `parseExactly` preserved as raw JSON. Its `typeof` is "object". */
-export function isKeptNumber(value: unknown): boolean {
+export function isPreservedNumber(value: unknown): boolean {
   return (JSON as Json).isRawJSON?.(value) ?? false;
 }
 

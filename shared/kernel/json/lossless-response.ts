@@ -25,9 +25,9 @@ export async function readableTwice<Reply extends JsonResponse>(response: Reply)
 }
 
 /** Parses a result's JSON body again, this time preserving its numbers. */
-export async function exactData<Data>(answer: {
+export async function exactData<Data>(result: {
   readonly data: Data;
   readonly response: JsonResponse;
 }): Promise<Data> {
-  return parseExactly(await answer.response.text()) as Data;
+  return parseExactly(await result.response.text()) as Data;
 }

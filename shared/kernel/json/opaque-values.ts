@@ -30,12 +30,16 @@ export function jsonValue<Value>(name: string, value: Value): Value {
 /** Like `JSON.stringify`, but logs a warning for each part whose content is dropped. */
 export function toJson(value: unknown, path = ""): string {
   const json = JSON.stringify(value);
-  warnOfDropped(value, json, path);
+  warnAboutDroppedContent(value, json, path);
   return json;
 }
 
 /** @param json the serialized form of `value` */
-export function warnOfDropped(value: unknown, json: string | undefined, path: string): void {
+export function warnAboutDroppedContent(
+  value: unknown,
+  json: string | undefined,
+  path: string,
+): void {
   if (!json?.includes("{}")) return;
   const steps = [path];
   const messages = new Set<string>();

@@ -26,27 +26,27 @@ export function parseJson(
   try {
     return { kind: "json", value: JSON.parse(json) };
   } catch (error) {
-    return { kind: "malformed", fault: faultOf(json, String(error), isSingleLine) };
+    return { kind: "malformed", fault: describeFault(json, String(error), isSingleLine) };
   }
 }
 
 /**
  * Matches the V8 messages that include a position. Only these are passed on, because the other messages quote the text.
  */
-const WITH_PLACE =
+const WITH_POSITION =
   /^SyntaxError: ([^"]+?)(?: in JSON)? at position (\d+)(?: \(line \d+ column \d+\))?$/;
 const ENDS_EARLY = "SyntaxError: Unexpected end of JSON input";
 
-function faultOf(text: string, message: string, isSingleLine: boolean): string {
-  const faultAt = (at: number, what: string) =>
-    `is not valid JSON at ${positionOf(text, at, isSingleLine)}: ${what}`;
+function describeFault(text: string, message: string, isSingleLine: boolean): string {
+  const faultAt = (at: number, problem: string) =>
+    `is not valid JSON at ${formatPosition(text, at, isSingleLine)}: ${problem}`;
   if (text.trim() === "") return "is empty. It must be one JSON value";
   if (message === ENDS_EARLY) return faultAt(text.length, "the input ends unexpectedly");
-  const [, said, position] = WITH_PLACE.exec(message) ?? [];
-  if (said !== undefined) {
+  const [, reason, position] = WITH_POSITION.exec(message) ?? [];
+  if (reason !== undefined) {
     const at = Number(position);
-    const isInString = /string|escape/i.test(said);
-    return faultAt(at, (isInString ? null : hintAt(text, at)) ?? lowered(said));
+    const isInString = /string|escape/i.test(reason);
+    return faultAt(at, (isInString ? null : hintAt(text, at)) ?? lowercaseFirst(reason));
   }
   let at = unexpectedTokenAt(text);
   if (at === null) return "is not valid JSON";
@@ -55,10 +55,10 @@ function faultOf(text: string, message: string, isSingleLine: boolean): string {
   return faultAt(at, hintAt(text, at) ?? unexpected(text.charAt(at)));
 }
 
-const lowered = (sentence: string) => sentence.charAt(0).toLowerCase() + sentence.slice(1);
+const lowercaseFirst = (sentence: string) => sentence.charAt(0).toLowerCase() + sentence.slice(1);
 
 /** Formats a position. Lines and columns count from 1, as in editors. */
-function positionOf(text: string, at: number, isSingleLine: boolean): string {
+function formatPosition(text: string, at: number, isSingleLine: boolean): string {
   let [line, lineStart] = [1, 0];
   for (let before = 0; before < at; before += 1) {
     const char = text[before];

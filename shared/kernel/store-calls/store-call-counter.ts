@@ -38,14 +38,14 @@ export interface StoreTraffic {
   /** Counts the round trip and duration of a shared request that is charged to another counter. */
   join(dependency: Dependency, request: Promise<unknown>): void;
   /** Adds the store calls that a Durable Object made on behalf of this request. */
-  add(asked: Pick<Spent, "trips" | "requests">): void;
+  add(usage: Pick<Spent, "trips" | "requests">): void;
   spent(): Spent;
   /** Sequential calls to Durable Objects, which `trips` leaves out. Calls that overlap count once. */
   objectTrips(): number;
 }
 
 /** The part of `StoreTraffic` that an adapter needs to send requests. */
-export type RequestPlaces = Pick<StoreTraffic, "run" | "join">;
+export type RequestSlots = Pick<StoreTraffic, "run" | "join">;
 
 export function storeTraffic(clock: Clock): StoreTraffic {
   return new Traffic(clock, STORE_CALLS_IN_FLIGHT_MAX);
@@ -55,7 +55,7 @@ export function storeTraffic(clock: Clock): StoreTraffic {
  * Limits one database to a share of `traffic`. If that database hangs, its requests queue up here and leave slots free
  * for other databases.
  */
-export function databaseShare(traffic: StoreTraffic, clock: Clock): RequestPlaces {
+export function databaseShare(traffic: StoreTraffic, clock: Clock): RequestSlots {
   const share = new Traffic(clock, DATABASE_CALLS_IN_FLIGHT_MAX);
   return {
     run: (dependency, call) => share.run(dependency, () => traffic.run(dependency, call)),
@@ -64,7 +64,7 @@ export function databaseShare(traffic: StoreTraffic, clock: Clock): RequestPlace
 }
 
 /** A period in which at least one call to a dependency is open: the number of open calls, and when the period began. */
-interface Window {
+interface BusyPeriod {
   calls: number;
   sinceMs: number;
 }
@@ -74,24 +74,24 @@ interface Window {
  */
 class Traffic implements StoreTraffic {
   readonly #clock: Clock;
-  readonly #placesMax: number;
+  readonly #slotsMax: number;
   readonly #waiting: (() => void)[] = [];
-  readonly #windows: Partial<Record<Dependency, Window>> = {};
+  readonly #busyPeriods: Partial<Record<Dependency, BusyPeriod>> = {};
   readonly #durationMs: Partial<Record<Dependency, number>> = {};
-  #placesTaken = 0;
+  #slotsTaken = 0;
   #requests = 0;
   /** Length of the longest chain of calls that has started. `#tripsEnded` is the longest chain that has finished. */
   #trips = 0;
   #tripsEnded = 0;
   #objectTrips = 0;
 
-  constructor(clock: Clock, placesMax: number) {
-    this.#placesMax = placesMax;
+  constructor(clock: Clock, slotsMax: number) {
+    this.#slotsMax = slotsMax;
     this.#clock = clock;
   }
 
   async run<Reply>(dependency: Dependency, call: () => Promise<Reply>): Promise<Reply> {
-    if (this.#placesTaken < this.#placesMax) this.#placesTaken += 1;
+    if (this.#slotsTaken < this.#slotsMax) this.#slotsTaken += 1;
     else if (this.#waiting.length < STORE_CALLS_QUEUED_MAX) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     } else throw new RangeError("too many store calls");
@@ -102,7 +102,7 @@ class Traffic implements StoreTraffic {
     } finally {
       this.#end(dependency, trip);
       const next = this.#waiting.shift();
-      if (next === undefined) this.#placesTaken -= 1;
+      if (next === undefined) this.#slotsTaken -= 1;
       else next();
     }
   }
@@ -122,10 +122,10 @@ class Traffic implements StoreTraffic {
   spent(): Spent {
     const durationMs = { ...this.#durationMs };
     // Includes open calls, because a quorum returns while the call to its slowest node is still pending.
-    for (const dependency of Object.keys(this.#windows) as Dependency[]) {
-      const window = this.#windows[dependency];
-      if (window?.calls)
-        durationMs[dependency] = (durationMs[dependency] ?? 0) + this.#clock() - window.sinceMs;
+    for (const dependency of Object.keys(this.#busyPeriods) as Dependency[]) {
+      const period = this.#busyPeriods[dependency];
+      if (period?.calls)
+        durationMs[dependency] = (durationMs[dependency] ?? 0) + this.#clock() - period.sinceMs;
     }
     return { trips: this.#trips, requests: this.#requests, durationMs };
   }
@@ -138,22 +138,22 @@ class Traffic implements StoreTraffic {
     const isStore = dependency !== "durable-object";
     const trip = isStore ? this.#tripsEnded + 1 : 0;
     this.#trips = Math.max(this.#trips, trip);
-    const window = this.#windows[dependency];
-    if (!isStore && !window?.calls) this.#objectTrips += 1;
-    if (window === undefined) this.#windows[dependency] = { calls: 1, sinceMs: this.#clock() };
+    const period = this.#busyPeriods[dependency];
+    if (!isStore && !period?.calls) this.#objectTrips += 1;
+    if (period === undefined) this.#busyPeriods[dependency] = { calls: 1, sinceMs: this.#clock() };
     else {
-      if (window.calls === 0) window.sinceMs = this.#clock();
-      window.calls += 1;
+      if (period.calls === 0) period.sinceMs = this.#clock();
+      period.calls += 1;
     }
     return trip;
   }
 
   #end(dependency: Dependency, trip: number): void {
     this.#tripsEnded = Math.max(this.#tripsEnded, trip);
-    const window = this.#windows[dependency];
-    if (window && --window.calls === 0) {
+    const period = this.#busyPeriods[dependency];
+    if (period && --period.calls === 0) {
       const beforeMs = this.#durationMs[dependency] ?? 0;
-      this.#durationMs[dependency] = beforeMs + this.#clock() - window.sinceMs;
+      this.#durationMs[dependency] = beforeMs + this.#clock() - period.sinceMs;
     }
   }
 }

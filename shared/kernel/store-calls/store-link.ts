@@ -18,7 +18,12 @@
  */
 
 import type { Deadline } from "../deadline.ts";
-import { type Dependency, isBeyondPlan, UpstreamError, type UpstreamFault } from "../errors.ts";
+import {
+  type Dependency,
+  isUpstreamSubrequestLimit,
+  UpstreamError,
+  type UpstreamFault,
+} from "../errors.ts";
 import { type After, after, type Clock } from "../time.ts";
 import { TimedOut } from "../timeout.ts";
 import { type Breaker, SILENCE_MS } from "./circuit-breaker.ts";
@@ -55,7 +60,7 @@ export interface StoreLink {
   readonly clock: Clock;
   readonly roundTrip: RoundTripTime;
   /** Returns the timeout for a request sent now, or an error if there is no time left. */
-  timeoutOf(timeouts: Timeouts): number | UpstreamError;
+  resolveTimeout(timeouts: Timeouts): number | UpstreamError;
   /**
    * Returns the extra time to wait for a call whose `timeoutMs` has just passed. With a frozen clock, computation
    * before the call may have used up the timeout unnoticed. A call that fails open therefore waits as long as it can,
@@ -83,7 +88,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   const notSent = (fault: UpstreamFault) =>
     new UpstreamError({ dependency, fault, outcome: "not_applied" });
 
-  function timeoutOf({ timeoutMs, timeoutMaxMs }: Timeouts): number | UpstreamError {
+  function resolveTimeout({ timeoutMs, timeoutMaxMs }: Timeouts): number | UpstreamError {
     if (Math.min(timeoutMs, timeoutMaxMs) < 1) return notSent("timeout");
     return Math.min(Math.max(timeoutMs, roundTrip.timeoutMs()), timeoutMaxMs);
   }
@@ -96,7 +101,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
   }
 
   function request<Reply>(call: StoreRequest<Reply>): Promise<Reply> {
-    const timeoutMs = timeoutOf(call);
+    const timeoutMs = resolveTimeout(call);
     if (typeof timeoutMs !== "number") return Promise.reject(timeoutMs);
     const sentAtMs = clock();
     if (breaker?.admits(sentAtMs) === false) return Promise.reject(notSent("circuit_open"));
@@ -122,7 +127,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
         timer.cancel();
         const failure = call.failureOf(error);
         reject(failure);
-        if (isBeyondPlan(failure)) return;
+        if (isUpstreamSubrequestLimit(failure)) return;
         if (failure.fault === "refused") onResponse();
         else if (!hasTimedOut) breaker?.failed(failure.fault, timeoutMs, clock());
       };
@@ -162,5 +167,5 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
     });
   }
 
-  return { clock, roundTrip, timeoutOf, graceMs, request };
+  return { clock, roundTrip, resolveTimeout, graceMs, request };
 }

@@ -8,7 +8,7 @@
  * confirm them.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
-import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts";
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
 import type { InRing, RangeAsk } from "./node-interface.ts";
 import { indexMember, keyOfMember, PARTITIONS, partitionOf } from "./partition.ts";
@@ -107,7 +107,7 @@ async function listNode(
     return ringError("TOO_FEW_REPLICAS", "not_applied");
   };
   const replies = await nodes.range(node, askFor(range, node, own)).catch((error: unknown) => {
-    if (isBeyondPlan(error)) throw error;
+    if (isUpstreamSubrequestLimit(error)) throw error;
     throw error instanceof UpstreamError ? fail(own[0]?.partition ?? 0, "silent") : error;
   });
   const names = replies.flatMap((reply, at) => {

@@ -4,7 +4,11 @@
  */
 
 import type { Attempts, Expired } from "../../kernel/attempts.ts";
-import { isBeyondPlan, subrequestLimitError, UpstreamError } from "../../kernel/errors.ts";
+import {
+  isUpstreamSubrequestLimit,
+  subrequestLimitError,
+  UpstreamError,
+} from "../../kernel/errors.ts";
 import { isFull } from "../../redis/even-if-full.ts";
 import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
 import type { RingNodes } from "./node-interface.ts";
@@ -56,7 +60,7 @@ export function reportUnanswered(
   { partition, node, failure }: { partition: number; node: string; failure: NodeFailure },
   error: UpstreamError,
 ): void {
-  const isUnsent = isBeyondPlan(error);
+  const isUnsent = isUpstreamSubrequestLimit(error);
   if (isUnsent && subrequestLimit !== undefined) subrequestLimit.isReached = true;
   if (isFull(error) && sizeLimit !== undefined) sizeLimit.isReached = true;
   // It has missed the write all the same.

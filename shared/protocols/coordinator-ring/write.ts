@@ -8,7 +8,7 @@
  */
 
 import { attemptWrite, type Expired, type WriteAttempt } from "../../kernel/attempts.ts";
-import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts";
 import { fullError } from "../../redis/even-if-full.ts";
 import {
   type Content,
@@ -147,7 +147,7 @@ async function order(
       { partition: write.partition, node: leader, failure: "silent" },
       error,
     );
-    if (!isBeyondPlan(error)) reportDeleted(map, write, null);
+    if (!isUpstreamSubrequestLimit(error)) reportDeleted(map, write, null);
     const { outcome } = error;
     throw unanswered(client, configuration, { storeCode: "NO_LEADER", outcome });
   }

@@ -8,7 +8,7 @@
  */
 import { assert } from "../../kernel/assert.ts";
 import type { Attempts } from "../../kernel/attempts.ts";
-import { isBeyondPlan, UpstreamError } from "../../kernel/errors.ts";
+import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts";
 import type { After, Timer } from "../../kernel/time.ts";
 import type { Voter } from "./voter.ts";
 import type { VoterHealth } from "./voter-health.ts";
@@ -136,7 +136,7 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
 
   #remember({ voter: { id }, answer, error }: Reply<Answer>, tookMs: number): boolean {
     // The request was never sent, so it says nothing about the voter.
-    if (isBeyondPlan(error)) return false;
+    if (isUpstreamSubrequestLimit(error)) return false;
     const { peers, attempts, foundEmpty, foundBack } = this.#quorum;
     const nowMs = attempts.clock();
     const hasVoted = answer !== null && hasVote(answer);

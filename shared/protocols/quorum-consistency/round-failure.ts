@@ -4,7 +4,7 @@
  */
 
 import { isFinal } from "../../kernel/attempts.ts";
-import { isBeyondPlan, type Outcome } from "../../kernel/errors.ts";
+import { isUpstreamSubrequestLimit, type Outcome } from "../../kernel/errors.ts";
 import { isFull } from "../../redis/even-if-full.ts";
 import { later, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type Reply } from "./query-voters.ts";
@@ -41,7 +41,9 @@ export class NoAgreement extends Error {
 
 /** Whether a call to one voter, or to a quorum, has failed because of the plan's subrequest limit. */
 export function isOutOfSubrequests(error: unknown): boolean {
-  return error instanceof NoAgreement ? error.reason === "subrequest_limit" : isBeyondPlan(error);
+  return error instanceof NoAgreement
+    ? error.reason === "subrequest_limit"
+    : isUpstreamSubrequestLimit(error);
 }
 
 export interface RoundFailure {
@@ -79,7 +81,7 @@ export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailu
     else if (answer.kind === "preempted") ballot = later(ballot, answer.ballot);
     else if ("epoch" in answer && answer.epoch !== undefined) epoch = later(epoch, answer.epoch);
   }
-  if (replies.some(({ error }) => isBeyondPlan(error))) {
+  if (replies.some(({ error }) => isUpstreamSubrequestLimit(error))) {
     const reason = "subrequest_limit";
     return { kind: "round-failed", reason, ballot, epoch, isSilent: true, isFinal: true };
   }

@@ -10,7 +10,7 @@
  * An accept has an expiry, which each node checks against its own clock. The proposer knows that clock from an earlier
  * response. So a write that arrives late changes nothing.
  */
-import { isBeyondPlan } from "../../kernel/errors.ts";
+import { isUpstreamSubrequestLimit } from "../../kernel/errors.ts";
 import { later } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";
 import {
@@ -182,7 +182,10 @@ export async function accept(
   });
   if (verdict.kind === "round-failed") {
     if (verdict.reason !== "subrequest_limit") return verdict;
-    return { ...verdict, isUnsent: (await all).every(({ error }) => isBeyondPlan(error)) };
+    return {
+      ...verdict,
+      isUnsent: (await all).every(({ error }) => isUpstreamSubrequestLimit(error)),
+    };
   }
   const missed = all.then((replies) =>
     replies.filter(({ answer }) => answer?.kind !== "accepted").map(({ voter }) => voter),

@@ -23,7 +23,7 @@
  *    are copied wherever the record is copied.
  */
 import type { Expired } from "../../kernel/attempts.ts";
-import { ANSWER_MARGIN_MS } from "../../kernel/idempotency.ts";
+import { RESULT_MARGIN_MS } from "../../kernel/idempotency.ts";
 import type { Fence, Op, Precondition, RecordWritten } from "./write-types.ts";
 
 export const OPS_MAX = 256;
@@ -131,7 +131,7 @@ function spareRepeats(unexpired: readonly KnownOp[], nowMs: number): ReadonlySet
 
 /** Whether only the caller of the write could still send it again. */
 export function isOver({ body, untilMs }: KnownOp, nowMs: number): boolean {
-  return body !== "" && untilMs - REPEATS_KEPT_MS + ANSWER_MARGIN_MS < nowMs;
+  return body !== "" && untilMs - REPEATS_KEPT_MS + RESULT_MARGIN_MS < nowMs;
 }
 
 export function knownOp(
@@ -144,7 +144,7 @@ export function knownOp(
 
 /** How long a write is remembered after its expiry. */
 export function keptMsOf({ body }: Op): number {
-  return body === "" ? ANSWER_MARGIN_MS : REPEATS_KEPT_MS;
+  return body === "" ? RESULT_MARGIN_MS : REPEATS_KEPT_MS;
 }
 
 function objectionTo(fence: Fence, live: readonly KnownOp[]): RecordWritten | null {

@@ -2,7 +2,7 @@
 import { build } from "esbuild";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { beforeAll, inject, it, onTestFinished } from "vitest";
-import { classOf } from "../../../../shared/config/exported-objects.ts";
+import { toClassName } from "../../../../shared/config/exported-objects.ts";
 
 const BINDINGS = [
   "LIMIT_COUNTER",
@@ -42,7 +42,7 @@ async function resultsAt(compatibilityDate: string, uses: readonly string[]) {
       RATE_LIMIT_STORE: "durable-objects",
     },
     durableObjects: Object.fromEntries(
-      BINDINGS.map((name) => [name, { className: classOf(name), useSQLite: true }]),
+      BINDINGS.map((name) => [name, { className: toClassName(name), useSQLite: true }]),
     ),
   };
   const options = { workers: [worker], port: 0, cf: false as const, logRequests: false };

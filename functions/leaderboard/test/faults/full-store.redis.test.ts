@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
-import { operationOf } from "../../../../shared/kernel/idempotency.ts";
+import { createOperation } from "../../../../shared/kernel/idempotency.ts";
 import { type BoardDefinition, definitionText, TIES } from "../../board-config.ts";
 import { createBoard, resetBoard } from "../../board-lifecycle.ts";
 import { readBoard } from "../../context.ts";
@@ -53,7 +53,7 @@ async function createFullFixture(definition: Partial<BoardDefinition>) {
       return await sendSubmit(store, fixture.keys(name), {
         ...changeOf(board, dayOf(nowMs)),
         submissions,
-        operation: operationOf(newId(), caller, () => fingerprint(submissions)),
+        operation: createOperation(newId(), caller, () => fingerprint(submissions)),
         expiresAtMs: nowMs + 60_000,
         timeoutMs: 5_000,
       });

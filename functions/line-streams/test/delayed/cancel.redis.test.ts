@@ -1,7 +1,7 @@
 import { beforeEach, describe, inject, it } from "vitest";
 import { createTap } from "../../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { callerOperationId, MINUTE_KEY } from "../../../../shared/kernel/idempotency.ts";
+import { callerOperationId, MINUTE_KEY_PREFIX } from "../../../../shared/kernel/idempotency.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 import { removeTopic } from "../../delete.ts";
 import { cancel, DELAYED_MS_MAX, produce } from "../../produce.ts";
@@ -123,10 +123,10 @@ describe("cancelling", () => {
 
   it("is possible for as long as a message waits", async ({ expect }) => {
     await send("order", { a: 1_000, b: DELAYED_MS_MAX });
-    await send(`${MINUTE_KEY}1`, { c: DELAYED_MS_MAX });
+    await send(`${MINUTE_KEY_PREFIX}1`, { c: DELAYED_MS_MAX });
     await takeBack("order");
     expect(await store("PTTL", answerOf("order"))).toBeGreaterThan(DELAYED_MS_MAX);
-    expect(await store("PTTL", answerOf(`${MINUTE_KEY}1`))).toBeLessThan(2 * MINUTE_MS);
+    expect(await store("PTTL", answerOf(`${MINUTE_KEY_PREFIX}1`))).toBeLessThan(2 * MINUTE_MS);
   });
 
   it("does not keep a key used for longer than a day", async ({ expect }) => {

@@ -3,7 +3,7 @@
  * The calls to nodes in Redis that only the coordinator makes.
  */
 import { evenIfFull } from "../../../redis/even-if-full.ts";
-import { membersOf } from "../../../redis/members.ts";
+import { listMembers } from "../../../redis/members.ts";
 import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { defineScript } from "../../../redis/script.ts";
@@ -88,7 +88,12 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
     ...admission(parts),
     async list(node, ask) {
       const { partition, epoch, minEpoch = 0 } = ask;
-      const members = await membersOf(redisOf(node), keysOf(node).index(partition), ask, options());
+      const members = await listMembers(
+        redisOf(node),
+        keysOf(node).index(partition),
+        ask,
+        options(),
+      );
       const keys = members.map(keyOfMember);
       const reply = await nodes.read(node, { partition, epoch, minEpoch, keys, isWhole: false });
       return reply.kind === "read" ? { kind: "listed", entries: listRecords(keys, reply) } : reply;
@@ -133,7 +138,7 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
     },
     async forget(node, { partition, epoch }: InPartition) {
       const keys = keysOf(node);
-      const members = await membersOf(
+      const members = await listMembers(
         redisOf(node),
         keys.index(partition),
         { after: "", limit: FORGET_MAX },

@@ -8,7 +8,7 @@
 
 import { UpstreamError } from "../../../kernel/errors.ts";
 import { evenIfFull } from "../../../redis/even-if-full.ts";
-import { membersOf } from "../../../redis/members.ts";
+import { listMembers } from "../../../redis/members.ts";
 import type { RedisPort } from "../../../redis/port.ts";
 import { integer, list, text } from "../../../redis/reply.ts";
 import { FENCES_KEPT_MS, keptLongerMs, opsText } from "../../records/write-conditions.ts";
@@ -196,7 +196,7 @@ export class RedisNode implements Node {
   }
 
   names(stripe: number, after: string, limit: number): Promise<readonly string[]> {
-    return membersOf(this.#redis, this.#keys.names(stripe), { after, limit }, this.#options);
+    return listMembers(this.#redis, this.#keys.names(stripe), { after, limit }, this.#options);
   }
 
   ballots(names: readonly string[]): Promise<readonly string[]> {
