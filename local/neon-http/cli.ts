@@ -1,7 +1,7 @@
 /**
  * @module
- * neon-http without the rest of the stack, for your own Worker: `npm run postgres`. It uses the
- * built-in Postgres, or with `--postgres postgres://…` a server of yours.
+ * Runs neon-http without the rest of the stack, for your own Worker: `npm run postgres`. It uses the built-in Postgres,
+ * or your own server with `--postgres postgres://…`.
  */
 import { join, relative, resolve } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
@@ -42,7 +42,7 @@ Finer differences from Neon:
   - Postgres runs without fsync, so a power failure can damage the data.
   - The error for a body that is not JSON has another text.`;
 
-/** Serves until Ctrl-C. Exits with a sentence on stderr when the arguments or the database are wrong. */
+/** Serves until Ctrl-C. Exits with a message on stderr if the arguments are invalid or the database is unusable. */
 export async function runNeonHttpOnly(
   argv: readonly string[],
   usage: string = withArguments(commandText("local"), "--only neon-http"),
@@ -104,7 +104,7 @@ async function serve(settings: Settings): Promise<void> {
         "Postgres stopped and could not be restarted. See postgres.log in the data folder, then run the command again.",
       );
   } finally {
-    // Postgres first: it tells its clients that it stops.
+    // Close Postgres first, so that it can notify its clients of the shutdown.
     await postgres.close();
     await http?.close();
     host?.close();

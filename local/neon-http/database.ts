@@ -1,25 +1,23 @@
 /**
  * @module
- * The interface between neon-http and a Postgres: run the statements of one HTTP request, and say how it ended.
+ * The interface between neon-http and Postgres: runs the statements of one HTTP request and reports the outcome.
  *
  * Invariants:
- *
- * 1. Every statement uses the extended protocol. Values are the text of Postgres in both directions, and two
- *    statements in one text are refused (42601).
- * 2. A request has its own session. Settings, temporary tables, prepared statements, locks and an open transaction
- *    end with it.
- * 3. A transaction has its connection alone from START TRANSACTION to COMMIT, and is applied as a whole or not at
- *    all.
- * 4. `run` does not reject, whatever the SQL, the client or a dead server do: the outcome says what is known about
- *    the effect.
+ * 1. Every statement uses the extended protocol. Values are in Postgres text format in both directions, and a query
+ *    with two statements is rejected (42601).
+ * 2. Each request has its own session. Settings, temporary tables, prepared statements, locks and any open transaction
+ *    end with the request.
+ * 3. A transaction has exclusive use of its connection from START TRANSACTION to COMMIT, and is applied atomically.
+ * 4. `run` never rejects, even on bad SQL, a disconnected client or a dead server. The outcome describes what is known
+ *    about the effect.
  */
 
-/** A value as Postgres writes it; `null` is NULL. */
+/** A value in Postgres text format; `null` is SQL NULL. */
 export type SqlText = string | null;
 
 export interface SqlStatement {
   readonly text: string;
-  /** In order: the first is `$1`. Postgres infers their types. */
+  /** The values of `$1`, `$2` and so on. Postgres infers their types. */
   readonly params: readonly SqlText[];
 }
 
@@ -30,13 +28,13 @@ export type IsolationLevel =
   | "SERIALIZABLE";
 
 export interface TransactionMode {
-  /** `null` leaves the database's default. */
+  /** `null` keeps the database's default. */
   readonly isolation: IsolationLevel | null;
   readonly isReadOnly: boolean;
   readonly isDeferrable: boolean;
 }
 
-/** What one request asks for: a statement of its own, or statements in one transaction. */
+/** The SQL of one request: a single statement, or several statements in one transaction. */
 export type SqlRequest =
   | { readonly kind: "single"; readonly statement: SqlStatement }
   | {
@@ -45,7 +43,7 @@ export type SqlRequest =
       readonly mode: TransactionMode;
     };
 
-/** A column, as RowDescription has it. `format` is always text. */
+/** A column, as described by a RowDescription message. Its `format` is always text. */
 export interface SqlField {
   readonly name: string;
   readonly dataTypeID: number;
@@ -58,7 +56,7 @@ export interface SqlField {
 export interface SqlResult {
   readonly fields: readonly SqlField[];
   readonly rows: readonly (readonly SqlText[])[];
-  /** As the server sent it: `INSERT 0 1`, `CREATE TABLE`; empty for an empty statement. */
+  /** The tag as the server sent it, such as `INSERT 0 1` or `CREATE TABLE`. Empty for an empty statement. */
   readonly commandTag: string;
 }
 
@@ -85,43 +83,46 @@ export interface PostgresError {
 
 export type SqlOutcome =
   | { readonly kind: "done"; readonly results: readonly SqlResult[] }
-  /** Postgres refused it: a transaction was rolled back, a single statement did nothing. */
+  /** Postgres rejected the request. A transaction was rolled back, and a single statement had no effect. */
   | { readonly kind: "failed"; readonly error: PostgresError }
-  /** The connection broke while it ran: what became of it is not known. */
+  /** The connection broke while the request was running, so its effect is unknown. */
   | { readonly kind: "lost"; readonly message: string }
-  /** No connection could be had: nothing ran. `error` is what the server said, if it said something. */
+  /** No connection could be opened, so nothing ran. `error` is the server's error, if it sent one. */
   | { readonly kind: "unavailable"; readonly message: string; readonly error: PostgresError | null }
-  /** Too many requests wait already, or it waited too long: nothing ran. */
+  /** The queue was full or the request waited too long, so nothing ran. */
   | { readonly kind: "busy" }
-  /** Its signal fired: a transaction did nothing; a single statement may have run. */
+  /** The request was aborted. A transaction had no effect, but a single statement may have run. */
   | { readonly kind: "cancelled" }
-  /** More than `RESPONSE_MAX_BYTES`: a transaction was rolled back, a single statement may have run. */
+  /** The result exceeded `RESPONSE_MAX_BYTES`. A transaction was rolled back, but a single statement may have run. */
   | { readonly kind: "too-large" }
-  /** The server spoke COPY: nothing of it reaches the client. */
+  /** The server switched to the COPY protocol, whose data is never passed to the client. */
   | { readonly kind: "unexpected-message" };
 
-/** What a connection string names. */
+/** The user and database in a connection string. */
 export interface DatabaseNames {
   readonly user: string;
   readonly database: string;
 }
 
 export interface SqlDatabase {
-  /** `signal` gives up on the request: it leaves the queue, or is cancelled where the server can. */
+  /** Runs a request. Aborting `signal` removes it from the queue or, if possible, cancels it on the server. */
   run(request: SqlRequest, signal?: AbortSignal): Promise<SqlOutcome>;
-  /** Lets what runs finish for a moment, then ends it. Safe to call twice. */
+  /** Gives running requests a moment to finish, then ends them. Safe to call twice. */
   close(): Promise<void>;
-  /** The same server with this user and database. Absent: it has one database, whatever a connection string says. */
+  /**
+   * Returns the same server for another user and database. If absent, there is a single database regardless of the
+   * connection string.
+   */
   named?(names: DatabaseNames): SqlDatabase;
 }
 
-/** Neon's own bound (`--sql-over-http-max-response-size-bytes`). */
+/** Neon's own limit (`--sql-over-http-max-response-size-bytes`). */
 export const RESPONSE_MAX_BYTES = 10 * 1024 * 1024;
-/** Neon sets none; here it keeps one runaway query from holding everything for ever. */
+/** Neon has no statement timeout. This one keeps a runaway query from blocking everything forever. */
 export const STATEMENT_TIMEOUT_MS = 60_000;
-/** How long a request waits for a connection: Neon's connect timeout. */
+/** How long a request waits for a connection. Matches Neon's connect timeout. */
 export const WAIT_MAX_MS = 15_000;
-/** How many requests may wait for one. */
+/** How many requests may wait for a connection. */
 export const WAITING_MAX = 1_000;
 
 export const DATABASE_CLOSED: SqlOutcome = {

@@ -1,13 +1,12 @@
 /**
  * @module
- * Neon's `/sql` endpoint over a SqlDatabase: reads one request, applies injected faults, and answers as Neon's proxy
- * does (proxy/src/serverless in neondatabase/neon).
+ * Implements Neon's `/sql` endpoint on top of a SqlDatabase: reads a request, applies injected faults, and responds
+ * like Neon's proxy (proxy/src/serverless in neondatabase/neon).
  *
  * Invariants:
- *
- * 1. Every body is JSON, and nothing that a client sends makes it throw.
- * 2. A client that goes away while its request waits or runs gives it up; one that was gone before its
- *    request was applied (a fault delayed it) does not: that is what a slow network does to a write.
+ * 1. Every response body is JSON, and no client input makes the endpoint throw.
+ * 2. If a client disconnects while its request is queued or running, the request is cancelled. If the client
+ *    disconnected earlier, while a fault was delaying the request, it still runs, like a write on a slow network.
  */
 import { randomUUID } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -24,17 +23,17 @@ import { REQUEST_MAX_BYTES, readBody } from "./wire/request-body.ts";
 
 export interface EndpointOptions {
   readonly database: SqlDatabase;
-  /** What the connection string must carry. */
+  /** The password that the connection string must contain. */
   readonly password: string;
   readonly faults?: FaultEngine | undefined;
-  /** The name under which faults aim at it. */
+  /** The name by which faults target this endpoint. */
   readonly target: string;
 }
 
 export interface EndpointCounters {
-  /** Requests that were read and allowed, whatever a fault did to them. */
+  /** Requests that were read and authorized, including those that a fault hit. */
   readonly requests: number;
-  /** Statements given to the database; those of a duplicate count again. */
+  /** Statements sent to the database. A duplicated request counts twice. */
   readonly statements: number;
 }
 
@@ -56,7 +55,7 @@ const NOT_SUPPORTED: HttpReply = {
   body: JSON.stringify("query is not supported"),
 };
 
-/** Told back on the reply to a batch. */
+/** Headers that are echoed in the response to a batch. */
 const BATCH_HEADERS = [
   "neon-batch-isolation-level",
   "neon-batch-read-only",
@@ -77,12 +76,12 @@ export class SqlEndpoint {
     this.counters = { requests: 0, statements: 0 };
   }
 
-  /** Lets go of requests that a fault holds. */
+  /** Releases the requests that faults are delaying. */
   close(): void {
     this.#closing.abort();
   }
 
-  /** Always resolves. */
+  /** Handles one HTTP request. Never rejects. */
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.setHeader("neon-request-id", randomUUID());
     const isSql = request.url?.split("?")[0] === "/sql";
@@ -116,7 +115,7 @@ export class SqlEndpoint {
     });
   }
 
-  /** The payload, or the reply that refuses it; `null` when the client has gone. */
+  /** Returns the payload, an error response, or `null` if the client has disconnected. */
   async #read(request: IncomingMessage): Promise<Payload | HttpReply | null> {
     const body = await readBody(request);
     if (body.kind === "broken") return null;
@@ -136,7 +135,7 @@ export class SqlEndpoint {
     }
   }
 
-  /** Never rejects. */
+  /** Runs the SQL and builds the response. Never rejects. */
   async #apply(
     { request: sql, shapes }: Payload,
     request: IncomingMessage,
@@ -193,8 +192,8 @@ function internalError(error: unknown): HttpReply {
 }
 
 /**
- * A message such as `40001 could not serialize access` carries a SQLSTATE; any other is an error of the
- * proxy, without one.
+ * A message that starts with a SQLSTATE, such as `40001 could not serialize access`, becomes a Postgres error. Any
+ * other becomes a proxy error, which has no code.
  */
 function injectedError(status: number, message: string): HttpReply {
   const coded = /^((?=\w*\d)[0-9A-Z]{5}) (.+)$/s.exec(message);

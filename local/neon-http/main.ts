@@ -10,11 +10,14 @@ import type { SqlDatabase } from "./database.ts";
 import { openPostgres } from "./postgres/database.ts";
 import { type NeonHttp, startNeonHttp } from "./server.ts";
 
-/** What the supervisor puts into `NEON_HTTP`. Not arguments, because every user of the machine can read those. */
+/**
+ * The JSON that the supervisor passes in `NEON_HTTP`. Command-line arguments would be visible to every user on the
+ * machine.
+ */
 export interface NeonHttpConfig {
   readonly port: number;
   readonly password: string;
-  /** The built-in one, or the connection string of the user's. */
+  /** The address of the built-in server, or the connection string of the user's own. */
   readonly server: BuiltInAddress | string;
 }
 
@@ -24,7 +27,7 @@ const { port, password, server } = JSON.parse(NEON_HTTP ?? "null") as NeonHttpCo
 const faults = new FaultEngine();
 let database: SqlDatabase | null = null;
 let http: NeonHttp | null = null;
-// Before anything listens: the supervisor sends the active faults at once.
+// Attach before listening, because the supervisor sends the active faults immediately.
 attachToSupervisor({
   faults,
   counters: () => ({ postgres: { ...http?.counters() } }),

@@ -1,8 +1,8 @@
 /**
  * @module
- * A Postgres on a loopback port, as Neon serves it: SQL over HTTP, and Postgres' own protocol over TCP and over WebSockets.
- * The unmodified `@neondatabase/serverless` and every Postgres tool are its clients; `docs/local-development.md` and the
- * help text in `cli.ts` say what differs from Neon.
+ * Serves Postgres on a loopback port the way Neon does: SQL over HTTP, and the Postgres wire protocol over TCP and
+ * WebSockets. It works with the unmodified `@neondatabase/serverless` and with any Postgres tool.
+ * `docs/local-development.md` and the help text in `cli.ts` list the differences from Neon.
  */
 import { createServer } from "node:http";
 import type { Duplex } from "node:stream";
@@ -13,15 +13,15 @@ import { openPort } from "./tcp-proxy/protocol-sniffer.ts";
 import { serveSession } from "./tcp-proxy/session.ts";
 import { acceptWebSockets } from "./tcp-proxy/web-socket.ts";
 
-/** Longer than clients keep an idle connection: they close it, and never write to one that closes. */
+/** Longer than the idle timeout of clients, so that they close first and never write to a closing connection. */
 const KEEP_ALIVE_MS = 75_000;
 
 export interface NeonHttpOptions {
-  /** 0 for any free one. */
+  /** The port to listen on; 0 picks a free one. */
   readonly port: number;
-  /** For HTTP. Stays the caller's: it is not closed here. */
+  /** Serves the HTTP requests. The caller remains responsible for closing it. */
   readonly database: SqlDatabase;
-  /** For Postgres' protocol: a new connection to the server, which asks no password. Absent: such clients are refused. */
+  /** Opens a passwordless connection to the server for a wire-protocol client. If absent, such clients are rejected. */
   readonly connect?: (() => Duplex) | undefined;
   readonly password: string;
   readonly faults?: FaultEngine;
@@ -29,16 +29,16 @@ export interface NeonHttpOptions {
 }
 
 export interface NeonHttp {
-  /** For `neonConfig.fetchEndpoint`: it ends in `/sql`. */
+  /** The URL for `neonConfig.fetchEndpoint`, ending in `/sql`. */
   readonly url: string;
   readonly port: number;
   counters(): EndpointCounters;
   resetCounters(): void;
-  /** Ends open connections at once. */
+  /** Stops listening, and closes open connections immediately. */
   close(): Promise<void>;
 }
 
-/** Rejects with a text for users when the port cannot be had. */
+/** Rejects with a user-facing error if the port is unavailable. */
 export async function startNeonHttp(options: NeonHttpOptions): Promise<NeonHttp> {
   const { database, connect = null, password, faults, target = "postgres" } = options;
   const endpoint = new SqlEndpoint({ database, password, faults, target });

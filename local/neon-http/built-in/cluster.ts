@@ -2,9 +2,9 @@
  * @module
  * Creates the data folder of the built-in Postgres with initdb.
  *
- * 1. The folder appears only when it is complete: initdb works in `<folder>.partial`, which is renamed at the end. If it is
- *    killed, the next call starts again.
- * 2. A folder that exists is never changed.
+ * 1. The folder appears only when it is complete: initdb works in `<folder>.partial`, which is renamed at the end. If
+ *    initdb is killed, the next call starts over.
+ * 2. An existing folder is never changed.
  */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -17,7 +17,7 @@ import type { ServerUser } from "./server-user.ts";
 /** initdb takes a second, and much longer on a busy machine. */
 const CREATE_TIMEOUT_MS = 120_000;
 
-/** As Neon's databases are: texts are compared by their characters' numbers, and searched in English. */
+/** Matches Neon's databases: strings sort by code point, and full-text search uses English. */
 const INITDB_OPTIONS = [
   "--username=postgres",
   "--auth=trust",
@@ -37,7 +37,7 @@ interface ClusterOptions {
   readonly stopped: AbortSignal;
 }
 
-/** `cluster`: an absolute path whose parent exists. Rejects with a text for users. */
+/** `cluster` must be an absolute path whose parent exists. Rejects with a user-facing error. */
 export async function createCluster(
   cluster: string,
   { binaries, user, stopped }: ClusterOptions,
@@ -68,13 +68,14 @@ export async function createCluster(
   await rename(partial, cluster);
 }
 
-/** What is wrong with the system, as far as it can be told from how the start of initdb failed. */
+/** Diagnoses an initdb failure for the user, as far as the error allows. */
 function whyNot(error: unknown, program: string): string {
   const { code, stderr = "" } = error as { readonly code?: unknown; readonly stderr?: string };
   if (code === "ENOENT" && program === "setpriv") {
     return "Postgres refuses to run as root, and setpriv is not installed. Run the command as a non-root user, or install util-linux.";
   }
-  // The file is there, but its loader or a library is not: another C library, such as that of Alpine.
+  // The binary exists, but its loader or a shared library does not. This happens with another C library, such as
+  // Alpine's musl.
   if (typeof code === "string" || /shared librar|Library not loaded|No such file/.test(stderr)) {
     return noBuildMessage(stderr.trim() || `initdb failed to start with ${code}`);
   }

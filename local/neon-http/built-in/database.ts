@@ -9,18 +9,18 @@ import { join } from "node:path";
 import type { DatabaseNames, SqlDatabase, SqlOutcome, SqlRequest } from "../database.ts";
 import { PostgresDatabase, type PostgresOptions } from "../postgres/database.ts";
 
-/** With more, the one that was made first is closed. */
+/** Beyond this limit, the oldest pool is closed. */
 const POOLS_MAX = 20;
 
-/** SQLSTATEs of a connection to a database, or as a user, that does not exist. */
+/** The SQLSTATEs for connecting to an unknown database, or as an unknown user. */
 const UNKNOWN_NAMES = new Set(["3D000", "28000"]);
 
-/** It is part of the name of the socket. */
+/** The port number is only used in the name of the Unix socket. */
 export const PORT = 5432;
 
 export interface BuiltInAddress {
   readonly socketFolder: string;
-  /** What requests over HTTP reach whose connection string names nothing that exists. */
+  /** The fallback for HTTP requests whose connection string names an unknown user or database. */
   readonly main: DatabaseNames;
 }
 
@@ -28,13 +28,13 @@ export type PoolOptions = Omit<PostgresOptions, "connectionString">;
 
 export interface ReachedPostgres {
   readonly database: SqlDatabase;
-  /** A connection that speaks Postgres' protocol and needs no password. */
+  /** Opens a raw connection for the Postgres wire protocol. It needs no password. */
   readonly connect: () => Socket;
-  /** For programs of this user on this machine. */
+  /** Builds a connection string that works only for the current OS user on this machine. */
   readonly connectionString: (names: DatabaseNames) => string;
 }
 
-/** Connects only when it is used, so the server may start later, or restart. */
+/** Creates a client for the built-in server. It connects lazily, so the server may start later or restart. */
 export function reachBuiltIn(
   { socketFolder, main }: BuiltInAddress,
   pools: PoolOptions = {},
@@ -48,8 +48,8 @@ export function reachBuiltIn(
 }
 
 /**
- * As `pg` reads it: the parameter `host` is the folder of the socket. Port and TLS are named, because `pg` would otherwise
- * take PGPORT and PGSSLMODE of the shell.
+ * Builds a connection string for `pg`, which reads the socket's folder from the `host` parameter. The port and TLS mode
+ * are explicit, because `pg` would otherwise take PGPORT and PGSSLMODE from the shell.
  */
 export function socketUrl(socketFolder: string, { user, database }: DatabaseNames): string {
   const url = new URL(`postgres://localhost:${PORT}?sslmode=disable`);
@@ -98,7 +98,7 @@ class BuiltInDatabase implements SqlDatabase {
     await Promise.all([this.#main, ...this.#others.values()].map((one) => one.close()));
   }
 
-  /** It has no settings of the machine: the server is ours. */
+  /** The built-in server has no machine-specific settings to override, hence the empty list. */
   #open(names: DatabaseNames): SqlDatabase {
     const connectionString = this.#options.connectionString(names);
     return new PostgresDatabase({ ...this.#options, connectionString }, []);

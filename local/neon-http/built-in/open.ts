@@ -1,4 +1,7 @@
-/** @module The built-in Postgres without a stack, for neon-http alone and for tests: this process is its supervisor. */
+/**
+ * @module
+ * Runs the built-in Postgres without a stack, for standalone neon-http and for tests. This process supervises it.
+ */
 import { lockFolder } from "../../supervisor/processes/folder-lock.ts";
 import { ManagedProcess } from "../../supervisor/processes/managed-process.ts";
 import { type PoolOptions, type ReachedPostgres, reachBuiltIn } from "./database.ts";
@@ -7,13 +10,16 @@ import { builtInServer, type ServerOptions } from "./server.ts";
 export interface BuiltInPostgresOptions extends ServerOptions, PoolOptions {}
 
 export interface BuiltInPostgres extends ReachedPostgres {
-  /** Lets requests that run finish for a moment, then ends everything. Safe to call twice. */
+  /** Gives running requests a moment to finish, then stops the server. Safe to call twice. */
   close(): Promise<void>;
-  /** Resolves when Postgres has died, and did not start again. */
+  /** Resolves if Postgres dies and cannot be restarted. */
   readonly lost: Promise<void>;
 }
 
-/** Makes the database where there is none. Rejects with a text for users when the folder cannot be used, or Postgres does not run here. */
+/**
+ * Starts Postgres, creating the database if necessary. Rejects with a user-facing error if the folder is unusable or
+ * Postgres does not run on this system.
+ */
 export async function openBuiltIn(options: BuiltInPostgresOptions): Promise<BuiltInPostgres> {
   const { folder, socketFolder, plan } = builtInServer(options);
   const lock = await lockFolder(folder);

@@ -1,11 +1,11 @@
 /**
  * @module
- * The roles and databases that every database project of Neon has, so that its dumps load and its connection strings work,
- * and those of the local stack. Each role that can log in may do everything.
+ * Creates the roles and databases of the local stack, and those that every Neon project has, so that Neon's dumps load
+ * and its connection strings work. Every role that can log in is a superuser.
  */
 import { Client } from "pg";
 
-/** Neon's own, and `local`. */
+/** `local`, plus Neon's own roles. */
 const SUPERUSERS = ["local", "neondb_owner", "neon_service", "cloud_admin"];
 const ROLES = `DO $roles$
 DECLARE name text;
@@ -22,16 +22,17 @@ BEGIN
   END IF;
 END $roles$`;
 
-/** Database -> owner. */
+/** The owner of each database. */
 const DATABASES = { local: "local", neondb: "neondb_owner" };
 
-/** Whatever the user has set for the server or the database. */
+/** Overrides any settings that the user has made for the server or the database. */
 const SESSION = "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off";
 
-/** Makes those that are missing. Safe to repeat. */
+/** Creates the missing roles and databases. Idempotent. */
 export async function makeRolesAndDatabases(connectionString: string): Promise<void> {
   const client = new Client({ connectionString, options: SESSION });
-  // When the server dies, the query that runs is rejected, too. Without a listener, this process would end.
+  // If the server dies, the running query is rejected too. Without a listener, the `error` event would crash this
+  // process.
   client.on("error", () => undefined);
   await client.connect();
   try {

@@ -1,20 +1,25 @@
 /**
  * @module
- * Postgres refuses to run as root, which is the default user in containers and CI. There it runs as a non-root user
- * with permission to open any file, because project folders are often not world-readable.
+ * Postgres refuses to run as root, which is the default user in containers and CI. In that case it is started as a
+ * non-root user with permission to open any file, because project folders are often not world-readable.
  */
 import { chownSync, statSync } from "node:fs";
 
 export interface ServerUser {
-  /** To be put in front of a command. */
+  /** Arguments to prepend to a command so that it runs as this user. */
   readonly prefix: readonly string[];
-  /** Gives it a folder, as Postgres demands for its data; what is in the folder may belong to anybody. */
+  /**
+   * Makes this user the owner of a folder, which Postgres requires of its data folder. The contents may have any owner.
+   */
   own(folder: string): void;
 }
 
 const NOBODY = 65_534;
 
-/** `folder`: the data. Whoever owns it already stays its owner. Throws with a text for users. */
+/**
+ * Chooses the user that runs Postgres on the data in `folder`. An existing non-root owner is kept. Throws a user-facing
+ * error if Postgres would have to run as root.
+ */
 export function serverUser(folder: string): ServerUser {
   if (process.getuid?.() !== 0) return { prefix: [], own: () => {} };
   if (process.platform !== "linux") {
@@ -29,7 +34,7 @@ export function serverUser(folder: string): ServerUser {
       `--reuid=${uid}`,
       `--regid=${gid}`,
       "--clear-groups",
-      // Otherwise access(2), with which Postgres looks for its files, does not regard the capability.
+      // Without this, access(2), which Postgres uses to find its files, ignores the capability.
       "--securebits=+no_setuid_fixup",
       "--inh-caps=+dac_override",
       "--ambient-caps=+dac_override",

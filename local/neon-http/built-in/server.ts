@@ -1,17 +1,17 @@
 /**
  * @module
- * Configures and starts the built-in Postgres, and knows when it serves.
+ * Configures and starts the built-in Postgres, and detects when it is ready.
  *
- * 1. It listens on a Unix socket alone, in a folder that only this user can open. It asks no password there.
- * 2. After a kill every acknowledged write is there. After a power failure the newest may be missing, or the data may be
- *    damaged: it runs without fsync.
+ * 1. It listens only on a Unix socket, in a folder that only the current user can open, and requires no password there.
+ * 2. Every acknowledged write survives a kill. It runs without fsync, so a power failure may lose the latest writes or
+ *    corrupt the data.
  *
  * | in its folder | |
  * |---|---|
- * | `cluster` | the data of Postgres |
- * | `pglite` | data of an earlier version, until all of it is in `cluster` (`../pglite/migrate.ts`) |
- * | `libraries` | links for the programs of Postgres, made at each start |
- * | `postgres.log` | what it says |
+ * | `cluster` | the Postgres data |
+ * | `pglite` | data from an earlier version, until it has been migrated to `cluster` (`../pglite/migrate.ts`) |
+ * | `libraries` | symlinks to shared libraries, recreated on each start |
+ * | `postgres.log` | the server log |
  */
 import { mkdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -31,7 +31,7 @@ import { serverUser } from "./server-user.ts";
 
 const POLL_MS = 10;
 
-/** Small, because a developer's machine runs it all day. */
+/** Tuned for a small footprint, because it runs all day on a developer's machine. */
 const SETTINGS = {
   listen_addresses: "",
   port: PORT,
@@ -45,37 +45,39 @@ const SETTINGS = {
   max_wal_senders: 0,
   max_logical_replication_workers: 0,
   autovacuum_max_workers: 1,
-  // Otherwise three processes wait for reads.
+  // The default would start three I/O worker processes.
   io_method: "sync",
   // Otherwise a kill leaves files in /dev/shm, which is small in containers.
   dynamic_shared_memory_type: "mmap",
-  // Errors in SQL are told to its author.
+  // Keeps SQL errors out of the log, since the client receives them anyway.
   log_min_messages: "log",
   log_checkpoints: "off",
 };
 
 export interface ServerOptions {
   readonly folder: string;
-  /** Where the data of an earlier version go. */
+  /** The database into which data from an earlier version is migrated. */
   readonly main: DatabaseNames;
-  /** Beside, or instead of, the usual ones. */
+  /** Postgres settings that extend or override the defaults. */
   readonly settings?: Readonly<Record<string, string | number>>;
   /** Receives messages for the user. Default: they are printed. */
   readonly say?: (line: string) => void;
 }
 
 export interface BuiltInServer {
-  /** Its real path. */
+  /** The data folder, with symlinks resolved. */
   readonly folder: string;
   readonly socketFolder: string;
-  /** Only for the process that has locked the folder, or a folder above it. */
+  /** Only a process that has locked the folder, or one of its parents, may run this plan. */
   readonly plan: ProcessPlan;
 }
 
-/** Makes the folder, but starts nothing. Throws with a text for users when the folder cannot be used. */
+/**
+ * Creates the folder and the process plan, but starts nothing. Throws a user-facing error if the folder is unusable.
+ */
 export function builtInServer(options: ServerOptions): BuiltInServer {
   const folder = usableFolder(options.folder);
-  // In a folder for temporary files, because the path of a socket has room for about 100 bytes.
+  // Use the temporary folder, because a socket path is limited to about 100 bytes.
   const socketFolder = join(tmpdir(), titleOf(folder));
   const plan: ProcessPlan = {
     id: "postgres-server",
@@ -116,11 +118,12 @@ async function prepare(
   await createCluster(cluster, { binaries, user, stopped });
   user.own(cluster);
   const pidFile = join(cluster, "postmaster.pid");
-  // Of a killed server. Its pid may belong to another process now, which would keep this one from starting.
+  // Remove the pid file of a killed server. Its pid may have been reused, which would keep Postgres from starting.
   rmSync(pidFile, { force: true });
   const removeSocket = () => rmSync(socketFolder, { recursive: true, force: true });
   removeSocket();
-  // Where Postgres runs as another user than this one, that user cannot open it either: only Postgres may.
+  // If Postgres runs as another user, that user cannot open the folder either: only Postgres can, through its
+  // capability.
   mkdirSync(socketFolder, { mode: 0o700 });
   const settings = {
     ...SETTINGS,
@@ -141,7 +144,7 @@ async function prepare(
     env: binaries.environment,
     logFile: join(folder, "postgres.log"),
     cleanUp() {
-      // A session that computes outlives a server that was killed.
+      // A backend that is busy with a query outlives a killed server.
       killPostgres(folder);
       removeSocket();
     },
@@ -157,7 +160,7 @@ async function prepare(
   };
 }
 
-/** The eighth line, as `pg_ctl` reads it. */
+/** Reads the server status from the eighth line of the pid file, as `pg_ctl` does. */
 function statusIn(pidFile: string): string | undefined {
   try {
     return readFileSync(pidFile, "utf8").split("\n")[7]?.trim();

@@ -1,7 +1,7 @@
 /**
  * @module
- * `node export.ts <folder>`: writes everything that a PGlite data folder holds into `<folder>/export`, for `migrate.ts`.
- * It runs in a process of its own, because PGlite leaves its process 470 MB larger.
+ * `node export.ts <folder>`: exports the contents of a PGlite data folder to `<folder>/export`, for `migrate.ts`. It
+ * runs in a separate process, because PGlite permanently adds 470 MB to the process that loads it.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { PGlite } from "@electric-sql/pglite";
 import { pgDump } from "@electric-sql/pglite-tools/pg_dump";
 import type { PgliteExport } from "./migrate.ts";
 
-/** Those that the user has made. */
+/** Generates the statements that recreate user-defined roles. */
 const ROLES = `
   SELECT format('CREATE ROLE %I %s', rolname, concat_ws(' ',
     CASE WHEN rolsuper THEN 'SUPERUSER' END, CASE WHEN rolcanlogin THEN 'LOGIN' END,
@@ -20,7 +20,7 @@ const ROLES = `
   SELECT format('GRANT %I TO %I', roleid::regrole::text, member::regrole::text) AS text
   FROM pg_auth_members WHERE member >= 16384`;
 
-/** In the order in which they apply: those of the role come after those of the database. */
+/** Lists settings in the order in which they apply: first the database's, then the role's. */
 const SETTINGS = `
   SELECT coalesce(array_agg(setting ORDER BY setrole), '{}') AS settings
   FROM pg_db_role_setting, unnest(setconfig) AS setting`;
@@ -45,7 +45,7 @@ if (folder === undefined)
 try {
   await exportAll(folder);
 } catch (error) {
-  // Its stack would quote a megabyte of bundled source.
+  // Print only the message, because the stack trace would quote a megabyte of bundled source.
   process.stderr.write(`${error instanceof Error ? error.message : "PGlite failed"}\n`);
   process.exitCode = 1;
 }
@@ -58,7 +58,7 @@ async function exportAll(dataDir: string): Promise<void> {
   const schema = async (section: string) =>
     (await pgDump({ pg: db, args: [`--section=${section}`] })).text();
   await db.exec("SET datestyle = ISO; SET intervalstyle = postgres");
-  // The folder as PGlite sees it.
+  // The folder's path inside PGlite's virtual file system.
   const [seen] = await rows<{ data_directory: string }>("SHOW data_directory");
   const tables = [];
   for (const [index, table] of (await rows<{ name: string; columns: string }>(TABLES)).entries()) {

@@ -1,13 +1,14 @@
 /**
  * @module
- * Versions before commit 11fd86a kept their data in PGlite, a Postgres in WebAssembly whose files no other Postgres can read. This carries
- * everything over to the built-in Postgres, at the first start on such a folder.
+ * Versions before commit 11fd86a stored their data in PGlite, a WebAssembly build of Postgres whose files no other
+ * Postgres can read. This module migrates that data to the built-in Postgres on the first start.
  *
- * 1. The old data stay in `<folder>/pglite` until the new ones are complete, have as many rows, and are on the disk.
- * 2. If it is interrupted, the next start begins again.
+ * 1. The old data stays in `<folder>/pglite` until the new data is complete, has the same row counts, and is flushed to
+ *    disk.
+ * 2. An interrupted migration starts over on the next start.
  *
- * This folder and the two `@electric-sql` packages can be removed once data folders of the release 543c6cd no longer need to open.
- * Their owners can then run commit 60eb3bcd on them once.
+ * This folder and the two `@electric-sql` packages can be removed once data folders from release 543c6cd no longer need
+ * to open. Their owners can then migrate by running commit 60eb3bcd once.
  */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -19,18 +20,18 @@ import { IS_PACKAGE, programPath, ROOT } from "../../command/install-location.ts
 import { installParts } from "../../package/install-dependencies.ts";
 import { exitWithThisProcess } from "../../supervisor/processes/exit-with-parent.ts";
 
-/** A gigabyte takes minutes. */
+/** Migrating a gigabyte takes minutes. */
 export const CARRY_OVER_MAX_MS = 30 * 60_000;
 
-/** What PGlite puts into its folder. Other files there are the user's. */
+/** The files that PGlite creates in its folder. Any others belong to the user. */
 const OF_PGLITE =
   /^(PG_VERSION|base|global|pg_\w+(\.conf)?|postgresql(\.auto)?\.conf|postmaster\.\w+)$/;
 
-/** What `export.ts` writes as `export/contents.json`, beside one file for each table. */
+/** The contents of `export/contents.json`, which `export.ts` writes along with one file per table. */
 export interface PgliteExport {
-  /** Statements. */
+  /** SQL statements that recreate the roles. */
   readonly roles: readonly string[];
-  /** `name=value`: what ALTER DATABASE and ALTER ROLE have set. */
+  /** The settings made with ALTER DATABASE and ALTER ROLE, as `name=value`. */
   readonly settings: readonly string[];
   readonly tables: readonly PgliteTable[];
   readonly sequences: readonly {
@@ -38,23 +39,26 @@ export interface PgliteExport {
     readonly value: string;
     readonly called: boolean;
   }[];
-  /** The schema in SQL: what must exist before there are rows, and what is faster or only possible after them. */
+  /**
+   * The schema as SQL. `before` must exist before the rows are loaded, and `after` is faster, or only possible,
+   * afterwards.
+   */
   readonly before: string;
   readonly after: string;
 }
 
 interface PgliteTable {
-  /** Quoted, with its schema. */
+  /** The quoted, schema-qualified table name. */
   readonly name: string;
-  /** In parentheses; empty for a table without columns. */
+  /** The column list in parentheses, or empty for a table without columns. */
   readonly columns: string;
   readonly file: string;
   readonly count: string;
 }
 
 /**
- * Moves PGlite data of `folder` to `<folder>/pglite`, and removes what an interrupted carry-over has made. Returns the
- * folder of the data to be carried over, or `null` if there are none.
+ * Moves any PGlite data in `folder` to `<folder>/pglite`, and removes the leftovers of an interrupted migration.
+ * Returns the folder with the data to migrate, or `null` if there is none.
  */
 export async function setAside(folder: string): Promise<string | null> {
   await rm(join(folder, "carried-over"), { recursive: true, force: true });
@@ -62,7 +66,7 @@ export async function setAside(folder: string): Promise<string | null> {
   if (![folder, aside].some((one) => existsSync(join(one, "PG_VERSION")))) return null;
   await mkdir(aside, { recursive: true, mode: 0o700 });
   const names = (await readdir(folder)).filter((name) => OF_PGLITE.test(name));
-  // By its last move the folder stops being one of PGlite: an interrupted move goes on at the next start.
+  // Move PG_VERSION last. It marks the folder as PGlite's, so an interrupted move resumes on the next start.
   const inOrder = [...names.filter((name) => name !== "PG_VERSION"), "PG_VERSION"];
   if (names.includes("PG_VERSION")) {
     for (const name of inOrder) await rename(join(folder, name), join(aside, name));
@@ -71,7 +75,10 @@ export async function setAside(folder: string): Promise<string | null> {
   return aside;
 }
 
-/** `aside`: from `setAside`. Rejects with a text for users; the old data are then where they were. */
+/**
+ * Migrates the data in `aside`, the folder that `setAside` returned. On failure, rejects with a user-facing error and
+ * leaves the old data in place.
+ */
 export async function carryOver(
   aside: string,
   connectionString: string,
@@ -89,7 +96,7 @@ export async function carryOver(
       { cause: error },
     );
   }
-  // The built-in Postgres leaves it to the system when its files reach the disk.
+  // The built-in Postgres runs without fsync, so flush the new data before deleting the old.
   await promisify(execFile)("sync", ["-f", aside]).catch(() => undefined);
   const done = join(aside, "..", "carried-over");
   await rename(aside, done);
@@ -99,7 +106,7 @@ export async function carryOver(
 async function exportFrom(aside: string, gone: AbortSignal): Promise<PgliteExport> {
   if (IS_PACKAGE) await installParts(ROOT, ["pglite"], gone);
   const script = programPath("local/neon-http/pglite/export");
-  // It runs once: the optimising compiler would cost it more than it gains.
+  // The export runs only once, so the optimizing WebAssembly compiler would cost more time than it saves.
   const run = promisify(execFile)(process.execPath, ["--liftoff-only", script, aside], {
     signal: gone,
     killSignal: "SIGKILL",
@@ -121,7 +128,8 @@ async function load(
 ): Promise<void> {
   const { roles, settings, tables, sequences, before, after } = contents;
   const client = new Client({ connectionString });
-  // When the server dies, the query that runs is rejected, too. Without a listener, this process would end.
+  // If the server dies, the running query is rejected too. Without a listener, the `error` event would crash this
+  // process.
   client.on("error", () => undefined);
   await client.connect();
   try {
@@ -144,7 +152,7 @@ async function load(
 const unlessItExists = (statement: string) =>
   `DO $do$ BEGIN ${statement}; EXCEPTION WHEN duplicate_object THEN NULL; END $do$`;
 
-/** ALTER DATABASE would need each value in the notation of its kind. */
+/** Writes to the catalog directly, because ALTER DATABASE would need type-specific syntax for each value. */
 const SET_ALL = `INSERT INTO pg_catalog.pg_db_role_setting (setdatabase, setrole, setconfig)
   SELECT oid, 0, $1::text[] FROM pg_catalog.pg_database WHERE datname = current_database()`;
 

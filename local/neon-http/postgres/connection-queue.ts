@@ -1,11 +1,10 @@
 /**
  * @module
- * Decides which requests may use a connection and which wait, in the order of their arrival.
+ * A first-in, first-out queue that limits how many requests use a connection at once.
  *
  * Invariants:
- *
- * 1. At most `slots` requests have a connection. A free one goes to the request that waited longest.
- * 2. At most `waitingMax` wait, none longer than `waitMaxMs`. A request that is turned away has had no effect.
+ * 1. At most `slots` requests hold a connection. A free slot goes to the request that has waited longest.
+ * 2. At most `waitingMax` requests wait, each for at most `waitMaxMs`. A rejected request has had no effect.
  */
 export interface WaitingLineOptions {
   readonly slots: number;
@@ -27,7 +26,7 @@ export class ConnectionQueue {
     this.#options = options;
   }
 
-  /** Who is told "entered" calls `leave` once. */
+  /** Waits for a slot. A caller that gets "entered" must call `leave` exactly once. */
   enter(signal?: AbortSignal): Promise<Entry> {
     if (this.#isClosed) return Promise.resolve("closed");
     if (signal?.aborted) return Promise.resolve("cancelled");
@@ -60,7 +59,7 @@ export class ConnectionQueue {
     if (this.#inside === 0) this.#onEmpty();
   }
 
-  /** Turns away who waits and who comes. Resolves when nobody is inside any more. Call it once. */
+  /** Rejects waiting and future requests, and resolves once all slots are free. Call it only once. */
   close(): Promise<void> {
     this.#isClosed = true;
     for (const settle of this.#waiting) settle("closed");

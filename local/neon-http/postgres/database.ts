@@ -5,7 +5,7 @@
  * Invariants:
  *
  * 1. A connection goes back to the pool only if its session is as clean as a new one; otherwise it is closed.
- * 2. There are at most `CONNECTIONS_MAX` connections, and one more for a moment to cancel a query.
+ * 2. There are at most `CONNECTIONS_MAX` connections, plus a short-lived one to cancel a query.
  */
 import { Pool, type PoolClient } from "pg";
 import {
@@ -23,7 +23,7 @@ import { isErrorResponse, postgresError } from "./error.ts";
 import { MACHINE_SETTINGS, sessionOptions } from "./machine-settings.ts";
 import { PostgresRequest } from "./request.ts";
 
-/** Neon's pool of an endpoint (`--sql-over-http-pool-max-conns-per-endpoint`). */
+/** Matches Neon's pool size per endpoint (`--sql-over-http-pool-max-conns-per-endpoint`). */
 const CONNECTIONS_MAX = 20;
 const CONNECT_TIMEOUT_MS = 15_000;
 const IDLE_TIMEOUT_MS = 30_000;
@@ -37,7 +37,7 @@ export interface PostgresOptions {
   readonly waitingMax?: number;
 }
 
-/** Rejects with a text for users when the server cannot be reached. */
+/** Connects to an external Postgres server. Rejects with a user-facing error if it is unreachable. */
 export async function openPostgres(options: PostgresOptions): Promise<SqlDatabase> {
   if (
     !/^postgres(ql)?:/i.test(options.connectionString) ||
@@ -70,7 +70,7 @@ export class PostgresDatabase implements SqlDatabase {
   readonly #running = new Set<PostgresRequest>();
   #closing: Promise<void> | null = null;
 
-  /** `settings`: rows of `MACHINE_SETTINGS`, or `null` to ask for them. */
+  /** @param settings the rows of `MACHINE_SETTINGS`, or `null` for the connection that queries them */
   constructor(options: PostgresOptions, settings: SqlResult["rows"] | null) {
     this.#options = options;
     this.#line = new ConnectionQueue({
@@ -86,7 +86,7 @@ export class PostgresDatabase implements SqlDatabase {
       statement_timeout: options.statementTimeoutMs ?? STATEMENT_TIMEOUT_MS,
       application_name: "neon-http",
     });
-    // An idle connection that the server closed is dropped by the pool; the next request opens one.
+    // The pool drops an idle connection that the server has closed, and the next request opens a new one.
     this.#pool.on("error", () => {});
   }
 

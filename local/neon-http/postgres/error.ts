@@ -1,13 +1,13 @@
 /**
  * @module
- * Copies the fields of an ErrorResponse that a client may see. `pg` attaches more to the error object
- * (queries, parameters), which must not leave this process.
+ * Copies the fields of an ErrorResponse that a client may see. `pg` attaches other data to the error object (queries,
+ * parameters), which must not leave this process.
  */
 import type { PostgresError } from "../database.ts";
 
 type ErrorResponse = Error & { readonly code?: unknown; readonly severity?: unknown };
 
-/** Whether the server itself sent it (it has a SQLSTATE), as opposed to a socket that broke. */
+/** Whether the error came from the server, with a SQLSTATE, rather than from a broken socket. */
 export function isErrorResponse(error: unknown): error is ErrorResponse {
   return (
     error instanceof Error &&
@@ -28,13 +28,16 @@ export function postgresError(response: ErrorResponse): PostgresError {
   return { ...error, ...internal, message: explained(error.message) };
 }
 
-/** Postgres' message, and what to do where the same would have worked at Neon. */
+/** Adds advice to a Postgres error message if the same query might have worked on Neon. */
 export function explained(message: string): string {
   if (!/^extension ".*" is not available$/.test(message)) return message;
   return `${message} offline, although Neon may have it. Install it in your own Postgres server, and pass that server with --postgres or LOCAL_POSTGRES_URL`;
 }
 
-/** An error that this side words, with Postgres' own code and text for the same event. Its fields are in the order of Neon. */
+/**
+ * Builds an error that the emulator raises itself, using the code and text that Postgres has for the same event. The
+ * fields are in the same order as Neon's.
+ */
 export function ownError(code: string, message: string): PostgresError {
   return {
     message,

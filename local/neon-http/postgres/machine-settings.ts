@@ -7,8 +7,8 @@
 import type { SqlResult } from "../database.ts";
 
 /**
- * Rows of name and value, for everything that this machine has set. Errors are in English, and texts are searched in
- * English, as in a database that `initdb` has made without a language.
+ * Selects the name and default value of each setting that the machine overrides. Error messages and text search are
+ * reset to English, as in a database that `initdb` created without a locale.
  */
 export const MACHINE_SETTINGS = `
   SELECT name, CASE name
@@ -23,12 +23,12 @@ export const MACHINE_SETTINGS = `
       OR category LIKE 'Version and Platform Compatibility%')
     AND (context = 'user' OR (context = 'superuser' AND current_setting('is_superuser')::bool))`;
 
-/** Never empty, because `pg` would then take PGOPTIONS of the shell. */
+/** Keeps `options` from being empty, in which case `pg` would use the shell's PGOPTIONS. */
 const ALWAYS = "-c application_name=neon-http";
 
 /**
- * The part of a connection that sets `rows` of `MACHINE_SETTINGS`, and after them what the user asks for with `?options=`.
- * Without rows (`null`) the session is as the machine makes it.
+ * Builds the connection options that apply `rows` of `MACHINE_SETTINGS`, followed by the user's own `?options=`. If
+ * `rows` is `null`, the session keeps the machine's settings.
  */
 export function sessionOptions(
   connectionString: string,

@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs one request on one Postgres connection: the transaction around it, its cancellation, and a clean session
- * before the connection serves another request.
+ * Runs one request on one Postgres connection. Wraps it in a transaction if needed, handles cancellation, and resets
+ * the session before the connection is reused.
  */
 import { Client, type PoolClient } from "pg";
 import { type SqlOutcome, type SqlRequest, type SqlResult, startTransaction } from "../database.ts";
@@ -11,7 +11,7 @@ import { runStatement, type StatementEnd } from "./statement.ts";
 /** How long a cancelled query may take to end before its connection is closed. */
 const CANCEL_TIMEOUT_MS = 1_000;
 
-/** One request on one connection, until the connection is given back. */
+/** Owns a pooled connection for the duration of one request. */
 export class PostgresRequest {
   readonly #client: PoolClient;
   readonly #connectionString: string;
@@ -40,8 +40,8 @@ export class PostgresRequest {
   }
 
   /**
-   * The reply does not wait for this; the next user of the connection does, and so it waits for a
-   * cancellation under way, which would hit the next request.
+   * Resets the session and returns the connection to the pool. The response does not wait for this. Any pending
+   * cancellation is awaited first, because it could otherwise hit the next request.
    */
   async giveBack(outcome: SqlOutcome): Promise<void> {
     await this.#cancelling;
@@ -60,7 +60,7 @@ export class PostgresRequest {
     const canceller = new Client({
       connectionString: this.#connectionString,
       connectionTimeoutMillis: CANCEL_TIMEOUT_MS,
-      // The server's own may be too short.
+      // The server's own timeout may be too short.
       statement_timeout: CANCEL_TIMEOUT_MS,
     });
     canceller.on("error", this.#ignore);
@@ -110,7 +110,7 @@ async function isSessionClean(client: PoolClient): Promise<boolean> {
   return (await command(client, "DISCARD ALL")).kind === "done";
 }
 
-/** The backend's id; pg keeps it but its types do not say so. */
+/** Returns the backend's process ID, which pg stores but omits from its types. */
 function processIdOf(client: PoolClient): number {
   return (client as unknown as { readonly processID: number }).processID;
 }

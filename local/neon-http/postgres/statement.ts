@@ -1,9 +1,9 @@
 /**
  * @module
- * One statement on a `pg` client, through the extended protocol, with every value as the text that came.
+ * Runs one statement on a `pg` client through the extended protocol, leaving every value as raw text.
  *
- * It is submitted as an object of its own (the way pg-cursor and pg-copy-streams plug into `pg`), because
- * pg's Query answers COPY with silence and keeps no byte bound.
+ * The statement is a custom Submittable (the way pg-cursor and pg-copy-streams plug into `pg`), because pg's own Query
+ * silently ignores COPY and has no limit on the result size.
  */
 import type { Connection, FieldDef, PoolClient, Submittable } from "pg";
 import type { PostgresError, SqlField, SqlResult, SqlStatement, SqlText } from "../database.ts";
@@ -13,12 +13,12 @@ import { isErrorResponse, postgresError } from "./error.ts";
 export type StatementEnd =
   | { readonly kind: "done"; readonly result: SqlResult }
   | { readonly kind: "failed"; readonly error: PostgresError }
-  /** The connection must not be used again. */
+  /** After this outcome or either of the next two, the connection must not be reused. */
   | { readonly kind: "too-large" }
   | { readonly kind: "unexpected-message" }
   | { readonly kind: "lost"; readonly message: string };
 
-/** Requires that the client runs nothing else. Always resolves. */
+/** Runs a statement on an otherwise idle client. Never rejects. */
 export function runStatement(
   client: PoolClient,
   statement: SqlStatement,
@@ -29,7 +29,7 @@ export function runStatement(
   });
 }
 
-/** What pg's connection has beyond its published types, which still describe version 7. */
+/** The methods of pg's connection that are missing from its published types, which still describe version 7. */
 interface Wire {
   parse(message: { text: string }): void;
   describe(message: { type: "P" }): void;
@@ -60,7 +60,8 @@ class TextStatement implements Submittable {
     wire.stream.cork();
     wire.parse({ text: this.#statement.text });
     wire.bind({ values: this.#statement.params });
-    // The portal, not the statement: pg-protocol cannot read the description of 32,768 parameters.
+    // Describe the portal rather than the statement, because pg-protocol cannot parse a description of 32,768
+    // parameters.
     wire.describe({ type: "P" });
     wire.execute({});
     wire.sync();
@@ -93,7 +94,7 @@ class TextStatement implements Submittable {
     this.#resolve({ kind: "done", result });
   }
 
-  /** From the server, or of the socket. */
+  /** Receives both server errors and socket errors. */
   handleError(error: Error): void {
     if (this.#isCopy) this.#resolve({ kind: "unexpected-message" });
     else if (isErrorResponse(error)) {

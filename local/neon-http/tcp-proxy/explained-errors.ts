@@ -1,17 +1,20 @@
-/** @module Passes on what Postgres sends to a client, with the explanations that errors also get over HTTP. */
+/**
+ * @module
+ * Relays Postgres messages to a client, adding the same advice to errors as over HTTP.
+ */
 import { Transform } from "node:stream";
 import { explained } from "../postgres/error.ts";
 
-/** A letter, and a length that counts itself. */
+/** A message header: one type byte and a four-byte length that includes itself. */
 const HEAD_BYTES = 5;
 const ERROR_RESPONSE = "E".charCodeAt(0);
-/** Longer errors pass as they are. */
+/** Longer errors pass through unchanged. */
 const ERROR_MAX_BYTES = 4_096;
 
 export function explainedErrors(): Transform {
-  /** The beginning of a head or of an error. */
+  /** An incomplete header or error message, held until the next chunk. */
   let held: Buffer = Buffer.alloc(0);
-  /** How much of the message before belongs to the next chunk. */
+  /** How many bytes at the start of the next chunk still belong to the previous message. */
   let restBytes = 0;
   return new Transform({
     transform(chunk: Buffer, _, done) {
@@ -35,7 +38,10 @@ export function explainedErrors(): Transform {
   });
 }
 
-/** Each field is a letter and a text that ends with a zero. As latin1, every byte stays what it is. */
+/**
+ * Rewrites the message field of an ErrorResponse. Each field is a type letter and a NUL-terminated string. Decoding as
+ * latin1 preserves every byte.
+ */
 function withText(error: Buffer): Buffer {
   const fields = error.toString("latin1", HEAD_BYTES).split("\0");
   const texts = fields.map((field) => (field[0] === "M" ? `M${explained(field.slice(1))}` : field));

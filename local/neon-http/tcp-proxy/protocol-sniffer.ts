@@ -1,7 +1,7 @@
 /**
  * @module
- * Serves two protocols on one TCP port, told apart by the first byte: HTTP starts with a letter, and the Postgres
- * protocol with the length of a short packet, so with a zero.
+ * Serves two protocols on one TCP port, distinguished by the first byte. HTTP starts with a letter. The Postgres
+ * protocol starts with the length of a short packet, whose first byte is zero.
  */
 import type { Server as HttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
@@ -10,21 +10,21 @@ const HOST = "127.0.0.1";
 const CONNECTIONS_MAX = 2_000;
 
 export interface PortOptions {
-  /** 0 for any free one. */
+  /** The port to listen on; 0 picks a free one. */
   readonly port: number;
-  /** Does not listen itself. */
+  /** Receives the HTTP connections. It must not listen itself. */
   readonly http: HttpServer;
-  /** Gets the connection paused. */
+  /** Receives each Postgres connection, paused. */
   readonly onPostgres: (client: Socket) => void;
 }
 
 export interface SharedPort {
   readonly port: number;
-  /** Ends open connections at once. */
+  /** Stops listening, and closes open connections immediately. */
   close(): Promise<void>;
 }
 
-/** Rejects with a text for users when the port cannot be had. */
+/** Rejects with a user-facing error if the port is unavailable. */
 export async function openPort({ port, http, onPostgres }: PortOptions): Promise<SharedPort> {
   const open = new Set<Socket>();
   const server = createServer({ noDelay: true }, (socket) => {

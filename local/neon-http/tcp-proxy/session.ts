@@ -1,4 +1,7 @@
-/** @module One Postgres client connection: checks the password, then proxies it to the server. */
+/**
+ * @module
+ * Handles one Postgres client connection: checks the password, then proxies the connection to the server.
+ */
 import type { Duplex } from "node:stream";
 import { isSame } from "../wire/connection-string.ts";
 import { explainedErrors } from "./explained-errors.ts";
@@ -11,19 +14,19 @@ import {
   STARTUP_MAX_BYTES,
 } from "./startup.ts";
 
-/** As Postgres' `authentication_timeout`. */
+/** Matches Postgres' `authentication_timeout`. */
 const PASSWORD_TIMEOUT_MS = 60_000;
-/** TLS, GSSAPI, and then the session. */
+/** A client may request TLS, then GSSAPI, before it starts the session. */
 const PACKETS_MAX = 3;
 const OWN_SERVER = "this stack uses your own Postgres server: connect to that server directly";
 
 export interface SessionOptions {
   readonly password: string;
-  /** A new connection to the server, which asks no password; `null` when clients must go elsewhere. */
+  /** Opens a passwordless connection to the server. `null` if clients must connect to the server directly. */
   readonly connect: (() => Duplex) | null;
 }
 
-/** Returns at once. The client must be paused. Nothing that it sends makes this throw. */
+/** Starts serving a paused client connection, and returns immediately. No client input makes it throw. */
 export function serveSession(client: Duplex, options: SessionOptions): void {
   client.on("error", () => {});
   const timeout = setTimeout(() => client.destroy(), PASSWORD_TIMEOUT_MS);
@@ -36,7 +39,7 @@ export function serveSession(client: Duplex, options: SessionOptions): void {
   );
 }
 
-/** Rejects when the client goes away, or says something else than Postgres' protocol. */
+/** Performs the startup handshake. Rejects if the client disconnects or does not speak the Postgres protocol. */
 async function greet(
   client: Duplex,
   { password, connect }: SessionOptions,
@@ -45,7 +48,7 @@ async function greet(
   const refuse = (code: string, message: string) => {
     reader.release();
     client.end(fatalError(code, message));
-    // The connection closes once everything is read that the client has sent.
+    // Drain the client's input, or the connection would not close.
     client.resume();
     return "refused" as const;
   };
@@ -73,11 +76,14 @@ async function hasPassword(client: Duplex, reader: Reader, password: string): Pr
   client.write(ASK_PASSWORD);
   const [kind] = await reader.take(1);
   const given = await reader.takeSized();
-  // It ends with a zero.
+  // Strip the password's terminating NUL.
   return kind === PASSWORD_MESSAGE && isSame(given.toString("utf8", 0, given.length - 1), password);
 }
 
-/** The server answers a cancellation by closing the connection. A client may have gone before. */
+/**
+ * Forwards a cancel request, which the server acknowledges by closing the connection. The client may disconnect before
+ * that.
+ */
 function passOnce(client: Duplex, server: Duplex, packet: Buffer): void {
   server.on("error", () => {});
   server.on("close", () => client.end());
@@ -85,7 +91,7 @@ function passOnce(client: Duplex, server: Duplex, packet: Buffer): void {
   server.end(sized(packet));
 }
 
-/** Either side that goes away takes the other one along. */
+/** Pipes the client and the server to each other. When either side closes, so does the other. */
 function join(client: Duplex, server: Duplex, startup: Buffer): void {
   let hasAnswered = false;
   server.once("data", () => {
@@ -108,7 +114,7 @@ function sized(packet: Buffer): Buffer {
   return Buffer.concat([size, packet]);
 }
 
-/** Takes bytes from a paused stream, and leaves the rest there. */
+/** Reads exact numbers of bytes from a paused stream, leaving the rest unread. */
 class Reader {
   readonly #client: Duplex;
   #wake: () => void = () => {};
@@ -123,7 +129,7 @@ class Reader {
     for (const event of READER_EVENTS) this.#client.off(event, this.#onMore);
   }
 
-  /** What follows the four bytes of a length, which counts itself. */
+  /** Reads a packet with a four-byte length prefix, and returns its body. The length includes the prefix. */
   async takeSized(): Promise<Buffer> {
     const sizeBytes = (await this.take(4)).readUInt32BE(0) - 4;
     if (sizeBytes < 1 || sizeBytes > STARTUP_MAX_BYTES) throw new Error("not Postgres' protocol");

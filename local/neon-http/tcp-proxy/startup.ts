@@ -4,7 +4,7 @@
  * documentation).
  */
 
-/** Postgres' own bound (MAX_STARTUP_PACKET_LENGTH), here for the password, too. */
+/** Postgres' own limit (MAX_STARTUP_PACKET_LENGTH), also applied here to the password message. */
 export const STARTUP_MAX_BYTES = 10_000;
 
 const CANCEL_REQUEST = 80_877_102;
@@ -13,14 +13,14 @@ const GSS_REQUEST = 80_877_104;
 const MAJOR_VERSION = 3;
 
 export type Startup =
-  /** Asks for TLS or GSSAPI, and asks again after the answer. */
+  /** A request for TLS or GSSAPI. The client sends another startup packet after the reply. */
   | { readonly kind: "encryption" }
-  /** Asks to cancel the query of another connection. */
+  /** A request to cancel the query of another connection. */
   | { readonly kind: "cancel" }
   | { readonly kind: "session"; readonly user: string }
   | { readonly kind: "unreadable" };
 
-/** `packet`: without the four bytes of its length. */
+/** @param packet the startup packet without its four-byte length prefix */
 export function readStartup(packet: Buffer): Startup {
   if (packet.length < 4) return { kind: "unreadable" };
   const code = packet.readUInt32BE(0);
@@ -34,12 +34,15 @@ export function readStartup(packet: Buffer): Startup {
 
 export const NO_ENCRYPTION = Buffer.from("N");
 
-/** AuthenticationCleartextPassword: the only kind that the Neon driver answers without waiting for the question. */
+/**
+ * AuthenticationCleartextPassword, the only method for which the Neon driver sends its password without waiting for the
+ * request.
+ */
 export const ASK_PASSWORD = Buffer.from([0x52, 0, 0, 0, 8, 0, 0, 0, 3]);
 
 export const PASSWORD_MESSAGE = "p".charCodeAt(0);
 
-/** An ErrorResponse that ends the connection. `code`: SQLSTATE. */
+/** Encodes a fatal ErrorResponse, which ends the connection. `code` is a SQLSTATE. */
 export function fatalError(code: string, message: string): Buffer {
   const fields = ["SFATAL", "VFATAL", `C${code}`, `M${message}`, "", ""].join("\0");
   const body = Buffer.from(fields, "utf8");

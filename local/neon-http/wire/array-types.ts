@@ -1,14 +1,14 @@
 /**
  * @module
- * Knows which types are arrays, and of what. Only callers that do not ask for raw text need it, and the Neon driver
- * does ask. So it is read from the catalog at the first use, and again for a type that is newer.
+ * Maps array types to their element types. Only clients that do not request raw text need this, and the Neon driver
+ * does request it. The catalog is therefore read lazily: on first use, and again when a new type appears.
  */
 import type { SqlDatabase, SqlResult } from "../database.ts";
 import type { ElementTypeOf } from "./json-values.ts";
 
 const ARRAY_TYPES = "SELECT oid, typelem FROM pg_catalog.pg_type WHERE typcategory = 'A'";
 
-/** Types below are Postgres' own and never change (FirstNormalObjectId in access/transam.h). */
+/** Types with lower OIDs are built in and never change (FirstNormalObjectId in access/transam.h). */
 const FIRST_USER_TYPE = 16_384;
 
 export class ArrayTypes {
@@ -20,7 +20,10 @@ export class ArrayTypes {
     this.#database = database;
   }
 
-  /** Knows every type in `results` when the database can be asked; else takes them for plain types. */
+  /**
+   * Returns a lookup that covers every type in `results`. If the catalog cannot be queried, unknown types are treated
+   * as scalars.
+   */
   async of(results: readonly SqlResult[]): Promise<ElementTypeOf> {
     const used = results.flatMap(({ fields }) => fields.map(({ dataTypeID }) => dataTypeID));
     const isNew = used.some((id) => id >= FIRST_USER_TYPE && !this.#known.has(id));
