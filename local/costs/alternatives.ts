@@ -4,7 +4,7 @@ import type { Meter } from "./prices.ts";
 
 export interface Alternative {
   readonly name: string;
-  /** The alternative's usage for each operation of the pattern, in the order of `operationsOf`. */
+  /** The alternative's usage for each operation of the pattern, in the order of `listOperationShares`. */
   readonly takes: readonly Readonly<Partial<Record<Meter | "sqlStatements", number>>>[];
   /** The number of copies of a customer's data, by storage meter. */
   readonly stored: Readonly<Partial<Record<Meter, number>>>;
