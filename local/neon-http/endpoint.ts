@@ -13,7 +13,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faults/apply.ts";
 import type { FaultEngine } from "../faults/engine.ts";
 import type { SqlDatabase } from "./database.ts";
-import { ownError } from "./postgres/error.ts";
+import { emulatorError } from "./postgres/error.ts";
 import { ArrayTypes } from "./wire/array-types.ts";
 import { namesIn, refusalOf } from "./wire/connection-string.ts";
 import { ArrayTextError } from "./wire/json-values.ts";
@@ -82,18 +82,18 @@ export class SqlEndpoint {
   }
 
   /** Handles one HTTP request. Never rejects. */
-  async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     response.setHeader("neon-request-id", randomUUID());
     const isSql = request.url?.split("?")[0] === "/sql";
     if (isSql && request.method === "POST") {
-      await this.#answerSql(request, response);
+      await this.#handleSql(request, response);
       return;
     }
     request.resume();
     send(response, isSql && request.method === "OPTIONS" ? PREFLIGHT : NOT_SUPPORTED);
   }
 
-  async #answerSql(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #handleSql(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { faults, target } = this.#options;
     if (refuseConnection(faults, target, request)) return;
     const payload = await this.#read(request);
@@ -120,11 +120,11 @@ export class SqlEndpoint {
     const body = await readBody(request);
     if (body.kind === "broken") return null;
     const { authorization, "neon-connection-string": connectionString } = request.headers;
-    const refusal = refusalOf(
+    const authError = refusalOf(
       { connectionString: connectionString?.toString(), authorization },
       this.#options.password,
     );
-    if (refusal !== null) return proxyError(400, refusal);
+    if (authError !== null) return proxyError(400, authError);
     if (body.kind === "too-large") {
       return proxyError(413, `request is too large (max is ${REQUEST_MAX_BYTES} bytes)`);
     }
@@ -147,16 +147,18 @@ export class SqlEndpoint {
     const onClose = () => client.abort();
     if (!response.destroyed) response.once("close", onClose);
     try {
-      const database = this.#databaseOf(request);
+      const database = this.#selectDatabase(request);
       const outcome = await database.run(sql, client.signal);
       if (outcome.kind !== "done") return refusalReply(outcome);
       const isRaw = shapes.every(({ isRawText }) => isRawText);
       const elementTypeOf = isRaw
         ? () => null
-        : await this.#elementTypesOf(database).of(outcome.results);
+        : await this.#getArrayTypes(database).of(outcome.results);
       const isBatch = sql.kind === "transaction";
       const reply = resultReply(outcome.results, shapes, { isBatch, elementTypeOf });
-      return isBatch ? { ...reply, headers: { ...reply.headers, ...told(request) } } : reply;
+      return isBatch
+        ? { ...reply, headers: { ...reply.headers, ...echoedBatchHeaders(request) } }
+        : reply;
     } catch (error) {
       return internalError(error);
     } finally {
@@ -164,24 +166,25 @@ export class SqlEndpoint {
     }
   }
 
-  #databaseOf({ headers }: IncomingMessage): SqlDatabase {
+  #selectDatabase({ headers }: IncomingMessage): SqlDatabase {
     const { database } = this.#options;
     return database.named?.(namesIn(String(headers["neon-connection-string"]))) ?? database;
   }
 
-  #elementTypesOf(database: SqlDatabase): ArrayTypes {
+  #getArrayTypes(database: SqlDatabase): ArrayTypes {
     const known = this.#elementTypes.get(database) ?? new ArrayTypes(database);
     this.#elementTypes.set(database, known);
     return known;
   }
 }
 
-function told({ headers }: IncomingMessage): Record<string, string> {
+function echoedBatchHeaders({ headers }: IncomingMessage): Record<string, string> {
   return Object.fromEntries(
     BATCH_HEADERS.flatMap((name) => {
       const value = headers[name];
-      const isTold = name === "neon-batch-isolation-level" ? value !== undefined : value === "true";
-      return isTold ? [[name, String(value)]] : [];
+      const isEchoed =
+        name === "neon-batch-isolation-level" ? value !== undefined : value === "true";
+      return isEchoed ? [[name, String(value)]] : [];
     }),
   );
 }
@@ -199,5 +202,5 @@ function injectedError(status: number, message: string): HttpReply {
   const coded = /^((?=\w*\d)[0-9A-Z]{5}) (.+)$/s.exec(message);
   const [, code, text] = coded ?? [];
   if (code === undefined || text === undefined) return proxyError(status, message);
-  return errorReply(status, ownError(code, text));
+  return errorReply(status, emulatorError(code, text));
 }

@@ -5,7 +5,7 @@ import {
   failStart,
   tellSupervisor,
 } from "../supervisor/processes/ipc-child.ts";
-import { type BuiltInAddress, reachBuiltIn } from "./built-in/database.ts";
+import { type BuiltInAddress, createBuiltInClient } from "./built-in/database.ts";
 import type { SqlDatabase } from "./database.ts";
 import { openPostgres } from "./postgres/database.ts";
 import { type NeonHttp, startNeonHttp } from "./server.ts";
@@ -41,7 +41,7 @@ try {
   const postgres =
     typeof server === "string"
       ? { database: await openPostgres({ connectionString: server }) }
-      : reachBuiltIn(server);
+      : createBuiltInClient(server);
   database = postgres.database;
   http = await startNeonHttp({ ...postgres, port, password, faults });
   tellSupervisor({ type: "ready" });

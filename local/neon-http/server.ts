@@ -43,7 +43,7 @@ export async function startNeonHttp(options: NeonHttpOptions): Promise<NeonHttp>
   const { database, connect = null, password, faults, target = "postgres" } = options;
   const endpoint = new SqlEndpoint({ database, password, faults, target });
   const http = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
-    void endpoint.answer(request, response);
+    void endpoint.handle(request, response);
   });
   const onPostgres = (client: Duplex) => serveSession(client, { password, connect });
   acceptWebSockets(http, onPostgres);

@@ -15,12 +15,12 @@ export interface PostgresBinaries {
   readonly environment: NodeJS.ProcessEnv;
 }
 
-const HOW_TO_GO_ON =
+const FALLBACK_ADVICE =
   "Install a Postgres server and start with LOCAL_POSTGRES_URL=postgres://user:password@127.0.0.1:5432/db.";
 
 /** The user-facing message for a Postgres build that is missing or does not run. */
 export function noBuildMessage(reason: string): string {
-  return `The built-in Postgres does not run on this system (${process.platform} ${process.arch}): ${reason}. ${HOW_TO_GO_ON}`;
+  return `The built-in Postgres does not run on this system (${process.platform} ${process.arch}): ${reason}. ${FALLBACK_ADVICE}`;
 }
 
 /**

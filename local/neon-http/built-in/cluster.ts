@@ -63,13 +63,13 @@ export async function createCluster(
     await initdb;
   } catch (error) {
     stopped.throwIfAborted();
-    throw new Error(whyNot(error, program), { cause: error });
+    throw new Error(explainInitdbFailure(error, program), { cause: error });
   }
   await rename(partial, cluster);
 }
 
 /** Diagnoses an initdb failure for the user, as far as the error allows. */
-function whyNot(error: unknown, program: string): string {
+function explainInitdbFailure(error: unknown, program: string): string {
   const { code, stderr = "" } = error as { readonly code?: unknown; readonly stderr?: string };
   if (code === "ENOENT" && program === "setpriv") {
     return "Postgres refuses to run as root, and setpriv is not installed. Run the command as a non-root user, or install util-linux.";

@@ -26,7 +26,7 @@ export interface BuiltInAddress {
 
 export type PoolOptions = Omit<PostgresOptions, "connectionString">;
 
-export interface ReachedPostgres {
+export interface BuiltInClient {
   readonly database: SqlDatabase;
   /** Opens a raw connection for the Postgres wire protocol. It needs no password. */
   readonly connect: () => Socket;
@@ -35,10 +35,10 @@ export interface ReachedPostgres {
 }
 
 /** Creates a client for the built-in server. It connects lazily, so the server may start later or restart. */
-export function reachBuiltIn(
+export function createBuiltInClient(
   { socketFolder, main }: BuiltInAddress,
   pools: PoolOptions = {},
-): ReachedPostgres {
+): BuiltInClient {
   const connectionString = (names: DatabaseNames) => socketUrl(socketFolder, names);
   return {
     database: new BuiltInDatabase({ ...pools, main, connectionString }),

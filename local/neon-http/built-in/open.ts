@@ -4,12 +4,12 @@
  */
 import { lockFolder } from "../../supervisor/processes/folder-lock.ts";
 import { ManagedProcess } from "../../supervisor/processes/managed-process.ts";
-import { type PoolOptions, type ReachedPostgres, reachBuiltIn } from "./database.ts";
+import { type BuiltInClient, createBuiltInClient, type PoolOptions } from "./database.ts";
 import { builtInServer, type ServerOptions } from "./server.ts";
 
 export interface BuiltInPostgresOptions extends ServerOptions, PoolOptions {}
 
-export interface BuiltInPostgres extends ReachedPostgres {
+export interface BuiltInPostgres extends BuiltInClient {
   /** Gives running requests a moment to finish, then stops the server. Safe to call twice. */
   close(): Promise<void>;
   /** Resolves if Postgres dies and cannot be restarted. */
@@ -24,20 +24,20 @@ export async function openBuiltIn(options: BuiltInPostgresOptions): Promise<Buil
   const { folder, socketFolder, plan } = builtInServer(options);
   const lock = await lockFolder(folder);
   let state: "starting" | "up" | "restarting" = "starting";
-  let lose = () => {};
+  let markLost = () => {};
   const lost = new Promise<void>((resolve) => {
-    lose = resolve;
+    markLost = resolve;
   });
   const server = new ManagedProcess(plan, (_, event) => {
     if (event.kind === "ready") state = "up";
     if (event.kind !== "died" || state === "starting") return;
     process.stderr.write(`Postgres stopped unexpectedly: ${event.cause}\n`);
-    if (state === "restarting") lose();
+    if (state === "restarting") markLost();
     state = "restarting";
   });
-  const reached = reachBuiltIn({ socketFolder, main: options.main }, options);
+  const client = createBuiltInClient({ socketFolder, main: options.main }, options);
   const close = async () => {
-    await reached.database.close();
+    await client.database.close();
     await server.stop();
     await lock.release();
   };
@@ -47,5 +47,5 @@ export async function openBuiltIn(options: BuiltInPostgresOptions): Promise<Buil
     await close();
     throw error;
   }
-  return { ...reached, close, lost };
+  return { ...client, close, lost };
 }

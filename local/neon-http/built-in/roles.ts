@@ -26,11 +26,12 @@ END $roles$`;
 const DATABASES = { local: "local", neondb: "neondb_owner" };
 
 /** Overrides any settings that the user has made for the server or the database. */
-const SESSION = "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off";
+const SESSION_OPTIONS =
+  "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off";
 
 /** Creates the missing roles and databases. Idempotent. */
-export async function makeRolesAndDatabases(connectionString: string): Promise<void> {
-  const client = new Client({ connectionString, options: SESSION });
+export async function createRolesAndDatabases(connectionString: string): Promise<void> {
+  const client = new Client({ connectionString, options: SESSION_OPTIONS });
   // If the server dies, the running query is rejected too. Without a listener, the `error` event would crash this
   // process.
   client.on("error", () => undefined);

@@ -22,11 +22,11 @@ import type { ProcessPlan } from "../../supervisor/processes/managed-process.ts"
 import { endLeftovers, killPostgres, titleOf } from "../../supervisor/processes/orphans.ts";
 import type { Launch } from "../../supervisor/processes/running-process.ts";
 import type { DatabaseNames } from "../database.ts";
-import { CARRY_OVER_MAX_MS, carryOver, setAside } from "../pglite/migrate.ts";
+import { MIGRATION_MAX_MS, migrateFromPglite, setAside } from "../pglite/migrate.ts";
 import { findBinaries } from "./binaries.ts";
 import { createCluster } from "./cluster.ts";
 import { PORT, socketUrl } from "./database.ts";
-import { makeRolesAndDatabases } from "./roles.ts";
+import { createRolesAndDatabases } from "./roles.ts";
 import { serverUser } from "./server-user.ts";
 
 const POLL_MS = 10;
@@ -111,7 +111,7 @@ async function prepare(
 ): Promise<Launch> {
   const { folder, main, say = (line) => process.stdout.write(`${line}\n`) } = options;
   await endLeftovers(folder);
-  const earlier = await setAside(folder);
+  const pgliteFolder = await setAside(folder);
   const cluster = join(folder, "cluster");
   const binaries = findBinaries(join(folder, "libraries"));
   const user = serverUser(cluster);
@@ -148,20 +148,21 @@ async function prepare(
       killPostgres(folder);
       removeSocket();
     },
-    ...(earlier === null ? {} : { readyTimeoutMs: CARRY_OVER_MAX_MS }),
+    ...(pgliteFolder === null ? {} : { readyTimeoutMs: MIGRATION_MAX_MS }),
     untilReady: async (gone) => {
-      while (!gone.aborted && statusIn(pidFile) !== "ready") await sleep(POLL_MS);
+      while (!gone.aborted && readServerStatus(pidFile) !== "ready") await sleep(POLL_MS);
       if (gone.aborted) return;
-      await makeRolesAndDatabases(
+      await createRolesAndDatabases(
         socketUrl(socketFolder, { user: "postgres", database: "postgres" }),
       );
-      if (earlier !== null) await carryOver(earlier, socketUrl(socketFolder, main), { say, gone });
+      if (pgliteFolder !== null)
+        await migrateFromPglite(pgliteFolder, socketUrl(socketFolder, main), { say, gone });
     },
   };
 }
 
 /** Reads the server status from the eighth line of the pid file, as `pg_ctl` does. */
-function statusIn(pidFile: string): string | undefined {
+function readServerStatus(pidFile: string): string | undefined {
   try {
     return readFileSync(pidFile, "utf8").split("\n")[7]?.trim();
   } catch {

@@ -21,10 +21,10 @@ import { installParts } from "../../package/install-dependencies.ts";
 import { exitWithThisProcess } from "../../supervisor/processes/exit-with-parent.ts";
 
 /** Migrating a gigabyte takes minutes. */
-export const CARRY_OVER_MAX_MS = 30 * 60_000;
+export const MIGRATION_MAX_MS = 30 * 60_000;
 
 /** The files that PGlite creates in its folder. Any others belong to the user. */
-const OF_PGLITE =
+const PGLITE_FILE =
   /^(PG_VERSION|base|global|pg_\w+(\.conf)?|postgresql(\.auto)?\.conf|postmaster\.\w+)$/;
 
 /** The contents of `export/contents.json`, which `export.ts` writes along with one file per table. */
@@ -65,7 +65,7 @@ export async function setAside(folder: string): Promise<string | null> {
   const aside = join(folder, "pglite");
   if (![folder, aside].some((one) => existsSync(join(one, "PG_VERSION")))) return null;
   await mkdir(aside, { recursive: true, mode: 0o700 });
-  const names = (await readdir(folder)).filter((name) => OF_PGLITE.test(name));
+  const names = (await readdir(folder)).filter((name) => PGLITE_FILE.test(name));
   // Move PG_VERSION last. It marks the folder as PGlite's, so an interrupted move resumes on the next start.
   const inOrder = [...names.filter((name) => name !== "PG_VERSION"), "PG_VERSION"];
   if (names.includes("PG_VERSION")) {
@@ -79,7 +79,7 @@ export async function setAside(folder: string): Promise<string | null> {
  * Migrates the data in `aside`, the folder that `setAside` returned. On failure, rejects with a user-facing error and
  * leaves the old data in place.
  */
-export async function carryOver(
+export async function migrateFromPglite(
   aside: string,
   connectionString: string,
   { say, gone }: { readonly say: (line: string) => void; readonly gone: AbortSignal },
@@ -142,7 +142,7 @@ async function load(
       await client.query("SELECT setval($1::regclass, $2, $3)", [name, value, called]);
     }
     await client.query(after);
-    for (const table of tables) await compare(client, table);
+    for (const table of tables) await checkRowCount(client, table);
     if (settings.length > 0) await client.query(SET_ALL, [settings]);
   } finally {
     await client.end();
@@ -156,7 +156,7 @@ const unlessItExists = (statement: string) =>
 const SET_ALL = `INSERT INTO pg_catalog.pg_db_role_setting (setdatabase, setrole, setconfig)
   SELECT oid, 0, $1::text[] FROM pg_catalog.pg_database WHERE datname = current_database()`;
 
-async function compare(client: Client, { name, count }: PgliteTable): Promise<void> {
+async function checkRowCount(client: Client, { name, count }: PgliteTable): Promise<void> {
   const { rows } = await client.query<{ count: string }>(`SELECT count(*) FROM ONLY ${name}`);
   if (rows[0]?.count === count) return;
   throw new Error(`${name} has ${rows[0]?.count} rows instead of ${count}`);

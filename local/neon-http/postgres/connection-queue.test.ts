@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { ConnectionQueue, type Entry } from "./connection-queue.ts";
+import { type Admission, ConnectionQueue } from "./connection-queue.ts";
 
 const line = (slots: number, waitingMax: number) =>
   new ConnectionQueue({ slots, waitingMax, waitMaxMs: 60_000 });
@@ -73,7 +73,7 @@ describe("WaitingLine", () => {
       fc.asyncProperty(fc.integer({ min: 1, max: 3 }), steps, async (slots, script) => {
         const subject = line(slots, 4);
         let inside = 0;
-        let waiting: { abort: () => void; entry: Promise<Entry> }[] = [];
+        let waiting: { abort: () => void; entry: Promise<Admission> }[] = [];
         for (const step of script) {
           if (step === "leave" && inside > 0) {
             inside -= 1;

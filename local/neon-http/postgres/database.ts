@@ -47,12 +47,12 @@ export async function openPostgres(options: PostgresOptions): Promise<SqlDatabas
       "The Postgres connection string is invalid. Use the form postgres://user:password@host:5432/db.",
     );
   }
-  const asItIs = new PostgresDatabase(options, null);
-  const outcome = await asItIs.run({
+  const probe = new PostgresDatabase(options, null);
+  const outcome = await probe.run({
     kind: "single",
     statement: { text: MACHINE_SETTINGS, params: [] },
   });
-  await asItIs.close();
+  await probe.close();
   if (outcome.kind === "done") {
     return new PostgresDatabase(options, outcome.results[0]?.rows ?? []);
   }
@@ -66,14 +66,14 @@ export async function openPostgres(options: PostgresOptions): Promise<SqlDatabas
 export class PostgresDatabase implements SqlDatabase {
   readonly #options: PostgresOptions;
   readonly #pool: Pool;
-  readonly #line: ConnectionQueue;
+  readonly #queue: ConnectionQueue;
   readonly #running = new Set<PostgresRequest>();
   #closing: Promise<void> | null = null;
 
   /** @param settings the rows of `MACHINE_SETTINGS`, or `null` for the connection that queries them */
   constructor(options: PostgresOptions, settings: SqlResult["rows"] | null) {
     this.#options = options;
-    this.#line = new ConnectionQueue({
+    this.#queue = new ConnectionQueue({
       slots: CONNECTIONS_MAX,
       waitingMax: options.waitingMax ?? WAITING_MAX,
       waitMaxMs: options.waitMaxMs ?? WAIT_MAX_MS,
@@ -91,21 +91,22 @@ export class PostgresDatabase implements SqlDatabase {
   }
 
   async run(request: SqlRequest, signal?: AbortSignal): Promise<SqlOutcome> {
-    const entry = await this.#line.enter(signal);
-    if (entry !== "entered") return entry === "closed" ? DATABASE_CLOSED : { kind: entry };
+    const admission = await this.#queue.enter(signal);
+    if (admission !== "entered")
+      return admission === "closed" ? DATABASE_CLOSED : { kind: admission };
     let client: PoolClient;
     try {
       client = await this.#pool.connect();
     } catch (error) {
-      this.#line.leave();
+      this.#queue.leave();
       return notConnected(error);
     }
     const running = new PostgresRequest(client, this.#options.connectionString);
     this.#running.add(running);
     const outcome = await running.run(request, signal);
-    void running.giveBack(outcome).finally(() => {
+    void running.releaseConnection(outcome).finally(() => {
       this.#running.delete(running);
-      this.#line.leave();
+      this.#queue.leave();
     });
     return outcome;
   }
@@ -119,7 +120,7 @@ export class PostgresDatabase implements SqlDatabase {
     const timer = setTimeout(() => {
       for (const running of this.#running) running.end();
     }, FINISH_TIMEOUT_MS);
-    await this.#line.close();
+    await this.#queue.close();
     clearTimeout(timer);
     await this.#pool.end();
   }

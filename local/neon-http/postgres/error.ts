@@ -19,17 +19,17 @@ export function isErrorResponse(error: unknown): error is ErrorResponse {
 }
 
 export function postgresError(response: ErrorResponse): PostgresError {
-  const error = ownError("", response.message);
+  const error = emulatorError("", response.message);
   for (const name of Object.keys(error)) {
     const value: unknown = Reflect.get(response, name);
     if (typeof value === "string") Reflect.set(error, name, value);
   }
   const internal = error.position === null ? {} : { internalPosition: null, internalQuery: null };
-  return { ...error, ...internal, message: explained(error.message) };
+  return { ...error, ...internal, message: withAdvice(error.message) };
 }
 
 /** Adds advice to a Postgres error message if the same query might have worked on Neon. */
-export function explained(message: string): string {
+export function withAdvice(message: string): string {
   if (!/^extension ".*" is not available$/.test(message)) return message;
   return `${message} offline, although Neon may have it. Install it in your own Postgres server, and pass that server with --postgres or LOCAL_POSTGRES_URL`;
 }
@@ -38,7 +38,7 @@ export function explained(message: string): string {
  * Builds an error that the emulator raises itself, using the code and text that Postgres has for the same event. The
  * fields are in the same order as Neon's.
  */
-export function ownError(code: string, message: string): PostgresError {
+export function emulatorError(code: string, message: string): PostgresError {
   return {
     message,
     code,

@@ -24,7 +24,7 @@ export const MACHINE_SETTINGS = `
     AND (context = 'user' OR (context = 'superuser' AND current_setting('is_superuser')::bool))`;
 
 /** Keeps `options` from being empty, in which case `pg` would use the shell's PGOPTIONS. */
-const ALWAYS = "-c application_name=neon-http";
+const BASE_OPTIONS = "-c application_name=neon-http";
 
 /**
  * Builds the connection options that apply `rows` of `MACHINE_SETTINGS`, followed by the user's own `?options=`. If
@@ -35,13 +35,17 @@ export function sessionOptions(
   rows: SqlResult["rows"] | null,
 ): { readonly connectionString: string; readonly options: string } {
   const url = new URL(connectionString);
-  const asked = url.searchParams.get("options");
+  const userOptions = url.searchParams.get("options");
   url.searchParams.delete("options");
   const settings = (rows ?? []).map(
     ([name, value]) => `-c ${name}=${(value ?? "").replace(/[\\\s]/g, "\\$&")}`,
   );
   return {
-    connectionString: asked === null ? connectionString : url.href,
-    options: [ALWAYS, ...settings, ...(asked === null || rows === null ? [] : [asked])].join(" "),
+    connectionString: userOptions === null ? connectionString : url.href,
+    options: [
+      BASE_OPTIONS,
+      ...settings,
+      ...(userOptions === null || rows === null ? [] : [userOptions]),
+    ].join(" "),
   };
 }

@@ -6,7 +6,7 @@
 import { Client, type PoolClient } from "pg";
 import { type SqlOutcome, type SqlRequest, type SqlResult, startTransaction } from "../database.ts";
 import { ResultBudget } from "../wire/result-budget.ts";
-import { runStatement, type StatementEnd } from "./statement.ts";
+import { runStatement, type StatementOutcome } from "./statement.ts";
 
 /** How long a cancelled query may take to end before its connection is closed. */
 const CANCEL_TIMEOUT_MS = 1_000;
@@ -43,10 +43,10 @@ export class PostgresRequest {
    * Resets the session and returns the connection to the pool. The response does not wait for this. Any pending
    * cancellation is awaited first, because it could otherwise hit the next request.
    */
-  async giveBack(outcome: SqlOutcome): Promise<void> {
+  async releaseConnection(outcome: SqlOutcome): Promise<void> {
     await this.#cancelling;
-    const isAnswered = outcome.kind === "done" || outcome.kind === "failed";
-    const isClean = isAnswered && (await isSessionClean(this.#client));
+    const hasServerReplied = outcome.kind === "done" || outcome.kind === "failed";
+    const isClean = hasServerReplied && (await isSessionClean(this.#client));
     this.#client.off("error", this.#ignore);
     this.#client.release(!isClean);
   }
@@ -67,7 +67,7 @@ export class PostgresRequest {
     try {
       await canceller.connect();
       if (this.#isRunning) {
-        await canceller.query("SELECT pg_cancel_backend($1)", [processIdOf(this.#client)]);
+        await canceller.query("SELECT pg_cancel_backend($1)", [getProcessId(this.#client)]);
       }
     } catch {
       if (this.#isRunning) this.end();
@@ -98,7 +98,7 @@ async function runOn(client: PoolClient, request: SqlRequest): Promise<SqlOutcom
   return end.kind === "done" ? { kind: "done", results } : end;
 }
 
-function command(client: PoolClient, text: string): Promise<StatementEnd> {
+function command(client: PoolClient, text: string): Promise<StatementOutcome> {
   return runStatement(client, { text, params: [] }, new ResultBudget());
 }
 
@@ -111,6 +111,6 @@ async function isSessionClean(client: PoolClient): Promise<boolean> {
 }
 
 /** Returns the backend's process ID, which pg stores but omits from its types. */
-function processIdOf(client: PoolClient): number {
+function getProcessId(client: PoolClient): number {
   return (client as unknown as { readonly processID: number }).processID;
 }

@@ -10,7 +10,7 @@ import type { PostgresError, SqlField, SqlResult, SqlStatement, SqlText } from "
 import type { ResultBudget } from "../wire/result-budget.ts";
 import { isErrorResponse, postgresError } from "./error.ts";
 
-export type StatementEnd =
+export type StatementOutcome =
   | { readonly kind: "done"; readonly result: SqlResult }
   | { readonly kind: "failed"; readonly error: PostgresError }
   /** After this outcome or either of the next two, the connection must not be reused. */
@@ -23,7 +23,7 @@ export function runStatement(
   client: PoolClient,
   statement: SqlStatement,
   budget: ResultBudget,
-): Promise<StatementEnd> {
+): Promise<StatementOutcome> {
   return new Promise((resolve) => {
     client.query(new TextStatement(statement, budget, resolve));
   });
@@ -43,13 +43,17 @@ interface Wire {
 class TextStatement implements Submittable {
   readonly #statement: SqlStatement;
   readonly #budget: ResultBudget;
-  readonly #resolve: (end: StatementEnd) => void;
+  readonly #resolve: (end: StatementOutcome) => void;
   #fields: readonly SqlField[] = [];
   readonly #rows: (readonly SqlText[])[] = [];
   #commandTag = "";
   #isCopy = false;
 
-  constructor(statement: SqlStatement, budget: ResultBudget, resolve: (end: StatementEnd) => void) {
+  constructor(
+    statement: SqlStatement,
+    budget: ResultBudget,
+    resolve: (end: StatementOutcome) => void,
+  ) {
     this.#statement = statement;
     this.#budget = budget;
     this.#resolve = resolve;

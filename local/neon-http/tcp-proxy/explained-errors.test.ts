@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { expect, it } from "vitest";
-import { explained } from "../postgres/error.ts";
+import { withAdvice } from "../postgres/error.ts";
 import { explainedErrors } from "./explained-errors.ts";
 import { fatalError } from "./startup.ts";
 
@@ -16,7 +16,7 @@ it("changes the error alone, however the bytes are cut", async () => {
     fatalError("X", "x".repeat(4_100)),
   ];
   const sent = Buffer.concat([...others, error, row]);
-  const wanted = Buffer.concat([...others, fatalError("0A000", explained(missing)), row]);
+  const wanted = Buffer.concat([...others, fatalError("0A000", withAdvice(missing)), row]);
   for (const size of [1, 2, 3, 7, 64, sent.length]) {
     const chunks = Array.from({ length: Math.ceil(sent.length / size) }, (_, at) =>
       sent.subarray(at * size, (at + 1) * size),

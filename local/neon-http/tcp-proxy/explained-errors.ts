@@ -3,10 +3,10 @@
  * Relays Postgres messages to a client, adding the same advice to errors as over HTTP.
  */
 import { Transform } from "node:stream";
-import { explained } from "../postgres/error.ts";
+import { withAdvice } from "../postgres/error.ts";
 
 /** A message header: one type byte and a four-byte length that includes itself. */
-const HEAD_BYTES = 5;
+const HEADER_BYTES = 5;
 const ERROR_RESPONSE = "E".charCodeAt(0);
 /** Longer errors pass through unchanged. */
 const ERROR_MAX_BYTES = 4_096;
@@ -20,12 +20,12 @@ export function explainedErrors(): Transform {
     transform(chunk: Buffer, _, done) {
       const bytes = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
       let [sent, next] = [0, restBytes];
-      while (next + HEAD_BYTES <= bytes.length) {
+      while (next + HEADER_BYTES <= bytes.length) {
         const end = next + 1 + bytes.readUInt32BE(next + 1);
         if (bytes[next] === ERROR_RESPONSE && end - next <= ERROR_MAX_BYTES) {
           if (end > bytes.length) break;
           this.push(
-            Buffer.concat([bytes.subarray(sent, next), withText(bytes.subarray(next, end))]),
+            Buffer.concat([bytes.subarray(sent, next), addAdvice(bytes.subarray(next, end))]),
           );
           sent = end;
         }
@@ -42,9 +42,11 @@ export function explainedErrors(): Transform {
  * Rewrites the message field of an ErrorResponse. Each field is a type letter and a NUL-terminated string. Decoding as
  * latin1 preserves every byte.
  */
-function withText(error: Buffer): Buffer {
-  const fields = error.toString("latin1", HEAD_BYTES).split("\0");
-  const texts = fields.map((field) => (field[0] === "M" ? `M${explained(field.slice(1))}` : field));
+function addAdvice(error: Buffer): Buffer {
+  const fields = error.toString("latin1", HEADER_BYTES).split("\0");
+  const texts = fields.map((field) =>
+    field[0] === "M" ? `M${withAdvice(field.slice(1))}` : field,
+  );
   const written = Buffer.from(`E\0\0\0\0${texts.join("\0")}`, "latin1");
   written.writeUInt32BE(written.length - 1, 1);
   return written;

@@ -6,10 +6,10 @@ import type { Duplex } from "node:stream";
 import { isSame } from "../wire/connection-string.ts";
 import { explainedErrors } from "./explained-errors.ts";
 import {
-  ASK_PASSWORD,
   fatalError,
   NO_ENCRYPTION,
   PASSWORD_MESSAGE,
+  PASSWORD_REQUEST,
   readStartup,
   STARTUP_MAX_BYTES,
 } from "./startup.ts";
@@ -31,7 +31,7 @@ export function serveSession(client: Duplex, options: SessionOptions): void {
   client.on("error", () => {});
   const timeout = setTimeout(() => client.destroy(), PASSWORD_TIMEOUT_MS);
   client.once("close", () => clearTimeout(timeout));
-  greet(client, options).then(
+  handshake(client, options).then(
     (end) => {
       if (end === "connected") clearTimeout(timeout);
     },
@@ -40,12 +40,12 @@ export function serveSession(client: Duplex, options: SessionOptions): void {
 }
 
 /** Performs the startup handshake. Rejects if the client disconnects or does not speak the Postgres protocol. */
-async function greet(
+async function handshake(
   client: Duplex,
   { password, connect }: SessionOptions,
 ): Promise<"connected" | "refused"> {
   const reader = new Reader(client);
-  const refuse = (code: string, message: string) => {
+  const reject = (code: string, message: string) => {
     reader.release();
     client.end(fatalError(code, message));
     // Drain the client's input, or the connection would not close.
@@ -55,25 +55,25 @@ async function greet(
   for (let packets = 0; packets < PACKETS_MAX; packets += 1) {
     const packet = await reader.takeSized();
     const startup = readStartup(packet);
-    if (startup.kind === "unreadable") return refuse("08P01", "unsupported frontend protocol");
+    if (startup.kind === "unreadable") return reject("08P01", "unsupported frontend protocol");
     if (startup.kind === "encryption") {
       client.write(NO_ENCRYPTION);
       continue;
     }
     if (startup.kind === "session" && !(await hasPassword(client, reader, password))) {
-      return refuse("28P01", `password authentication failed for user "${startup.user}"`);
+      return reject("28P01", `password authentication failed for user "${startup.user}"`);
     }
-    if (connect === null) return refuse("0A000", OWN_SERVER);
+    if (connect === null) return reject("0A000", OWN_SERVER);
     reader.release();
-    if (startup.kind === "cancel") passOnce(client, connect(), packet);
-    else join(client, connect(), packet);
+    if (startup.kind === "cancel") forwardCancel(client, connect(), packet);
+    else proxy(client, connect(), packet);
     return "connected";
   }
-  return refuse("08P01", "too many requests for encryption");
+  return reject("08P01", "too many requests for encryption");
 }
 
 async function hasPassword(client: Duplex, reader: Reader, password: string): Promise<boolean> {
-  client.write(ASK_PASSWORD);
+  client.write(PASSWORD_REQUEST);
   const [kind] = await reader.take(1);
   const given = await reader.takeSized();
   // Strip the password's terminating NUL.
@@ -84,31 +84,31 @@ async function hasPassword(client: Duplex, reader: Reader, password: string): Pr
  * Forwards a cancel request, which the server acknowledges by closing the connection. The client may disconnect before
  * that.
  */
-function passOnce(client: Duplex, server: Duplex, packet: Buffer): void {
+function forwardCancel(client: Duplex, server: Duplex, packet: Buffer): void {
   server.on("error", () => {});
   server.on("close", () => client.end());
   server.resume();
-  server.end(sized(packet));
+  server.end(withLengthPrefix(packet));
 }
 
 /** Pipes the client and the server to each other. When either side closes, so does the other. */
-function join(client: Duplex, server: Duplex, startup: Buffer): void {
-  let hasAnswered = false;
+function proxy(client: Duplex, server: Duplex, startup: Buffer): void {
+  let hasReplied = false;
   server.once("data", () => {
-    hasAnswered = true;
+    hasReplied = true;
   });
   server.on("error", () => {
-    if (!hasAnswered) client.end(fatalError("57P03", "the local Postgres is not running"));
+    if (!hasReplied) client.end(fatalError("57P03", "the local Postgres is not running"));
   });
   const toClient = explainedErrors();
   server.on("close", () => toClient.end());
   client.on("close", () => server.destroy());
-  server.write(sized(startup));
+  server.write(withLengthPrefix(startup));
   client.pipe(server);
   server.pipe(toClient).pipe(client);
 }
 
-function sized(packet: Buffer): Buffer {
+function withLengthPrefix(packet: Buffer): Buffer {
   const size = Buffer.alloc(4);
   size.writeUInt32BE(packet.length + 4);
   return Buffer.concat([size, packet]);

@@ -38,7 +38,7 @@ export const NO_ENCRYPTION = Buffer.from("N");
  * AuthenticationCleartextPassword, the only method for which the Neon driver sends its password without waiting for the
  * request.
  */
-export const ASK_PASSWORD = Buffer.from([0x52, 0, 0, 0, 8, 0, 0, 0, 3]);
+export const PASSWORD_REQUEST = Buffer.from([0x52, 0, 0, 0, 8, 0, 0, 0, 3]);
 
 export const PASSWORD_MESSAGE = "p".charCodeAt(0);
 

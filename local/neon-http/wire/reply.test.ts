@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { SqlOutcome } from "../database.ts";
-import { ownError } from "../postgres/error.ts";
+import { emulatorError } from "../postgres/error.ts";
 import { readCommandTag, refusalReply, resultReply } from "./reply.ts";
 
 const FIELDS = [
@@ -29,7 +29,7 @@ const REFUSALS: readonly (readonly [
   message: string,
   code: string,
 ])[] = [
-  [{ kind: "failed", error: ownError("23505", "twice") }, 400, "twice", "23505"],
+  [{ kind: "failed", error: emulatorError("23505", "twice") }, 400, "twice", "23505"],
   [{ kind: "lost", message: "gone" }, 400, "error communicating with the server: gone", ""],
   [
     { kind: "unavailable", message: "refused", error: null },
@@ -38,7 +38,7 @@ const REFUSALS: readonly (readonly [
     "",
   ],
   [
-    { kind: "unavailable", message: "x", error: ownError("57P03", "starting up") },
+    { kind: "unavailable", message: "x", error: emulatorError("57P03", "starting up") },
     500,
     "starting up",
     "57P03",

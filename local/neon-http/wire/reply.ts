@@ -12,7 +12,7 @@ import {
   type SqlResult,
   type SqlText,
 } from "../database.ts";
-import { ownError } from "../postgres/error.ts";
+import { emulatorError } from "../postgres/error.ts";
 import { type ElementTypeOf, jsonOf } from "./json-values.ts";
 import type { RowShape } from "./payload.ts";
 
@@ -27,7 +27,7 @@ export function errorReply(status: number, error: PostgresError): HttpReply {
 
 /** An error of the proxy itself: it has a message and nothing else. */
 export function proxyError(status: number, message: string): HttpReply {
-  return errorReply(status, { ...ownError("", message), severity: "" });
+  return errorReply(status, { ...emulatorError("", message), severity: "" });
 }
 
 /** Requires an outcome other than `done`. */
@@ -45,7 +45,7 @@ export function refusalReply(outcome: Exclude<SqlOutcome, { kind: "done" }>): Ht
       return proxyError(500, BUSY);
     case "cancelled":
       return errorReply(400, {
-        ...ownError("08P01", "Query cancelled, connection was terminated"),
+        ...emulatorError("08P01", "Query cancelled, connection was terminated"),
         severity: "",
       });
     case "too-large":
