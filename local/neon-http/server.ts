@@ -4,14 +4,40 @@
  * WebSockets. It works with the unmodified `@neondatabase/serverless` and with any Postgres tool.
  * `docs/local-development.md` and the help text in `cli.ts` list the differences from Neon.
  */
-import { createServer } from "node:http";
+import { createServer, type Server as HttpServer, type IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
+import { createWebSocketStream, WebSocketServer } from "ws";
 import type { FaultEngine } from "../faults/engine.ts";
 import type { SqlDatabase } from "./database.ts";
 import { type EndpointCounters, SqlEndpoint } from "./endpoint.ts";
 import { openPort } from "./tcp-proxy/protocol-sniffer.ts";
 import { serveSession } from "./tcp-proxy/session.ts";
-import { acceptWebSockets } from "./tcp-proxy/web-socket.ts";
+
+// The Postgres wire protocol over a WebSocket, as used by `Pool` and `Client` of `@neondatabase/serverless`.
+
+/** The WebSocket path of Neon's proxy. */
+const PATH = "/v2";
+/** Maximum size of a WebSocket message. The driver sends each query as a single message. */
+const MESSAGE_MAX_BYTES = 100 * 1024 * 1024;
+
+const NOT_FOUND = "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+
+/**
+ * Accepts the WebSockets of `@neondatabase/serverless`, and passes each to `onPostgres` as a plain byte stream, like a
+ * TCP connection.
+ */
+function acceptWebSockets(http: HttpServer, onPostgres: (client: Duplex) => void): void {
+  const sockets = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_MAX_BYTES });
+  http.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
+    if (request.url?.split("?")[0] !== PATH) {
+      socket.end(NOT_FOUND);
+      return;
+    }
+    sockets.handleUpgrade(request, socket, head, (client) => {
+      onPostgres(createWebSocketStream(client));
+    });
+  });
+}
 
 /** Longer than the idle timeout of clients, so that they close first and never write to a closing connection. */
 const KEEP_ALIVE_MS = 75_000;

@@ -24,9 +24,8 @@ import type { Launch } from "../../supervisor/processes/running-process.ts";
 import type { DatabaseNames } from "../database.ts";
 import { MIGRATION_MAX_MS, migrateFromPglite, setAside } from "../pglite/migrate.ts";
 import { findBinaries } from "./binaries.ts";
-import { createCluster } from "./cluster.ts";
+import { createCluster, createRolesAndDatabases } from "./cluster.ts";
 import { PORT, socketUrl } from "./database.ts";
-import { createRolesAndDatabases } from "./roles.ts";
 import { serverUser } from "./server-user.ts";
 
 const POLL_MS = 10;

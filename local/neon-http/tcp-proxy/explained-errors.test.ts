@@ -3,7 +3,7 @@ import { buffer } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { withAdvice } from "../postgres/error.ts";
 import { explainedErrors } from "./explained-errors.ts";
-import { fatalError } from "./startup.ts";
+import { fatalError } from "./session.ts";
 
 it("changes the error alone, however the bytes are cut", async () => {
   const missing = 'extension "vector" is not available';
