@@ -21,7 +21,7 @@ export type LoadedItems = ReadonlyMap<string, LoadedEntry>;
 export async function loadAll(
   context: Pick<
     ReadContext,
-    "postgres" | "clock" | "random" | "count" | "settler" | "afterReply" | "attempts"
+    "postgres" | "clock" | "random" | "count" | "outboxScheduler" | "afterReply" | "attempts"
   >,
   items: readonly ItemRef[],
   timeoutMs: number,

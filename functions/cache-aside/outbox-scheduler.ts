@@ -41,7 +41,7 @@ export function createOutboxScheduler(): OutboxScheduler {
   let waiting: PendingInvalidation[] = [];
   let scheduledUntilMs = 0;
 
-  const schedule: OutboxScheduler["plan"] = (request, instance, confirmed) => {
+  const schedule: OutboxScheduler["schedule"] = (request, instance, confirmed) => {
     const { clock } = request.attempts;
     if (confirmed !== undefined && waiting.length < CONFIRMED_MAX) waiting.push(confirmed);
     if (clock() < scheduledUntilMs) return;

@@ -74,9 +74,9 @@ class RequestReadContext implements ReadContext {
   readonly random: ReadContext["random"];
   readonly newId: ReadContext["newId"];
   readonly afterReply: AfterReply;
-  readonly readLimit: ReadContext["gate"];
+  readonly readLimit: ReadContext["readLimit"];
   readonly expectedHits: ReadContext["expectedHits"];
-  readonly outboxScheduler: IsolateState["settler"];
+  readonly outboxScheduler: IsolateState["outboxScheduler"];
   readonly count: ReadContext["count"];
 
   constructor(deps: Deps, state: IsolateState) {
