@@ -1,13 +1,16 @@
 /**
  * @module
- * Decides which consumers of a group are dead, and which live ones get their messages.
+ * Decides which consumers of a group are dead, and which live consumers take over their messages.
  */
 import { CONSUMERS_MAX, deadAfterMs } from "../../shared/protocols/line-streams/limits.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 
-/** Dead consumers of one round of upkeep. The others are left for the next round. */
+/** Maximum number of dead consumers handled per maintenance round. The rest wait for the next round. */
 export const DEAD_MAX = 200;
-/** Dead consumers without messages that a group may keep. To remove one costs more than a poll, and it may come back. */
+/**
+ * Maximum number of dead consumers without messages that a group retains. Removing a consumer costs more than a poll,
+ * and the consumer may come back.
+ */
 export const IDLE_MAX = 100;
 
 export interface Handover {
@@ -15,27 +18,33 @@ export interface Handover {
   readonly to: string;
 }
 
-/** The part of a group's stored configuration that is needed here. Format: `functions/line-streams/group-config.ts`. */
+/**
+ * The fields of a group's stored configuration that maintenance needs. See `functions/line-streams/group-config.ts` for
+ * the format.
+ */
 export interface KnownGroup {
   readonly partitions: number;
   readonly visibilityMs: number;
 }
 
-/** Null for another format. */
+/** Returns null if the format is not recognized. */
 export function knownGroup(text: string): KnownGroup | null {
   const [, partitions, visibilityMs] = /^1 \S+ \d+ (\d+) \S+ (\d+) \d+ [01]$/.exec(text) ?? [];
   if (partitions === undefined || visibilityMs === undefined) return null;
   return { partitions: Number(partitions), visibilityMs: Number(visibilityMs) };
 }
 
-/** The part of a topic's stored configuration that is needed here. Format: `functions/line-streams/topic-config.ts`. */
+/**
+ * The fields of a topic's stored configuration that maintenance needs. See `functions/line-streams/topic-config.ts` for
+ * the format.
+ */
 export interface KnownTopic {
   readonly partitions: number;
   readonly maxLength: number | null;
   readonly retentionMs: number | null;
 }
 
-/** Null for another format. */
+/** Returns null if the format is not recognized. */
 export function knownTopic(text: string): KnownTopic | null {
   const [, partitions, maxLength, retentionMs] =
     /^1 \S+ \d+ (\d+) (\d+|-) (\d+|-)$/.exec(text) ?? [];
@@ -50,8 +59,9 @@ export function knownTopic(text: string): KnownTopic | null {
 }
 
 /**
- * Pairs each dead consumer with the live one that holds the fewest messages, or with `NOBODY` if none is alive. Dead
- * consumers without messages are left out unless there are many, or the group has hardly any room for new consumers.
+ * Pairs each dead consumer with the live consumer that holds the fewest messages, or with `NOBODY` if there is no live
+ * consumer. Dead consumers without messages are skipped, unless there are more than `IDLE_MAX` of them or the group is
+ * nearly full.
  */
 export function handovers(
   fields: ReadonlyMap<string, string>,
@@ -72,7 +82,7 @@ export function handovers(
   });
 }
 
-/** When the first live consumer will be dead if it stays silent; null when none is alive. */
+/** Time until the first live consumer counts as dead if it stays silent. Null if there is no live consumer. */
 export function nextDeathInMs(
   fields: ReadonlyMap<string, string>,
   group: KnownGroup,
@@ -80,12 +90,12 @@ export function nextDeathInMs(
 ): number | null {
   const { alive } = consumersOf(fields, group, nowMs);
   if (alive.length === 0) return null;
-  // For a consumer that rests, this is the end of its rest.
+  // For a consumer that is waiting in a long poll, this time is in the future: the end of its wait.
   const seenAtMs = Math.min(...alive.map(({ seenMs }) => seenMs));
   return seenAtMs + deadAfterMs(group.visibilityMs) - nowMs;
 }
 
-/** By name. */
+/** Splits the group's consumers into live and dead, each sorted by name. */
 function consumersOf(
   fields: ReadonlyMap<string, string>,
   { visibilityMs }: KnownGroup,

@@ -1,21 +1,23 @@
 /**
  * @module
- * The Durable Object of one topic. It wakes waiting polls (`waiting-polls.ts`), and takes care of dead consumers and old messages
- * by an alarm (`topic-maintenance.ts`). Delivery does not depend on it.
+ * The Durable Object of a topic. It wakes waiting polls (`waiting-polls.ts`), and uses an alarm to clean up dead
+ * consumers and old messages (`topic-maintenance.ts`). Delivery does not depend on it.
  *
- * A poll waits on a WebSocket, which stays open while the object hibernates. A restarted object does not know the polls, and
- * they register again. The name of the topic is stored, because the alarm needs it.
+ * A poll waits on a WebSocket, which stays open while the object hibernates. A restart loses the registered polls,
+ * which then register again. The topic's name is persisted, because the alarm needs it.
  *
- * The object may lose its memory at any time without losing a message or a wake-up (`functions/line-streams/consume.ts`). Polls
- * reconnect after a random delay of up to 10 ms for each one that waited. If a producer cannot reach the object, the Worker tries
- * again after the response; failing that, a poll finds the message at the end of its wait, or the next poll at its start.
+ * The object can lose its in-memory state at any time without losing a message or a wake-up
+ * (`functions/line-streams/consume.ts`). Polls reconnect after a random delay of up to 10 ms per waiting poll. If a
+ * producer cannot reach the object, the Worker retries after the response. If that fails too, the message is found when
+ * a poll's wait ends or the next poll starts.
  *
- * Waiting is not billed, because each poll keeps its own timer. The object has one only while a poll is fetching, or while polls
- * wait for a message that is due later. Waiting in a call of `next`, as Workers of earlier versions do, is billed.
+ * Waiting is not billed, because each poll runs its own timer. The object runs a timer only while a poll is fetching,
+ * or while polls are waiting for a message that is due later. Workers of earlier versions wait in a call to `next`,
+ * which is billed.
  *
- * The class has two more uses: one instance per group of `consumers()`, which only delivers
- * (`functions/line-streams/consumers/push-consumer.ts`), and one per tenant and pattern, which only wakes the watchers of keys
- * (`functions/http/key-value/watch.ts`).
+ * The class has two other uses. One instance per `consumers()` group only delivers messages
+ * (`functions/line-streams/consumers/push-consumer.ts`), and one instance per tenant and pattern only wakes key
+ * watchers (`functions/http/key-value/watch.ts`).
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
@@ -42,10 +44,10 @@ import {
 } from "./topic-maintenance.ts";
 import { LOOK_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 
-/** Deadline of one round of upkeep. */
+/** Deadline of one maintenance round. */
 const ROUND_MS = 20_000;
 
-/** `everyMs` is the pause after a failed round. */
+/** `everyMs` is the backoff after a failed round. */
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS watched (
     one INTEGER PRIMARY KEY CHECK (one = 1), instance TEXT NOT NULL, tenant TEXT NOT NULL, topic TEXT NOT NULL,
@@ -57,7 +59,7 @@ const UNEXPIRED = "unexpired";
 
 type Row = { instance: string; tenant: string; topic: string; everyMs: number };
 
-/** What a socket carries through a hibernation, until it is answered. */
+/** State attached to a socket so that it survives hibernation. Cleared when the response is sent. */
 interface Attached extends Pick<SocketWait, "group" | "waiter"> {
   readonly consumer: string | undefined;
   readonly untilMs: number;
@@ -80,13 +82,13 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     for (const socket of ctx.getWebSockets()) {
       const wait = attachedTo(socket);
       if (wait === null) continue;
-      // One that has stayed beyond its time is not registered, and gets `unknown`.
+      // An overdue waiter is not registered again, so it receives `unknown`.
       if (clock() < wait.untilMs) this.#room.register(wait.group, wait.waiter, wait.consumer);
       void this.#answer(socket, this.#room.next(wait.group, wait.waiter, null, null));
     }
   }
 
-  /** Messages that are appended after this call wake the waiter, or another one of its group. */
+  /** Registers a waiter. A message appended after this call wakes this waiter or another waiter of its group. */
   async register(
     group: string,
     waiter: string,
@@ -96,7 +98,10 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     return this.#room.register(group, waiter, consumer, mayQueue);
   }
 
-  /** `next` over a WebSocket: its one message is the response. The waiter sends a message when it times out. */
+  /**
+   * The WebSocket version of `next`. The object sends the result as its only message, and the waiter sends a message
+   * when it times out.
+   */
   override async fetch(request: Request): Promise<Response> {
     const query = decodeURIComponent(new URL(request.url).search.slice(1));
     const { group, waiter, waitMs, dueInMs }: SocketWait = JSON.parse(query);
@@ -127,40 +132,40 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   }
 
   /**
-   * Resolves when the waiter has to fetch, or after `waitMs`. `unknown`: it has to register again. Workers of earlier
-   * versions wait here.
+   * Resolves when the waiter should fetch, or after `waitMs`. `unknown` means that the waiter must register again.
+   * Workers of earlier versions wait in this call.
    */
   async next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<Wake> {
     return await this.#room.next(group, waiter, waitMs, dueInMs);
   }
 
-  /** The waiter has ended. With `hasMore` another one of its group is woken. */
+  /** Removes a waiter that has finished. If `hasMore` is set, wakes another waiter of its group. */
   async done(group: string, waiter: string, hasMore: boolean): Promise<void> {
     this.#room.done(group, waiter, hasMore);
   }
 
-  /** The consumer was removed: its waiters end. */
+  /** Ends the waits of a consumer that has been removed. */
   async dismiss(group: string, consumer: string): Promise<void> {
     this.#room.dismiss(group, consumer);
   }
 
-  /** Messages were appended to the topic. */
+  /** Signals that messages were appended to the topic. */
   async appended(): Promise<void> {
     this.#room.wakeOneOfEach();
   }
 
-  /** Keys were written. Who waits for a key is in the group of its name. */
+  /** Signals that keys were written. The watchers of a key form a group named after that key. */
   async changed(keys: readonly string[]): Promise<void> {
     for (const key of keys) this.#room.wakeAll(key);
   }
 
-  /** Messages of the group can be delivered in `dueInMs`. */
+  /** Signals that the group has messages that become deliverable in `dueInMs`. */
   async due(group: string, dueInMs: number): Promise<void> {
     if (dueInMs <= 0) this.#room.wakeOne(group);
     else this.#room.due(group, dueInMs);
   }
 
-  /** There may be something to do for this topic in `inMs`. Safe to retry. */
+  /** Requests a maintenance round for this topic in `inMs`. Safe to retry. */
   async watch(
     { instance, tenant, topic }: WatchedTopic,
     inMs: number = MAINTENANCE_MS_MIN,
@@ -177,7 +182,10 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     await this.#wakeIn(inMs);
   }
 
-  /** One round of upkeep. The platform may run it twice, which is harmless. Without work for a next one, it is the last. */
+  /**
+   * Runs one maintenance round, and schedules the next only if there will be work to do. The platform may run an alarm
+   * twice, which is harmless.
+   */
   override async alarm(): Promise<void> {
     const { storage } = this.ctx;
     const { sql } = storage;
@@ -185,7 +193,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     if (watched === undefined) return;
     const done = await this.#round(watched);
     if (done === null) {
-      // With an alarm, the topic was created again during the round.
+      // If an alarm is set, the topic was recreated during the round.
       if ((await storage.getAlarm()) === null) sql.exec("DELETE FROM watched");
       return;
     }
@@ -204,7 +212,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
       socket.send(wake);
       socket.close(1000);
     } catch {
-      // The waiter has gone. The room passes its wake-up on.
+      // The waiter has disconnected. `WaitingPolls` passes its wake-up to another waiter.
     }
   }
 
@@ -216,7 +224,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     await wakeBy(this.ctx.storage, clock() + Math.max(MAINTENANCE_MS_MIN, inMs));
   }
 
-  /** Null when the topic does not exist any more. */
+  /** Returns null if the topic no longer exists. */
   async #round(watched: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
     const deadline = deadlineAfter(clock, ROUND_MS);
     const attempts = { deadline, clock, random: Math.random, sleep };

@@ -1,19 +1,19 @@
 /**
  * @module
- * One round of maintenance for a topic: reassigns the messages of dead consumers, and trims old messages. It also computes when
- * the next round will have work if nobody uses the topic until then.
+ * One maintenance round for a topic: reassigns the messages of dead consumers and trims old messages. It also computes
+ * when the next round will have work, assuming that the topic stays unused until then.
  *
- * A round may run twice, late or not at all. A dead consumer's messages are redelivered after their visibility timeout anyway,
- * and producers trim too. A round with nothing to do reads the topic's hash and each group's, and runs the trim script if the
- * topic has a `maxLength`, or if a message may have outlived its retention.
+ * A round may run twice, late or not at all. A dead consumer's messages are redelivered after their visibility timeout
+ * anyway, and producers trim too. A round with nothing to do reads the hashes of the topic and its groups. It also runs
+ * the trim script if the topic has a `maxLength`, or if a message may have outlived its retention.
  *
- * A Worker requests a round when it polls, writes to a topic with `retentionMs`, sets a limit or deletes a group. The next is
- * due when the first live consumer can be dead or a message is too old, but not within 30 s. There is none if nobody is alive and
- * nothing can be trimmed, or if the topic was deleted. A failed round is retried after a minute, then with doubling pauses, or
- * when somebody uses the topic.
+ * A Worker requests a round when it polls, writes to a topic with `retentionMs`, sets a limit or deletes a group. The
+ * next round is due when the first live consumer could be dead or a message expires, but no sooner than 30 s later. No
+ * round is scheduled if there are no live consumers and nothing to trim, or if the topic was deleted. A failed round is
+ * retried after a minute and then with exponential backoff, or when the topic is used again.
  *
- * In a topic without writes, a message is deleted up to a twenty-fourth of `retentionMs` late. If it was acknowledged even later,
- * it is deleted once its group's consumers have been silent for three times `visibilityMs`, and at least 30 s.
+ * In a topic without writes, a message is deleted up to 1/24 of `retentionMs` late. A message that is acknowledged even
+ * later is deleted once its group's consumers have been silent for three times `visibilityMs`, and at least 30 s.
  */
 
 import { type Attempts, attemptRead, attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -41,11 +41,14 @@ import {
 } from "./dead-consumers.ts";
 import trimSource from "./trim.lua";
 
-/** Messages that one script trims, about. */
+/** Approximate maximum number of messages that one script call trims. */
 const TRIM_MAX = 1_000;
-/** Scripts of one round that trim. */
+/** Maximum number of trim script calls per round. */
 const TRIMS_MAX = 64;
-/** Rounds in the retention time of a topic to which nobody writes. So its messages are deleted a little late. */
+/**
+ * Maximum number of rounds per retention period in a topic without writes. Its messages are therefore deleted slightly
+ * late.
+ */
 const ROUNDS_A_RETENTION = 24;
 
 export interface WatchedTopic {
@@ -54,14 +57,14 @@ export interface WatchedTopic {
   readonly topic: string;
 }
 
-/** Under this topic configuration, no message outlives its retention before `untilMs`. */
+/** Records that no message outlives its retention before `untilMs`, as long as the topic has this configuration. */
 export interface Unexpired {
   readonly config: string;
   readonly untilMs: number;
 }
 
 export interface MaintenanceParts {
-  /** What an earlier round has found. */
+  /** The next expiry, as found by an earlier round. */
   readonly unexpired?: Unexpired | undefined;
   readonly redis: RedisPort;
   readonly attempts: Attempts;
@@ -69,15 +72,15 @@ export interface MaintenanceParts {
 }
 
 export interface MaintenanceResult {
-  /** Groups that have got messages to deliver. */
+  /** Groups that now have messages to deliver. */
   readonly dueGroups: readonly string[];
-  /** When the next round will have something to do; null for never. */
+  /** Time until the next round has work, or null if it never will. */
   readonly nextInMs: number | null;
-  /** For later rounds, if this one has found out. */
+  /** The next expiry, if this round determined it. Pass it to later rounds. */
   readonly unexpired?: Unexpired | undefined;
 }
 
-/** Runs one round; null when the topic does not exist any more. */
+/** Runs one round. Returns null if the topic no longer exists. */
 export async function maintainTopic(
   parts: MaintenanceParts,
   watched: WatchedTopic,
@@ -113,7 +116,7 @@ export async function maintainTopic(
   };
 }
 
-/** Moves the messages of dead consumers to live ones, and removes the dead. */
+/** Moves the messages of dead consumers to live consumers, and removes the dead consumers. */
 async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: string) {
   const groupKeys = keys.group(name);
   const fields = await hashOf(parts, groupKeys.group);
@@ -122,7 +125,7 @@ async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: strin
   if (config === undefined || group === null) {
     return { moved: 0, nextInMs: Number.POSITIVE_INFINITY };
   }
-  // This clock is good enough to see that nobody has died, and saves a command.
+  // The local clock is accurate enough to rule out dead consumers, which saves a `TIME` command.
   let nowMs = parts.attempts.clock();
   if (handovers(fields, group, nowMs).length > 0) nowMs = await storeNowMs(parts);
   const dead = handovers(fields, group, nowMs);
@@ -155,14 +158,15 @@ async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: strin
     );
     if (reply.kind !== "moved") continue;
     moved += reply.moved;
-    // The pauses double, because the rest may wait hours for a retry. A poll redelivers it anyway when it is due.
+    // Back off exponentially, because the remaining messages may wait hours for their retry. A poll redelivers them
+    // when they are due anyway.
     const silentMs = nowMs - Number(fields.get(`s ${from}`));
     if (reply.left > 0) nextInMs = Math.min(nextInMs, silentMs);
   }
   return { moved, nextInMs };
 }
 
-/** Returns when there will be more to trim. */
+/** Trims old messages, and returns when there will be more to trim. */
 async function trimOld(
   { redis, attempts, unexpired }: MaintenanceParts,
   keys: TopicKeys,

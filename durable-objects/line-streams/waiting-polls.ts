@@ -1,21 +1,20 @@
 /**
  * @module
- * The long polls waiting on one topic: which of them has to fetch, and when.
+ * Tracks the long polls that wait on one topic, and decides which of them should fetch and when.
  *
- * A waiter fetches messages itself, and returns here if there are none. It is `looking` from the moment when it
- * registers or is woken until it returns, and `waiting` in between.
+ * A waiter fetches messages itself, and calls `next` if there are none. It counts as fetching from the moment it
+ * registers or is woken until it calls `next`, and as waiting otherwise.
  *
  * Invariants:
- *
- * 1. After each wake-up of a group, at least one of its waiters starts a fetch. One that is waiting is woken. If there
- *    is none, one that is `looking` may have fetched too early, and is told to fetch again when it returns.
- * 2. A waiter that leaves before such a second fetch passes it on to another one. So does a waiter that never returns:
- *    it is removed after `LOOK_MS_MAX`.
- * 3. A wake-up wakes one waiter of a group, not all. A waiter that finds more than it can take says so, and the next
- *    one is woken. While `LOOKS_AT_ONCE_MAX` of the group are fetching, one of those takes the wake-up instead:
- *    otherwise a backlog would wake consumers faster than the store can serve them.
- * 4. A change of a key wakes all its waiters, but only as slots become free (`wakeup-throttle.ts`). While one is
- *    queued, others are fetching and have timers, so the object does not hibernate and lose the queue.
+ * 1. After each wake-up of a group, at least one of its waiters starts a fetch. If a waiter is waiting, it is woken.
+ *    Otherwise a fetching waiter, which may have fetched too early, is marked to fetch again when it returns.
+ * 2. A marked waiter that leaves before its second fetch passes the wake-up to another waiter. The same applies to a
+ *    waiter that never returns, which is removed after `FETCH_MS_MAX`.
+ * 3. A wake-up wakes only one waiter per group. A waiter that finds more messages than it can take reports that, and
+ *    the next waiter is woken. While `CONCURRENT_FETCHES_MAX` waiters of the group are fetching, one of them is marked
+ *    instead. Otherwise a backlog would wake consumers faster than the store can serve them.
+ * 4. A key change wakes all waiters of that key, but only as slots become free (`wakeup-throttle.ts`). Whenever a
+ *    waiter is queued, other waiters are fetching and have timers, so the object cannot hibernate and lose the queue.
  */
 import type { After, Timer } from "../../shared/kernel/time.ts";
 import {
@@ -25,22 +24,28 @@ import {
 } from "../../shared/protocols/waiting/monitor.ts";
 import { LOOKS_AT_ONCE_MAX, WakeupThrottle } from "./wakeup-throttle.ts";
 
-/** How long a waiter that is looking may take to come back. */
+/** Maximum time that a fetching waiter may take to return. */
 export const LOOK_MS_MAX = 5_000;
 
 interface Waiter {
   readonly group: string;
   readonly id: string;
   readonly consumer: string | undefined;
-  /** Its consumer was removed. */
+  /** Whether the waiter's consumer has been removed. */
   isDismissed: boolean;
-  /** Answers its call of `next`; null while it is looking. */
+  /** Resolves the waiter's pending `next` call. Null while the waiter is fetching. */
   answer: ((wake: Wake) => void) | null;
-  /** It has to look once more when it comes back. */
+  /** Whether the waiter must fetch again when it returns. */
   mustLookAgain: boolean;
-  /** The same, because its key has changed. Every waiter of the key is told, so this is not passed on. */
+  /**
+   * Like `mustFetchAgain`, but because the watched key changed. All waiters of the key are marked, so this flag is not
+   * passed on.
+   */
   hasChanged: boolean;
-  /** It was woken because a message was due. If it takes that one, another waiter has to find out when the next is due. */
+  /**
+   * Whether the waiter was woken for a due message. If it takes that message, another waiter must find out when the
+   * next one is due.
+   */
   wasDue: boolean;
   timer: Timer;
 }
@@ -58,7 +63,7 @@ interface Room {
 export class WaitingPolls {
   readonly #after: After;
   readonly #clock: () => number;
-  /** By group. */
+  /** Waiters by group. */
   readonly #rooms = new Map<string, Room>();
   readonly #looks = new WakeupThrottle<Waiter>();
   #size = 0;
@@ -72,7 +77,10 @@ export class WaitingPolls {
     return this.#size;
   }
 
-  /** From now on the waiter counts as looking, unless it is `queued`. Only one that `mayQueue` can be. */
+  /**
+   * Registers a waiter, which counts as fetching unless the result is `queued`. A waiter is queued only if `mayQueue`
+   * is set.
+   */
   register(group: string, id: string, consumer?: string, mayQueue = false): Registration {
     if (this.#size >= WAITERS_MAX) return "too_many_waiters";
     this.#remove(group, id);
@@ -100,9 +108,9 @@ export class WaitingPolls {
   }
 
   /**
-   * The waiter has looked and found nothing. Resolves when it has to look again, or after `waitMs`.
+   * Called when the waiter has fetched and found nothing. Resolves when it should fetch again, or after `waitMs`.
    *
-   * @param waitMs null for a waiter that has its own timer, and calls `endWait`
+   * @param waitMs null for a waiter that runs its own timer and calls `endWait`
    */
   next(group: string, id: string, waitMs: number | null, dueInMs: number | null): Promise<Wake> {
     const waiter = this.#rooms.get(group)?.waiters.get(id);
@@ -128,13 +136,13 @@ export class WaitingPolls {
     });
   }
 
-  /** The time of a waiter is over. One that is still queued looks now, or it would miss the change. */
+  /** Ends a wait that has timed out. A waiter that is still queued fetches now, so that it does not miss the change. */
   endWait(group: string, id: string): void {
     const waiter = this.#rooms.get(group)?.waiters.get(id);
     if (waiter?.answer) this.#wake(waiter, this.#looks.isQueued(waiter) ? "look" : "over");
   }
 
-  /** The value that the waiter has read has expired: it looks in its turn. */
+  /** Queues a fetch, because the value that the waiter read has expired. */
   expired(group: string, id: string): void {
     const waiter = this.#rooms.get(group)?.waiters.get(id);
     if (waiter?.answer) this.#looks.enqueue(waiter);
@@ -145,14 +153,14 @@ export class WaitingPolls {
     return this.#rooms.get(group)?.waiters.get(id)?.consumer;
   }
 
-  /** The waiter has ended. With `hasMore` another one of its group is woken. */
+  /** Removes a waiter that has finished. If `hasMore` is set, wakes another waiter of its group. */
   done(group: string, id: string, hasMore: boolean): void {
     const waiter = this.#remove(group, id);
     if (hasMore || waiter?.mustLookAgain || waiter?.wasDue) this.wakeOne(group);
     this.#admit();
   }
 
-  /** The waiters of this consumer begin no further look. They pass on their wake-ups when they are done. */
+  /** Prevents this consumer's waiters from starting another fetch. They pass on their wake-ups when they finish. */
   dismiss(group: string, consumer: string): void {
     for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
       if (waiter.consumer !== consumer) continue;
@@ -161,7 +169,7 @@ export class WaitingPolls {
     }
   }
 
-  /** There may be messages for the group. */
+  /** Wakes one waiter, because there may be messages for the group. */
   wakeOne(group: string): void {
     const waiters = [...(this.#rooms.get(group)?.waiters.values() ?? [])];
     const waiting = waiters.find(({ answer }) => answer !== null);
@@ -171,7 +179,7 @@ export class WaitingPolls {
     else if (untold !== undefined) untold.mustLookAgain = true;
   }
 
-  /** Each waiter of the group has to look, in its turn: their key has changed. */
+  /** Queues a fetch for every waiter of the group, because their key has changed. */
   wakeAll(group: string): void {
     for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
       if (waiter.answer === null) waiter.hasChanged = true;
@@ -180,12 +188,12 @@ export class WaitingPolls {
     this.#admit();
   }
 
-  /** There may be messages for every group. */
+  /** Wakes one waiter of every group. */
   wakeOneOfEach(): void {
     for (const group of [...this.#rooms.keys()]) this.wakeOne(group);
   }
 
-  /** There will be a message for the group in `dueInMs`. */
+  /** Schedules a wake-up for a message that is due in `dueInMs`. */
   due(group: string, dueInMs: number): void {
     const room = this.#rooms.get(group);
     if (room === undefined) return;

@@ -6,12 +6,12 @@
  * Within a group the order is first in, first out. Groups take turns: a popular key does not hold up the others.
  */
 
-/** Concurrent reads beyond which waiters queue. */
+/** Maximum number of concurrent fetches. Further waiters are queued. */
 export const LOOKS_AT_ONCE_MAX = 32;
 
 export class WakeupThrottle<Waiter extends { readonly group: string }> {
   readonly #looking = new Set<Waiter>();
-  /** By group, in the order of their turns. No set is empty. */
+  /** Queues by group, in round-robin order. No queue is empty. */
   readonly #queued = new Map<string, Set<Waiter>>();
 
   get isFull(): boolean {
@@ -32,7 +32,7 @@ export class WakeupThrottle<Waiter extends { readonly group: string }> {
     this.#queued.set(waiter.group, queue.add(waiter));
   }
 
-  /** Dequeues the waiter whose turn it is. Undefined if nobody is queued or no slot is free. */
+  /** Dequeues the next waiter. Returns undefined if the queue is empty or no slot is free. */
   dequeue(): Waiter | undefined {
     const [first] = this.#queued;
     if (first === undefined || this.isFull) return undefined;
