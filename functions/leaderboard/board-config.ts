@@ -1,13 +1,14 @@
 /**
  * @module
- * A board's configuration, and the text it is stored as.
+ * A board's configuration and its stored format.
  *
  *     <revision> <createdAtMs> 1 desc best earliest daily,weekly ordinal
  *     <revision> <createdAtMs> 2 desc best earliest daily,weekly dense Europe/Berlin
  *
  * The `1` or `2` is the version of the format; `-` stands for no windows. Only a board with dense ranks or a time zone
- * has version 2, so that earlier Workers reject those and serve all others. Scripts compare the whole stored text with
- * the one that the Worker has cached, so a Worker never acts on a configuration that has been replaced.
+ * has version 2, so that Workers of earlier versions reject those boards and still serve all others. Scripts compare
+ * the whole stored text with the one that the Worker has cached, so a Worker never acts on a configuration that has
+ * been replaced.
  */
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import type { Order } from "./score-encoding.ts";
@@ -22,23 +23,26 @@ export type Mode = (typeof MODES)[number];
 export type Tie = (typeof TIES)[number];
 export type RankMode = (typeof RANK_MODES)[number];
 
-/** What the caller chooses. */
+/** The settings that the caller chooses when creating a board. */
 export interface BoardDefinition {
   readonly order: Order;
   readonly mode: Mode;
   readonly tie: Tie;
-  /** Without repeats, in the order of `WINDOWS`. */
+  /** Deduplicated, in the order of `WINDOWS`. */
   readonly windows: readonly Window[];
   readonly rankMode: RankMode;
-  /** Whose midnight begins a period. Default: UTC. */
+  /** The time zone in which periods begin at midnight. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
 
 export interface Board extends BoardDefinition {
-  /** Changes when the board is created and when it is reset: random characters, a dash, and that time (Unix, ms). */
+  /**
+   * Changes when the board is created or reset. Consists of random characters, a dash, and the Unix time of the change
+   * in ms.
+   */
   readonly revision: string;
   readonly createdAtMs: number;
-  /** The stored text. */
+  /** The configuration as stored in Redis. */
   readonly text: string;
 }
 
@@ -51,7 +55,7 @@ export function definitionText(definition: BoardDefinition): string {
   return rankMode === "dense" || timeZone !== UTC ? `2 ${fields} ${timeZone}` : `1 ${fields}`;
 }
 
-/** @throws MalformedReply when the text is not of this format */
+/** @throws MalformedReply if the text is not a stored board configuration */
 export function parseBoard(text: string): Board {
   const [revision, createdAt, format, order, mode, tie, windows, rankMode, timeZone] =
     text.split(" ");
@@ -72,21 +76,27 @@ export function parseBoard(text: string): Board {
   };
 }
 
-/** The part of a board's text that `definitionText` wrote. */
+/** Returns the part of a board's stored text that `encodeDefinition` wrote. */
 export function storedDefinition({ text }: Board): string {
   return text.split(" ").slice(2).join(" ");
 }
 
-/** Stand in a guess for the revision: the board must have this definition, or may have any. */
+/**
+ * Placeholder revisions for a guessed board. `EXACT` requires the stored board to have this definition, and `ANY`
+ * accepts any board.
+ */
 const [EXACT, ANY] = ["?", "*"];
 
-/** Has the keys of every board in UTC, and leaves scores as they are. `adopt-board.lua` narrows it down. */
+/**
+ * A definition that covers the keys of every UTC board and does not negate scores. `adopt-board.lua` narrows it to the
+ * stored board.
+ */
 const WIDEST = "2 asc set earliest daily,weekly,monthly dense UTC";
 
 /**
- * What scripts get instead of a board that the isolate has not cached.
+ * Builds the placeholder that scripts receive when the isolate has not cached the board.
  *
- * @param definition as `definitionText` writes it, if the caller's code has one
+ * @param definition the caller's definition from `encodeDefinition`, if there is one
  */
 export function guessBoard(definition: string | undefined): Board {
   return parseBoard(definition === undefined ? `${ANY} 0 ${WIDEST}` : `${EXACT} 0 ${definition}`);
@@ -100,11 +110,11 @@ function oneOf<Value extends string>(values: readonly Value[], text: string | un
 
 export interface Difference {
   readonly field: keyof BoardDefinition | "dense";
-  /** The value on the board, as JSON. */
+  /** The board's current value, as JSON. */
   readonly present: string;
 }
 
-/** The fields in which the wanted definition differs from the board. */
+/** Lists the fields in which the requested definition differs from the board. */
 export function differences(board: BoardDefinition, wanted: BoardDefinition): Difference[] {
   const fields = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"] as const;
   const [present, other] = [asCallersWrite(board), asCallersWrite(wanted)];

@@ -1,9 +1,9 @@
 /**
  * @module
- * Creating, resetting and deleting a board.
+ * Creates, resets and deletes boards.
  *
- * Every call has an operation id. The store retains the result for that id until the call has expired, and returns it
- * for a late duplicate of the call. So a duplicate neither restores a deleted board nor clears a new one.
+ * Every call has an operation ID. The store retains the result under that ID until the call has expired, and returns it
+ * to late duplicates. A duplicate therefore neither restores a deleted board nor clears a new one.
  */
 
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -21,7 +21,7 @@ import {
 } from "./redis/board-scripts.ts";
 import { boardKeys } from "./redis/keys.ts";
 
-/** Creates a board unless there is one of this name. One round trip. */
+/** Creates a board unless one with this name exists. One round trip. */
 export async function createBoard(
   access: LeaderboardAccess,
   name: string,
@@ -42,7 +42,8 @@ export async function createBoard(
     try {
       return await send(access.redis);
     } catch (error) {
-      // A caller with a definition sends it before any other call, including one that frees space.
+      // An existing board must work on a full database, because a caller with a definition sends this request before
+      // any other call, even one that frees space.
       if (!isFull(error) || !(await access.redis.command(["GET", keys.board], { timeoutMs })))
         throw error;
       return await send(evenIfFull(access.redis));
@@ -52,20 +53,20 @@ export async function createBoard(
   return reply;
 }
 
-/** Deletes a board with all its entries; `no_such_board` says that there was none. One round trip. */
+/** Deletes a board with all its entries. Returns `no_such_board` if it did not exist. One round trip. */
 export async function removeBoard(access: LeaderboardAccess, name: string): Promise<Cleared> {
   return await clear(access, name, "");
 }
 
 /**
- * Removes all entries and keeps the configuration. Submits that were sent before, and cursors, are refused
- * afterwards. One round trip.
+ * Removes all entries and keeps the configuration. Submits and cursors from before the reset are rejected afterwards.
+ * One round trip.
  */
 export async function resetBoard(access: LeaderboardAccess, name: string): Promise<Cleared> {
   return await clear(access, name, access.newId());
 }
 
-/** @param revision the board's next one; empty to delete the board */
+/** @param revision the board's next revision, or empty to delete the board */
 async function clear(access: LeaderboardAccess, name: string, revision: string): Promise<Cleared> {
   const keys = boardKeys(access.space, name);
   const operation = keys.operation(workerOperationId(access.newId()));

@@ -1,13 +1,13 @@
 /**
  * @module
- * Lists the boards of a tenant. The store has no index of them, so each page scans part of its keys.
+ * Lists the boards of a tenant. There is no index of boards, so each page scans part of the store's keys.
  *
- * A scan that finds more boards than fit on a page is repeated for the next page, which continues after the last name.
- * It is then twice as long, so that it reaches as far as before although keys were added. So a board that exists
- * throughout appears on some page, and occasionally on two.
+ * If a scan finds more boards than fit on a page, the next page repeats the scan and continues after the last name. The
+ * repeated scan is twice as long, so that it covers the same range even if keys were added. A board that exists
+ * throughout the listing therefore appears on at least one page, and occasionally on two.
  *
- * In a large store with thousands of boards one scan would find enough for many pages. There the next pages scan fewer
- * keys, about as many as fill half a page, so that each board is looked up once and not again for every page.
+ * In a large store with thousands of boards, one scan would find enough boards for many pages. The following pages then
+ * scan only about enough keys to fill half a page, so that the same boards are not scanned again for every page.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
@@ -15,28 +15,33 @@ import { type ScanResult, skipEmptyPages } from "../http/key-value/skip-empty-pa
 import type { LeaderboardAccess } from "./context.ts";
 import { boardNames } from "./redis/keys.ts";
 
-/** Keys of the store that one page looks at, unless they have too many boards. */
+/** Number of keys that one page scans. Reduced if they contain too many boards. */
 export const KEYS_LOOKED_AT = 10_000;
 const KEYS_LOOKED_AT_MIN = 10;
 
-/** Where a page begins. */
+/** The position at which a page begins. */
 export interface ListPosition {
-  /** The store's own cursor. */
+  /** The `SCAN` cursor. */
   readonly from: string;
-  /** When the page before has not shown all that was found from there: its last name, and where the store went on. */
+  /**
+   * Set if the previous page did not fit all boards found at this cursor: its last name, and the cursor that its scan
+   * returned.
+   */
   readonly rest: { readonly after: string; readonly next: string } | null;
-  /** How many keys to look at. Default: `KEYS_LOOKED_AT`. */
+  /** Number of keys to scan. Default: `KEYS_PER_SCAN`. */
   readonly keys?: number;
 }
 
 export interface BoardsQuery {
-  /** The beginning of each name. */
   readonly prefix: string;
   readonly limit: number;
   readonly place: ListPosition;
 }
 
-/** A page of names; `next` is null on the last one. One round trip, or more until a board is found. */
+/**
+ * Returns a page of board names, with a null `next` on the last page. Takes one round trip, or more if a scan finds no
+ * boards.
+ */
 export function listBoards(
   access: LeaderboardAccess,
   { place, ...query }: BoardsQuery,
@@ -66,13 +71,13 @@ async function lookForBoards(
 
 interface FoundNames {
   readonly limit: number;
-  /** All that was found, sorted. */
+  /** All names that the scan found, sorted. */
   readonly names: readonly string[];
-  /** Where the store goes on. */
+  /** The cursor that the scan returned. */
   readonly next: string;
 }
 
-/** Where the page after this look begins; null when it was the last one. */
+/** Computes the position of the next page, or null if this scan was the last. */
 function nextPlace(
   { from, rest, keys = KEYS_LOOKED_AT }: ListPosition,
   { limit, names, next }: FoundNames,

@@ -1,9 +1,9 @@
 /**
  * @module
- * What a call to the leaderboard needs: the store, the cached configuration of the board, and the day, which says which
- * windows are open. Each script compares the day with the store's clock, as it compares the cached configuration with
- * the stored one (`cached-config.ts`). So a wrong cache or a wrong Worker clock costs one more round trip, and never
- * leads to a wrong result.
+ * The context of a leaderboard call: the store, the board's cached configuration, and the current day, which determines
+ * the open windows. Each script checks the day against the store's clock, and the cached configuration against the
+ * stored one (`cached-config.ts`). A stale cache or a wrong Worker clock therefore costs an extra round trip, but never
+ * produces a wrong result.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import type { BoundedCache, BoundedCacheOptions } from "../../shared/kernel/bounded-cache.ts";
@@ -20,23 +20,23 @@ import { type BoardSpace, boardKeys } from "./redis/keys.ts";
 import type { Correction, OtherDay } from "./redis/stale-config.ts";
 import { dayOf } from "./time-windows.ts";
 
-/** What the pattern needs of its surroundings for one request. */
+/** The leaderboard's dependencies for one request. */
 export interface LeaderboardAccess {
   readonly redis: RedisPort;
   readonly attempts: Attempts;
   readonly space: BoardSpace;
-  /** 128 random bits, in characters of base64url. */
+  /** Returns 128 random bits as base64url. */
   readonly newId: () => string;
-  /** The isolate's cache of configurations, by the key of the board. */
+  /** The isolate's cache of board configurations, by Redis key. */
   readonly known: BoundedCache<Board>;
   /**
-   * The definition in the caller's code, as `definitionText` writes it; null if it is invalid. For this call, a board with
-   * another definition does not exist.
+   * The definition that the caller declared, encoded by `encodeDefinition`, or null if it is invalid. This call treats
+   * a board with a different definition as missing.
    */
   readonly definition?: string | null | undefined;
 }
 
-/** Long, because no script acts on an outdated configuration. */
+/** The TTL can be long, because scripts never act on an outdated configuration. */
 export const KNOWN_BOARDS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 10 * 60_000 };
 
 export interface NoSuchBoard {
@@ -60,25 +60,25 @@ export function readBoard(
   return readConfig(access, boardConfig(access, name), options);
 }
 
-/** Caches the board that a script has found behind a guess. */
+/** Caches the stored board that a script returned in response to a guess. */
 export function rememberBoard(access: LeaderboardAccess, name: string, board: Board): void {
   access.known.set(boardKeys(access.space, name).board, board, access.attempts.clock());
 }
 
-/** Whether the board contradicts the definition in the caller's code. */
+/** Whether the board differs from the definition that the caller declared. */
 export function isOtherBoard({ definition }: LeaderboardAccess, board: Board): boolean {
   return definition !== undefined && definition !== storedDefinition(board);
 }
 
 interface BoardCallOptions extends RedisCallOptions {
-  /** `send` accepts a guessed board, so a board that is not cached costs no round trip. */
+  /** Set if `send` accepts a guessed board, which saves a round trip when the board is not cached. */
   readonly mayGuess?: true;
 }
 
 /**
- * Calls `send` with the board and the day until the store agrees with both.
+ * Calls `send` with the board and the day, and retries with corrected values until both match the store's.
  *
- * @throws UpstreamError when the store has not agreed after `CORRECTIONS_MAX` corrections of either
+ * @throws UpstreamError if they still differ after `CORRECTIONS_MAX` corrections
  */
 export async function withBoard<Reply extends { readonly kind: string }>(
   access: LeaderboardAccess,
@@ -94,7 +94,7 @@ export async function withBoard<Reply extends { readonly kind: string }>(
     guess: mayGuess && (() => guessBoard(definition)),
   };
   const cached = known.get(config.key, nowMs);
-  // Only the store can tell that the board differs: it may have been created again.
+  // A mismatch must be confirmed by the store, because the board may have been recreated.
   if (cached && isOtherBoard(access, cached)) known.delete(config.key);
   const reply = await withConfig<Board, Reply | NoSuchBoard>(
     access,
@@ -111,7 +111,7 @@ export async function withBoard<Reply extends { readonly kind: string }>(
   return reply ?? { kind: "no_such_board" };
 }
 
-/** Calls `send` with the day of UTC until the store agrees. */
+/** Calls `send` with the UTC day, and retries with a corrected day until it matches the store's clock. */
 export async function withDay<Reply extends { readonly kind: string }>(
   access: LeaderboardAccess,
   send: (day: number) => Promise<Reply | OtherDay>,

@@ -1,34 +1,34 @@
 /**
  * @module
- * Turns consecutive elements of a sorted set into entries with ranks.
+ * Converts consecutive elements of a sorted set into ranked entries.
  *
- * An element of the sorted set is the member itself with `tie: "member"`. Else it is its place, a colon and the member:
- * the place has 16 digits and counts the changes on the board, so that equal scores are ordered by it. A hash remembers
- * the place of each member. A score that is sent again unchanged keeps its place.
+ * With `tie: "member"`, an element is the member itself. Otherwise it is `<place>:<member>`, where the place is a
+ * 16-digit sequence number of the board's changes that breaks ties between equal scores. A hash stores each member's
+ * place. Resubmitting an unchanged score keeps its place.
  *
- * Ordinal ranks are positions. A competition rank (1, 2, 2, 4) is one more than the number of strictly better scores.
- * A dense rank (1, 2, 2, 3) counts each of them once.
- * The first of several equal entries may be on an earlier page, so the store counts the better ones.
+ * An ordinal rank is the entry's position. A competition rank (1, 2, 2, 4) is one more than the number of strictly
+ * better scores. A dense rank (1, 2, 2, 3) counts only distinct better scores. The first of several tied entries may be
+ * on an earlier page, so the store counts the better scores.
  */
 import type { Board } from "./board-config.ts";
 import { mirrored } from "./score-encoding.ts";
 
 export interface Entry {
-  /** From 1. */
+  /** 1-based. */
   readonly rank: number;
   readonly member: string;
   readonly score: number;
-  /** JSON text; null when there is none. */
+  /** JSON text, or null if the member has no metadata. */
   readonly metadata: string | null;
 }
 
 /** Consecutive entries of one ranking, best first. */
 export interface Stretch {
-  /** Entries in the whole ranking. */
+  /** Number of entries in the whole ranking. */
   readonly total: number;
-  /** Position of the first entry, from 0. */
+  /** 0-based position of the first entry. */
   readonly from: number;
-  /** How many entries or scores count as better than the first: one less than its rank. */
+  /** Number of entries or scores that rank above the first entry, which is its rank minus 1. */
   readonly better: number;
   readonly elements: readonly string[];
   readonly storedScores: readonly number[];

@@ -1,6 +1,6 @@
 /**
  * @module
- * Changing a member without a score: its metadata, or removing it.
+ * Operations on a member that do not involve a score: replacing its metadata, and removing it.
  */
 
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
@@ -13,7 +13,7 @@ import { type Removed, runRemoveMember } from "./redis/remove-member-script.ts";
 import { type MetadataSet, runSetMetadata } from "./redis/set-metadata-script.ts";
 
 /**
- * Replaces the metadata of a member, which every window shows. One round trip.
+ * Replaces a member's metadata, which all windows share. One round trip.
  *
  * @param metadata JSON text
  */
@@ -36,8 +36,8 @@ export async function setMetadata(
 }
 
 /**
- * Removes a member. Nothing about it stays, in any window that can still be read. Says `removed` also when the board has no
- * such member. One round trip.
+ * Removes a member and all its data from every window that can still be read. Also returns `removed` if the member does
+ * not exist. One round trip.
  */
 export async function removeMember(
   access: LeaderboardAccess,

@@ -22,7 +22,7 @@ export interface RankingChoice {
   readonly period: (typeof PERIODS)[number];
 }
 
-/** The rankings that a submit changes: the all-time one first, then the windows in the order of the board. */
+/** The rankings that a submit changes: the all-time ranking first, then the board's windows in order. */
 export function openRankings(
   { windows, timeZone }: Pick<Board, "windows" | "timeZone">,
   day: number,
@@ -35,18 +35,18 @@ export function openRankings(
   ];
 }
 
-/** The periods that have ended and can still be read. */
+/** The ids of the periods that have ended but can still be read. */
 export function closedRankingIds({ windows }: Pick<Board, "windows">, day: number): string[] {
   return windows.map((window) => previousPeriodOf(window, day).id);
 }
 
-/** A period of a window, named by when it ends. */
+/** A period of a window, identified by its end time. */
 export interface EndingPeriod {
   readonly window: Window;
   readonly endsAtMs: number;
 }
 
-/** The ranking of a period, which is the current or the previous one of its window. Else null. */
+/** Returns the ranking of a period, or null unless it is the current or previous period of its window. */
 export function rankingOfPeriod(
   { window, endsAtMs }: EndingPeriod,
   day: number,
@@ -56,7 +56,10 @@ export function rankingOfPeriod(
   return periods.find((period) => period.endsAtMs === endsAtMs) ?? null;
 }
 
-/** All rankings that any board can have on this day of UTC. The first seven are those of boards in UTC, the all-time one first. */
+/**
+ * The ids of all rankings that any board can have on this UTC day. The first seven belong to UTC boards, starting with
+ * the all-time ranking.
+ */
 export function everyRankingId(day: number): string[] {
   const periods = [day, day - 1, day + 1].flatMap((local) =>
     WINDOWS.flatMap((window) => [periodOf(window, local), previousPeriodOf(window, local)]),
@@ -64,7 +67,7 @@ export function everyRankingId(day: number): string[] {
   return [ALL_TIME, ...new Set(periods.map(({ id }) => id))];
 }
 
-/** Null when the board has no such window. */
+/** Returns null if the board does not have the chosen window. */
 export function chosenRankingId(
   { windows }: Pick<Board, "windows">,
   choice: RankingChoice,
@@ -74,7 +77,7 @@ export function chosenRankingId(
   return chosenPeriod(choice, day)?.id ?? ALL_TIME;
 }
 
-/** Null for the all-time ranking. */
+/** Returns null for the all-time ranking. */
 export function chosenPeriod(
   { window, period }: RankingChoice,
   day: number,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Ranks some members among themselves, such as a player and their friends.
+ * Ranks a set of members relative to each other, such as a player and their friends.
  */
 import type { LeaderboardAccess } from "./context.ts";
 import { type Entry, entriesOf } from "./entries.ts";
@@ -10,13 +10,13 @@ import { type Ending, type NotReadable, readRanking } from "./resolve-ranking.ts
 
 export interface Among extends Ending {
   readonly kind: "among";
-  /** The best first. Their ranks count these members only. */
+  /** Best first. The ranks count only the requested members. */
   readonly entries: readonly Entry[];
-  /** Those who are not in the ranking, in the order of the call. */
+  /** Members that are not in the ranking, in request order. */
   readonly unknown: readonly string[];
 }
 
-/** At most `RANKS_MAX` members. A member that is named twice has one entry. */
+/** Accepts at most `RANKS_MAX` members. A member that is listed twice gets one entry. */
 export async function rankAmong(
   access: LeaderboardAccess,
   name: string,
@@ -49,17 +49,17 @@ export async function rankAmong(
 }
 
 interface Placed {
-  /** As the sorted set has it, see entries.ts. */
+  /** The element of the sorted set (see `entries.ts`). */
   readonly element: string;
   readonly storedScore: number;
 }
 
-/** The order of the sorted set: the lowest stored score first, and equal ones by the bytes of their elements. */
+/** Compares in sorted-set order: by ascending stored score, then by the bytes of the element. */
 export function byPlace(a: Placed, b: Placed): number {
   return a.storedScore - b.storedScore || byBytes(a.element, b.element);
 }
 
-/** In UTF-8 the order of bytes is that of code points. That of JavaScript differs beyond U+FFFF. */
+/** UTF-8 byte order equals code point order. JavaScript's string order differs from it beyond U+FFFF. */
 function byBytes(a: string, b: string): number {
   const [left, right] = [[...a], [...b]];
   const at = left.findIndex((character, i) => character !== right[i]);

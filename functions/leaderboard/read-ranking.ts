@@ -1,6 +1,6 @@
 /**
  * @module
- * Reading a ranking. Each call runs one script, so all that it returns was true at one instant.
+ * Reads a ranking. Each call runs one script, so its result is a consistent snapshot.
  */
 import type { LeaderboardAccess } from "./context.ts";
 import { type Entry, entriesOf, type Stretch } from "./entries.ts";
@@ -10,7 +10,7 @@ import { runAround, runPage, runRanks } from "./redis/ranking-scripts.ts";
 import { type Ending, type NotReadable, readRanking, type Target } from "./resolve-ranking.ts";
 import { mirrored } from "./score-encoding.ts";
 
-/** Most entries in one reply. */
+/** Maximum number of entries in a response. */
 export const PAGE_ENTRIES_MAX = 1_000;
 
 /** The largest radius whose `2 * radius + 1` entries fit into one page. */
@@ -22,7 +22,7 @@ export interface Page extends Ending {
   readonly kind: "page";
   readonly entries: readonly Entry[];
   readonly total: number;
-  /** For the next page; null on the last one. */
+  /** Cursor for the next page, or null on the last page. */
   readonly cursor: string | null;
 }
 
@@ -41,12 +41,12 @@ export interface NoSuchMember {
   readonly kind: "no_such_member";
 }
 
-/** The cursor belongs to another board or window, to a period that has ended, or to the time before a reset. */
+/** The cursor belongs to another board or window, to a period that has ended, or to the board before a reset. */
 export interface StaleCursor {
   readonly kind: "stale_cursor";
 }
 
-/** The best entries, or those after a cursor. */
+/** Reads the top entries, or the entries after a cursor. */
 export async function readTop(
   access: LeaderboardAccess,
   name: string,
@@ -65,7 +65,7 @@ export async function readTop(
   });
 }
 
-/** The entries from one position to another. Positions count from 1, and both ends are included. */
+/** Reads the entries in a range of positions, which is 1-based and inclusive. */
 export async function readRange(
   access: LeaderboardAccess,
   name: string,
@@ -80,8 +80,8 @@ export async function readRange(
 }
 
 /**
- * A member's entry with `radius` neighbours on each side. Near the top or the end of the ranking the other side
- * has more, so that there are always `2 * radius + 1` entries if the ranking has as many.
+ * Reads a member's entry with `radius` neighbours on each side. Near the top or bottom of the ranking the other side
+ * gets more, so that the result has `2 * radius + 1` entries if the ranking is large enough.
  */
 export async function readAround(
   access: LeaderboardAccess,
@@ -106,11 +106,11 @@ export interface Rank extends Ending {
   readonly kind: "rank";
   readonly rank: number;
   readonly score: number;
-  /** Entries in the ranking. */
+  /** Number of entries in the ranking. */
   readonly total: number;
 }
 
-/** One member's rank and score. */
+/** Reads one member's rank and score. */
 export async function readRank(
   access: LeaderboardAccess,
   name: string,
@@ -128,7 +128,10 @@ export async function readRank(
   });
 }
 
-/** The ranks of at most `RANKS_MAX` members, in the order of the call; null for members that are not in the ranking. */
+/**
+ * Reads the ranks of at most `RANKS_MAX` members, in request order. The rank is null for a member that is not in the
+ * ranking.
+ */
 export async function readRanks(
   access: LeaderboardAccess,
   name: string,
@@ -175,7 +178,7 @@ function page(
     limit,
     timeoutMs,
   }: {
-    /** A position from 0, or the last entry of the page before. */
+    /** A 0-based position, or the last entry of the previous page. */
     readonly start: number | Pick<Cursor, "storedScore" | "element">;
     readonly limit: number;
     readonly timeoutMs: number;

@@ -18,23 +18,23 @@ import type { Read } from "./redis/ranking-scripts.ts";
 import type { Correction } from "./redis/stale-config.ts";
 import { dayOf, spanOf } from "./time-windows.ts";
 
-/** One ranking of a board, by the cached configuration. */
+/** One ranking of a board, resolved from the cached configuration. */
 export interface Target {
   readonly board: Board;
   readonly keys: BoardKeys;
   readonly rankingId: string;
-  /** As `spanOf` writes it. Empty for the all-time ranking, which no clock chooses. */
+  /** The day as formatted by `formatDaySpan`. Empty for the all-time ranking, which does not depend on the clock. */
   readonly day: string;
   readonly ending: Ending;
 }
 
-/** Empty for the all-time ranking. */
+/** The end of a ranking's period. Empty for the all-time ranking. */
 export interface Ending {
-  /** When the period ends, or has ended. */
+  /** When the period ends or ended. */
   readonly endsAtMs?: number;
 }
 
-/** The board keeps no such window. */
+/** The board does not have the requested window. */
 export interface NoSuchWindow {
   readonly kind: "no_such_window";
 }
@@ -42,15 +42,15 @@ export interface NoSuchWindow {
 export type NotReadable = NoSuchBoard | NoSuchWindow;
 
 interface RankingRead<Reply, Result> {
-  /** Runs the script. The board of its target may be a guess. */
+  /** Runs the script. The target's board may be a guess. */
   readonly send: (target: Target, timeoutMs: number) => Promise<Read<Reply> | Correction>;
-  /** Interprets the reply by the stored board. */
+  /** Interprets the reply according to the stored board. */
   readonly finish: (reply: Reply, target: Target) => Result;
 }
 
 /**
- * Reads the chosen ranking. One round trip, unless the cached board or the day is outdated, or a guess has missed that the
- * board's time zone is in another period than UTC.
+ * Reads the chosen ranking. Takes one round trip, unless the cached board or the day is outdated, or the board was
+ * guessed and its time zone is in a different period than UTC.
  */
 export async function readRanking<Reply, Result extends { readonly kind: string }>(
   access: LeaderboardAccess,
@@ -83,7 +83,7 @@ export async function readRanking<Reply, Result extends { readonly kind: string 
   );
 }
 
-/** Null when the board has no such window. */
+/** Returns null if the board does not have the chosen window. */
 function targetOf(
   keys: BoardKeys,
   board: Board,
@@ -98,7 +98,9 @@ function targetOf(
   return { board, keys, rankingId, day: spanOf(day, board.timeZone), ending };
 }
 
-/** The cached board has no such window. The stored one may have it, if the board was deleted and created again. */
+/**
+ * Handles a window that the cached board lacks. Checks the stored board, which may have the window if it was recreated.
+ */
 export async function missingWindow(
   access: LeaderboardAccess,
   name: string,

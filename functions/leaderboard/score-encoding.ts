@@ -1,14 +1,14 @@
 /**
  * @module
- * Which scores are allowed, and how they are stored.
+ * The range of valid scores, and their stored form.
  *
- * Redis keeps scores as doubles, which hold every integer of this range exactly and no more (redis.io,
- * "Sorted sets"). The best entry of a board has the lowest stored score: with `order: "desc"` that is the negated score.
- * So ascending order is best first on every board, and equal scores are in ascending order of their elements.
+ * Redis stores scores as doubles, which represent exactly the integers in this range (redis.io, "Sorted sets"). The
+ * best entry always has the lowest stored score, so scores are negated for `order: "desc"`. Ascending order is
+ * therefore best first on every board, and ties are in ascending order of their elements.
  */
 export type Order = "desc" | "asc";
 
-/** The largest score, also after an increment. The smallest is its negative. */
+/** The largest score, including the result of an increment. The smallest is `-SCORE_MAX`. */
 export const SCORE_MAX = Number.MAX_SAFE_INTEGER;
 
 export function isScore(value: number): boolean {

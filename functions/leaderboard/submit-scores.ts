@@ -1,17 +1,16 @@
 /**
  * @module
- * Submitting scores.
+ * Submits scores.
  *
  * Invariants:
- *
- * 1. A submit changes the all-time ranking and those of the windows together, or none of them. A batch is one
- *    submit; its results are those of submitting its scores one after another.
- * 2. A submit takes effect at most once, however often and however late duplicates of it arrive. Every duplicate gets
+ * 1. A submit changes the all-time ranking and the window rankings atomically. A batch is one submit, and has the same
+ *    results as submitting its scores one after another.
+ * 2. A submit takes effect at most once, no matter how often or how late its duplicates arrive. Every duplicate gets
  *    the first result. A rejection is stored like any other result, so it stays final even if an earlier attempt is
  *    still in flight.
- * 3. An attempt that was sent before a reset never takes effect after it: it names the board's revision.
+ * 3. An attempt that was sent before a reset never takes effect after it, because it carries the board's revision.
  * 4. A stored result belongs to one revision of the board. After a reset, a new request with the same idempotency key
- *    is a new submit. So a retry after a lost response counts once on the new board.
+ *    is a new submit, so a retry after a lost response counts once on the new board.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
@@ -23,21 +22,24 @@ import { boardKeys } from "./redis/keys.ts";
 import { type SubmitOutcome, sendSubmit } from "./redis/submit-script.ts";
 import type { Submission } from "./submission/submission.ts";
 
-/** A board of this size takes 110 to 730 MB in Redis. Beyond it new members are refused. */
+/**
+ * Maximum number of members per board, beyond which new members are rejected. A full board takes 110 to 730 MB in
+ * Redis.
+ */
 export const MEMBERS_MAX = 1_000_000;
 
 export type Submitted = SubmitOutcome | NoSuchBoard;
 
-/** There is no such board any more, and an earlier attempt without an answer may have been applied to it. */
+/** The board no longer exists, and an earlier attempt whose reply was lost may have been applied to it. */
 export interface Ambiguous {
   readonly kind: "ambiguous";
 }
 
 /**
- * Submits 1 to 100 scores, all or none. One round trip. It takes two if the cached board is outdated, or if the board has
- * windows in a time zone that neither the cache nor the caller's definition has named.
+ * Submits 1 to 100 scores atomically. Takes one round trip, or two if the cached board is outdated, or if the board has
+ * windows in a time zone that is known from neither the cache nor the caller's definition.
  *
- * @param caller null when the request has no idempotency key: the caller's own repeats then count again
+ * @param caller null if the request has no idempotency key, in which case the caller's own retries are counted again
  */
 export async function submitScores(
   access: LeaderboardAccess,
@@ -60,7 +62,7 @@ export async function submitScores(
   return reply.kind === "no_such_board" && wasAmbiguous ? { kind: "ambiguous" } : reply;
 }
 
-/** What a submit changes on this day. */
+/** Describes the rankings that a submit changes on this day. */
 export const changeOf = (board: Board, day: number) => ({
   board,
   day,

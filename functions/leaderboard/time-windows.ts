@@ -4,10 +4,10 @@
  *
  * Invariants:
  *
- * 1. Every window begins and ends at midnight of the board's time zone, by default UTC. So two clocks that agree on the
- *    day agree on the period of every window.
+ * 1. Every window begins and ends at midnight of the board's time zone, by default UTC. Two clocks that agree on the
+ *    day therefore agree on the period of every window.
  * 2. The periods of a window cover all days, each exactly once.
- * 3. No two periods share an id, whatever their windows.
+ * 3. No two periods share an id, even across windows.
  */
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { createOffsetLookup, startOfDay } from "../../shared/kernel/time-zone.ts";
@@ -21,24 +21,27 @@ export interface Period {
   readonly id: string;
   /** When the next period begins. */
   readonly endsAtMs: number;
-  /** When the next period ends. Until then this one can be read as the previous one. */
+  /** When the next period ends. Until then, this period can be read as `previous`. */
   readonly expiresAtMs: number;
 }
 
 const DAY_MS = 86_400_000;
 
-/** The date in a time zone, as days since 1970. It is at most one day from that of UTC. */
+/** Returns the date in a time zone, as days since 1970. It differs from the UTC date by at most one day. */
 export function dayOf(nowMs: number, timeZone?: string): number {
   const day = Math.floor(nowMs / DAY_MS);
   return [day + 1, day].find((one) => startMsOf(one, timeZone) <= nowMs) ?? day - 1;
 }
 
-/** `<first millisecond> <first millisecond of the next day>`: scripts check that the store's clock is in it. */
+/**
+ * Formats a day as `<first millisecond> <first millisecond of the next day>`. Scripts check that the store's clock is
+ * within this span.
+ */
 export function spanOf(day: number, timeZone?: string): string {
   return `${startMsOf(day, timeZone)} ${startMsOf(day + 1, timeZone)}`;
 }
 
-/** To find one takes longer than all else that a request does. */
+/** Cache of day starts. Computing one for a time zone takes longer than the rest of a request. */
 const starts = boundedCache<number>({ entriesMax: 5_000, ttlMs: DAY_MS });
 
 function startMsOf(day: number, timeZone: string | undefined): number {
@@ -59,13 +62,13 @@ export function periodOf(window: Window, day: number, timeZone?: string): Period
   };
 }
 
-/** The period before the one that holds `day`. */
+/** Returns the period before the one that contains `day`. */
 export function previousPeriodOf(window: Window, day: number, timeZone?: string): Period {
   const [first] = daysOf(window, day);
   return periodOf(window, first - 1, timeZone);
 }
 
-/** First day of the period that holds `day`, and first day of the one after it. */
+/** Returns the first day of the period that contains `day`, and the first day of the next period. */
 function daysOf(window: Window, day: number): readonly [first: number, next: number] {
   switch (window) {
     case "daily":
@@ -82,7 +85,7 @@ function daysOf(window: Window, day: number): readonly [first: number, next: num
   }
 }
 
-/** 0 is Monday. Day 0, the first of 1970, was a Thursday. */
+/** 0 is Monday. Day 0 (January 1, 1970) was a Thursday. */
 function weekdayOf(day: number): number {
   return (((day + 3) % 7) + 7) % 7;
 }
@@ -99,7 +102,7 @@ function idOf(window: Window, first: number): string {
   }
 }
 
-/** ISO 8601: a week belongs to the year that holds its Thursday. */
+/** In ISO 8601, a week belongs to the year that contains its Thursday. */
 function weekIdOf(monday: number): string {
   const thursday = monday + 3;
   const year = new Date(thursday * DAY_MS).getUTCFullYear();

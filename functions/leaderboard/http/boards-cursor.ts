@@ -1,11 +1,11 @@
 /**
  * @module
- * Where the next page of the list of boards begins, as callers see it:
+ * The cursor for listing boards, in one of two formats:
  *
- *     <the store's cursor>
- *     <the store's cursor>.<where the store continued>.<last name of the page>
+ *     <SCAN cursor>
+ *     <SCAN cursor>.<next SCAN cursor>.<last name of the page>
  *
- * The first cursor can be followed by `k` and how many keys to scan, 10 to 9999.
+ * The first cursor can be followed by `k` and the number of keys to scan (10 to 9999).
  */
 
 import { NAME } from "../../../shared/kernel/name-rule.ts";
@@ -19,7 +19,7 @@ export function encodePosition({ from, rest, keys }: ListPosition): string {
   return rest === null ? look : `${look}.${rest.next}.${rest.after}`;
 }
 
-/** Empty text is the first page. Null for text that `encodePosition` does not write. */
+/** An empty string means the first page. Returns null for text that `encodePosition` cannot have produced. */
 export function decodePosition(text: string): ListPosition | null {
   if (text === "") return { from: SCAN_START, rest: null };
   const [, from, keys, next, after] = CURSOR.exec(text) ?? [];

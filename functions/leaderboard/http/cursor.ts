@@ -1,9 +1,9 @@
 /**
  * @module
- * Where the next page of a ranking begins.
+ * The cursor for paging through a ranking.
  *
- * A cursor names the last entry that was read, and not a position. So while ranks move, a reader neither misses nor
- * repeats an entry that kept its place. Callers see opaque text, the base64url of
+ * A cursor identifies the last entry that was read rather than a position, so a reader neither misses nor repeats an
+ * unchanged entry while ranks shift. Callers see opaque text, the base64url of
  *
  *     1 <revision> <ranking id> <stored score> <element>
  */
@@ -11,7 +11,7 @@ import { fromBase64Url, toBase64Url } from "../../../shared/kernel/encoding/base
 import { isScore } from "../score-encoding.ts";
 
 export interface Cursor {
-  /** Of the board. After a reset the cursor is refused. */
+  /** The board's revision. After a reset, the cursor is rejected. */
   readonly revision: string;
   readonly rankingId: string;
   readonly storedScore: number;
@@ -22,7 +22,7 @@ export const CURSOR_CHARACTERS_MAX = 512;
 
 const FORMAT = "1";
 
-/** An element is a member (`ForeignId`), with or without the 17 characters of its place in front. */
+/** An element is a member (`ForeignId`), optionally prefixed with its 17-character place. */
 const FIELDS =
   /^1 ([A-Za-z0-9_-]{1,64}) ([a-zA-Z0-9-]{1,16}) (0|-?[1-9]\d{0,15}) ([^\p{Cc}\p{Surrogate}]{1,273})$/u;
 
@@ -34,7 +34,7 @@ export function encodeCursor({ revision, rankingId, storedScore, element }: Curs
   return toBase64Url(encoder.encode(text));
 }
 
-/** Null for text that `encodeCursor` does not write. */
+/** Returns null for text that `encodeCursor` cannot have produced. */
 export function decodeCursor(text: string): Cursor | null {
   const bytes = text.length > CURSOR_CHARACTERS_MAX ? null : fromBase64Url(text);
   const fields = bytes && FIELDS.exec(plainTextOf(bytes));

@@ -167,7 +167,8 @@ export const RESTORE = {
   mutates: true,
   params: BoardParams,
   body: RestoreBody,
-  // Metadata sits two levels deeper than in a single submit, and all that a submit accepts must be restorable.
+  // Metadata is nested two levels deeper than in a single submit, and everything that a submit accepts must be
+  // restorable.
   bodyDepthMax: JSON_DEPTH_MAX + 2,
   example: { scores: [{ member: "ann", score: 120 }] },
   replies: {

@@ -5,7 +5,10 @@
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { GivenSubmission } from "../submission/submission.ts";
 
-/** The submissions with their metadata as it stands in the body: one submission, or an object with several in `scores`. */
+/**
+ * Replaces the submissions' metadata with an exact parse of the body, which is one submission or an object with several
+ * in `scores`.
+ */
 export function withExactMetadata(
   given: readonly GivenSubmission[],
   bodyText: string,
@@ -19,7 +22,7 @@ export function withExactMetadata(
   return given.map((submission, which) => ({ ...submission, metadata: sent[which]?.metadata }));
 }
 
-/** The `metadata` of a body as it stands there. */
+/** Parses the `metadata` field of a body without rounding its numbers. */
 export function exactMetadata(bodyText: string): unknown {
   return (parseExactly(bodyText, Number.isFinite) as { readonly metadata?: unknown }).metadata;
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Finds scores that were not sent as integers, but became integers in JSON.parse: 9007199254740990.5 and 1e-400 do,
- * because a double cannot hold them. So the text of the body is checked when it has a fraction or an exponent.
+ * Detects non-integer scores that `JSON.parse` rounds to integers, such as 9007199254740990.5 and 1e-400. This requires
+ * checking the body's source text whenever it contains a fraction or an exponent.
  */
 
 /** The reviver's third argument (ECMA-262, JSON.parse source text access). */
@@ -12,9 +12,9 @@ interface Source {
 const FRACTION_OR_EXPONENT = /\d[.eE]/;
 
 /**
- * The submissions, counted from 0, whose score was not sent as an integer.
+ * Returns the indexes of the submissions whose score was not sent as an integer.
  *
- * @param bodyText one submission, or an object with several in `scores`. Its shape has been checked before
+ * @param bodyText one submission, or an object with several in `scores`. Its shape must already be validated
  */
 export function brokenScores(bodyText: string): number[] {
   if (!FRACTION_OR_EXPONENT.test(bodyText)) return [];
@@ -29,7 +29,7 @@ export function brokenScores(bodyText: string): number[] {
   );
 }
 
-/** Whether a JSON number is an integer. `1.50e1` is one. */
+/** Whether the text of a JSON number denotes an integer, as `1.50e1` does. */
 export function isWhole(number: string): boolean {
   const [, whole = "", fraction = "", exponent = "0"] =
     /^-?(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(number) ?? [];

@@ -89,7 +89,7 @@ export const refuse = problemsOf({
   },
 });
 
-/** Each field in which the board differs from the wanted one. */
+/** Returns an error for each field in which the board differs from the requested definition. */
 export function differing(present: BoardDefinition, wanted: BoardDefinition): FieldError[] {
   return differences(present, wanted).map(({ field, present }) => ({
     at: `body.${field}`,

@@ -4,7 +4,7 @@ import { type Board, type BoardDefinition, definitionText } from "../board-confi
 import { KNOWN_BOARDS, type LeaderboardAccess } from "../context.ts";
 import { BoardBody } from "./schema.ts";
 
-/** What the operations need for this request. */
+/** Builds the leaderboard context for a request. */
 export function accessOf(call: Pick<Call, "deps" | "principal" | "definition">): LeaderboardAccess {
   const { redis, attempts, newId, caches, config } = call.deps;
   return {
@@ -17,7 +17,7 @@ export function accessOf(call: Pick<Call, "deps" | "principal" | "definition">):
   };
 }
 
-/** The definition that the body of a PUT stands for. */
+/** Converts the body of a PUT into a board definition. */
 export function definitionIn({ dense, ...body }: z.output<typeof BoardBody>): BoardDefinition {
   return dense ? { ...body, rankMode: "dense" } : body;
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * The routes of the leaderboard. Each parses the request, makes one call into the pattern and chooses a status. Those that
- * write scores are in `score-routes.ts`, those that read a ranking in `ranking-routes.ts`.
+ * The leaderboard's routes. Each parses the request, calls one operation and chooses a status. The routes that write
+ * scores are in `score-routes.ts`, and the routes that read a ranking are in `ranking-routes.ts`.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
+ * Request and response schemas for the endpoints in `endpoints.ts`.
  */
 import * as z from "zod";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
@@ -22,12 +22,12 @@ import { WINDOWS } from "../time-windows.ts";
 import { decodePosition } from "./boards-cursor.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 
-/** Scores in one batch. */
+/** Maximum number of scores in a batch. */
 const SCORES_MAX = 100;
 
 const RADIUS_DEFAULT = 5;
 const LIMIT_DEFAULT = 10;
-/** Entries in a range without `to`. */
+/** Number of entries in a range when `to` is omitted. */
 export const RANGE_DEFAULT = 100;
 
 export const BoardParams = z.strictObject({ board: Name });
@@ -53,7 +53,7 @@ const definition = {
 
 const Windows = z.array(z.enum(WINDOWS)).max(WINDOWS.length);
 
-/** Programs rely on these two values in replies, so dense ranks have a field of their own. */
+/** Existing clients expect only these two values in responses, so dense ranks use a separate field. */
 const RankMode = z.enum(RANK_MODES).exclude(["dense"]).meta({
   description:
     "How ranks are counted. `ordinal`: 1, 2, 3, 4. `competition`: equal scores share the better rank, 1, 2, 2, 4",
@@ -113,7 +113,7 @@ export const BoardsReply = z.strictObject({
 
 const Score = z.int().min(-SCORE_MAX).max(SCORE_MAX);
 
-/** Takes any JSON number: one that is out of range is refused later, with status 422. */
+/** Accepts any JSON number. An out-of-range score is rejected later, with status 422. */
 const GivenScore = z
   .unknown()
   .transform((value, ctx): number => {

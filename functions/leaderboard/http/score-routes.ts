@@ -26,7 +26,7 @@ import { accessOf } from "./request-context.ts";
 
 const SUM_OUT_OF_RANGE = `must not take the score of the member below -${SCORE_MAX} or above ${SCORE_MAX}`;
 
-/** Where in the request a score is, for error messages. */
+/** Returns the path of a score in the request, for error messages. */
 type At = (which: number) => string;
 const inScores: At = (which) => `body.scores.${which}`;
 
@@ -61,13 +61,13 @@ export const scoreRoutes = [
 
 interface SubmitCall {
   readonly board: string;
-  /** An idempotency key is unique within this: the last part of the path. */
+  /** The scope within which an idempotency key is unique: the last part of the path. */
   readonly scope: string;
   readonly given: readonly GivenSubmission[];
   readonly at: At;
 }
 
-/** The results, or the problem that says why there are none. */
+/** Submits the scores, and returns their results or the rejection. */
 async function submit(
   call: Call,
   { board, scope, given, at }: SubmitCall,
@@ -81,7 +81,7 @@ async function submit(
   return submitted.kind === "done" ? submitted.results : refuseScores(submitted, at);
 }
 
-/** The scores as they can be stored, or the problem with the first that cannot. */
+/** Validates the submissions, and returns them in storable form or the rejection of the first invalid one. */
 function submissionsOf(
   call: Call,
   given: readonly GivenSubmission[],
@@ -115,7 +115,7 @@ function refuseScores(refused: Refused, at: At): Refusal {
   }
 }
 
-/** @param part where in the request the fault is */
+/** @param part the path of the invalid submission in the request */
 export function unacceptable(part: string, { kind, at, message }: Unacceptable): Refusal {
   const error = { at: `${part}.${at}`, message };
   switch (kind) {

@@ -12,13 +12,13 @@ import createSource from "./create-board.lua";
 import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
 
 export interface Created {
-  /** `differs`: there is a board of this name with another configuration. */
+  /** `differs`: a board with this name exists with a different configuration. */
   readonly kind: "created" | "unchanged" | "differs";
   /** The board as it is stored. */
   readonly board: Board;
 }
 
-/** `removed` counts members. */
+/** `removed` is the number of members removed. */
 export type Cleared = { readonly kind: "cleared"; readonly removed: number } | NoSuchBoard;
 
 export const runCreateBoard = defineScript<

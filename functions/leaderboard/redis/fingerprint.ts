@@ -2,12 +2,16 @@ import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { roundedJson } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { Submission } from "../submission/submission.ts";
 
-/** Members that are stored as they are: short, and without a space. Part of the stored format, so not `PLAIN_NAME`. */
+/**
+ * Members that can be stored verbatim, because they are short and contain no space. This is part of the stored format,
+ * so it must not follow changes to `PLAIN_NAME`.
+ */
 const PLAIN_MEMBER = /^[A-Za-z0-9._~:@-]{1,128}$/;
 
 /**
- * Tells one submit from another with the same idempotency key. Contains no space. It is stored for a day with every
- * submit, so it is short: a single score of a member with a plain name as text, everything else as a hash.
+ * Distinguishes different submits that use the same idempotency key. Contains no space. A fingerprint is stored for a
+ * day with every submit, so it is short: plain text for a single score of a member with a plain name, and a hash
+ * otherwise.
  */
 export function fingerprint(submissions: readonly Submission[]): string {
   const [first] = submissions;
@@ -23,7 +27,7 @@ export function fingerprint(submissions: readonly Submission[]): string {
   );
 }
 
-/** So that a space always ends the member. */
+/** Escapes spaces, so that a space always marks the end of the member. */
 function escaped(member: string): string {
   return member.replaceAll("%", "%25").replaceAll(" ", "%20");
 }

@@ -1,6 +1,6 @@
 import { type KeySpace, storeKey } from "../../../shared/redis/keys.ts";
 
-/** Whose boards: the deployment and the tenant. */
+/** The deployment and tenant that own a board. */
 export type BoardSpace = Pick<KeySpace, "instance" | "tenant">;
 
 /** The id of the all-time ranking. The ranking of a window has the id of its period. */
@@ -8,19 +8,19 @@ export const ALL_TIME = "all";
 
 /** Every key of one board. */
 export interface BoardKeys {
-  /** string: the board's configuration, see board-config.ts. */
+  /** String: the board's configuration (see `board-config.ts`). */
   readonly board: string;
-  /** hash: member to JSON text, and the board's revision, see submit.lua. */
+  /** Hash: each member's metadata as JSON text, and the board's revision (see `submit.lua`). */
   readonly metadata: string;
-  /** hash: member to its places, see submit.lua. Not there with `tie: "member"`. */
+  /** Hash: each member's places (see `submit.lua`). Unused with `tie: "member"`. */
   readonly members: string;
-  /** string: the last place reserved, see submit.lua. Not there with `tie: "member"`. */
+  /** String: the last reserved place (see `submit.lua`). Unused with `tie: "member"`. */
   readonly sequence: string;
-  /** sorted set: the entries, best first. */
+  /** Sorted set: the entries, best first. */
   ranking(id: string): string;
-  /** sorted set: each score of a ranking once. Only there with `rankMode: "dense"`. */
+  /** Sorted set: the distinct scores of a ranking. Used only with `rankMode: "dense"`. */
   scores(id: string): string;
-  /** string: the answer to a write, kept until no copy of the write can arrive any more. */
+  /** String: the result of a write, retained until no copy of the write can still arrive. */
   operation(id: string): string;
 }
 
@@ -37,13 +37,13 @@ export function boardKeys(space: BoardSpace, board: string): BoardKeys {
   };
 }
 
-/** How to find the boards whose names begin with `prefix`: by the keys that have their configurations. */
+/** Returns a glob and a parser for finding the boards whose names start with `prefix`, by their configuration keys. */
 export function boardNames(space: BoardSpace, prefix: string) {
   const [start, begin, end] = [baseOf(space, ""), baseOf(space, prefix), ":board"];
   return {
-    /** Also matches other keys. */
+    /** This glob can also match keys that are not boards. */
     glob: `${begin}*${end}`,
-    /** Null for a key that is of something else. */
+    /** Returns the board's name, or null if the key is not a board's configuration. */
     nameIn(key: string): string | null {
       if (!key.startsWith(begin) || !key.endsWith(end)) return null;
       const name = key.slice(start.length, -end.length);

@@ -22,18 +22,18 @@ type Guard = [board: string, day: string];
 export interface Read<Reply> {
   readonly kind: "read";
   readonly reply: Reply;
-  /** After a guess: the stored board, and the store's time if the script has checked the day. */
+  /** Set after a guess: the stored board, and the store's time if the script checked the day. */
   readonly adopted?: { readonly board: Board; readonly storeNowMs: number };
 }
 
-/** Entries from a position on, or those after an entry: then `position` is empty. */
+/** Reads entries starting at a position, or after a given entry if `position` is empty. */
 export const runPage = defineScript<
   [board: string, ranking: string, metadata: string, scores: string],
   [...Guard, limit: number, position: number | "", storedScore: number | "", element: string],
   Read<Stretch> | Correction
 >(joinedSource(readBoardSource, pageSource), (reply) => readOf(reply, stretchOf));
 
-/** A member's entry and its neighbours; null if the ranking has no such member. */
+/** Reads a member's entry and its neighbours. The reply is null if the member is not in the ranking. */
 export const runAround = defineScript<
   [board: string, ranking: string, metadata: string, members: string, scores: string],
   [...Guard, rankingId: string, member: string, radius: number],
@@ -42,17 +42,17 @@ export const runAround = defineScript<
   readOf(reply, (fields) => (fields[0] === "no_such_member" ? null : stretchOf(fields))),
 );
 
-/** What `member-scores.lua` takes. */
+/** The arguments of `member-scores.lua`. */
 type MembersWanted = [...Guard, rankingId: string, countsEntries: 0 | 1, ...members: string[]];
 
 export interface FoundRanks {
-  /** In the order of the call. */
+  /** In request order. */
   readonly found: readonly ({ readonly rank: number; readonly storedScore: number } | null)[];
-  /** Null unless it was asked for. */
+  /** Null unless `countsEntries` was set. */
   readonly total: number | null;
 }
 
-/** Rank and score of each member. */
+/** Reads the rank and score of each member. */
 export const runRanks = defineScript<
   [board: string, ranking: string, members: string, scores: string],
   MembersWanted,
@@ -73,7 +73,7 @@ interface FoundMember {
   readonly metadata: string | null;
 }
 
-/** What the ranking has of each member, in the order of the call; null for those who are not in it. */
+/** Reads each member's entry in request order, with null for members that are not in the ranking. */
 export const runAmong = defineScript<
   [board: string, ranking: string, members: string, metadata: string],
   MembersWanted,
@@ -94,7 +94,7 @@ export const runAmong = defineScript<
   }),
 );
 
-/** Decodes what `read-board.lua` makes of a script's reply. */
+/** Decodes the envelope in which `read-board.lua` wraps a script's reply. */
 function readOf<Reply>(
   reply: RedisReply,
   decode: (fields: readonly RedisReply[]) => Reply,
@@ -137,7 +137,7 @@ function pairs(flat: readonly RedisReply[]): [RedisReply, RedisReply][] {
   ]);
 }
 
-/** Redis prints scores as doubles: `1e+15` is an integer too. */
+/** Redis prints scores as doubles, so an integer can look like `1e+15`. */
 function storedScoreOf(reply: RedisReply): number {
   const score = Number(text(reply));
   if (!isScore(score)) throw new MalformedReply();

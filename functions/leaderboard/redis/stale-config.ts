@@ -7,7 +7,7 @@ import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { expired, integer, list } from "../../../shared/redis/reply.ts";
 
-/** By the store's clock it is another day than by the Worker's. */
+/** The store's clock is on a different day than the Worker's. */
 export interface OtherDay {
   readonly kind: "other_day";
   readonly storeNowMs: number;
@@ -15,13 +15,13 @@ export interface OtherDay {
 
 export type Correction = Stale | OtherDay;
 
-/** For scripts that check the board and the day. */
+/** Decodes the correction from a script that checks both the board and the day. */
 export function correctionOf(reply: RedisReply): Correction | Expired {
   const [kind] = list(reply);
   return kind === "stale" ? staleOrExpired(reply) : otherDayOrExpired(reply);
 }
 
-/** For scripts that check the day only. */
+/** Decodes the correction from a script that checks only the day. */
 export function otherDayOrExpired(reply: RedisReply): OtherDay | Expired {
   const [kind, nowMs] = list(reply);
   return kind === "day" ? { kind: "other_day", storeNowMs: integer(nowMs) } : expired(reply);

@@ -7,14 +7,14 @@
  *     board_full
  *     board_full metadata
  *
- * Scores are stored scores. The order is kept with them, because a copy of the same request may arrive after the board
- * was deleted and created with the other order.
+ * Scores are in their stored form (`score-encoding.ts`). The order is stored with them, because a copy of the request
+ * may arrive after the board has been recreated with the opposite order.
  */
 import { integer, MalformedReply } from "../../../shared/redis/reply.ts";
 import { mirrored, type Order } from "../score-encoding.ts";
 
 export interface SubmitResult {
-  /** False with mode `best`, when the all-time score is as good or better. */
+  /** False if the mode is `best` and the all-time score is already as good or better. */
   readonly applied: boolean;
   readonly previous: number | null;
   readonly score: number;
@@ -24,13 +24,13 @@ export interface SubmitResult {
 
 export type Answer =
   | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
-  /** An increment would take the score out of range. `which` counts the scores from 0. */
+  /** An increment would take the score out of range. `which` is the index of that submission. */
   | { readonly kind: "score_range"; readonly which: number }
   | { readonly kind: "board_full" }
   /** The store has no room for more metadata of this board. */
   | { readonly kind: "metadata_full" };
 
-/** @throws MalformedReply when the text is not of this format */
+/** @throws MalformedReply if the text is not a stored result */
 export function parseAnswer(text: string): Answer {
   const [kind, fact, ...rest] = text.split(" ");
   if (kind === "board_full") return { kind: fact === "metadata" ? "metadata_full" : kind };

@@ -1,6 +1,6 @@
 /**
  * @module
- * The script that submits scores, with its types: what goes where in KEYS and ARGV.
+ * Typed wrapper for the submit script, which lays out its KEYS and ARGV.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
@@ -19,12 +19,12 @@ import submitSource from "./submit.lua";
 import { type Answer, parseAnswer } from "./submit-result.ts";
 
 export type SubmitOutcome =
-  /** `isReplay`: an earlier request with this idempotency key got this answer. */
+  /** `isReplay`: this is the stored result of an earlier request with the same idempotency key. */
   | (Answer & { readonly isReplay: boolean })
-  /** The idempotency key was used with other scores. */
+  /** The idempotency key was already used with different scores. */
   | { readonly kind: "idempotency_mismatch" };
 
-/** What a submit with a guess returns. */
+/** The reply to a submit that was sent with a guessed board. */
 interface Adopted {
   readonly kind: "adopted";
   readonly board: Board;
@@ -34,18 +34,18 @@ interface Adopted {
 export interface SubmitCall {
   readonly board: Board;
   readonly day: number;
-  /** `keep` and `add` are for restores: they leave stored metadata as it is. */
+  /** `keep` and `add` are for restores, and leave stored metadata unchanged. */
   readonly mode: Mode | "keep" | "add";
-  /** Those that change; the answer is of the first. */
+  /** The rankings to update. The result describes the first ranking. */
   readonly rankings: readonly Ranking[];
-  /** The others in which entries stay. */
+  /** The ids of the board's other retained rankings, which are not updated. */
   readonly keptIds: readonly string[];
   readonly submissions: readonly Submission[];
   readonly operation: Operation;
   readonly membersMax: number;
   readonly expiresAtMs: number;
   readonly timeoutMs: number;
-  /** Gets the stored board if `board` is a guess. */
+  /** Called with the stored board if `board` is a guess. */
   readonly onAdopted?: (board: Board) => void;
 }
 

@@ -1,23 +1,25 @@
 /**
  * @module
- * What a caller may store with a score: one JSON value, kept as the text that JSON.stringify makes of it. So white
- * space is lost, and of several members with one name the last one stays. Numbers stay as they were written, see
- * `http/exact-metadata.ts`.
+ * The metadata that a caller can store with a score: one JSON value, stored as its `JSON.stringify` text. Whitespace is
+ * dropped, and the last of several duplicate keys wins. Numbers are preserved as written (`http/exact-numbers.ts`).
  *
- * The check stops as soon as there are more nodes than bytes are allowed. So a body of megabytes, or one that is
- * nested a million deep, costs no more than a small one.
+ * Validation stops as soon as there are more nodes than allowed bytes, so a body of several megabytes, or one nested a
+ * million levels deep, costs no more than a small one.
  */
 import { LIMITS } from "../../../shared/limits.ts";
 
 export const METADATA_BYTES_MAX: number = LIMITS.metadataBytes;
 
-/** Of a board, in megabytes: it is one record, and this is the largest that Upstash takes. Upstash enforces it. */
+/**
+ * Maximum size of a board's metadata, in megabytes. It is stored in one record, and this is the record size limit that
+ * Upstash enforces.
+ */
 export const BOARD_METADATA_MB_MAX = 100;
 
 export type EncodedMetadata =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "too_large" }
-  /** It contains a number beyond the range of a double, such as 1e400. */
+  /** The value contains a number beyond the range of a double, such as 1e400. */
   | { readonly kind: "not_finite" };
 
 /** `value` must come from JSON.parse. */

@@ -1,7 +1,7 @@
 /**
  * @module
- * Restores the entries of a backup. A submit changes all open windows; this changes one ranking, and by default sets each
- * score as it is. Entries that are there already keep their places, so a repeat changes nothing.
+ * Restores the entries of a backup. Unlike a submit, which changes all open windows, a restore changes one ranking and
+ * by default overwrites each score. Unchanged entries keep their places, so repeating a restore changes nothing.
  */
 import { attemptWrite, type Expired } from "../../../shared/kernel/attempts.ts";
 import { createOperation } from "../../../shared/kernel/idempotency.ts";
@@ -28,20 +28,21 @@ interface NoSuchPeriod {
   readonly kind: "no_such_period";
 }
 
-/** What becomes of the score of a member that the ranking has already. */
+/** How to combine a restored score with a member's existing score. */
 export const RESTORE_MODES = ["set", "keep", "best", "add"] as const;
 
 export interface Restoring {
   /** Default: `set`. */
   readonly mode?: (typeof RESTORE_MODES)[number] | undefined;
-  /** Counts as an idempotency key does. Without it, a repeat of `add` counts again. */
+  /** Acts as an idempotency key. Without it, a retried `add` is counted again. */
   readonly requestId?: string | undefined;
 }
 
 export type Restored = SubmitOutcome | NoSuchBoard | NoSuchWindow | NoSuchPeriod;
 
 /**
- * Sets the scores of 1 to 100 members, all or none. One round trip while the isolate has the board cached, else two.
+ * Sets the scores of 1 to 100 members atomically. Takes one round trip if the isolate has cached the board, and two
+ * otherwise.
  *
  * @param period null for the all-time ranking
  */
@@ -96,7 +97,7 @@ const idsOf = (board: Board, day: number): readonly string[] => [
   ...closedRankingIds(board, day),
 ];
 
-/** The clock of the Worker alone does not decide that a period is over. */
+/** Reads the store's clock, because the Worker's clock alone must not decide that a period has ended. */
 async function clockOfStore({ redis }: LeaderboardAccess, timeoutMs: number): Promise<number> {
   return await decodedRead(async () => {
     const [seconds] = list(await redis.command(["TIME"], { timeoutMs }));

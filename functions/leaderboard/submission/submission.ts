@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks a score as it was sent, and turns it into one that can be stored.
+ * Validates a submitted score and converts it to its storable form.
  */
 
 import { isScore, SCORE_MAX } from "../score-encoding.ts";
@@ -10,7 +10,7 @@ export interface Submission {
   readonly member: string;
   /** An integer within ±`SCORE_MAX`, never -0. */
   readonly score: number;
-  /** JSON text; null keeps what is stored. */
+  /** JSON text, or null to keep the stored metadata. */
   readonly metadata: string | null;
 }
 
@@ -20,7 +20,7 @@ export interface GivenSubmission {
   readonly metadata?: unknown;
 }
 
-/** Why a submission is refused. `at` names the field. */
+/** The reason why a submission is rejected. `at` names the field. */
 export interface Unacceptable {
   readonly kind: "score_range" | "metadata_too_large" | "bad_metadata";
   readonly at: string;
@@ -38,7 +38,7 @@ export function submissionOf(given: GivenSubmission): Submission | Unacceptable 
   return { member, score: score + 0, metadata };
 }
 
-/** The JSON text that can be stored. */
+/** Validates metadata, and returns the JSON text to store. */
 export function metadataOf(given: unknown): string | Unacceptable {
   const metadata = encodeMetadata(given);
   switch (metadata.kind) {
