@@ -1,6 +1,6 @@
 /**
  * @module
- * Alerts: conditions in which users get errors that need an operator to resolve. `docs/on-call.md` explains each
+ * Alerts: conditions that cause errors for users and need an operator to resolve. `docs/on-call.md` explains each
  * cause.
  */
 import type { Config } from "../../shared/config/config.ts";
@@ -9,13 +9,16 @@ import type { DependencyState } from "./probe.ts";
 
 export interface Alarm {
   readonly cause: string;
-  /** Anybody may read it, so it names no tenant and nothing of one. */
+  /** Publicly readable, so it must not reveal tenants or their data. */
   readonly detail: string;
-  /** For `/metrics`. */
+  /** Labels for `/metrics`. */
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** A store that has failed a request so long ago and still does not answer is an alarm, also if nobody has tried again. */
+/**
+ * A store that failed a request this long ago and still fails its probe raises an alert, even if there has been no
+ * request since.
+ */
 const CONFIRMED_MS = 30_000;
 
 export function alarmsOf(
@@ -48,7 +51,7 @@ export function alarmsOf(
   return [...new Map(alarms.map((one) => [JSON.stringify(one), one])).values()];
 }
 
-/** Whether it becomes an alarm if its store does not answer now. */
+/** Whether the failure becomes an alert if its store fails a probe now. */
 export function needsProof({ isAlarm, forMs }: Failing): boolean {
   return !isAlarm && forMs >= CONFIRMED_MS;
 }
@@ -61,13 +64,13 @@ export function isSuspect(name: string, { pattern, cause }: Failing): boolean {
   return cause === `${name}_unavailable` || cause === `${name}_refused`;
 }
 
-/** `<tenant>/<name>` as labels. */
+/** Converts `<tenant>/<name>` into metric labels. */
 export function labelsOf(place: string, kind: "topic" | "store"): Record<string, string> {
   const [tenant = "", name = ""] = place.split("/");
   return { tenant, [kind]: name };
 }
 
-/** The key that shows that the main Redis still has its data. */
+/** The Redis key whose presence shows that the main database still has its data. */
 export function markerOf({ instance }: Config): string {
   return `${instance}:health:marker`;
 }
@@ -77,7 +80,10 @@ function emptied(config: Config): Alarm {
   return { cause: "redis_empty", detail, labels: {} };
 }
 
-/** Those that are malformed, or half of a pair. One that is left out is wrong only when a request needs it. */
+/**
+ * Describes the settings that are malformed, or set without their counterpart. An omitted setting is an error only when
+ * a request needs it.
+ */
 function wrongSettings({ faults, limitStore, lockStore, isWithoutRedis }: Config): string[] {
   const { redis, ...others } = faults;
   return [

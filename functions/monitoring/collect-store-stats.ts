@@ -24,7 +24,10 @@ import { RequestAccess } from "../sharding-replica/http/request-context.ts";
 import { shardStates } from "../sharding-replica/shard-states.ts";
 import { labelsOf } from "./alerts.ts";
 
-/** How far this clock may be ahead of Redis, by whose clock the group's next look is noted. An idle group makes no further one. */
+/**
+ * Tolerance for this clock being ahead of the Redis clock, which timestamps the group's next poll. An idle group does
+ * not poll again, so that one poll must count.
+ */
 const AHEAD_MS_MAX = 1_000;
 
 const READ = { outcome: "not_applied" } as const;
@@ -51,7 +54,7 @@ export async function collectStoreStats(
   };
   const ifUsed = (pattern: string, find: typeof hints) =>
     survey.patterns.includes(pattern) ? ask(pattern, () => find(deps, stores)) : null;
-  // One kind after the other: a call that waits for one of the six connections uses up its timeout.
+  // Collect one kind at a time, because a call that queues for one of the six connections uses up its timeout.
   await ifUsed("quorum-consistency", hints);
   await ifUsed("sharding-replica", shards);
   const databases = survey.patterns.length === 0 ? [] : [...deps.isolate.redisByName.keys()];
@@ -63,7 +66,7 @@ export async function collectStoreStats(
   return { gauges, signs };
 }
 
-/** The size that a plan of Upstash limits has a field of its own. */
+/** Upstash reports the size that its plans limit in separate fields. */
 async function memory(stores: AllStores, database: string): Promise<Gauge[]> {
   const info = String(await stores.redisNamed(database).command(["INFO"]));
   const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? 0);
@@ -105,7 +108,10 @@ async function damage({ config, isolate }: Deps, stores: AllStores, of: string):
   return [gauge("store_damage", labelsOf(of, "store"), isDamaged)];
 }
 
-/** Also corrects what the hub has concluded from requests: an isolate may have died with a sign that it had not delivered. */
+/**
+ * Collects the gauges of a topic's groups. Also corrects the state that the hub derived from requests, because an
+ * isolate may have died before delivering a signal.
+ */
 async function groups(
   deps: Deps,
   { of, groups: known }: StatsRequest["topics"][number],
@@ -119,7 +125,7 @@ async function groups(
     const { lag, pending } = found.find((one) => one.group === group) ?? {};
     if (lag === undefined) signs.push({ kind: "gone", of, group });
     else if (lag === 0) signs.push({ kind: "received", of, group, atMs });
-    // In an ordered group, messages may wait behind one that is retried later.
+    // In an ordered group, messages may be blocked behind a message that is waiting for its retry.
     else if (pending === 0 || !(await readGroup(access, topic, group))?.ordered) {
       signs.push({ kind: "sent", of, group, atMs: atMs - AHEAD_MS_MAX });
     }

@@ -16,11 +16,16 @@ import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_MS } from "./probe.ts";
 
 export interface Checked extends Watched {
-  /** Empty unless `showsGauges`. */
+  /** Empty unless `showsGauges` is set. */
   readonly totals: Totals;
 }
 
-/** Includes what this isolate has counted until now. @throws UpstreamError of the hub, NotConfigured */
+/**
+ * Queries the hub, after flushing this isolate's counters so that the result includes them.
+ *
+ * @throws UpstreamError if the hub is unavailable
+ * @throws NotConfigured if the hub is not bound
+ */
 export async function askHub(deps: Deps, stores: Stores, showsGauges: boolean): Promise<Checked> {
   const { isolate, config } = deps;
   const marker = isolate.redis === null ? null : markerOf(config);
@@ -35,7 +40,10 @@ export async function askHub(deps: Deps, stores: Stores, showsGauges: boolean): 
   return checked;
 }
 
-/** Looks at the marker if that is due. What the hub knows stays true while Redis does not answer. */
+/**
+ * Sets or checks the data-loss marker in Redis if the hub has requested it. While Redis is unavailable, the hub's last
+ * known state applies.
+ */
 export async function withMarker<Known extends Watched>(deps: Deps, known: Known): Promise<Known> {
   if (known.marker === null) return known;
   const key = markerOf(deps.config);

@@ -14,7 +14,8 @@ import { monitoringRoutes } from "./routes.ts";
 
 /**
  * Adds `/health/live`, `/health/ready` and `/metrics` to your own Worker, and alerts on errors from the patterns and
- * middleware that it uses. It needs the Durable Object `MetricsHub`, bound as `METRICS_HUB`. Other paths stay yours.
+ * middleware that it uses. It needs the Durable Object `MetricsHub`, bound as `METRICS_HUB`. Other paths are
+ * unaffected.
  *
  * Gauges are refreshed at most every 5 minutes and only for what was used, at 1 Redis command per database and about 20
  * per topic. Postgres is probed only in the 5 minutes after it fails a request.
@@ -30,8 +31,8 @@ export function monitoring(options?: MountOptions): Hono {
 }
 
 /**
- * Successes count too: the alert is based on the failure rate. Errors that come from neither a store nor a secret are
- * the app's.
+ * Records a middleware call. Successes are recorded too, because the alert is based on the failure rate. Errors that
+ * come from neither a store nor a secret belong to the app, and do not count as failures.
  */
 function count(
   c: Context,

@@ -22,22 +22,22 @@ export interface DependencyState {
   /** `redis`, `node/…`, `shard/…/primary`, `shard/…/replica/…`, `postgres`, `metrics-hub`, `ring-coordinator`, `quorum-keeper`. */
   readonly name: string;
   readonly state: "up" | "down" | "not_configured";
-  /** Null when it was not asked. */
+  /** Null if the dependency was not probed. */
   readonly latencyMs: number | null;
-  /** Why it is not up, in words. */
+  /** A readable explanation of why the dependency is not up. */
   readonly detail?: string;
 }
 
-/** Timeout of one question. */
+/** Timeout of one probe. */
 export const PROBE_MS = 1_000;
 
-/** A database that sleeps needs some time to wake. */
+/** Timeout of the Postgres probe, which allows a suspended database to wake. */
 export const POSTGRES_MS = 3_000;
 
-/** The caller's deadline does not count, because other callers read the result too. */
+/** Deadline of all probes. The caller's deadline is ignored, because the result is shared with other callers. */
 const PROBE_ALL_MS = POSTGRES_MS + PROBE_MS;
 
-/** Asks the Redis databases and Postgres whose names are wanted. */
+/** Probes the Redis and Postgres databases whose names pass `shouldProbe`. */
 export function probeStores(
   { isolate, traffic, clock }: Deps,
   isWanted: (name: string) => boolean,
@@ -64,7 +64,7 @@ export function probeGuards({ isolate, traffic, clock }: Deps): Promise<Dependen
   );
 }
 
-/** What the deployment does not have. */
+/** Lists the dependencies that this deployment has not configured. */
 export function missingOf({ isolate }: Deps): DependencyState[] {
   const { faults } = isolate.config;
   return [
@@ -81,9 +81,9 @@ export function missingOf({ isolate }: Deps): DependencyState[] {
 
 type Scope = Omit<ObjectCallScope, "after">;
 
-/** An object that looks after nodes. */
+/** A Durable Object that manages Redis nodes. */
 interface GuardStub {
-  /** How much has lost its data and waits for an operator. */
+  /** Returns the number of partitions or nodes that have lost their data and need an operator. */
   lost(): Promise<number>;
 }
 
@@ -93,7 +93,7 @@ interface Guard {
   readonly said: (lost: number) => string;
 }
 
-/** Each must answer, and none may wait for an operator. */
+/** The service is ready only if each of these objects responds and reports no data loss. */
 const GUARDS: readonly Guard[] = [
   {
     name: "ring-coordinator",

@@ -27,30 +27,34 @@ export interface Readiness {
   readonly checkedAt: number;
   readonly alarms: readonly Pick<Alarm, "cause" | "detail">[];
   readonly durability: Config["durability"];
-  /** What the patterns promise and this deployment does not keep, in plain words. */
+  /** Readable descriptions of the pattern guarantees that this deployment does not provide. */
   readonly notPromised: readonly string[];
-  /** Bindings that cannot be used, in plain words. */
+  /** Readable descriptions of the bindings that cannot be used. */
   readonly configuration: readonly string[];
   readonly dependencies: readonly DependencyState[];
   readonly version: string;
 }
 
 export interface Needs {
-  /** The service serves nobody without them. A Worker of one's own may. */
+  /**
+   * Whether API keys are required. The standalone service is unusable without them, but a custom Worker may not need
+   * any.
+   */
   readonly needsApiKeys: boolean;
 }
 
 const READINESS_MS = 1_000;
-/** Two calls of the hub, then Postgres. */
+/** Time for a full check: two calls to the hub, then the Postgres probe. */
 const ASKING_MS = 2 * PROBE_MS + POSTGRES_MS;
 const LOOK_AGAIN_MS = 20;
 const LOOKS_MAX = (ASKING_MS + 200) / LOOK_AGAIN_MS;
 
 /**
- * Anybody may ask at any rate: an isolate asks its dependencies at most once in `READINESS_MS`.
+ * Returns the cached readiness report. The endpoint is public, so an isolate probes its dependencies at most once per
+ * `READINESS_TTL_MS`.
  *
- * While one request asks them, the others look every `LOOK_AGAIN_MS` whether its answer is there. They cannot wait for its
- * promise, which the platform cancels together with that request.
+ * While one request runs the probes, the others poll for its result every `POLL_INTERVAL_MS`. They cannot await its
+ * promise, because the platform cancels that promise together with its request.
  */
 export async function recentReadiness(deps: Deps, needs: Needs): Promise<Readiness> {
   const { caches, clock } = deps;
@@ -78,7 +82,8 @@ async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readine
   ]);
   const dependencies = [...redis, ...states, ...guards, ...missingOf(deps)];
   const alarms = alarmsOf(config, watched, dependencies);
-  // What is left out does not count until a request needs it. But without the hub, nobody would hear of that request.
+  // An omitted setting does not affect readiness until a request needs it. The hub is required, because without it that
+  // request's failure would go unreported.
   const isReady =
     alarms.length === 0 &&
     isolate.metricsHub !== null &&
@@ -97,7 +102,7 @@ async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readine
   };
 }
 
-/** A statement would keep Postgres awake, so it is asked only after it has failed a request. */
+/** Postgres is probed only after it has failed a request, because regular probes would keep it awake. */
 async function hubAndPostgres(
   deps: Deps,
 ): Promise<{ readonly watched: Watched | null; readonly states: readonly DependencyState[] }> {

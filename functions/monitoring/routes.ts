@@ -104,7 +104,7 @@ export function monitoringRoutes(needs: Needs): Endpoint[] {
   ];
 }
 
-/** Asks a store whether it answers only after it has failed a request. */
+/** Renders `/metrics`. Probes a store only if it has failed a request. */
 async function metricsText(deps: Deps): Promise<string> {
   const known = await askHub(deps, deps, true);
   const { totals, gauges, failing } = known;
