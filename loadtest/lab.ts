@@ -15,7 +15,7 @@
  *
  * To add a pattern:
  *
- * 1. Name its requests in `shared/client/plain-requests.ts`. The lab, bench, torture and the cost counts all use them.
+ * 1. Name its requests in `local/testing/plain-requests.ts`. The lab, bench, torture and the cost counts all use them.
  * 2. List its typical operations in `local/costs/operations.ts`. Each becomes a row of the bench and of the price table.
  * 3. Add `journeys/<pattern>.ts`, which the lab finds by name. `journeys/lib/journey.ts` describes its functions, and
  *    `journeys/distributed-lock.ts` is a short example.

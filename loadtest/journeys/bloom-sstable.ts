@@ -1,5 +1,5 @@
 /** @module The k6 scenario for bloom-sstable: reads and writes on one store. */
-import { storeKeyCalls } from "../../shared/client/plain-requests.ts";
+import { storeKeyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";

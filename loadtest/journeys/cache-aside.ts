@@ -4,7 +4,7 @@
  * happen at the same time. Every value names the write that it comes from. A value that is older than an acknowledged write,
  * or that no request wrote, makes the run invalid.
  */
-import { batchCalls, itemCalls } from "../../shared/client/plain-requests.ts";
+import { batchCalls, itemCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { finding, range, wrongStatus } from "./lib/expect.ts";
 import { defineJourney } from "./lib/journey.ts";

@@ -3,7 +3,7 @@
  * Rate limiting under load: checks of one policy, of two policies together and of a fixed window, and reads of the current
  * use. The content of every reply is checked. After the load the use of each caller must equal its allowed requests.
  */
-import { batchCalls, type Call, policyCalls } from "../../shared/client/plain-requests.ts";
+import { batchCalls, type Call, policyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";

@@ -3,6 +3,7 @@
  * The typical operations of each pattern, as a client calls them. `measure.ts` counts what they cost, and the bench times them.
  */
 import { isDeepStrictEqual } from "node:util";
+import type { PatternId } from "../../shared/patterns.ts";
 import {
   batchCalls,
   boardCalls,
@@ -17,8 +18,7 @@ import {
   storeKeyCalls,
   topicCalls,
   type ValueCalls,
-} from "../../shared/client/plain-requests.ts";
-import type { PatternId } from "../../shared/patterns.ts";
+} from "../testing/plain-requests.ts";
 
 /** Sends one request, and throws if it is rejected. */
 export type Send = <Data>(

@@ -3,7 +3,7 @@
  * The common journey of patterns that store values by name: reads and some writes. A few keys are hot, so many clients write a
  * key while others read it. Every value names the write that it comes from, so the lab can judge the history of each key.
  */
-import type { Call, ValueCalls } from "../../../shared/client/plain-requests.ts";
+import type { Call, ValueCalls } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import type { Finding, Observation } from "../../protocol/k6-output.ts";
 import { unit } from "../../protocol/random.ts";

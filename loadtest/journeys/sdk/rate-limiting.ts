@@ -3,7 +3,7 @@
  * Our limiter beside `@upstash/ratelimit`: both count 100 requests per minute in a sliding window. They take turns request by
  * request, so a machine that speeds up or slows down affects both alike.
  */
-import { type Call, policyCalls, upstashCheck } from "../../../shared/client/plain-requests.ts";
+import { type Call, policyCalls, upstashCheck } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import type { Client } from "../lib/client.ts";
 import { finding, judged, require } from "../lib/expect.ts";

@@ -1,6 +1,6 @@
 /** @module Sends requests to one pattern, one at a time on each connection. A request is never retried automatically. */
 import { Pool } from "undici";
-import { type KeyPattern, keyCalls } from "../../../shared/client/plain-requests.ts";
+import { type KeyPattern, keyCalls } from "../../../local/testing/plain-requests.ts";
 import type { KeyReply, KeyRequest } from "./http-mapping.ts";
 
 export interface KeyService {

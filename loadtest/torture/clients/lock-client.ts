@@ -1,6 +1,6 @@
 /** @module Sends requests to the lock service, each once. */
 import { Pool } from "undici";
-import { type Call, lockCalls } from "../../../shared/client/plain-requests.ts";
+import { type Call, lockCalls } from "../../../local/testing/plain-requests.ts";
 
 export interface LockService {
   /** Base URL of the Worker. */

@@ -4,7 +4,7 @@
  * behind each lock, and releases them. Some sleep until their lease is over and go on, like a process that was paused.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Call } from "../../../shared/client/plain-requests.ts";
+import type { Call } from "../../../local/testing/plain-requests.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import { LockChecker } from "../checks/lock-checker.ts";

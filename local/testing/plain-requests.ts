@@ -5,7 +5,7 @@
  *
  * k6 runs this file too: it imports only types.
  */
-import type { Operations } from "./api.ts";
+import type { Operations } from "../../shared/client/api.ts";
 
 /** A request. `Data` is the type of its answer. */
 export interface Call<Data = unknown> {
