@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { MalformedReply } from "../../shared/redis/reply.ts";
 import {
-  definitionText,
   differences,
+  encodeDefinition,
   MODES,
   ORDERS,
   parseBoard,
@@ -26,7 +26,7 @@ describe("board configuration", () => {
   it("reads back every definition from its text", ({ expect }) => {
     fc.assert(
       fc.property(someDefinition, fc.nat(), (definition, createdAtMs) => {
-        const text = `r-1 ${createdAtMs} ${definitionText(definition)}`;
+        const text = `r-1 ${createdAtMs} ${encodeDefinition(definition)}`;
         expect(parseBoard(text)).toEqual({ ...definition, revision: "r-1", createdAtMs, text });
       }),
     );
@@ -41,7 +41,7 @@ describe("board configuration", () => {
       { timeZone: "Asia/Tokyo" },
       { rankMode: "dense" },
     ] as const;
-    expect(wanted.map((one) => definitionText(definitionOf(one)))).toEqual([
+    expect(wanted.map((one) => encodeDefinition(definitionOf(one)))).toEqual([
       "1 desc set member - ordinal",
       "1 desc set member - ordinal",
       "2 desc set member - ordinal Asia/Tokyo",

@@ -48,7 +48,7 @@ export interface Board extends BoardDefinition {
 
 const UTC = "UTC";
 
-export function definitionText(definition: BoardDefinition): string {
+export function encodeDefinition(definition: BoardDefinition): string {
   const { order, mode, tie, rankMode, timeZone = UTC } = definition;
   const windows = definition.windows.length === 0 ? "-" : definition.windows.join(",");
   const fields = [order, mode, tie, windows, rankMode].join(" ");
@@ -115,15 +115,15 @@ export interface Difference {
 }
 
 /** Lists the fields in which the requested definition differs from the board. */
-export function differences(board: BoardDefinition, wanted: BoardDefinition): Difference[] {
+export function differences(board: BoardDefinition, requested: BoardDefinition): Difference[] {
   const fields = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"] as const;
-  const [present, other] = [asCallersWrite(board), asCallersWrite(wanted)];
+  const [present, other] = [toPublicForm(board), toPublicForm(requested)];
   return fields
     .filter((field) => String(present[field]) !== String(other[field]))
     .map((field) => ({ field, present: JSON.stringify(present[field]) }));
 }
 
-function asCallersWrite({ rankMode, timeZone = UTC, ...same }: BoardDefinition) {
+function toPublicForm({ rankMode, timeZone = UTC, ...rest }: BoardDefinition) {
   const dense = rankMode === "dense";
-  return { ...same, timeZone, dense, rankMode: dense ? "competition" : rankMode };
+  return { ...rest, timeZone, dense, rankMode: dense ? "competition" : rankMode };
 }

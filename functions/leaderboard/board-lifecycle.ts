@@ -10,12 +10,12 @@ import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { evenIfFull, isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-import { type BoardDefinition, definitionText } from "./board-config.ts";
-import { type LeaderboardAccess, withDay } from "./context.ts";
+import { type BoardDefinition, encodeDefinition } from "./board-config.ts";
+import { type LeaderboardContext, withDay } from "./context.ts";
 import { everyRankingId } from "./open-rankings.ts";
 import {
-  type Cleared,
-  type Created,
+  type ClearResult,
+  type CreateResult,
   runClearBoard,
   runCreateBoard,
 } from "./redis/board-scripts.ts";
@@ -23,57 +23,61 @@ import { boardKeys } from "./redis/keys.ts";
 
 /** Creates a board unless one with this name exists. One round trip. */
 export async function createBoard(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   definition: BoardDefinition,
-): Promise<Created> {
-  const keys = boardKeys(access.space, name);
-  const revision = access.newId();
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, async (attempt) => {
+): Promise<CreateResult> {
+  const keys = boardKeys(context.space, name);
+  const revision = context.newId();
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, async (attempt) => {
     const { timeoutMs, expiresAtMs } = attempt;
     const send = (redis: RedisPort) =>
       runCreateBoard(
         redis,
         [operation, keys.board, keys.metadata],
-        [definitionText(definition), revision, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
+        [encodeDefinition(definition), revision, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
         { timeoutMs },
       );
     try {
-      return await send(access.redis);
+      return await send(context.redis);
     } catch (error) {
       // An existing board must work on a full database, because a caller with a definition sends this request before
       // any other call, even one that frees space.
-      if (!isFull(error) || !(await access.redis.command(["GET", keys.board], { timeoutMs })))
+      if (!isFull(error) || !(await context.redis.command(["GET", keys.board], { timeoutMs })))
         throw error;
-      return await send(evenIfFull(access.redis));
+      return await send(evenIfFull(context.redis));
     }
   });
-  access.known.set(keys.board, reply.board, access.attempts.clock());
+  context.known.set(keys.board, reply.board, context.attempts.clock());
   return reply;
 }
 
 /** Deletes a board with all its entries. Returns `no_such_board` if it did not exist. One round trip. */
-export async function removeBoard(access: LeaderboardAccess, name: string): Promise<Cleared> {
-  return await clear(access, name, "");
+export async function deleteBoard(context: LeaderboardContext, name: string): Promise<ClearResult> {
+  return await clear(context, name, "");
 }
 
 /**
  * Removes all entries and keeps the configuration. Submits and cursors from before the reset are rejected afterwards.
  * One round trip.
  */
-export async function resetBoard(access: LeaderboardAccess, name: string): Promise<Cleared> {
-  return await clear(access, name, access.newId());
+export async function resetBoard(context: LeaderboardContext, name: string): Promise<ClearResult> {
+  return await clear(context, name, context.newId());
 }
 
 /** @param revision the board's next revision, or empty to delete the board */
-async function clear(access: LeaderboardAccess, name: string, revision: string): Promise<Cleared> {
-  const keys = boardKeys(access.space, name);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    withDay(access, (day) =>
+async function clear(
+  context: LeaderboardContext,
+  name: string,
+  revision: string,
+): Promise<ClearResult> {
+  const keys = boardKeys(context.space, name);
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    withDay(context, (day) =>
       runClearBoard(
-        evenIfFull(access.redis),
+        evenIfFull(context.redis),
         [
           operation,
           keys.board,
@@ -87,6 +91,6 @@ async function clear(access: LeaderboardAccess, name: string, revision: string):
       ),
     ),
   );
-  access.known.delete(keys.board);
+  context.known.delete(keys.board);
   return reply;
 }

@@ -12,12 +12,12 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { SCAN_START, scanKeys } from "../../shared/redis/scan.ts";
 import { type ScanResult, skipEmptyPages } from "../http/key-value/skip-empty-pages.ts";
-import type { LeaderboardAccess } from "./context.ts";
-import { boardNames } from "./redis/keys.ts";
+import type { LeaderboardContext } from "./context.ts";
+import { boardKeyMatcher } from "./redis/keys.ts";
 
 /** Number of keys that one page scans. Reduced if they contain too many boards. */
-export const KEYS_LOOKED_AT = 10_000;
-const KEYS_LOOKED_AT_MIN = 10;
+export const KEYS_PER_SCAN = 10_000;
+const KEYS_PER_SCAN_MIN = 10;
 
 /** The position at which a page begins. */
 export interface ListPosition {
@@ -43,29 +43,29 @@ export interface BoardsQuery {
  * boards.
  */
 export function listBoards(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   { place, ...query }: BoardsQuery,
 ): Promise<ScanResult<string, ListPosition>> {
-  return skipEmptyPages(access.attempts.deadline, (from: ListPosition | null) =>
-    lookForBoards(access, { ...query, place: from ?? place }),
+  return skipEmptyPages(context.attempts.deadline, (from: ListPosition | null) =>
+    scanBoards(context, { ...query, place: from ?? place }),
   );
 }
 
-async function lookForBoards(
-  access: LeaderboardAccess,
+async function scanBoards(
+  context: LeaderboardContext,
   { prefix, limit, place }: BoardsQuery,
 ): Promise<ScanResult<string, ListPosition>> {
-  const { glob, nameIn } = boardNames(access.space, prefix);
-  const { from, rest, keys = KEYS_LOOKED_AT } = place;
+  const { glob, nameIn } = boardKeyMatcher(context.space, prefix);
+  const { from, rest, keys = KEYS_PER_SCAN } = place;
   const count = rest === null ? keys : 2 * keys;
-  const found = await attemptRead(access.attempts, (timeoutMs) =>
-    scanKeys(access.redis, { from, glob, count }, { timeoutMs }),
+  const found = await attemptRead(context.attempts, (timeoutMs) =>
+    scanKeys(context.redis, { from, glob, count }, { timeoutMs }),
   );
   const names = found.keys
     .flatMap((key) => nameIn(key) ?? [])
     .filter((name) => name > (rest?.after ?? ""))
     .sort();
-  const next = nextPlace(place, { limit, names, next: found.next ?? SCAN_START });
+  const next = nextPosition(place, { limit, names, next: found.next ?? SCAN_START });
   return { items: names.slice(0, limit), next };
 }
 
@@ -78,24 +78,24 @@ interface FoundNames {
 }
 
 /** Computes the position of the next page, or null if this scan was the last. */
-function nextPlace(
-  { from, rest, keys = KEYS_LOOKED_AT }: ListPosition,
+function nextPosition(
+  { from, rest, keys = KEYS_PER_SCAN }: ListPosition,
   { limit, names, next }: FoundNames,
 ): ListPosition | null {
   const after = names[limit - 1];
   if (after !== undefined && names.length > limit) {
     const isWholeStore = from === SCAN_START && next === SCAN_START;
-    const fewer = Math.floor((keys * limit) / (2 * names.length));
-    const isCrowded = names.length > 2 * limit && fewer >= KEYS_LOOKED_AT_MIN;
-    if (rest === null && isCrowded && !isWholeStore) return { from, rest: null, keys: fewer };
-    return { from, rest: { after, next: rest?.next ?? next }, ...sized(keys) };
+    const reducedKeys = Math.floor((keys * limit) / (2 * names.length));
+    const isCrowded = names.length > 2 * limit && reducedKeys >= KEYS_PER_SCAN_MIN;
+    if (rest === null && isCrowded && !isWholeStore) return { from, rest: null, keys: reducedKeys };
+    return { from, rest: { after, next: rest?.next ?? next }, ...withScanSize(keys) };
   }
-  const onward = rest?.next ?? next;
-  if (onward === SCAN_START) return null;
+  const nextCursor = rest?.next ?? next;
+  if (nextCursor === SCAN_START) return null;
   const isSparse = rest === null && names.length < limit / 4;
-  return { from: onward, rest: null, ...sized(isSparse ? 2 * keys : keys) };
+  return { from: nextCursor, rest: null, ...withScanSize(isSparse ? 2 * keys : keys) };
 }
 
-function sized(keys: number): Pick<ListPosition, "keys"> {
-  return keys < KEYS_LOOKED_AT ? { keys } : {};
+function withScanSize(keys: number): Pick<ListPosition, "keys"> {
+  return keys < KEYS_PER_SCAN ? { keys } : {};
 }

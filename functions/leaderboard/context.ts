@@ -18,10 +18,10 @@ import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Board, guessBoard, parseBoard, storedDefinition } from "./board-config.ts";
 import { type BoardSpace, boardKeys } from "./redis/keys.ts";
 import type { Correction, OtherDay } from "./redis/stale-config.ts";
-import { dayOf } from "./time-windows.ts";
+import { toDay } from "./time-windows.ts";
 
 /** The leaderboard's dependencies for one request. */
-export interface LeaderboardAccess {
+export interface LeaderboardContext {
   readonly redis: RedisPort;
   readonly attempts: Attempts;
   readonly space: BoardSpace;
@@ -37,14 +37,14 @@ export interface LeaderboardAccess {
 }
 
 /** The TTL can be long, because scripts never act on an outdated configuration. */
-export const KNOWN_BOARDS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 10 * 60_000 };
+export const BOARD_CACHE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 10 * 60_000 };
 
 export interface NoSuchBoard {
   readonly kind: "no_such_board";
 }
 
 function boardConfig(
-  { space, known }: Pick<LeaderboardAccess, "space" | "known">,
+  { space, known }: Pick<LeaderboardContext, "space" | "known">,
   name: string,
 ): CachedConfig<Board> {
   const key = boardKeys(space, name).board;
@@ -53,20 +53,20 @@ function boardConfig(
 
 /** Reads the board from the store, not from the cache. One round trip. */
 export function readBoard(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   options: RedisCallOptions,
 ): Promise<Board | null> {
-  return readConfig(access, boardConfig(access, name), options);
+  return readConfig(context, boardConfig(context, name), options);
 }
 
 /** Caches the stored board that a script returned in response to a guess. */
-export function rememberBoard(access: LeaderboardAccess, name: string, board: Board): void {
-  access.known.set(boardKeys(access.space, name).board, board, access.attempts.clock());
+export function rememberBoard(context: LeaderboardContext, name: string, board: Board): void {
+  context.known.set(boardKeys(context.space, name).board, board, context.attempts.clock());
 }
 
 /** Whether the board differs from the definition that the caller declared. */
-export function isOtherBoard({ definition }: LeaderboardAccess, board: Board): boolean {
+export function differsFromDefinition({ definition }: LeaderboardContext, board: Board): boolean {
   return definition !== undefined && definition !== storedDefinition(board);
 }
 
@@ -81,28 +81,28 @@ interface BoardCallOptions extends RedisCallOptions {
  * @throws UpstreamError if they still differ after `CORRECTIONS_MAX` corrections
  */
 export async function withBoard<Reply extends { readonly kind: string }>(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   { mayGuess, ...options }: BoardCallOptions,
   send: (board: Board, day: number) => Promise<Reply | Correction>,
 ): Promise<Reply | NoSuchBoard> {
-  const { definition, known } = access;
+  const { definition, known } = context;
   if (definition === null) return { kind: "no_such_board" };
-  let nowMs = access.attempts.clock();
+  let nowMs = context.attempts.clock();
   const config = {
-    ...boardConfig(access, name),
+    ...boardConfig(context, name),
     guess: mayGuess && (() => guessBoard(definition)),
   };
   const cached = known.get(config.key, nowMs);
   // A mismatch must be confirmed by the store, because the board may have been recreated.
-  if (cached && isOtherBoard(access, cached)) known.delete(config.key);
+  if (cached && differsFromDefinition(context, cached)) known.delete(config.key);
   const reply = await withConfig<Board, Reply | NoSuchBoard>(
-    access,
+    context,
     config,
     options,
     async (board) => {
-      if (isOtherBoard(access, board)) return { kind: "no_such_board" };
-      const sent = await send(board, dayOf(nowMs, board.timeZone));
+      if (differsFromDefinition(context, board)) return { kind: "no_such_board" };
+      const sent = await send(board, toDay(nowMs, board.timeZone));
       if (!isOtherDay(sent)) return sent;
       nowMs = sent.storeNowMs;
       return { kind: "again" };
@@ -113,14 +113,14 @@ export async function withBoard<Reply extends { readonly kind: string }>(
 
 /** Calls `send` with the UTC day, and retries with a corrected day until it matches the store's clock. */
 export async function withDay<Reply extends { readonly kind: string }>(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   send: (day: number) => Promise<Reply | OtherDay>,
 ): Promise<Reply> {
-  let day = dayOf(access.attempts.clock());
+  let day = toDay(context.attempts.clock());
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const reply = await send(day);
     if (!isOtherDay(reply)) return reply;
-    day = dayOf(reply.storeNowMs);
+    day = toDay(reply.storeNowMs);
   }
   throw unstableConfigError();
 }

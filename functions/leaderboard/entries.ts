@@ -11,9 +11,9 @@
  * on an earlier page, so the store counts the better scores.
  */
 import type { Board } from "./board-config.ts";
-import { mirrored } from "./score-encoding.ts";
+import { flipForOrder } from "./score-encoding.ts";
 
-export interface Entry {
+export interface RankingEntry {
   /** 1-based. */
   readonly rank: number;
   readonly member: string;
@@ -23,7 +23,7 @@ export interface Entry {
 }
 
 /** Consecutive entries of one ranking, best first. */
-export interface Stretch {
+export interface RankingSlice {
   /** Number of entries in the whole ranking. */
   readonly total: number;
   /** 0-based position of the first entry. */
@@ -42,10 +42,10 @@ function placeCharacters({ tie }: Pick<Board, "tie">): number {
   return tie === "member" ? 0 : PLACE_CHARACTERS;
 }
 
-export function entriesOf(
-  { from, better, elements, storedScores, metadata }: Stretch,
+export function toEntries(
+  { from, better, elements, storedScores, metadata }: RankingSlice,
   board: Pick<Board, "order" | "tie" | "rankMode">,
-): Entry[] {
+): RankingEntry[] {
   const skip = placeCharacters(board);
   let rank = better + 1;
   return elements.map((element, i) => {
@@ -56,7 +56,7 @@ export function entriesOf(
     return {
       rank,
       member: element.slice(skip),
-      score: mirrored(stored, board.order),
+      score: flipForOrder(stored, board.order),
       metadata: metadata[i] ?? null,
     };
   });

@@ -6,11 +6,11 @@
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempotency.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
-import { type LeaderboardAccess, withDay } from "./context.ts";
+import { type LeaderboardContext, withDay } from "./context.ts";
 import { everyRankingId } from "./open-rankings.ts";
 import { ALL_TIME, boardKeys } from "./redis/keys.ts";
-import { type Removed, runRemoveMember } from "./redis/remove-member-script.ts";
-import { type MetadataSet, runSetMetadata } from "./redis/set-metadata-script.ts";
+import { type RemoveResult, runRemoveMember } from "./redis/remove-member-script.ts";
+import { runSetMetadata, type SetMetadataResult } from "./redis/set-metadata-script.ts";
 
 /**
  * Replaces a member's metadata, which all windows share. One round trip.
@@ -18,15 +18,15 @@ import { type MetadataSet, runSetMetadata } from "./redis/set-metadata-script.ts
  * @param metadata JSON text
  */
 export async function setMetadata(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   { member, metadata }: { readonly member: string; readonly metadata: string },
-): Promise<MetadataSet> {
-  const keys = boardKeys(access.space, name);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
+): Promise<SetMetadataResult> {
+  const keys = boardKeys(context.space, name);
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
     runSetMetadata(
-      access.redis,
+      context.redis,
       [operation, keys.board, keys.metadata, keys.members, keys.ranking(ALL_TIME)],
       [member, metadata, expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
       { timeoutMs },
@@ -40,19 +40,19 @@ export async function setMetadata(
  * not exist. One round trip.
  */
 export async function removeMember(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   member: string,
-): Promise<Removed> {
-  const { definition = "" } = access;
+): Promise<RemoveResult> {
+  const { definition = "" } = context;
   if (definition === null) return { kind: "no_such_board" };
-  const keys = boardKeys(access.space, name);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    withDay(access, (day) => {
+  const keys = boardKeys(context.space, name);
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    withDay(context, (day) => {
       const ids = everyRankingId(day);
       return runRemoveMember(
-        evenIfFull(access.redis),
+        evenIfFull(context.redis),
         [
           operation,
           keys.board,

@@ -7,9 +7,9 @@ import {
   openRankings,
   type PERIODS,
 } from "./open-rankings.ts";
-import { dayOf, WINDOWS } from "./time-windows.ts";
+import { toDay, WINDOWS } from "./time-windows.ts";
 
-const day = dayOf(Date.parse("2026-10-23"));
+const day = toDay(Date.parse("2026-10-23"));
 
 describe("rankings of a board", () => {
   it("are the all-time one and one for each window", ({ expect }) => {

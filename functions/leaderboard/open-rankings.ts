@@ -4,7 +4,7 @@
  */
 import type { Board } from "./board-config.ts";
 import { ALL_TIME } from "./redis/keys.ts";
-import { type Period, periodOf, previousPeriodOf, WINDOWS, type Window } from "./time-windows.ts";
+import { getPeriod, getPreviousPeriod, type Period, WINDOWS, type Window } from "./time-windows.ts";
 
 export interface Ranking {
   /** `all`, or the id of a period. */
@@ -30,29 +30,29 @@ export function openRankings(
   return [
     { id: ALL_TIME, expiresAtMs: null },
     ...windows
-      .map((window) => periodOf(window, day, timeZone))
+      .map((window) => getPeriod(window, day, timeZone))
       .map(({ id, expiresAtMs }) => ({ id, expiresAtMs })),
   ];
 }
 
 /** The ids of the periods that have ended but can still be read. */
 export function closedRankingIds({ windows }: Pick<Board, "windows">, day: number): string[] {
-  return windows.map((window) => previousPeriodOf(window, day).id);
+  return windows.map((window) => getPreviousPeriod(window, day).id);
 }
 
 /** A period of a window, identified by its end time. */
-export interface EndingPeriod {
+export interface PeriodRef {
   readonly window: Window;
   readonly endsAtMs: number;
 }
 
 /** Returns the ranking of a period, or null unless it is the current or previous period of its window. */
-export function rankingOfPeriod(
-  { window, endsAtMs }: EndingPeriod,
+export function findPeriodRanking(
+  { window, endsAtMs }: PeriodRef,
   day: number,
   timeZone?: string,
 ): Ranking | null {
-  const periods = [periodOf(window, day, timeZone), previousPeriodOf(window, day, timeZone)];
+  const periods = [getPeriod(window, day, timeZone), getPreviousPeriod(window, day, timeZone)];
   return periods.find((period) => period.endsAtMs === endsAtMs) ?? null;
 }
 
@@ -62,7 +62,7 @@ export function rankingOfPeriod(
  */
 export function everyRankingId(day: number): string[] {
   const periods = [day, day - 1, day + 1].flatMap((local) =>
-    WINDOWS.flatMap((window) => [periodOf(window, local), previousPeriodOf(window, local)]),
+    WINDOWS.flatMap((window) => [getPeriod(window, local), getPreviousPeriod(window, local)]),
   );
   return [ALL_TIME, ...new Set(periods.map(({ id }) => id))];
 }
@@ -84,5 +84,5 @@ export function chosenPeriod(
   timeZone?: string,
 ): Period | null {
   if (window === undefined) return null;
-  return (period === "current" ? periodOf : previousPeriodOf)(window, day, timeZone);
+  return (period === "current" ? getPeriod : getPreviousPeriod)(window, day, timeZone);
 }

@@ -1,16 +1,21 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { byPlace } from "./rank-among.ts";
+import { compareElements } from "./rank-among.ts";
 
 describe("members with equal scores", () => {
   it("are in the order of their UTF-8 bytes, as in Redis", ({ expect }) => {
     const text = fc.string({ unit: fc.constantFrom("a", "b", "é", "\uffee", "📱", "🚗") });
     fc.assert(
       fc.property(text, text, (a, b) => {
-        const order = byPlace({ element: a, storedScore: 1 }, { element: b, storedScore: 1 });
+        const order = compareElements(
+          { element: a, storedScore: 1 },
+          { element: b, storedScore: 1 },
+        );
         expect(Math.sign(order)).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       }),
     );
-    expect(byPlace({ element: "b", storedScore: -2 }, { element: "a", storedScore: 1 })).toBe(-3);
+    expect(
+      compareElements({ element: "b", storedScore: -2 }, { element: "a", storedScore: 1 }),
+    ).toBe(-3);
   });
 });

@@ -2,13 +2,13 @@
  * @module
  * Reads a ranking. Each call runs one script, so its result is a consistent snapshot.
  */
-import type { LeaderboardAccess } from "./context.ts";
-import { type Entry, entriesOf, type Stretch } from "./entries.ts";
+import type { LeaderboardContext } from "./context.ts";
+import { type RankingEntry, type RankingSlice, toEntries } from "./entries.ts";
 import { type Cursor, encodeCursor } from "./http/cursor.ts";
 import type { RankingChoice } from "./open-rankings.ts";
 import { runAround, runPage, runRanks } from "./redis/ranking-scripts.ts";
-import { type Ending, type NotReadable, readRanking, type Target } from "./resolve-ranking.ts";
-import { mirrored } from "./score-encoding.ts";
+import { type NotReadable, type PeriodEnd, readRanking, type Target } from "./resolve-ranking.ts";
+import { flipForOrder } from "./score-encoding.ts";
 
 /** Maximum number of entries in a response. */
 export const PAGE_ENTRIES_MAX = 1_000;
@@ -18,23 +18,23 @@ export const RADIUS_MAX = 499;
 
 export const RANKS_MAX = 100;
 
-export interface Page extends Ending {
+export interface Page extends PeriodEnd {
   readonly kind: "page";
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RankingEntry[];
   readonly total: number;
   /** Cursor for the next page, or null on the last page. */
   readonly cursor: string | null;
 }
 
-export interface RankOf {
+export interface MemberRank {
   readonly member: string;
   readonly rank: number | null;
   readonly score: number | null;
 }
 
-export interface Ranks extends Ending {
+export interface Ranks extends PeriodEnd {
   readonly kind: "ranks";
-  readonly entries: readonly RankOf[];
+  readonly entries: readonly MemberRank[];
 }
 
 export interface NoSuchMember {
@@ -48,34 +48,34 @@ export interface StaleCursor {
 
 /** Reads the top entries, or the entries after a cursor. */
 export async function readTop(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   choice: RankingChoice,
   { limit, cursor }: { readonly limit: number; readonly cursor: Cursor | null },
 ): Promise<Page | StaleCursor | NotReadable> {
   const start = cursor === null ? 0 : { storedScore: cursor.storedScore, element: cursor.element };
-  return await readRanking(access, name, choice, {
-    send: (target, timeoutMs) => page(access, target, { start, limit, timeoutMs }),
-    finish(stretch, target): Page | StaleCursor {
-      const isForeign =
+  return await readRanking(context, name, choice, {
+    send: (target, timeoutMs) => fetchPage(context, target, { start, limit, timeoutMs }),
+    finish(slice, target): Page | StaleCursor {
+      const isStale =
         cursor !== null &&
         (cursor.revision !== target.board.revision || cursor.rankingId !== target.rankingId);
-      return isForeign ? { kind: "stale_cursor" } : pageOf(stretch, target);
+      return isStale ? { kind: "stale_cursor" } : toPage(slice, target);
     },
   });
 }
 
 /** Reads the entries in a range of positions, which is 1-based and inclusive. */
 export async function readRange(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   choice: RankingChoice,
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<Page | NotReadable> {
-  return await readRanking(access, name, choice, {
+  return await readRanking(context, name, choice, {
     send: (target, timeoutMs) =>
-      page(access, target, { start: from - 1, limit: to - from + 1, timeoutMs }),
-    finish: pageOf,
+      fetchPage(context, target, { start: from - 1, limit: to - from + 1, timeoutMs }),
+    finish: toPage,
   });
 }
 
@@ -84,25 +84,25 @@ export async function readRange(
  * gets more, so that the result has `2 * radius + 1` entries if the ranking is large enough.
  */
 export async function readAround(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   choice: RankingChoice,
   { member, radius }: { readonly member: string; readonly radius: number },
 ): Promise<Page | NoSuchMember | NotReadable> {
-  return await readRanking(access, name, choice, {
+  return await readRanking(context, name, choice, {
     send: ({ board, keys, rankingId, day }, timeoutMs) =>
       runAround(
-        access.redis,
+        context.redis,
         [keys.board, keys.ranking(rankingId), keys.metadata, keys.members, keys.scores(rankingId)],
         [board.text, day, rankingId, member, radius],
         { timeoutMs },
       ),
-    finish: (stretch, target): Page | NoSuchMember =>
-      stretch === null ? { kind: "no_such_member" } : pageOf(stretch, target),
+    finish: (slice, target): Page | NoSuchMember =>
+      slice === null ? { kind: "no_such_member" } : toPage(slice, target),
   });
 }
 
-export interface Rank extends Ending {
+export interface Rank extends PeriodEnd {
   readonly kind: "rank";
   readonly rank: number;
   readonly score: number;
@@ -112,17 +112,17 @@ export interface Rank extends Ending {
 
 /** Reads one member's rank and score. */
 export async function readRank(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   choice: RankingChoice,
   member: string,
 ): Promise<Rank | NoSuchMember | NotReadable> {
-  return await readRanking(access, name, choice, {
+  return await readRanking(context, name, choice, {
     send: (target, timeoutMs) =>
-      ranks(access, target, { members: [member], countsEntries: 1, timeoutMs }),
+      fetchRanks(context, target, { members: [member], countsEntries: 1, timeoutMs }),
     finish({ found: [found = null], total }, { board, ending }): Rank | NoSuchMember {
       if (found === null) return { kind: "no_such_member" };
-      const score = mirrored(found.storedScore, board.order);
+      const score = flipForOrder(found.storedScore, board.order);
       return { kind: "rank", rank: found.rank, score, total: total ?? 0, ...ending };
     },
   });
@@ -133,18 +133,19 @@ export async function readRank(
  * ranking.
  */
 export async function readRanks(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   choice: RankingChoice,
   members: readonly string[],
 ): Promise<Ranks | NotReadable> {
-  return await readRanking(access, name, choice, {
-    send: (target, timeoutMs) => ranks(access, target, { members, countsEntries: 0, timeoutMs }),
+  return await readRanking(context, name, choice, {
+    send: (target, timeoutMs) =>
+      fetchRanks(context, target, { members, countsEntries: 0, timeoutMs }),
     finish(reply, { board, ending }): Ranks {
       const entries = members.map((member, i) => {
         const found = reply.found[i] ?? null;
         if (found === null) return { member, rank: null, score: null };
-        return { member, rank: found.rank, score: mirrored(found.storedScore, board.order) };
+        return { member, rank: found.rank, score: flipForOrder(found.storedScore, board.order) };
       });
       return { kind: "ranks", entries, ...ending };
     },
@@ -157,21 +158,21 @@ interface RanksCall {
   readonly timeoutMs: number;
 }
 
-function ranks(
-  access: LeaderboardAccess,
+function fetchRanks(
+  context: LeaderboardContext,
   { board, keys, rankingId, day }: Target,
   { members, countsEntries, timeoutMs }: RanksCall,
 ) {
   return runRanks(
-    access.redis,
+    context.redis,
     [keys.board, keys.ranking(rankingId), keys.members, keys.scores(rankingId)],
     [board.text, day, rankingId, countsEntries, ...members],
     { timeoutMs },
   );
 }
 
-function page(
-  access: LeaderboardAccess,
+function fetchPage(
+  context: LeaderboardContext,
   target: Target,
   {
     start,
@@ -190,22 +191,22 @@ function page(
       ? ([start, "", ""] as const)
       : (["", start.storedScore, start.element] as const);
   return runPage(
-    access.redis,
+    context.redis,
     [keys.board, keys.ranking(rankingId), keys.metadata, keys.scores(rankingId)],
     [board.text, day, limit, ...place],
     { timeoutMs },
   );
 }
 
-function pageOf(stretch: Stretch, { board, rankingId, ending }: Target): Page {
-  const { total, from, elements, storedScores } = stretch;
+function toPage(slice: RankingSlice, { board, rankingId, ending }: Target): Page {
+  const { total, from, elements, storedScores } = slice;
   const element = elements.at(-1);
   const storedScore = storedScores.at(-1);
   const isEnd =
     element === undefined || storedScore === undefined || from + elements.length >= total;
   return {
     kind: "page",
-    entries: entriesOf(stretch, board),
+    entries: toEntries(slice, board),
     total,
     ...ending,
     cursor: isEnd

@@ -5,8 +5,8 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Board } from "./board-config.ts";
 import {
-  isOtherBoard,
-  type LeaderboardAccess,
+  differsFromDefinition,
+  type LeaderboardContext,
   type NoSuchBoard,
   readBoard,
   rememberBoard,
@@ -14,9 +14,9 @@ import {
 } from "./context.ts";
 import { chosenPeriod, chosenRankingId, type RankingChoice } from "./open-rankings.ts";
 import { type BoardKeys, boardKeys } from "./redis/keys.ts";
-import type { Read } from "./redis/ranking-scripts.ts";
+import type { ReadResult } from "./redis/ranking-scripts.ts";
 import type { Correction } from "./redis/stale-config.ts";
-import { dayOf, spanOf } from "./time-windows.ts";
+import { formatDaySpan, toDay } from "./time-windows.ts";
 
 /** One ranking of a board, resolved from the cached configuration. */
 export interface Target {
@@ -25,11 +25,11 @@ export interface Target {
   readonly rankingId: string;
   /** The day as formatted by `formatDaySpan`. Empty for the all-time ranking, which does not depend on the clock. */
   readonly day: string;
-  readonly ending: Ending;
+  readonly ending: PeriodEnd;
 }
 
 /** The end of a ranking's period. Empty for the all-time ranking. */
-export interface Ending {
+export interface PeriodEnd {
   /** When the period ends or ended. */
   readonly endsAtMs?: number;
 }
@@ -43,7 +43,7 @@ export type NotReadable = NoSuchBoard | NoSuchWindow;
 
 interface RankingRead<Reply, Result> {
   /** Runs the script. The target's board may be a guess. */
-  readonly send: (target: Target, timeoutMs: number) => Promise<Read<Reply> | Correction>;
+  readonly send: (target: Target, timeoutMs: number) => Promise<ReadResult<Reply> | Correction>;
   /** Interprets the reply according to the stored board. */
   readonly finish: (reply: Reply, target: Target) => Result;
 }
@@ -53,28 +53,28 @@ interface RankingRead<Reply, Result> {
  * guessed and its time zone is in a different period than UTC.
  */
 export async function readRanking<Reply, Result extends { readonly kind: string }>(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   choice: RankingChoice,
   { send, finish }: RankingRead<Reply, Result>,
 ): Promise<Result | NotReadable> {
-  const keys = boardKeys(access.space, name);
-  return await attemptRead(access.attempts, (timeoutMs) =>
+  const keys = boardKeys(context.space, name);
+  return await attemptRead(context.attempts, (timeoutMs) =>
     withBoard<Result | NotReadable>(
-      access,
+      context,
       name,
       { timeoutMs, mayGuess: true },
       async (board, day) => {
-        const target = targetOf(keys, board, choice, day);
-        if (target === null) return await missingWindow(access, name, board, timeoutMs);
+        const target = resolveTarget(keys, board, choice, day);
+        if (target === null) return await confirmMissingWindow(context, name, board, timeoutMs);
         const read = await send(target, timeoutMs);
         if (read.kind !== "read") return read;
         if (read.adopted === undefined) return finish(read.reply, target);
         const { board: stored, storeNowMs } = read.adopted;
-        rememberBoard(access, name, stored);
-        if (isOtherBoard(access, stored)) return { kind: "no_such_board" };
-        const storedDay = choice.window === undefined ? day : dayOf(storeNowMs, stored.timeZone);
-        const actual = targetOf(keys, stored, choice, storedDay);
+        rememberBoard(context, name, stored);
+        if (differsFromDefinition(context, stored)) return { kind: "no_such_board" };
+        const storedDay = choice.window === undefined ? day : toDay(storeNowMs, stored.timeZone);
+        const actual = resolveTarget(keys, stored, choice, storedDay);
         if (actual === null) return { kind: "no_such_window" };
         if (actual.rankingId !== target.rankingId) return { kind: "stale", text: stored.text };
         return finish(read.reply, actual);
@@ -84,7 +84,7 @@ export async function readRanking<Reply, Result extends { readonly kind: string 
 }
 
 /** Returns null if the board does not have the chosen window. */
-function targetOf(
+function resolveTarget(
   keys: BoardKeys,
   board: Board,
   choice: RankingChoice,
@@ -95,19 +95,19 @@ function targetOf(
   const period = chosenPeriod(choice, day, board.timeZone);
   if (period === null) return { board, keys, rankingId, day: "", ending: {} };
   const ending = { endsAtMs: period.endsAtMs };
-  return { board, keys, rankingId, day: spanOf(day, board.timeZone), ending };
+  return { board, keys, rankingId, day: formatDaySpan(day, board.timeZone), ending };
 }
 
 /**
  * Handles a window that the cached board lacks. Checks the stored board, which may have the window if it was recreated.
  */
-export async function missingWindow(
-  access: LeaderboardAccess,
+export async function confirmMissingWindow(
+  context: LeaderboardContext,
   name: string,
   cached: Board,
   timeoutMs: number,
 ): Promise<NoSuchWindow | Correction> {
-  const board = await readBoard(access, name, { timeoutMs });
+  const board = await readBoard(context, name, { timeoutMs });
   if (board?.text === cached.text) return { kind: "no_such_window" };
   return { kind: "stale", text: board?.text ?? null };
 }

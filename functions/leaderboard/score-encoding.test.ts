@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { isScore, mirrored, SCORE_MAX } from "./score-encoding.ts";
+import { flipForOrder, isScore, SCORE_MAX } from "./score-encoding.ts";
 
 describe("scores", () => {
   it("are the integers that a double holds exactly", ({ expect }) => {
@@ -16,15 +16,15 @@ describe("scores", () => {
     const score = fc.maxSafeInteger();
     fc.assert(
       fc.property(score, score, (a, b) => {
-        expect(mirrored(a, "desc") < mirrored(b, "desc")).toBe(a > b);
-        expect(mirrored(a, "asc") < mirrored(b, "asc")).toBe(a < b);
-        expect(mirrored(mirrored(a, "desc"), "desc")).toBe(a + 0);
+        expect(flipForOrder(a, "desc") < flipForOrder(b, "desc")).toBe(a > b);
+        expect(flipForOrder(a, "asc") < flipForOrder(b, "asc")).toBe(a < b);
+        expect(flipForOrder(flipForOrder(a, "desc"), "desc")).toBe(a + 0);
       }),
     );
   });
 
   it("never become -0, which Redis would print", ({ expect }) => {
-    const zeros = [mirrored(0, "desc"), mirrored(-0, "desc"), mirrored(-0, "asc")];
+    const zeros = [flipForOrder(0, "desc"), flipForOrder(-0, "desc"), flipForOrder(-0, "asc")];
     expect(zeros.map((zero) => Object.is(zero, 0))).toEqual([true, true, true]);
   });
 });

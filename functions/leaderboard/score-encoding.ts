@@ -16,6 +16,6 @@ export function isScore(value: number): boolean {
 }
 
 /** Converts a score to the stored score, and back. Never returns -0, which Redis would print as `-0`. */
-export function mirrored(score: number, order: Order): number {
+export function flipForOrder(score: number, order: Order): number {
   return order === "desc" ? 0 - score : score + 0;
 }

@@ -15,7 +15,7 @@
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
 import type { Board } from "./board-config.ts";
-import { type LeaderboardAccess, type NoSuchBoard, rememberBoard, withBoard } from "./context.ts";
+import { type LeaderboardContext, type NoSuchBoard, rememberBoard, withBoard } from "./context.ts";
 import { closedRankingIds, openRankings } from "./open-rankings.ts";
 import { fingerprint } from "./redis/fingerprint.ts";
 import { boardKeys } from "./redis/keys.ts";
@@ -42,28 +42,28 @@ export interface Ambiguous {
  * @param caller null if the request has no idempotency key, in which case the caller's own retries are counted again
  */
 export async function submitScores(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   submissions: readonly Submission[],
   caller: CallerOperation | null,
 ): Promise<Submitted | Ambiguous> {
-  const keys = boardKeys(access.space, name);
-  const operation = createOperation(access.newId(), caller, () => fingerprint(submissions));
-  const onAdopted = (board: Board) => rememberBoard(access, name, board);
+  const keys = boardKeys(context.space, name);
+  const operation = createOperation(context.newId(), caller, () => fingerprint(submissions));
+  const onAdopted = (board: Board) => rememberBoard(context, name, board);
   const { reply, wasAmbiguous } = await attemptWrite(
     "redis",
-    access.attempts,
+    context.attempts,
     ({ timeoutMs, expiresAtMs }) =>
-      withBoard(access, name, { timeoutMs, mayGuess: true }, (board, day) => {
-        const change = { ...changeOf(board, day), submissions, operation };
-        return sendSubmit(access.redis, keys, { ...change, expiresAtMs, timeoutMs, onAdopted });
+      withBoard(context, name, { timeoutMs, mayGuess: true }, (board, day) => {
+        const change = { ...describeChange(board, day), submissions, operation };
+        return sendSubmit(context.redis, keys, { ...change, expiresAtMs, timeoutMs, onAdopted });
       }),
   );
   return reply.kind === "no_such_board" && wasAmbiguous ? { kind: "ambiguous" } : reply;
 }
 
 /** Describes the rankings that a submit changes on this day. */
-export const changeOf = (board: Board, day: number) => ({
+export const describeChange = (board: Board, day: number) => ({
   board,
   day,
   mode: board.mode,

@@ -28,48 +28,48 @@ export interface Period {
 const DAY_MS = 86_400_000;
 
 /** Returns the date in a time zone, as days since 1970. It differs from the UTC date by at most one day. */
-export function dayOf(nowMs: number, timeZone?: string): number {
+export function toDay(nowMs: number, timeZone?: string): number {
   const day = Math.floor(nowMs / DAY_MS);
-  return [day + 1, day].find((one) => startMsOf(one, timeZone) <= nowMs) ?? day - 1;
+  return [day + 1, day].find((candidate) => dayStartMs(candidate, timeZone) <= nowMs) ?? day - 1;
 }
 
 /**
  * Formats a day as `<first millisecond> <first millisecond of the next day>`. Scripts check that the store's clock is
  * within this span.
  */
-export function spanOf(day: number, timeZone?: string): string {
-  return `${startMsOf(day, timeZone)} ${startMsOf(day + 1, timeZone)}`;
+export function formatDaySpan(day: number, timeZone?: string): string {
+  return `${dayStartMs(day, timeZone)} ${dayStartMs(day + 1, timeZone)}`;
 }
 
 /** Cache of day starts. Computing one for a time zone takes longer than the rest of a request. */
-const starts = boundedCache<number>({ entriesMax: 5_000, ttlMs: DAY_MS });
+const dayStarts = boundedCache<number>({ entriesMax: 5_000, ttlMs: DAY_MS });
 
-function startMsOf(day: number, timeZone: string | undefined): number {
+function dayStartMs(day: number, timeZone: string | undefined): number {
   if (timeZone === undefined) return day * DAY_MS;
   const name = `${day} ${timeZone}`;
-  const startMs = starts.get(name, 0) ?? startOfDay(day * DAY_MS, createOffsetLookup(timeZone));
-  starts.set(name, startMs, 0);
+  const startMs = dayStarts.get(name, 0) ?? startOfDay(day * DAY_MS, createOffsetLookup(timeZone));
+  dayStarts.set(name, startMs, 0);
   return startMs;
 }
 
-export function periodOf(window: Window, day: number, timeZone?: string): Period {
-  const [first, next] = daysOf(window, day);
-  const [, afterNext] = daysOf(window, next);
+export function getPeriod(window: Window, day: number, timeZone?: string): Period {
+  const [first, next] = periodBounds(window, day);
+  const [, afterNext] = periodBounds(window, next);
   return {
-    id: idOf(window, first),
-    endsAtMs: startMsOf(next, timeZone),
-    expiresAtMs: startMsOf(afterNext, timeZone),
+    id: formatPeriodId(window, first),
+    endsAtMs: dayStartMs(next, timeZone),
+    expiresAtMs: dayStartMs(afterNext, timeZone),
   };
 }
 
 /** Returns the period before the one that contains `day`. */
-export function previousPeriodOf(window: Window, day: number, timeZone?: string): Period {
-  const [first] = daysOf(window, day);
-  return periodOf(window, first - 1, timeZone);
+export function getPreviousPeriod(window: Window, day: number, timeZone?: string): Period {
+  const [first] = periodBounds(window, day);
+  return getPeriod(window, first - 1, timeZone);
 }
 
 /** Returns the first day of the period that contains `day`, and the first day of the next period. */
-function daysOf(window: Window, day: number): readonly [first: number, next: number] {
+function periodBounds(window: Window, day: number): readonly [first: number, next: number] {
   switch (window) {
     case "daily":
       return [day, day + 1];
@@ -80,7 +80,7 @@ function daysOf(window: Window, day: number): readonly [first: number, next: num
     case "monthly": {
       const date = new Date(day * DAY_MS);
       const [year, month] = [date.getUTCFullYear(), date.getUTCMonth()];
-      return [dayOf(Date.UTC(year, month)), dayOf(Date.UTC(year, month + 1))];
+      return [toDay(Date.UTC(year, month)), toDay(Date.UTC(year, month + 1))];
     }
   }
 }
@@ -90,22 +90,22 @@ function weekdayOf(day: number): number {
   return (((day + 3) % 7) + 7) % 7;
 }
 
-function idOf(window: Window, first: number): string {
+function formatPeriodId(window: Window, first: number): string {
   const date = new Date(first * DAY_MS).toISOString();
   switch (window) {
     case "daily":
       return date.slice(0, 10);
     case "weekly":
-      return weekIdOf(first);
+      return formatWeekId(first);
     case "monthly":
       return date.slice(0, 7);
   }
 }
 
 /** In ISO 8601, a week belongs to the year that contains its Thursday. */
-function weekIdOf(monday: number): string {
+function formatWeekId(monday: number): string {
   const thursday = monday + 3;
   const year = new Date(thursday * DAY_MS).getUTCFullYear();
-  const week = 1 + Math.floor((thursday - dayOf(Date.UTC(year, 0))) / 7);
+  const week = 1 + Math.floor((thursday - toDay(Date.UTC(year, 0))) / 7);
   return `${year}-W${String(week).padStart(2, "0")}`;
 }

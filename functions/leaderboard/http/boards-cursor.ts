@@ -15,8 +15,8 @@ import type { ListPosition } from "../board-list.ts";
 const CURSOR = /^(\d{1,20})(?:k([1-9]\d{1,3}))?(?:\.(\d{1,20})\.(.+))?$/;
 
 export function encodePosition({ from, rest, keys }: ListPosition): string {
-  const look = keys === undefined ? from : `${from}k${keys}`;
-  return rest === null ? look : `${look}.${rest.next}.${rest.after}`;
+  const scan = keys === undefined ? from : `${from}k${keys}`;
+  return rest === null ? scan : `${scan}.${rest.next}.${rest.after}`;
 }
 
 /** An empty string means the first page. Returns null for text that `encodePosition` cannot have produced. */
@@ -24,7 +24,7 @@ export function decodePosition(text: string): ListPosition | null {
   if (text === "") return { from: SCAN_START, rest: null };
   const [, from, keys, next, after] = CURSOR.exec(text) ?? [];
   if (from === undefined || !isScanCursor(from)) return null;
-  const look = { from, ...(keys === undefined ? {} : { keys: Number(keys) }) };
-  if (next === undefined || after === undefined) return { ...look, rest: null };
-  return isScanCursor(next) && NAME.test(after) ? { ...look, rest: { after, next } } : null;
+  const scan = { from, ...(keys === undefined ? {} : { keys: Number(keys) }) };
+  if (next === undefined || after === undefined) return { ...scan, rest: null };
+  return isScanCursor(next) && NAME.test(after) ? { ...scan, rest: { after, next } } : null;
 }

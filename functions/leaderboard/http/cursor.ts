@@ -37,14 +37,14 @@ export function encodeCursor({ revision, rankingId, storedScore, element }: Curs
 /** Returns null for text that `encodeCursor` cannot have produced. */
 export function decodeCursor(text: string): Cursor | null {
   const bytes = text.length > CURSOR_CHARACTERS_MAX ? null : fromBase64Url(text);
-  const fields = bytes && FIELDS.exec(plainTextOf(bytes));
+  const fields = bytes && FIELDS.exec(decodeUtf8(bytes));
   if (fields === null) return null;
   const [, revision = "", rankingId = "", score = "", element = ""] = fields;
   const cursor = { revision, rankingId, storedScore: Number(score), element };
   return isScore(cursor.storedScore) && encodeCursor(cursor) === text ? cursor : null;
 }
 
-function plainTextOf(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   try {
     return decoder.decode(bytes);
   } catch {

@@ -7,31 +7,31 @@ import type { EndpointSpec } from "../../http/endpoint.ts";
 import { PAGE_END } from "../../http/key-value/skip-empty-pages.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { JSON_DEPTH_MAX } from "../../http/request/json-depth.ts";
-import { KEYS_LOOKED_AT } from "../board-list.ts";
+import { KEYS_PER_SCAN } from "../board-list.ts";
 import {
-  AmongReply,
+  AmongResponse,
   AroundQuery,
   BoardBody,
   BoardParams,
-  BoardReply,
+  BoardResponse,
   BoardsQuery,
-  BoardsReply,
+  BoardsResponse,
   ChoiceQuery,
-  EntriesReply,
+  EntriesResponse,
   MemberParams,
   MetadataBody,
   RangeQuery,
-  RankReply,
+  RankResponse,
   RanksBody,
-  RanksReply,
-  ResetReply,
+  RanksResponse,
+  ResetResponse,
   RestoreBody,
   ScoreBody,
   ScoresBody,
-  SubmitReply,
-  SubmitsReply,
+  SubmitBatchResponse,
+  SubmitResponse,
   TopQuery,
-  TopReply,
+  TopResponse,
 } from "./schema.ts";
 
 const REPLAYED = {
@@ -68,8 +68,11 @@ export const PUT_BOARD = {
   body: BoardBody,
   example: { order: "desc", mode: "best", tie: "earliest", windows: ["daily"] },
   replies: {
-    200: { description: "The board already exists, with this configuration", schema: BoardReply },
-    201: { description: "The board was created", schema: BoardReply },
+    200: {
+      description: "The board already exists, with this configuration",
+      schema: BoardResponse,
+    },
+    201: { description: "The board was created", schema: BoardResponse },
   },
   problems: { 409: ["board_differs"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
@@ -82,8 +85,8 @@ export const LIST_BOARDS = {
   query: BoardsQuery,
   replies: {
     200: {
-      description: `One page. ${PAGE_END}. In a database with more than ${KEYS_LOOKED_AT} keys, a page can be short although more boards follow, and a board can appear on two pages`,
-      schema: BoardsReply,
+      description: `One page. ${PAGE_END}. In a database with more than ${KEYS_PER_SCAN} keys, a page can be short although more boards follow, and a board can appear on two pages`,
+      schema: BoardsResponse,
     },
   },
   problems: STORE_PROBLEMS,
@@ -95,7 +98,7 @@ export const GET_BOARD = {
   scope: "read",
   mutates: false,
   params: BoardParams,
-  replies: { 200: { description: "The configuration of the board", schema: BoardReply } },
+  replies: { 200: { description: "The configuration of the board", schema: BoardResponse } },
   problems: { 404: ["no_such_board"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -116,7 +119,7 @@ export const RESET = {
   mutates: true,
   params: BoardParams,
   replies: {
-    200: { description: "The number of members that were removed", schema: ResetReply },
+    200: { description: "The number of members that were removed", schema: ResetResponse },
   },
   problems: { 404: ["no_such_board"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
@@ -133,7 +136,7 @@ export const SUBMIT = {
   replies: {
     200: {
       description: "The member's score and its rank in the all-time ranking",
-      schema: SubmitReply,
+      schema: SubmitResponse,
       headers: REPLAYED,
     },
   },
@@ -152,7 +155,7 @@ export const SUBMIT_BATCH = {
   replies: {
     200: {
       description: "One result for each score, in the order of the request",
-      schema: SubmitsReply,
+      schema: SubmitBatchResponse,
       headers: REPLAYED,
     },
   },
@@ -227,7 +230,7 @@ export const TOP = {
   mutates: false,
   params: BoardParams,
   query: TopQuery,
-  replies: { 200: { description: "One page, best entry first", schema: TopReply } },
+  replies: { 200: { description: "One page, best entry first", schema: TopResponse } },
   problems: { ...READ_PROBLEMS, 400: ["bad_cursor", "stale_cursor"] },
 } as const satisfies EndpointSpec;
 
@@ -238,7 +241,7 @@ export const RANGE = {
   mutates: false,
   params: BoardParams,
   query: RangeQuery,
-  replies: { 200: { description: "The entries, best entry first", schema: EntriesReply } },
+  replies: { 200: { description: "The entries, best entry first", schema: EntriesResponse } },
   problems: READ_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -249,7 +252,7 @@ export const RANK = {
   mutates: false,
   params: MemberParams,
   query: ChoiceQuery,
-  replies: { 200: { description: "The rank and the score of the member", schema: RankReply } },
+  replies: { 200: { description: "The rank and the score of the member", schema: RankResponse } },
   problems: { ...READ_PROBLEMS, 404: ["no_such_board", "no_such_member"] },
 } as const satisfies EndpointSpec;
 
@@ -264,7 +267,7 @@ export const AROUND = {
     200: {
       description:
         "The member with `radius` entries on each side. Near the top or bottom of the ranking, the other side has more",
-      schema: EntriesReply,
+      schema: EntriesResponse,
     },
   },
   problems: { ...READ_PROBLEMS, 404: ["no_such_board", "no_such_member"] },
@@ -283,7 +286,7 @@ export const RANKS = {
     200: {
       description:
         "In the order of the request. `rank` and `score` are null for a member that is not in the ranking",
-      schema: RanksReply,
+      schema: RanksResponse,
     },
   },
   problems: READ_PROBLEMS,
@@ -301,7 +304,7 @@ export const AMONG = {
   replies: {
     200: {
       description: "Best first. `rank` counts only these members",
-      schema: AmongReply,
+      schema: AmongResponse,
     },
   },
   problems: READ_PROBLEMS,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { brokenScores, isWhole } from "./integer-score-check.ts";
+import { findNonIntegerScores, isWhole } from "./integer-score-check.ts";
 
 describe("scores as they were sent", () => {
   it("count as integers in every notation of an integer", ({ expect }) => {
@@ -28,9 +28,9 @@ describe("scores as they were sent", () => {
       {"member":"d","score":5,"metadata":[{"score":1e-9}]},
       {"member":"e","score":1e-400}
     ]}`;
-    expect(brokenScores(body)).toEqual([1, 3]);
-    expect(brokenScores('{"member":"a","score":1.0,"metadata":{"score":0.5}}')).toEqual([]);
-    expect(brokenScores('{"member":"a","score":0.5,"metadata":{"score":1}}')).toEqual([0]);
-    expect(brokenScores('{"member":"a","score":5}')).toEqual([]);
+    expect(findNonIntegerScores(body)).toEqual([1, 3]);
+    expect(findNonIntegerScores('{"member":"a","score":1.0,"metadata":{"score":0.5}}')).toEqual([]);
+    expect(findNonIntegerScores('{"member":"a","score":0.5,"metadata":{"score":1}}')).toEqual([0]);
+    expect(findNonIntegerScores('{"member":"a","score":5}')).toEqual([]);
   });
 });

@@ -16,16 +16,16 @@ const FRACTION_OR_EXPONENT = /\d[.eE]/;
  *
  * @param bodyText one submission, or an object with several in `scores`. Its shape must already be validated
  */
-export function brokenScores(bodyText: string): number[] {
+export function findNonIntegerScores(bodyText: string): number[] {
   if (!FRACTION_OR_EXPONENT.test(bodyText)) return [];
-  const written = new Map<unknown, string>();
+  const sourceTexts = new Map<unknown, string>();
   const body = JSON.parse(bodyText, function (this: unknown, key, value: unknown, at?: Source) {
-    if (key === "score" && at?.source !== undefined) written.set(this, at.source);
+    if (key === "score" && at?.source !== undefined) sourceTexts.set(this, at.source);
     return value;
   }) as { readonly scores?: readonly unknown[] };
   const submissions = body.scores ?? [body];
-  return submissions.flatMap((submission, which) =>
-    isWhole(written.get(submission) ?? "0") ? [] : [which],
+  return submissions.flatMap((submission, index) =>
+    isWhole(sourceTexts.get(submission) ?? "0") ? [] : [index],
   );
 }
 

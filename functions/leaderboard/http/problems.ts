@@ -6,7 +6,7 @@ import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission/metadat
 import { MEMBERS_MAX } from "../submit-scores.ts";
 
 /** Responds with a problem specific to the leaderboard. */
-export const refuse = problemsOf({
+export const reject = problemsOf({
   no_such_board: {
     status: 404,
     title: "No such board",
@@ -90,8 +90,11 @@ export const refuse = problemsOf({
 });
 
 /** Returns an error for each field in which the board differs from the requested definition. */
-export function differing(present: BoardDefinition, wanted: BoardDefinition): FieldError[] {
-  return differences(present, wanted).map(({ field, present }) => ({
+export function describeDifferences(
+  present: BoardDefinition,
+  requested: BoardDefinition,
+): FieldError[] {
+  return differences(present, requested).map(({ field, present }) => ({
     at: `body.${field}`,
     message: `is ${present} on the board`,
   }));

@@ -1,28 +1,30 @@
 import type * as z from "zod";
 import type { Call } from "../../http/endpoint.ts";
-import { type Board, type BoardDefinition, definitionText } from "../board-config.ts";
-import { KNOWN_BOARDS, type LeaderboardAccess } from "../context.ts";
+import { type Board, type BoardDefinition, encodeDefinition } from "../board-config.ts";
+import { BOARD_CACHE, type LeaderboardContext } from "../context.ts";
 import { BoardBody } from "./schema.ts";
 
 /** Builds the leaderboard context for a request. */
-export function accessOf(call: Pick<Call, "deps" | "principal" | "definition">): LeaderboardAccess {
+export function createContext(
+  call: Pick<Call, "deps" | "principal" | "definition">,
+): LeaderboardContext {
   const { redis, attempts, newId, caches, config } = call.deps;
   return {
     redis,
     attempts,
     newId,
-    known: caches.named<Board>("leaderboard.boards", KNOWN_BOARDS),
+    known: caches.named<Board>("leaderboard.boards", BOARD_CACHE),
     space: { instance: config.instance, tenant: call.principal.tenant },
-    definition: call.definition && carriedText(call.definition.body),
+    definition: call.definition && encodeCallerDefinition(call.definition.body),
   };
 }
 
 /** Converts the body of a PUT into a board definition. */
-export function definitionIn({ dense, ...body }: z.output<typeof BoardBody>): BoardDefinition {
+export function toDefinition({ dense, ...body }: z.output<typeof BoardBody>): BoardDefinition {
   return dense ? { ...body, rankMode: "dense" } : body;
 }
 
-function carriedText(body: unknown): string | null {
+function encodeCallerDefinition(body: unknown): string | null {
   const { data } = BoardBody.safeParse(body);
-  return data ? definitionText(definitionIn(data)) : null;
+  return data ? encodeDefinition(toDefinition(data)) : null;
 }

@@ -8,11 +8,11 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
 import type { Board } from "../board-config.ts";
-import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { listBoards } from "../board-list.ts";
 import { readBoard } from "../context.ts";
 import { removeMember, setMetadata } from "../members.ts";
-import { metadataOf } from "../submission/submission.ts";
+import { validateMetadata } from "../submission/submission.ts";
 import { decodePosition, encodePosition } from "./boards-cursor.ts";
 import {
   DELETE_BOARD,
@@ -23,68 +23,68 @@ import {
   RESET,
   SET_METADATA,
 } from "./endpoints.ts";
-import { exactMetadata } from "./exact-metadata.ts";
-import { differing, refuse } from "./problems.ts";
+import { parseExactMetadata } from "./exact-metadata.ts";
+import { describeDifferences, reject } from "./problems.ts";
 import { rankingRoutes } from "./ranking-routes.ts";
-import { accessOf, definitionIn } from "./request-context.ts";
-import { scoreRoutes, unacceptable } from "./score-routes.ts";
+import { createContext, toDefinition } from "./request-context.ts";
+import { rejectInvalid, scoreRoutes } from "./score-routes.ts";
 
 export const leaderboardRoutes = [
   endpoint("GET /boards", LIST_BOARDS, async (call) => {
     const { cursor, ...query } = call.query;
     const place = decodePosition(cursor);
     assert(place !== null, "the declaration has checked the cursor");
-    const { items, next } = await listBoards(accessOf(call), { ...query, place });
+    const { items, next } = await listBoards(createContext(call), { ...query, place });
     const boards = items.map((board) => ({ board }));
     return json({ boards, cursor: next === null ? null : encodePosition(next) }, 200);
   }),
   endpoint("PUT /boards/{board}", PUT_BOARD, async (call) => {
     const { board } = call.params;
-    const wanted = definitionIn(call.body);
-    const created = await createBoard(accessOf(call), board, wanted);
+    const requested = toDefinition(call.body);
+    const created = await createBoard(createContext(call), board, requested);
     switch (created.kind) {
       case "created":
-        return json(boardReply(board, created.board), 201);
+        return json(toBoardJson(board, created.board), 201);
       case "unchanged":
-        return json(boardReply(board, created.board), 200);
+        return json(toBoardJson(board, created.board), 200);
       case "differs":
-        return refuse("board_differs", { errors: differing(created.board, wanted) });
+        return reject("board_differs", { errors: describeDifferences(created.board, requested) });
     }
   }),
   endpoint("GET /boards/{board}", GET_BOARD, async (call) => {
     const { board } = call.params;
-    const access = accessOf(call);
-    const found = await attemptRead(access.attempts, (timeoutMs) =>
-      readBoard(access, board, { timeoutMs }),
+    const context = createContext(call);
+    const found = await attemptRead(context.attempts, (timeoutMs) =>
+      readBoard(context, board, { timeoutMs }),
     );
-    return found === null ? refuse("no_such_board") : json(boardReply(board, found), 200);
+    return found === null ? reject("no_such_board") : json(toBoardJson(board, found), 200);
   }),
   endpoint("POST /boards/{board}/reset", RESET, async (call) => {
-    const cleared = await resetBoard(accessOf(call), call.params.board);
-    if (cleared.kind === "no_such_board") return refuse("no_such_board");
+    const cleared = await resetBoard(createContext(call), call.params.board);
+    if (cleared.kind === "no_such_board") return reject("no_such_board");
     return json({ removed: cleared.removed }, 200);
   }),
   ...scoreRoutes,
   endpoint("PATCH /boards/{board}/members/{member}", SET_METADATA, async (call) => {
     const { board, member } = call.params;
-    const metadata = metadataOf(exactMetadata(call.bodyText));
-    if (typeof metadata !== "string") return unacceptable("body", metadata);
-    const { kind } = await setMetadata(accessOf(call), board, { member, metadata });
-    return kind === "replaced" ? empty(204) : refuse(kind);
+    const metadata = validateMetadata(parseExactMetadata(call.bodyText));
+    if (typeof metadata !== "string") return rejectInvalid("body", metadata);
+    const { kind } = await setMetadata(createContext(call), board, { member, metadata });
+    return kind === "replaced" ? empty(204) : reject(kind);
   }),
   endpoint("DELETE /boards/{board}/members/{member}", REMOVE_MEMBER, async (call) => {
     const { board, member } = call.params;
-    const removed = await removeMember(accessOf(call), board, member);
-    return removed.kind === "no_such_board" ? refuse("no_such_board") : empty(204);
+    const removed = await removeMember(createContext(call), board, member);
+    return removed.kind === "no_such_board" ? reject("no_such_board") : empty(204);
   }),
   endpoint("DELETE /boards/{board}", DELETE_BOARD, async (call) => {
-    await removeBoard(accessOf(call), call.params.board);
+    await deleteBoard(createContext(call), call.params.board);
     return empty(204);
   }),
   ...rankingRoutes,
 ];
 
-function boardReply(board: string, stored: Board) {
+function toBoardJson(board: string, stored: Board) {
   const {
     order,
     mode,

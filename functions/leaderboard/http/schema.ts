@@ -91,7 +91,7 @@ export const BoardBody = z
     path: ["dense"],
   });
 
-export const BoardReply = z.strictObject({
+export const BoardResponse = z.strictObject({
   board: Name,
   ...definition,
   windows: Windows,
@@ -106,7 +106,7 @@ export const BoardReply = z.strictObject({
 
 export const BoardsQuery = namesPage((cursor) => decodePosition(cursor) !== null);
 
-export const BoardsReply = z.strictObject({
+export const BoardsResponse = z.strictObject({
   boards: z.array(z.strictObject({ board: Name })),
   cursor: NextNames,
 });
@@ -114,7 +114,7 @@ export const BoardsReply = z.strictObject({
 const Score = z.int().min(-SCORE_MAX).max(SCORE_MAX);
 
 /** Accepts any JSON number. An out-of-range score is rejected later, with status 422. */
-const GivenScore = z
+const ScoreInput = z
   .unknown()
   .transform((value, ctx): number => {
     if (typeof value === "number") return value;
@@ -130,7 +130,7 @@ const Metadata = z.unknown().meta({
 
 export const ScoreBody = z.strictObject({
   member: ForeignId,
-  score: GivenScore.meta({
+  score: ScoreInput.meta({
     description: "With mode `increment`: the amount to add to the member's score",
   }),
   metadata: Metadata.meta({
@@ -185,7 +185,7 @@ const EndsAt = z.int().optional().meta({
 });
 const Total = z.int().min(0).meta({ description: "Number of entries in the ranking" });
 
-export const SubmitReply = z.strictObject({
+export const SubmitResponse = z.strictObject({
   applied: z.boolean().meta({
     description:
       "False only with mode `best`, when the score on the board is as good or better. A window may still accept the score",
@@ -198,20 +198,20 @@ export const SubmitReply = z.strictObject({
   total: Total,
 });
 
-export const SubmitsReply = z.strictObject({
-  results: z.array(SubmitReply).meta({
+export const SubmitBatchResponse = z.strictObject({
+  results: z.array(SubmitResponse).meta({
     description: "In the order of the scores, as if they had been submitted one after another",
   }),
 });
 
-const Entry = z.strictObject({
+const RankingEntry = z.strictObject({
   rank: Rank,
   member: ForeignId,
   score: Score,
   metadata: Metadata.optional(),
 });
 
-export const RankReply = z.strictObject({
+export const RankResponse = z.strictObject({
   rank: Rank,
   member: ForeignId,
   score: Score,
@@ -219,13 +219,13 @@ export const RankReply = z.strictObject({
   endsAt: EndsAt,
 });
 
-export const EntriesReply = z.strictObject({
-  entries: z.array(Entry),
+export const EntriesResponse = z.strictObject({
+  entries: z.array(RankingEntry),
   total: Total,
   endsAt: EndsAt,
 });
 
-export const TopReply = EntriesReply.extend({
+export const TopResponse = EntriesResponse.extend({
   cursor: z
     .string()
     .nullable()
@@ -234,22 +234,22 @@ export const TopReply = EntriesReply.extend({
 
 export const RanksBody = z.strictObject({ members: z.array(ForeignId).min(1).max(RANKS_MAX) });
 
-export const RanksReply = z.strictObject({
+export const RanksResponse = z.strictObject({
   entries: z.array(
     z.strictObject({ member: ForeignId, rank: Rank.nullable(), score: Score.nullable() }),
   ),
   endsAt: EndsAt,
 });
 
-export const AmongReply = z.strictObject({
-  entries: z.array(Entry),
+export const AmongResponse = z.strictObject({
+  entries: z.array(RankingEntry),
   unknown: z
     .array(ForeignId)
     .meta({ description: "Members that are not in this ranking, in the order of the request" }),
   endsAt: EndsAt,
 });
 
-export const ResetReply = z.strictObject({ removed: z.int().min(0) });
+export const ResetResponse = z.strictObject({ removed: z.int().min(0) });
 
 const choice = {
   window: z

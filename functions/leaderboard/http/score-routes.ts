@@ -10,25 +10,25 @@ import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import type { SubmitResult } from "../redis/submit-result.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import { type Restored, restoreScores } from "../submission/restore.ts";
+import { type RestoreResult, restoreScores } from "../submission/restore.ts";
 import {
-  type GivenSubmission,
+  type InvalidSubmission,
   type Submission,
-  submissionOf,
-  type Unacceptable,
+  type SubmissionInput,
+  validateSubmission,
 } from "../submission/submission.ts";
 import { type Ambiguous, type Submitted, submitScores } from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
 import { withExactMetadata } from "./exact-metadata.ts";
-import { brokenScores } from "./integer-score-check.ts";
-import { refuse } from "./problems.ts";
-import { accessOf } from "./request-context.ts";
+import { findNonIntegerScores } from "./integer-score-check.ts";
+import { reject } from "./problems.ts";
+import { createContext } from "./request-context.ts";
 
 const SUM_OUT_OF_RANGE = `must not take the score of the member below -${SCORE_MAX} or above ${SCORE_MAX}`;
 
 /** Returns the path of a score in the request, for error messages. */
-type At = (which: number) => string;
-const inScores: At = (which) => `body.scores.${which}`;
+type ScorePath = (index: number) => string;
+const batchScorePath: ScorePath = (index) => `body.scores.${index}`;
 
 export const scoreRoutes = [
   endpoint("POST /boards/{board}/scores", SUBMIT, async (call) => {
@@ -43,17 +43,17 @@ export const scoreRoutes = [
   endpoint("POST /boards/{board}/scores/batch", SUBMIT_BATCH, async (call) => {
     const { board } = call.params;
     const { scores: given } = call.body;
-    const results = await submit(call, { board, scope: "scores/batch", given, at: inScores });
+    const results = await submit(call, { board, scope: "scores/batch", given, at: batchScorePath });
     return results instanceof Refusal ? results : json({ results }, 200);
   }),
   endpoint("POST /boards/{board}/restore", RESTORE, async (call) => {
     const { board } = call.params;
-    const { scores, window, endsAt, ...how } = call.body;
-    const submissions = submissionsOf(call, scores, inScores);
+    const { scores, window, endsAt, ...options } = call.body;
+    const submissions = validateSubmissions(call, scores, batchScorePath);
     if (submissions instanceof Refusal) return submissions;
     const period = window && endsAt !== undefined ? { window, endsAtMs: endsAt } : null;
-    const restored = await restoreScores(accessOf(call), board, submissions, period, how);
-    if (restored.kind !== "done") return refuseScores(restored, inScores);
+    const restored = await restoreScores(createContext(call), board, submissions, period, options);
+    if (restored.kind !== "done") return rejectScores(restored, batchScorePath);
     if (restored.isReplay) call.setHeader("Idempotency-Replayed", "true");
     return empty(204);
   }),
@@ -63,8 +63,8 @@ interface SubmitCall {
   readonly board: string;
   /** The scope within which an idempotency key is unique: the last part of the path. */
   readonly scope: string;
-  readonly given: readonly GivenSubmission[];
-  readonly at: At;
+  readonly given: readonly SubmissionInput[];
+  readonly at: ScorePath;
 }
 
 /** Submits the scores, and returns their results or the rejection. */
@@ -72,57 +72,57 @@ async function submit(
   call: Call,
   { board, scope, given, at }: SubmitCall,
 ): Promise<readonly SubmitResult[] | Refusal> {
-  const submissions = submissionsOf(call, given, at);
+  const submissions = validateSubmissions(call, given, at);
   if (submissions instanceof Refusal) return submissions;
   const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
   const caller = idempotencyKey === undefined ? null : { idempotencyKey, scope };
-  const submitted = await submitScores(accessOf(call), board, submissions, caller);
+  const submitted = await submitScores(createContext(call), board, submissions, caller);
   if ("isReplay" in submitted && submitted.isReplay) call.setHeader("Idempotency-Replayed", "true");
-  return submitted.kind === "done" ? submitted.results : refuseScores(submitted, at);
+  return submitted.kind === "done" ? submitted.results : rejectScores(submitted, at);
 }
 
 /** Validates the submissions, and returns them in storable form or the rejection of the first invalid one. */
-function submissionsOf(
+function validateSubmissions(
   call: Call,
-  given: readonly GivenSubmission[],
-  at: At,
+  given: readonly SubmissionInput[],
+  at: ScorePath,
 ): readonly Submission[] | Refusal {
   const submissions: Submission[] = [];
-  for (const [which, score] of withExactMetadata(given, call.bodyText).entries()) {
-    const submission = submissionOf(score);
-    if ("kind" in submission) return unacceptable(at(which), submission);
+  for (const [index, score] of withExactMetadata(given, call.bodyText).entries()) {
+    const submission = validateSubmission(score);
+    if ("kind" in submission) return rejectInvalid(at(index), submission);
     submissions.push(submission);
   }
-  const [broken] = brokenScores(call.bodyText);
-  if (broken === undefined) return submissions;
-  return refuse("score_range", {
-    errors: [{ at: `${at(broken)}.score`, message: "must be an integer" }],
+  const [nonInteger] = findNonIntegerScores(call.bodyText);
+  if (nonInteger === undefined) return submissions;
+  return reject("score_range", {
+    errors: [{ at: `${at(nonInteger)}.score`, message: "must be an integer" }],
   });
 }
 
-type Refused = Exclude<Submitted | Restored | Ambiguous, { readonly kind: "done" }>;
+type Rejected = Exclude<Submitted | RestoreResult | Ambiguous, { readonly kind: "done" }>;
 
-function refuseScores(refused: Refused, at: At): Refusal {
-  switch (refused.kind) {
+function rejectScores(rejected: Rejected, at: ScorePath): Refusal {
+  switch (rejected.kind) {
     case "score_range":
-      return refuse("score_range", {
-        errors: [{ at: `${at(refused.which)}.score`, message: SUM_OUT_OF_RANGE }],
+      return reject("score_range", {
+        errors: [{ at: `${at(rejected.which)}.score`, message: SUM_OUT_OF_RANGE }],
       });
     case "idempotency_mismatch":
       return idempotencyMismatch();
     default:
-      return refuse(refused.kind);
+      return reject(rejected.kind);
   }
 }
 
 /** @param part the path of the invalid submission in the request */
-export function unacceptable(part: string, { kind, at, message }: Unacceptable): Refusal {
+export function rejectInvalid(part: string, { kind, at, message }: InvalidSubmission): Refusal {
   const error = { at: `${part}.${at}`, message };
   switch (kind) {
     case "score_range":
-      return refuse("score_range", { errors: [error] });
+      return reject("score_range", { errors: [error] });
     case "metadata_too_large":
-      return refuse("too_large", { errors: [error] });
+      return reject("too_large", { errors: [error] });
     case "bad_metadata":
       return invalid("bad_body", [error]);
   }

@@ -11,7 +11,7 @@ import clearSource from "./clear-board.lua";
 import createSource from "./create-board.lua";
 import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
 
-export interface Created {
+export interface CreateResult {
   /** `differs`: a board with this name exists with a different configuration. */
   readonly kind: "created" | "unchanged" | "differs";
   /** The board as it is stored. */
@@ -19,12 +19,12 @@ export interface Created {
 }
 
 /** `removed` is the number of members removed. */
-export type Cleared = { readonly kind: "cleared"; readonly removed: number } | NoSuchBoard;
+export type ClearResult = { readonly kind: "cleared"; readonly removed: number } | NoSuchBoard;
 
 export const runCreateBoard = defineScript<
   [operation: string, board: string, metadata: string],
   [definition: string, revision: string, expiresAtMs: number, answerUntilMs: number],
-  Created | Expired
+  CreateResult | Expired
 >(createSource, (reply) => {
   const [kind, stored] = list(reply);
   switch (kind) {
@@ -40,7 +40,7 @@ export const runCreateBoard = defineScript<
 export const runClearBoard = defineScript<
   [operation: string, board: string, ...rest: string[]],
   [revision: string, expiresAtMs: number, answerUntilMs: number, day: number],
-  Cleared | OtherDay | Expired
+  ClearResult | OtherDay | Expired
 >(clearSource, (reply) => {
   const [kind, removed] = list(reply);
   switch (kind) {

@@ -21,13 +21,13 @@ export function fingerprint(submissions: readonly Submission[]): string {
     submissions
       .map(
         ({ member, score, metadata }) =>
-          `${escaped(member)} ${score} ${metadata === null ? "" : roundedJson(metadata)}`,
+          `${escapeMember(member)} ${score} ${metadata === null ? "" : roundedJson(metadata)}`,
       )
       .join("\n"),
   );
 }
 
 /** Escapes spaces, so that a space always marks the end of the member. */
-function escaped(member: string): string {
+function escapeMember(member: string): string {
   return member.replaceAll("%", "%25").replaceAll(" ", "%20");
 }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { boardKeys, boardNames } from "./keys.ts";
+import { boardKeyMatcher, boardKeys } from "./keys.ts";
 
 const space = { instance: "local", tenant: "acme" };
 const someName = fc.stringMatching(/^[A-Za-z0-9._~:@-]{1,12}$/);
@@ -36,16 +36,16 @@ describe("keys of a board", () => {
   it("tell the board's name, and only one of them does", ({ expect }) => {
     fc.assert(
       fc.property(someName, someName, fc.nat(12), (tenant, board, length) => {
-        const { nameIn } = boardNames({ ...space, tenant }, board.slice(0, length));
+        const { nameIn } = boardKeyMatcher({ ...space, tenant }, board.slice(0, length));
         expect(all(tenant, board).flatMap((key) => nameIn(key) ?? [])).toEqual([board]);
       }),
     );
   });
 
   it("tell no name of another tenant, whose glob may match them", ({ expect }) => {
-    const { nameIn } = boardNames({ ...space, tenant: "a*" }, "");
+    const { nameIn } = boardKeyMatcher({ ...space, tenant: "a*" }, "");
     expect(all("acme", "arena").map(nameIn)).toEqual(Array(6).fill(null));
     const key = boardKeys(space, "arena").operation("board");
-    expect(boardNames(space, "").nameIn(key)).toBeNull();
+    expect(boardKeyMatcher(space, "").nameIn(key)).toBeNull();
   });
 });

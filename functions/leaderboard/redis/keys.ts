@@ -25,7 +25,7 @@ export interface BoardKeys {
 }
 
 export function boardKeys(space: BoardSpace, board: string): BoardKeys {
-  const base = baseOf(space, board);
+  const base = boardPrefix(space, board);
   return {
     board: `${base}:board`,
     metadata: `${base}:metadata`,
@@ -38,8 +38,8 @@ export function boardKeys(space: BoardSpace, board: string): BoardKeys {
 }
 
 /** Returns a glob and a parser for finding the boards whose names start with `prefix`, by their configuration keys. */
-export function boardNames(space: BoardSpace, prefix: string) {
-  const [start, begin, end] = [baseOf(space, ""), baseOf(space, prefix), ":board"];
+export function boardKeyMatcher(space: BoardSpace, prefix: string) {
+  const [start, begin, end] = [boardPrefix(space, ""), boardPrefix(space, prefix), ":board"];
   return {
     /** This glob can also match keys that are not boards. */
     glob: `${begin}*${end}`,
@@ -52,6 +52,6 @@ export function boardNames(space: BoardSpace, prefix: string) {
   };
 }
 
-function baseOf({ instance, tenant }: BoardSpace, board: string): string {
+function boardPrefix({ instance, tenant }: BoardSpace, board: string): string {
   return storeKey({ instance, pattern: "leaderboard", node: null, tenant }, board);
 }

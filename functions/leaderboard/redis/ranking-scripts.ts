@@ -6,7 +6,7 @@ import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
 import { type Board, parseBoard } from "../board-config.ts";
-import type { Stretch } from "../entries.ts";
+import type { RankingSlice } from "../entries.ts";
 import { isScore } from "../score-encoding.ts";
 import aroundSource from "./around.lua";
 import memberScoresSource from "./member-scores.lua";
@@ -14,12 +14,12 @@ import pageSource from "./page.lua";
 import amongSource from "./rank-among.lua";
 import ranksSource from "./ranks.lua";
 import readBoardSource from "./read-board.lua";
-import { type Correction, correctionOf } from "./stale-config.ts";
+import { type Correction, decodeCorrection } from "./stale-config.ts";
 
 /** The cached board or a guess, and the day (empty for the all-time ranking). */
 type Guard = [board: string, day: string];
 
-export interface Read<Reply> {
+export interface ReadResult<Reply> {
   readonly kind: "read";
   readonly reply: Reply;
   /** Set after a guess: the stored board, and the store's time if the script checked the day. */
@@ -30,20 +30,20 @@ export interface Read<Reply> {
 export const runPage = defineScript<
   [board: string, ranking: string, metadata: string, scores: string],
   [...Guard, limit: number, position: number | "", storedScore: number | "", element: string],
-  Read<Stretch> | Correction
->(joinedSource(readBoardSource, pageSource), (reply) => readOf(reply, stretchOf));
+  ReadResult<RankingSlice> | Correction
+>(joinedSource(readBoardSource, pageSource), (reply) => decodeRead(reply, decodeSlice));
 
 /** Reads a member's entry and its neighbours. The reply is null if the member is not in the ranking. */
 export const runAround = defineScript<
   [board: string, ranking: string, metadata: string, members: string, scores: string],
   [...Guard, rankingId: string, member: string, radius: number],
-  Read<Stretch | null> | Correction
+  ReadResult<RankingSlice | null> | Correction
 >(joinedSource(readBoardSource, aroundSource), (reply) =>
-  readOf(reply, (fields) => (fields[0] === "no_such_member" ? null : stretchOf(fields))),
+  decodeRead(reply, (fields) => (fields[0] === "no_such_member" ? null : decodeSlice(fields))),
 );
 
 /** The arguments of `member-scores.lua`. */
-type MembersWanted = [...Guard, rankingId: string, countsEntries: 0 | 1, ...members: string[]];
+type MemberScoresArgs = [...Guard, rankingId: string, countsEntries: 0 | 1, ...members: string[]];
 
 export interface FoundRanks {
   /** In request order. */
@@ -55,13 +55,13 @@ export interface FoundRanks {
 /** Reads the rank and score of each member. */
 export const runRanks = defineScript<
   [board: string, ranking: string, members: string, scores: string],
-  MembersWanted,
-  Read<FoundRanks> | Correction
+  MemberScoresArgs,
+  ReadResult<FoundRanks> | Correction
 >(joinedSource(readBoardSource, memberScoresSource, ranksSource), (reply) =>
-  readOf(reply, ([kind, flat, total]) => {
+  decodeRead(reply, ([kind, flat, total]) => {
     if (kind !== "ranks") throw new MalformedReply();
     const found = pairs(list(flat)).map(([rank, score]) =>
-      rank === null ? null : { rank: integer(rank), storedScore: storedScoreOf(score) },
+      rank === null ? null : { rank: integer(rank), storedScore: decodeStoredScore(score) },
     );
     return { found, total: nullable(total, integer) };
   }),
@@ -76,49 +76,56 @@ interface FoundMember {
 /** Reads each member's entry in request order, with null for members that are not in the ranking. */
 export const runAmong = defineScript<
   [board: string, ranking: string, members: string, metadata: string],
-  MembersWanted,
-  Read<readonly (FoundMember | null)[]> | Correction
+  MemberScoresArgs,
+  ReadResult<readonly (FoundMember | null)[]> | Correction
 >(joinedSource(readBoardSource, memberScoresSource, amongSource), (reply) =>
-  readOf(reply, ([kind, elements, scores, metadata]) => {
+  decodeRead(reply, ([kind, elements, scores, metadata]) => {
     if (kind !== "among") throw new MalformedReply();
-    const [elementOf, metadataOf] = [list(elements), list(metadata)];
-    return list(scores).map((score, which) =>
+    const [elementList, metadataList] = [list(elements), list(metadata)];
+    return list(scores).map((score, index) =>
       score === null
         ? null
         : {
-            element: text(elementOf[which]),
-            storedScore: storedScoreOf(score),
-            metadata: nullable(metadataOf[which], text),
+            element: text(elementList[index]),
+            storedScore: decodeStoredScore(score),
+            metadata: nullable(metadataList[index], text),
           },
     );
   }),
 );
 
 /** Decodes the envelope in which `read-board.lua` wraps a script's reply. */
-function readOf<Reply>(
+function decodeRead<Reply>(
   reply: RedisReply,
   decode: (fields: readonly RedisReply[]) => Reply,
-): Read<Reply> | Correction {
+): ReadResult<Reply> | Correction {
   const [kind, inner, board, nowMs] = list(reply);
-  if (kind === "stale" || kind === "day") return corrected(reply);
+  if (kind === "stale" || kind === "day") return decodeReadCorrection(reply);
   if (kind !== "adopted") return { kind: "read", reply: decode(list(reply)) };
   const adopted = { board: parseBoard(text(board)), storeNowMs: integer(nowMs) };
   return { kind: "read", reply: decode(list(inner)), adopted };
 }
 
-function corrected(reply: RedisReply): Correction {
-  const correction = correctionOf(reply);
+function decodeReadCorrection(reply: RedisReply): Correction {
+  const correction = decodeCorrection(reply);
   if (correction.kind === "expired") throw new MalformedReply();
   return correction;
 }
 
-function stretchOf([kind, total, from, better, entries, metadata]: readonly RedisReply[]): Stretch {
+function decodeSlice([
+  kind,
+  total,
+  from,
+  better,
+  entries,
+  metadata,
+]: readonly RedisReply[]): RankingSlice {
   if (kind !== "page") throw new MalformedReply();
   const elements: string[] = [];
   const storedScores: number[] = [];
   for (const [i, part] of list(entries).entries()) {
     if (i % 2 === 0) elements.push(text(part));
-    else storedScores.push(storedScoreOf(part));
+    else storedScores.push(decodeStoredScore(part));
   }
   return {
     total: integer(total),
@@ -138,7 +145,7 @@ function pairs(flat: readonly RedisReply[]): [RedisReply, RedisReply][] {
 }
 
 /** Redis prints scores as doubles, so an integer can look like `1e+15`. */
-function storedScoreOf(reply: RedisReply): number {
+function decodeStoredScore(reply: RedisReply): number {
   const score = Number(text(reply));
   if (!isScore(score)) throw new MalformedReply();
   return score;

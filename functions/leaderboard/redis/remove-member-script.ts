@@ -5,7 +5,7 @@ import type { NoSuchBoard } from "../context.ts";
 import removeSource from "./remove-member.lua";
 import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
 
-export type Removed = { readonly kind: "removed" } | NoSuchBoard;
+export type RemoveResult = { readonly kind: "removed" } | NoSuchBoard;
 
 export const runRemoveMember = defineScript<
   [operation: string, board: string, metadata: string, members: string, ...rankings: string[]],
@@ -16,7 +16,7 @@ export const runRemoveMember = defineScript<
     day: number,
     ...idsThenDefinition: string[],
   ],
-  Removed | OtherDay | Expired
+  RemoveResult | OtherDay | Expired
 >(removeSource, (reply) => {
   const [kind] = list(reply);
   if (kind === "removed" || kind === "no_such_board") return { kind };

@@ -3,7 +3,7 @@ import { expired, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import setSource from "./set-metadata.lua";
 
-export interface MetadataSet {
+export interface SetMetadataResult {
   /** `metadata_full`: the store has no room for more metadata of this board. */
   readonly kind: "replaced" | "no_such_board" | "no_such_member" | "metadata_full";
 }
@@ -11,7 +11,7 @@ export interface MetadataSet {
 export const runSetMetadata = defineScript<
   [operation: string, board: string, metadata: string, members: string, ranking: string],
   [member: string, metadata: string, expiresAtMs: number, answerUntilMs: number],
-  MetadataSet | Expired
+  SetMetadataResult | Expired
 >(setSource, (reply) => {
   const [kind] = list(reply);
   switch (kind) {

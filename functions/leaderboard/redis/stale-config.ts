@@ -16,7 +16,7 @@ export interface OtherDay {
 export type Correction = Stale | OtherDay;
 
 /** Decodes the correction from a script that checks both the board and the day. */
-export function correctionOf(reply: RedisReply): Correction | Expired {
+export function decodeCorrection(reply: RedisReply): Correction | Expired {
   const [kind] = list(reply);
   return kind === "stale" ? staleOrExpired(reply) : otherDayOrExpired(reply);
 }

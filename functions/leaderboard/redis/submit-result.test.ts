@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
 import { MalformedReply } from "../../../shared/redis/reply.ts";
-import { parseAnswer } from "./submit-result.ts";
+import { parseStoredResult } from "./submit-result.ts";
 
 describe("stored answers to submits", () => {
   it("give the results of all scores, as they were sent", ({ expect }) => {
-    const answer = parseAnswer("done desc 1 n -5 1 1;0 -5 -5 2 9007199254740991");
+    const answer = parseStoredResult("done desc 1 n -5 1 1;0 -5 -5 2 9007199254740991");
     expect(answer).toEqual({
       kind: "done",
       results: [
@@ -12,14 +12,14 @@ describe("stored answers to submits", () => {
         { applied: false, previous: 5, score: 5, rank: 2, total: 9007199254740991 },
       ],
     });
-    expect(parseAnswer("done asc 1 0 -5 1 1")).toMatchObject({
+    expect(parseStoredResult("done asc 1 0 -5 1 1")).toMatchObject({
       results: [{ previous: 0, score: -5 }],
     });
   });
 
   it("give the reason when there are no results", ({ expect }) => {
-    expect(parseAnswer("score_range 12")).toEqual({ kind: "score_range", which: 12 });
-    expect(parseAnswer("board_full")).toEqual({ kind: "board_full" });
+    expect(parseStoredResult("score_range 12")).toEqual({ kind: "score_range", which: 12 });
+    expect(parseStoredResult("board_full")).toEqual({ kind: "board_full" });
   });
 
   it("are refused in any other form", ({ expect }) => {
@@ -30,7 +30,7 @@ describe("stored answers to submits", () => {
       "done asc 1 n x 1 1",
       "done asc 1 n 1 1",
     ]) {
-      expect(() => parseAnswer(text), text).toThrow(MalformedReply);
+      expect(() => parseStoredResult(text), text).toThrow(MalformedReply);
     }
   });
 });

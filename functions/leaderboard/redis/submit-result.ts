@@ -11,7 +11,7 @@
  * may arrive after the board has been recreated with the opposite order.
  */
 import { integer, MalformedReply } from "../../../shared/redis/reply.ts";
-import { mirrored, type Order } from "../score-encoding.ts";
+import { flipForOrder, type Order } from "../score-encoding.ts";
 
 export interface SubmitResult {
   /** False if the mode is `best` and the all-time score is already as good or better. */
@@ -22,7 +22,7 @@ export interface SubmitResult {
   readonly total: number;
 }
 
-export type Answer =
+export type StoredResult =
   | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
   /** An increment would take the score out of range. `which` is the index of that submission. */
   | { readonly kind: "score_range"; readonly which: number }
@@ -31,21 +31,21 @@ export type Answer =
   | { readonly kind: "metadata_full" };
 
 /** @throws MalformedReply if the text is not a stored result */
-export function parseAnswer(text: string): Answer {
-  const [kind, fact, ...rest] = text.split(" ");
-  if (kind === "board_full") return { kind: fact === "metadata" ? "metadata_full" : kind };
-  if (kind === "score_range") return { kind, which: integer(fact) };
-  if (kind !== "done" || (fact !== "desc" && fact !== "asc")) throw new MalformedReply();
+export function parseStoredResult(text: string): StoredResult {
+  const [kind, detail, ...rest] = text.split(" ");
+  if (kind === "board_full") return { kind: detail === "metadata" ? "metadata_full" : kind };
+  if (kind === "score_range") return { kind, which: integer(detail) };
+  if (kind !== "done" || (detail !== "desc" && detail !== "asc")) throw new MalformedReply();
   const results = rest.join(" ").split(";");
-  return { kind, results: results.map((result) => resultOf(result, fact)) };
+  return { kind, results: results.map((result) => parseSubmitResult(result, detail)) };
 }
 
-function resultOf(text: string, order: Order): SubmitResult {
+function parseSubmitResult(text: string, order: Order): SubmitResult {
   const [applied, previous, score, rank, total] = text.split(" ");
   return {
     applied: applied === "1",
-    previous: previous === "n" ? null : mirrored(integer(previous), order),
-    score: mirrored(integer(score), order),
+    previous: previous === "n" ? null : flipForOrder(integer(previous), order),
+    score: flipForOrder(integer(score), order),
     rank: integer(rank),
     total: integer(total),
   };

@@ -9,18 +9,18 @@ import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
 import { type Board, type Mode, parseBoard } from "../board-config.ts";
 import type { Ranking } from "../open-rankings.ts";
-import { mirrored } from "../score-encoding.ts";
+import { flipForOrder } from "../score-encoding.ts";
 import type { Submission } from "../submission/submission.ts";
-import { spanOf } from "../time-windows.ts";
+import { formatDaySpan } from "../time-windows.ts";
 import adoptSource from "./adopt-board.lua";
 import type { BoardKeys } from "./keys.ts";
-import { type Correction, correctionOf } from "./stale-config.ts";
+import { type Correction, decodeCorrection } from "./stale-config.ts";
 import submitSource from "./submit.lua";
-import { type Answer, parseAnswer } from "./submit-result.ts";
+import { parseStoredResult, type StoredResult } from "./submit-result.ts";
 
 export type SubmitOutcome =
   /** `isReplay`: this is the stored result of an earlier request with the same idempotency key. */
-  | (Answer & { readonly isReplay: boolean })
+  | (StoredResult & { readonly isReplay: boolean })
   /** The idempotency key was already used with different scores. */
   | { readonly kind: "idempotency_mismatch" };
 
@@ -73,7 +73,7 @@ export async function sendSubmit(
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
-      spanOf(day, board.timeZone),
+      formatDaySpan(day, board.timeZone),
       call.mode,
       board.tie,
       board.rankMode,
@@ -83,7 +83,7 @@ export async function sendSubmit(
       ...rankings.flatMap(({ id, expiresAtMs }) => [id, expiresAtMs ?? 0]),
       ...submissions.flatMap(({ member, score, metadata }) => [
         member,
-        mirrored(score, board.order),
+        flipForOrder(score, board.order),
         metadata ?? "",
       ]),
     ],
@@ -121,9 +121,9 @@ const runSubmit = defineScript<
   ],
   SubmitOutcome | Adopted | Correction | Expired
 >(joinedSource(adoptSource, submitSource), (reply) => {
-  const [kind, answer, isReplay, board] = list(reply);
+  const [kind, storedResult, isReplay, board] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
-  if (kind !== "answer") return correctionOf(reply);
-  const outcome = { ...parseAnswer(text(answer)), isReplay: integer(isReplay) === 1 };
+  if (kind !== "answer") return decodeCorrection(reply);
+  const outcome = { ...parseStoredResult(text(storedResult)), isReplay: integer(isReplay) === 1 };
   return board ? { kind: "adopted", board: parseBoard(text(board)), outcome } : outcome;
 });

@@ -24,15 +24,15 @@ export type EncodedMetadata =
 
 /** `value` must come from JSON.parse. */
 export function encodeMetadata(value: unknown): EncodedMetadata {
-  const left: unknown[] = [value];
-  for (let nodes = 0; left.length > 0; nodes += 1) {
+  const stack: unknown[] = [value];
+  for (let nodes = 0; stack.length > 0; nodes += 1) {
     if (nodes > METADATA_BYTES_MAX) return { kind: "too_large" };
-    const node = left.pop();
+    const node = stack.pop();
     if (typeof node === "number" && !Number.isFinite(node)) return { kind: "not_finite" };
     if (typeof node !== "object" || node === null) continue;
     const children = Object.values(node);
     if (children.length > METADATA_BYTES_MAX) return { kind: "too_large" };
-    left.push(...children);
+    stack.push(...children);
   }
   const text = JSON.stringify(value);
   const isTooLarge =

@@ -7,20 +7,20 @@ import { attemptWrite, type Expired } from "../../../shared/kernel/attempts.ts";
 import { createOperation } from "../../../shared/kernel/idempotency.ts";
 import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
 import type { Board } from "../board-config.ts";
-import { type LeaderboardAccess, type NoSuchBoard, withBoard } from "../context.ts";
+import { type LeaderboardContext, type NoSuchBoard, withBoard } from "../context.ts";
 import {
   closedRankingIds,
-  type EndingPeriod,
+  findPeriodRanking,
   openRankings,
+  type PeriodRef,
   type Ranking,
-  rankingOfPeriod,
 } from "../open-rankings.ts";
 import { fingerprint } from "../redis/fingerprint.ts";
 import { ALL_TIME, boardKeys } from "../redis/keys.ts";
 import { type SubmitOutcome, sendSubmit } from "../redis/submit-script.ts";
-import { missingWindow, type NoSuchWindow } from "../resolve-ranking.ts";
+import { confirmMissingWindow, type NoSuchWindow } from "../resolve-ranking.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
-import { dayOf } from "../time-windows.ts";
+import { toDay } from "../time-windows.ts";
 import type { Submission } from "./submission.ts";
 
 /** The period is neither the current nor the previous one of its window. */
@@ -31,14 +31,14 @@ interface NoSuchPeriod {
 /** How to combine a restored score with a member's existing score. */
 export const RESTORE_MODES = ["set", "keep", "best", "add"] as const;
 
-export interface Restoring {
+export interface RestoreOptions {
   /** Default: `set`. */
   readonly mode?: (typeof RESTORE_MODES)[number] | undefined;
   /** Acts as an idempotency key. Without it, a retried `add` is counted again. */
   readonly requestId?: string | undefined;
 }
 
-export type Restored = SubmitOutcome | NoSuchBoard | NoSuchWindow | NoSuchPeriod;
+export type RestoreResult = SubmitOutcome | NoSuchBoard | NoSuchWindow | NoSuchPeriod;
 
 /**
  * Sets the scores of 1 to 100 members atomically. Takes one round trip if the isolate has cached the board, and two
@@ -47,37 +47,38 @@ export type Restored = SubmitOutcome | NoSuchBoard | NoSuchWindow | NoSuchPeriod
  * @param period null for the all-time ranking
  */
 export async function restoreScores(
-  access: LeaderboardAccess,
+  context: LeaderboardContext,
   name: string,
   submissions: readonly Submission[],
-  period: EndingPeriod | null,
-  { mode = "set", requestId }: Restoring = {},
-): Promise<Restored> {
-  const keys = boardKeys(access.space, name);
+  period: PeriodRef | null,
+  { mode = "set", requestId }: RestoreOptions = {},
+): Promise<RestoreResult> {
+  const keys = boardKeys(context.space, name);
   const caller = requestId === undefined ? null : { idempotencyKey: requestId, scope: "restore" };
-  const operation = createOperation(access.newId(), caller, () => fingerprint(submissions));
-  let dayOfStore: number | null = null;
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    withBoard<Exclude<Restored, NoSuchBoard> | Expired>(
-      access,
+  const operation = createOperation(context.newId(), caller, () => fingerprint(submissions));
+  let storeDay: number | null = null;
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    withBoard<Exclude<RestoreResult, NoSuchBoard> | Expired>(
+      context,
       name,
       { timeoutMs },
       async (board, day) => {
-        const isWindow = period === null || board.windows.includes(period.window);
-        if (!isWindow) return await missingWindow(access, name, board, timeoutMs);
-        const ranking = period === null ? FOREVER : rankingOfPeriod(period, day, board.timeZone);
-        if (ranking === null && day === dayOfStore) return { kind: "no_such_period" };
+        const hasWindow = period === null || board.windows.includes(period.window);
+        if (!hasWindow) return await confirmMissingWindow(context, name, board, timeoutMs);
+        const ranking =
+          period === null ? ALL_TIME_RANKING : findPeriodRanking(period, day, board.timeZone);
+        if (ranking === null && day === storeDay) return { kind: "no_such_period" };
         if (ranking === null) {
-          const storeNowMs = await clockOfStore(access, timeoutMs);
-          dayOfStore = dayOf(storeNowMs, board.timeZone);
+          const storeNowMs = await readStoreClock(context, timeoutMs);
+          storeDay = toDay(storeNowMs, board.timeZone);
           return { kind: "other_day", storeNowMs };
         }
-        return await sendSubmit(access.redis, keys, {
+        return await sendSubmit(context.redis, keys, {
           board,
           day,
           mode,
           rankings: [ranking],
-          keptIds: idsOf(board, day).filter((id) => id !== ranking.id),
+          keptIds: retainedRankingIds(board, day).filter((id) => id !== ranking.id),
           submissions,
           operation,
           membersMax: MEMBERS_MAX,
@@ -90,15 +91,15 @@ export async function restoreScores(
   return reply;
 }
 
-const FOREVER: Ranking = { id: ALL_TIME, expiresAtMs: null };
+const ALL_TIME_RANKING: Ranking = { id: ALL_TIME, expiresAtMs: null };
 
-const idsOf = (board: Board, day: number): readonly string[] => [
+const retainedRankingIds = (board: Board, day: number): readonly string[] => [
   ...openRankings(board, day).map(({ id }) => id),
   ...closedRankingIds(board, day),
 ];
 
 /** Reads the store's clock, because the Worker's clock alone must not decide that a period has ended. */
-async function clockOfStore({ redis }: LeaderboardAccess, timeoutMs: number): Promise<number> {
+async function readStoreClock({ redis }: LeaderboardContext, timeoutMs: number): Promise<number> {
   return await decodedRead(async () => {
     const [seconds] = list(await redis.command(["TIME"], { timeoutMs }));
     return integer(seconds) * 1_000;

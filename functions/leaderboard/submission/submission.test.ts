@@ -1,16 +1,16 @@
 import { describe, it } from "vitest";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { METADATA_BYTES_MAX } from "./metadata.ts";
-import { submissionOf } from "./submission.ts";
+import { validateSubmission } from "./submission.ts";
 
 describe("submissions", () => {
   it("are accepted with an integer score, and keep metadata as JSON text", ({ expect }) => {
-    expect(submissionOf({ member: "a", score: -0 })).toStrictEqual({
+    expect(validateSubmission({ member: "a", score: -0 })).toStrictEqual({
       member: "a",
       score: 0,
       metadata: null,
     });
-    expect(submissionOf({ member: "a", score: 1, metadata: null })).toMatchObject({
+    expect(validateSubmission({ member: "a", score: 1, metadata: null })).toMatchObject({
       metadata: "null",
     });
   });
@@ -22,7 +22,7 @@ describe("submissions", () => {
       { member: "a", score: Number.POSITIVE_INFINITY },
       { member: "a", score: 1, metadata: "x".repeat(METADATA_BYTES_MAX) },
       { member: "a", score: 1, metadata: Number.POSITIVE_INFINITY },
-    ].map(submissionOf);
+    ].map(validateSubmission);
     expect(refused.map((refusal) => "kind" in refusal && [refusal.kind, refusal.at])).toEqual([
       ["score_range", "score"],
       ["score_range", "score"],

@@ -14,33 +14,33 @@ export interface Submission {
   readonly metadata: string | null;
 }
 
-export interface GivenSubmission {
+export interface SubmissionInput {
   readonly member: string;
   readonly score: number;
   readonly metadata?: unknown;
 }
 
 /** The reason why a submission is rejected. `at` names the field. */
-export interface Unacceptable {
+export interface InvalidSubmission {
   readonly kind: "score_range" | "metadata_too_large" | "bad_metadata";
   readonly at: string;
   readonly message: string;
 }
 
-export function submissionOf(given: GivenSubmission): Submission | Unacceptable {
-  const { member, score } = given;
+export function validateSubmission(input: SubmissionInput): Submission | InvalidSubmission {
+  const { member, score } = input;
   if (!isScore(score)) {
     const message = `must be an integer from -${SCORE_MAX} to ${SCORE_MAX}`;
     return { kind: "score_range", at: "score", message };
   }
-  const metadata = given.metadata === undefined ? null : metadataOf(given.metadata);
+  const metadata = input.metadata === undefined ? null : validateMetadata(input.metadata);
   if (typeof metadata === "object" && metadata !== null) return metadata;
   return { member, score: score + 0, metadata };
 }
 
 /** Validates metadata, and returns the JSON text to store. */
-export function metadataOf(given: unknown): string | Unacceptable {
-  const metadata = encodeMetadata(given);
+export function validateMetadata(input: unknown): string | InvalidSubmission {
+  const metadata = encodeMetadata(input);
   switch (metadata.kind) {
     case "text":
       return metadata.text;

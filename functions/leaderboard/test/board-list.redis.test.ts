@@ -2,8 +2,8 @@ import { describe, it } from "vitest";
 import { tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
-import { createBoard, removeBoard } from "../board-lifecycle.ts";
-import { KEYS_LOOKED_AT, type ListPosition, listBoards } from "../board-list.ts";
+import { createBoard, deleteBoard } from "../board-lifecycle.ts";
+import { KEYS_PER_SCAN, type ListPosition, listBoards } from "../board-list.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 
@@ -41,7 +41,7 @@ describe("the list of boards", () => {
   it("has no deleted board, and none of another deployment", async ({ expect }) => {
     await fixtureWith(["other"]);
     const fixture = await fixtureWith(["a", "b"]);
-    await removeBoard(fixture.request(), "a");
+    await deleteBoard(fixture.request(), "a");
     expect(await pages(fixture)).toEqual([["b"]]);
   });
 
@@ -79,7 +79,7 @@ describe("the list of boards", () => {
     const fill = `for i = 1, tonumber(ARGV[2]) do redis.call('SET', ARGV[1] .. i, 1) end`;
     const add = (name: string, keys: number) =>
       fixture.request().redis.command(["EVAL", fill, 0, name, keys]);
-    await add("first", 3 * KEYS_LOOKED_AT);
+    await add("first", 3 * KEYS_PER_SCAN);
     const none = { prefix: "chess-", limit: 7, place: FIRST };
     expect(await listBoards(fixture.request(), none)).toEqual({ items: [], next: null });
     const listed: string[] = [];

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { readBoard } from "../context.ts";
 import { removeMember } from "../members.ts";
 import { readRanks } from "../read-ranking.ts";
@@ -51,7 +51,7 @@ describe("creating a board", () => {
   it("does not bring a deleted board back when a copy arrives late", async ({ expect }) => {
     const { fixture, tap } = createDeployment();
     await createBoard(fixture.request(), "board", definitionOf());
-    await removeBoard(fixture.request(), "board");
+    await deleteBoard(fixture.request(), "board");
     await tap.again(1);
     expect(await readBoard(fixture.request(), "board", {})).toBeNull();
   });
@@ -60,7 +60,7 @@ describe("creating a board", () => {
     const { fixture, tap } = createDeployment();
     await createBoard(fixture.request(), "board", definitionOf());
     await createBoard(fixture.request(), "board", definitionOf());
-    await removeBoard(fixture.request(), "board");
+    await deleteBoard(fixture.request(), "board");
     expect(await tap.again(1)).toEqual(["unchanged", expect.any(String)]);
     expect(await readBoard(fixture.request(), "board", {})).toBeNull();
   });
@@ -85,20 +85,20 @@ describe("removing a board", () => {
         setAhead(day * DAY_MS);
         await submit(board, [["ann", day]], { metadata: "1" });
       }
-      expect(await removeBoard(fixture.request(), board)).toEqual({ kind: "cleared", removed: 1 });
+      expect(await deleteBoard(fixture.request(), board)).toEqual({ kind: "cleared", removed: 1 });
       const left = [...(await storedKeys(fixture))].filter(([key]) => !key.includes(":operation:"));
       const readable = left.filter(([, ttlMs]) => ttlMs === -1 || ttlMs > 32 * DAY_MS);
       expect(left.length).toBeGreaterThan(0);
       expect(readable).toEqual([]);
-      expect(await removeBoard(fixture.request(), board)).toEqual({ kind: "no_such_board" });
+      expect(await deleteBoard(fixture.request(), board)).toEqual({ kind: "no_such_board" });
     }
   });
 
   it("does not delete a new board when a copy arrives late", async ({ expect }) => {
     const { fixture, tap, newBoard } = createDeployment();
     const board = await newBoard();
-    await removeBoard(fixture.request(), board);
-    await removeBoard(fixture.request(), board);
+    await deleteBoard(fixture.request(), board);
+    await deleteBoard(fixture.request(), board);
     await createBoard(fixture.request(), board, definitionOf());
     expect(await tap.again(1)).toEqual(["no_such_board", "0"]);
     expect(await tap.again(2)).toEqual(["cleared", "0"]);

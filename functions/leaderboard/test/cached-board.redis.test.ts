@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { createBoard, removeBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard } from "../board-lifecycle.ts";
 import { readBoard, withBoard } from "../context.ts";
 import { readAround, readRange, readRank, readRanks } from "../read-ranking.ts";
 import { ALL_TIME, createCalls } from "./calls.ts";
@@ -18,7 +18,7 @@ describe("a cached board", () => {
     const board = await newBoard({ order: "desc", mode: "set", tie: "member" });
     await submit(board, [["ann", 5]]);
     const other = fixture.another();
-    await removeBoard(other.request(), board);
+    await deleteBoard(other.request(), board);
     const definition = definitionOf({ order: "asc", mode: "increment", tie: "earliest" });
     await createBoard(other.request(), board, definition);
     const before = tap.sent;
@@ -46,11 +46,11 @@ describe("a cached board", () => {
         const board = await newBoard({ order: "desc", tie });
         await submit(board, [["ann", 5]]);
         const other = fixture.another();
-        await removeBoard(other.request(), board);
+        await deleteBoard(other.request(), board);
         await createBoard(other.request(), board, definitionOf({ order: "asc", tie }));
         await createCalls(other).submit(board, [["ann", 7]]);
         expect(JSON.stringify(await read(board)), `${name} ${tie}`).toContain('"score":7');
-        await removeBoard(other.request(), board);
+        await deleteBoard(other.request(), board);
         expect(await read(board), `${name} ${tie}`).toEqual({ kind: "no_such_board" });
       }
     }
@@ -58,7 +58,7 @@ describe("a cached board", () => {
 
   it("does not hide that the board was deleted", async ({ expect }) => {
     const board = await newBoard();
-    await removeBoard(fixture.another().request(), board);
+    await deleteBoard(fixture.another().request(), board);
     expect(await submit(board, [["ann", 5]])).toEqual({ kind: "no_such_board" });
     expect(await submit("never-made", [["ann", 5]])).toEqual({ kind: "no_such_board" });
   });
@@ -83,7 +83,7 @@ describe("a cached board", () => {
   }) => {
     const board = await newBoard();
     tap.beforeNext(async () => {
-      tap.beforeNext(() => removeBoard(fixture.another().request(), board));
+      tap.beforeNext(() => deleteBoard(fixture.another().request(), board));
       throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
     });
     expect(await submit(board, [["ann", 5]])).toEqual({ kind: "ambiguous" });

@@ -2,12 +2,12 @@ import { beforeAll, describe, type ExpectStatic, it } from "vitest";
 import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { TIES } from "../board-config.ts";
-import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { rankAmong } from "../rank-among.ts";
 import { readAround, readRange, readRank, readRanks, readTop } from "../read-ranking.ts";
 import { restoreScores } from "../submission/restore.ts";
-import { dayOf, periodOf, WINDOWS } from "../time-windows.ts";
+import { getPeriod, toDay, WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, caller, createCalls, windowed } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
@@ -60,7 +60,7 @@ describe("with a cached board, one round trip is enough for:", () => {
     "restored entries": (board: string) => restoreScores(fixture.request(), board, [ENTRY], null),
     "member's removal": (board: string) => removeMember(fixture.request(), board, "ann"),
     reset: (board: string) => resetBoard(fixture.request(), board),
-    removal: (board: string) => removeBoard(fixture.request(), board),
+    removal: (board: string) => deleteBoard(fixture.request(), board),
     creation: (board: string) => createBoard(fixture.request(), `${board}-new`, definitionOf()),
   };
   for (const [name, call] of Object.entries(all)) {
@@ -128,7 +128,7 @@ describe("the number of commands that Redis runs", () => {
       "member's removal": (board: string) => removeMember(fixture.request(), board, "ann"),
       creation: (board: string) => createBoard(fixture.request(), `${board}-new`, definitionOf()),
       reset: (board: string) => resetBoard(fixture.request(), board),
-      removal: (board: string) => removeBoard(fixture.request(), board),
+      removal: (board: string) => deleteBoard(fixture.request(), board),
     };
     const spent: Record<string, number[]> = {};
     for (const [name, call] of Object.entries(all)) {
@@ -197,7 +197,7 @@ describe("what is kept in the store", () => {
       const ttls = await storedKeys(fixture);
       const expected = new Map<string, number>(
         WINDOWS.map((window) => {
-          const { id, expiresAtMs } = periodOf(window, dayOf(nowMs));
+          const { id, expiresAtMs } = getPeriod(window, toDay(nowMs));
           return [`${board}:ranking:${id}`, expiresAtMs - nowMs];
         }),
       );

@@ -11,10 +11,10 @@ import {
   type IsolateOptions,
 } from "../../runtime/test/isolate.ts";
 import type { Board, BoardDefinition } from "../board-config.ts";
-import { KNOWN_BOARDS, type LeaderboardAccess } from "../context.ts";
+import { BOARD_CACHE, type LeaderboardContext } from "../context.ts";
 import { type BoardKeys, boardKeys } from "../redis/keys.ts";
 
-export interface Fixture extends Isolate<LeaderboardAccess> {
+export interface Fixture extends Isolate<LeaderboardContext> {
   keys(board: string): BoardKeys;
   /** Another isolate of the same deployment: it has cached nothing yet. */
   another(): Fixture;
@@ -22,7 +22,7 @@ export interface Fixture extends Isolate<LeaderboardAccess> {
 
 export function createFixture(database: IsolateDatabase, options: IsolateOptions = {}): Fixture {
   const isolate = createIsolate(database, options);
-  const known = boundedCache<Board>(KNOWN_BOARDS);
+  const known = boundedCache<Board>(BOARD_CACHE);
   return {
     ...isolate,
     request: (timed) => ({ ...isolate.request(timed), known }),

@@ -1,6 +1,6 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
-import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { caller, createCalls, windowed } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
@@ -44,11 +44,11 @@ describe("an idempotency key of a board that was emptied since", () => {
   const ways = {
     "by a reset": (board: string) => resetBoard(fixture.another().request(), board),
     "because it was deleted and created again": async (board: string) => {
-      await removeBoard(fixture.another().request(), board);
+      await deleteBoard(fixture.another().request(), board);
       await createBoard(fixture.another().request(), board, everyWindow);
     },
     "because it was created again in the other order": async (board: string) => {
-      await removeBoard(fixture.another().request(), board);
+      await deleteBoard(fixture.another().request(), board);
       await createBoard(fixture.another().request(), board, { ...everyWindow, order: "asc" });
     },
   };

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { TIES } from "../board-config.ts";
-import { removeBoard } from "../board-lifecycle.ts";
+import { deleteBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { readAround, readRange } from "../read-ranking.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
@@ -51,7 +51,7 @@ describe("the metadata of a member", () => {
       expect(await shown(board)).toEqual(["1 ann 1 "]);
       await removeMember(fixture.request(), board, "ann");
       expect(await rename(board, "ann", "Ann")).toEqual({ kind: "no_such_member" });
-      await removeBoard(fixture.request(), board);
+      await deleteBoard(fixture.request(), board);
       expect(await rename(board, "ann", "Ann")).toEqual({ kind: "no_such_board" });
     }
   });

@@ -4,7 +4,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { type BoardDefinition, MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
 import { createBoard } from "../board-lifecycle.ts";
-import type { Entry } from "../entries.ts";
+import type { RankingEntry } from "../entries.ts";
 import { decodeCursor } from "../http/cursor.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { chosenRankingId, openRankings, PERIODS, type RankingChoice } from "../open-rankings.ts";
@@ -12,7 +12,7 @@ import { rankAmong } from "../rank-among.ts";
 import { readAround, readRange, readRanks, readTop } from "../read-ranking.ts";
 import type { Submission } from "../submission/submission.ts";
 import { submitScores } from "../submit-scores.ts";
-import { dayOf, WINDOWS } from "../time-windows.ts";
+import { toDay, WINDOWS } from "../time-windows.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
 import { createOracle, type Oracle } from "./oracle.ts";
 import { createDelayedNetwork, randomSubmission } from "./traffic.ts";
@@ -122,7 +122,7 @@ function judge(
   submissions: readonly Submission[],
   nowMs: number,
 ) {
-  const ids = openRankings(definition, dayOf(nowMs)).map(({ id }) => id);
+  const ids = openRankings(definition, toDay(nowMs)).map(({ id }) => id);
   const which = definition.mode === "increment" ? firstOutOfRange(oracle, ids, submissions) : -1;
   if (which !== -1) return { kind: "score_range", which } as const;
   return { kind: "done", results: submissions.map((one) => oracle.submit(ids, one)) } as const;
@@ -156,7 +156,7 @@ interface Comparison {
 async function compare(expect: ExpectStatic, comparison: Comparison): Promise<void> {
   const { definition, fixture, oracle, random, nowMs } = comparison;
   for (const choice of CHOICES) {
-    const id = chosenRankingId(definition, choice, dayOf(nowMs));
+    const id = chosenRankingId(definition, choice, toDay(nowMs));
     if (id === null) continue;
     const entries = oracle.sorted(id).map((entry) => ({
       ...entry,
@@ -176,7 +176,7 @@ async function compare(expect: ExpectStatic, comparison: Comparison): Promise<vo
 async function compareMembers(
   expect: ExpectStatic,
   { definition, fixture, oracle, random }: Comparison,
-  { choice, id, entries }: { choice: RankingChoice; id: string; entries: readonly Entry[] },
+  { choice, id, entries }: { choice: RankingChoice; id: string; entries: readonly RankingEntry[] },
 ): Promise<void> {
   const names = Array.from({ length: MEMBERS + 1 }, (_, i) => `m${i}`);
   const ranks = await readRanks(fixture.request(), "board", choice, names);
@@ -220,8 +220,8 @@ async function wholeRanking(
   fixture: Fixture,
   choice: RankingChoice,
   limit: number,
-): Promise<Entry[]> {
-  const entries: Entry[] = [];
+): Promise<RankingEntry[]> {
+  const entries: RankingEntry[] = [];
   for (let cursor = null, pages = 0; pages <= MEMBERS; pages += 1) {
     const page = await readTop(fixture.request(), "board", choice, { limit, cursor });
     if (page.kind !== "page") throw new Error(`cannot read: ${page.kind}`);

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { withStoreClock } from "../../../local/testing/store-clock.ts";
-import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { decodeCursor, encodeCursor } from "../http/cursor.ts";
 import { removeMember } from "../members.ts";
 import type { RankingChoice } from "../open-rankings.ts";
@@ -222,10 +222,10 @@ describe("windows", () => {
     const board = await newBoard();
     expect(await kindOf(board, windowed("daily"))).toBe("no_such_window");
     const other = fixture.another();
-    await removeBoard(other.request(), board);
+    await deleteBoard(other.request(), board);
     await createBoard(other.request(), board, definitionOf({ windows: ["daily"] }));
     expect(await kindOf(board, windowed("daily"))).toBe("page");
-    await removeBoard(other.request(), board);
+    await deleteBoard(other.request(), board);
     expect(await kindOf(board, ALL_TIME)).toBe("no_such_board");
   });
 });

@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { createTap } from "../../../local/testing/redis-interceptor.ts";
 import { TIES } from "../board-config.ts";
-import { createBoard, removeBoard, resetBoard } from "../board-lifecycle.ts";
+import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { readAround, readRanks, readTop } from "../read-ranking.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
@@ -260,7 +260,7 @@ describe("a submit that arrives late or twice", () => {
     const board = await newBoard();
     await tap.holding(() => submit(board, [["ann", 5]], { deadlineMs: 150 }));
     const late = tap.sent;
-    await removeBoard(fixture.request(), board);
+    await deleteBoard(fixture.request(), board);
     expect(await tap.again(tap.sent - late)).toEqual(["stale", null]);
     await createBoard(fixture.request(), board, definitionOf());
     expect(await tap.again(tap.sent - late)).toEqual(["stale", expect.any(String)]);

@@ -56,8 +56,8 @@ describe("a store that dies", () => {
     await submit(board, [["ann", 5]]);
     await own.server.kill();
     const startedAtMs = Date.now();
-    const access = mortal.request({ deadlineMs: 500 });
-    const read = failureOf(readTop(access, board, ALL_TIME, { limit: 1, cursor: null }));
+    const context = mortal.request({ deadlineMs: 500 });
+    const read = failureOf(readTop(context, board, ALL_TIME, { limit: 1, cursor: null }));
     const write = failureOf(submit(board, [["ann", 6]], { deadlineMs: 500 }));
     expect(await read).toMatchObject({ fault: expect.any(String) });
     expect(await write).toMatchObject({

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createOperation } from "../../../../shared/kernel/idempotency.ts";
-import { type BoardDefinition, definitionText, TIES } from "../../board-config.ts";
+import { type BoardDefinition, encodeDefinition, TIES } from "../../board-config.ts";
 import { createBoard, resetBoard } from "../../board-lifecycle.ts";
 import { readBoard } from "../../context.ts";
 import { removeMember, setMetadata } from "../../members.ts";
@@ -9,8 +9,8 @@ import { readRange } from "../../read-ranking.ts";
 import { runCreateBoard } from "../../redis/board-scripts.ts";
 import { fingerprint } from "../../redis/fingerprint.ts";
 import { sendSubmit } from "../../redis/submit-script.ts";
-import { changeOf } from "../../submit-scores.ts";
-import { dayOf } from "../../time-windows.ts";
+import { describeChange } from "../../submit-scores.ts";
+import { toDay } from "../../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "../calls.ts";
 import { createFixture, definitionOf } from "../fixture.ts";
 import { storedKeys } from "../stored-keys.ts";
@@ -51,7 +51,7 @@ async function createFullFixture(definition: Partial<BoardDefinition>) {
       const caller = { idempotencyKey: "k", scope: "scores/batch" };
       const nowMs = attempts.clock();
       return await sendSubmit(store, fixture.keys(name), {
-        ...changeOf(board, dayOf(nowMs)),
+        ...describeChange(board, toDay(nowMs)),
         submissions,
         operation: createOperation(newId(), caller, () => fingerprint(submissions)),
         expiresAtMs: nowMs + 60_000,
@@ -179,7 +179,7 @@ describe("a full store", () => {
     const sent = runCreateBoard(
       fixture.request().redis,
       [keys.operation("worker-1"), keys.board, keys.metadata],
-      [definitionText(definitionOf()), "r", expiresAtMs, expiresAtMs],
+      [encodeDefinition(definitionOf()), "r", expiresAtMs, expiresAtMs],
       { timeoutMs: 5_000 },
     );
     await expect(sent).rejects.toMatchObject({ storeCode: "OOM", outcome: "not_applied" });
