@@ -7,7 +7,7 @@ import type { Config } from "../../shared/config/config.ts";
 import type { Failing, Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import type { DependencyState } from "./probe.ts";
 
-export interface Alarm {
+export interface Alert {
   readonly cause: string;
   /** Publicly readable, so it must not reveal tenants or their data. */
   readonly detail: string;
@@ -19,23 +19,23 @@ export interface Alarm {
  * A store that failed a request this long ago and still fails its probe raises an alert, even if there has been no
  * request since.
  */
-const CONFIRMED_MS = 30_000;
+const CONFIRM_AFTER_MS = 30_000;
 
-export function alarmsOf(
+export function evaluateAlerts(
   config: Config,
   watched: Pick<Watched, "failing" | "stopped" | "isEmptied"> | null,
   dependencies: readonly DependencyState[],
-): Alarm[] {
+): Alert[] {
   const { failing = [], stopped = [], isEmptied = false } = watched ?? {};
-  const isConfirmed = (one: Failing) =>
-    needsProof(one) &&
-    dependencies.some(({ name, state }) => state === "down" && isSuspect(name, one));
-  const wrong = wrongSettings(config).join(" ");
-  const alarms: Alarm[] = [
+  const isConfirmed = (item: Failing) =>
+    needsProbe(item) &&
+    dependencies.some(({ name, state }) => state === "down" && isSuspect(name, item));
+  const wrong = describeInvalidSettings(config).join(" ");
+  const alerts: Alert[] = [
     ...(wrong === "" ? [] : [{ cause: "wrong_secret", detail: wrong, labels: {} }]),
-    ...(isEmptied ? [emptied(config)] : []),
+    ...(isEmptied ? [dataLossAlert(config)] : []),
     ...failing
-      .filter((one) => one.isAlarm || isConfirmed(one))
+      .filter((item) => item.isAlarm || isConfirmed(item))
       .map(({ pattern, cause }) => ({
         cause,
         detail: `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
@@ -45,15 +45,15 @@ export function alarmsOf(
       cause: "consumer_stopped",
       detail:
         "A consumer group has a backlog, but its consumers have stopped polling. Find the group in /metrics, and restart its consumers.",
-      labels: { ...labelsOf(of, "topic"), group },
+      labels: { ...toLabels(of, "topic"), group },
     })),
   ];
-  return [...new Map(alarms.map((one) => [JSON.stringify(one), one])).values()];
+  return [...new Map(alerts.map((item) => [JSON.stringify(item), item])).values()];
 }
 
 /** Whether the failure becomes an alert if its store fails a probe now. */
-export function needsProof({ isAlarm, forMs }: Failing): boolean {
-  return !isAlarm && forMs >= CONFIRMED_MS;
+export function needsProbe({ isAlarm, forMs }: Failing): boolean {
+  return !isAlarm && forMs >= CONFIRM_AFTER_MS;
 }
 
 /** Whether the dependency with this name may have caused the failure. */
@@ -65,18 +65,18 @@ export function isSuspect(name: string, { pattern, cause }: Failing): boolean {
 }
 
 /** Converts `<tenant>/<name>` into metric labels. */
-export function labelsOf(place: string, kind: "topic" | "store"): Record<string, string> {
-  const [tenant = "", name = ""] = place.split("/");
+export function toLabels(path: string, kind: "topic" | "store"): Record<string, string> {
+  const [tenant = "", name = ""] = path.split("/");
   return { tenant, [kind]: name };
 }
 
 /** The Redis key whose presence shows that the main database still has its data. */
-export function markerOf({ instance }: Config): string {
+export function markerKey({ instance }: Config): string {
   return `${instance}:health:marker`;
 }
 
-function emptied(config: Config): Alarm {
-  const detail = `The main Redis database has lost its data. Restore it from a backup, then clear this alert with the Redis command SET ${markerOf(config)} 1`;
+function dataLossAlert(config: Config): Alert {
+  const detail = `The main Redis database has lost its data. Restore it from a backup, then clear this alert with the Redis command SET ${markerKey(config)} 1`;
   return { cause: "redis_empty", detail, labels: {} };
 }
 
@@ -84,7 +84,12 @@ function emptied(config: Config): Alarm {
  * Describes the settings that are malformed, or set without their counterpart. An omitted setting is an error only when
  * a request needs it.
  */
-function wrongSettings({ faults, limitStore, lockStore, isWithoutRedis }: Config): string[] {
+function describeInvalidSettings({
+  faults,
+  limitStore,
+  lockStore,
+  isWithoutRedis,
+}: Config): string[] {
   const { redis, ...others } = faults;
   return [
     ...Object.values(others).filter((fault) => fault?.kind === "malformed"),

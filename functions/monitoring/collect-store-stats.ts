@@ -22,13 +22,13 @@ import type { AllStores, Deps } from "../runtime/deps.ts";
 import { askDirectory } from "../sharding-replica/directory-calls.ts";
 import { RequestAccess } from "../sharding-replica/http/request-context.ts";
 import { shardStates } from "../sharding-replica/shard-states.ts";
-import { labelsOf } from "./alerts.ts";
+import { toLabels } from "./alerts.ts";
 
 /**
  * Tolerance for this clock being ahead of the Redis clock, which timestamps the group's next poll. An idle group does
  * not poll again, so that one poll must count.
  */
-const AHEAD_MS_MAX = 1_000;
+const CLOCK_SKEW_MS_MAX = 1_000;
 
 const READ = { outcome: "not_applied" } as const;
 
@@ -41,33 +41,37 @@ const gauge = (name: GaugeName, labels: Gauge[1], value: number | boolean): Gaug
 export async function collectStoreStats(
   deps: Deps,
   stores: AllStores,
-  survey: StatsRequest,
+  request: StatsRequest,
 ): Promise<Report> {
   const gauges: Record<string, readonly Gauge[]> = {};
   const signs: Sign[] = [];
-  const ask = async (about: string, find: () => Promise<readonly Gauge[]>) => {
+  const collect = async (source: string, read: () => Promise<readonly Gauge[]>) => {
     try {
-      gauges[about] = await find();
+      gauges[source] = await read();
     } catch (error) {
       if (!(error instanceof UpstreamError || error instanceof NotConfigured)) throw error;
     }
   };
-  const ifUsed = (pattern: string, find: typeof hints) =>
-    survey.patterns.includes(pattern) ? ask(pattern, () => find(deps, stores)) : null;
+  const collectIfUsed = (pattern: string, read: typeof collectHints) =>
+    request.patterns.includes(pattern) ? collect(pattern, () => read(deps, stores)) : null;
   // Collect one kind at a time, because a call that queues for one of the six connections uses up its timeout.
-  await ifUsed("quorum-consistency", hints);
-  await ifUsed("sharding-replica", shards);
-  const databases = survey.patterns.length === 0 ? [] : [...deps.isolate.redisByName.keys()];
+  await collectIfUsed("quorum-consistency", collectHints);
+  await collectIfUsed("sharding-replica", collectShards);
+  const databases = request.patterns.length === 0 ? [] : [...deps.isolate.redisByName.keys()];
   await Promise.all([
-    ...databases.map((name) => ask(name, () => memory(stores, name))),
-    ...survey.stores.map((of) => ask(`store ${of}`, () => damage(deps, stores, of))),
-    ...survey.topics.map((topic) => ask(`topic ${topic.of}`, () => groups(deps, topic, signs))),
+    ...databases.map((name) => collect(name, () => collectMemory(stores, name))),
+    ...request.stores.map((path) =>
+      collect(`store ${path}`, () => collectDamage(deps, stores, path)),
+    ),
+    ...request.topics.map((topic) =>
+      collect(`topic ${topic.of}`, () => collectGroups(deps, topic, signs)),
+    ),
   ]);
   return { gauges, signs };
 }
 
 /** Upstash reports the size that its plans limit in separate fields. */
-async function memory(stores: AllStores, database: string): Promise<Gauge[]> {
+async function collectMemory(stores: AllStores, database: string): Promise<Gauge[]> {
   const info = String(await stores.redisNamed(database).command(["INFO"]));
   const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, "m").exec(info)?.[1] ?? 0);
   const bytes = field("total_data_size") || field("used_memory");
@@ -78,18 +82,18 @@ async function memory(stores: AllStores, database: string): Promise<Gauge[]> {
   ];
 }
 
-async function hints(deps: Deps, stores: AllStores): Promise<Gauge[]> {
+async function collectHints(deps: Deps, stores: AllStores): Promise<Gauge[]> {
   const nodes = await hintsOf(quorumWith(deps, stores));
   return nodes.map(({ node, overflowed }) => gauge("hints_overflowed", { node }, overflowed));
 }
 
-async function shards(deps: Deps, stores: AllStores): Promise<Gauge[]> {
-  const access = new RequestAccess(deps, "", stores);
-  const overview = await askDirectory(access.directory, READ, (stub) => stub.overview());
+async function collectShards(deps: Deps, stores: AllStores): Promise<Gauge[]> {
+  const context = new RequestAccess(deps, "", stores);
+  const overview = await askDirectory(context.directory, READ, (stub) => stub.overview());
   if (overview === null) return [];
   const id = overview.migration?.id;
-  const migration = id ? await askDirectory(access.directory, READ, (s) => s.migration(id)) : null;
-  const replicas = (await shardStates(access, overview.map)).flatMap((shard) => shard.replicas);
+  const migration = id ? await askDirectory(context.directory, READ, (s) => s.migration(id)) : null;
+  const replicas = (await shardStates(context, overview.map)).flatMap((shard) => shard.replicas);
   return [
     gauge("migration_trouble", {}, Boolean(migration?.trouble)),
     ...replicas.flatMap(({ database, lagMs }) =>
@@ -98,40 +102,44 @@ async function shards(deps: Deps, stores: AllStores): Promise<Gauge[]> {
   ];
 }
 
-async function damage({ config, isolate }: Deps, stores: AllStores, of: string): Promise<Gauge[]> {
-  const [tenant = "", store = ""] = of.split("/");
+async function collectDamage(
+  { config, isolate }: Deps,
+  stores: AllStores,
+  path: string,
+): Promise<Gauge[]> {
+  const [tenant = "", store = ""] = path.split("/");
   const scope = { config, isolate, traffic: stores.traffic, attempts: stores.attempts };
   const isDamaged = await askStore(scope, { tenant, store }, READ, (stub) => stub.stats()).then(
     (stats) => stats.damage !== null,
     (error: unknown) => error instanceof CorruptStore || Promise.reject(error),
   );
-  return [gauge("store_damage", labelsOf(of, "store"), isDamaged)];
+  return [gauge("store_damage", toLabels(path, "store"), isDamaged)];
 }
 
 /**
  * Collects the gauges of a topic's groups. Also corrects the state that the hub derived from requests, because an
  * isolate may have died before delivering a signal.
  */
-async function groups(
+async function collectGroups(
   deps: Deps,
-  { of, groups: known }: StatsRequest["topics"][number],
+  { of: path, groups: knownGroups }: StatsRequest["topics"][number],
   signs: Sign[],
 ): Promise<Gauge[]> {
-  const [tenant = "", topic = ""] = of.split("/");
-  const access = accessFor({ deps, principal: { tenant } }, 5_000);
+  const [tenant = "", topic = ""] = path.split("/");
+  const context = accessFor({ deps, principal: { tenant } }, 5_000);
   const atMs = deps.clock();
-  const found = (await readStats(access, topic))?.groups ?? [];
-  for (const group of known) {
+  const found = (await readStats(context, topic))?.groups ?? [];
+  for (const group of knownGroups) {
     const { lag, pending } = found.find((one) => one.group === group) ?? {};
-    if (lag === undefined) signs.push({ kind: "gone", of, group });
-    else if (lag === 0) signs.push({ kind: "received", of, group, atMs });
+    if (lag === undefined) signs.push({ kind: "gone", of: path, group });
+    else if (lag === 0) signs.push({ kind: "received", of: path, group, atMs });
     // In an ordered group, messages may be blocked behind a message that is waiting for its retry.
-    else if (pending === 0 || !(await readGroup(access, topic, group))?.ordered) {
-      signs.push({ kind: "sent", of, group, atMs: atMs - AHEAD_MS_MAX });
+    else if (pending === 0 || !(await readGroup(context, topic, group))?.ordered) {
+      signs.push({ kind: "sent", of: path, group, atMs: atMs - CLOCK_SKEW_MS_MAX });
     }
   }
   return found.flatMap(({ group, lag, dead, oldestPendingMs }) => {
-    const labels = { ...labelsOf(of, "topic"), group };
+    const labels = { ...toLabels(path, "topic"), group };
     return [
       gauge("group_lag", labels, lag),
       gauge("group_dead", labels, dead),

@@ -11,11 +11,11 @@ import { type MetricsHubStub, NO_HUB } from "../http/metrics/hub-binding.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Deps, Stores } from "../runtime/deps.ts";
 import { callObject } from "../runtime/durable-object-call.ts";
-import { markerOf } from "./alerts.ts";
+import { markerKey } from "./alerts.ts";
 import { collectStoreStats } from "./collect-store-stats.ts";
-import { PROBE_MS } from "./probe.ts";
+import { PROBE_TIMEOUT_MS } from "./probe.ts";
 
-export interface Checked extends Watched {
+export interface HealthCheck extends Watched {
   /** Empty unless `showsGauges` is set. */
   readonly totals: Totals;
 }
@@ -26,15 +26,21 @@ export interface Checked extends Watched {
  * @throws UpstreamError if the hub is unavailable
  * @throws NotConfigured if the hub is not bound
  */
-export async function askHub(deps: Deps, stores: Stores, showsGauges: boolean): Promise<Checked> {
+export async function queryHub(
+  deps: Deps,
+  stores: Stores,
+  showsGauges: boolean,
+): Promise<HealthCheck> {
   const { isolate, config } = deps;
-  const marker = isolate.redis === null ? null : markerOf(config);
+  const marker = isolate.redis === null ? null : markerKey(config);
   await callHub(deps, stores, async () => await isolate.flush?.now());
-  const checked = await callHub<Checked>(deps, stores, (hub) => hub.check({ marker, showsGauges }));
+  const checked = await callHub<HealthCheck>(deps, stores, (hub) =>
+    hub.check({ marker, showsGauges }),
+  );
   const { survey } = checked;
   if (survey !== null) {
-    deps.afterReply(async (later) =>
-      report(deps, later, await collectStoreStats(deps, later, survey)),
+    deps.afterReply(async (laterStores) =>
+      report(deps, laterStores, await collectStoreStats(deps, laterStores, survey)),
     );
   }
   return checked;
@@ -44,25 +50,25 @@ export async function askHub(deps: Deps, stores: Stores, showsGauges: boolean): 
  * Sets or checks the data-loss marker in Redis if the hub has requested it. While Redis is unavailable, the hub's last
  * known state applies.
  */
-export async function withMarker<Known extends Watched>(deps: Deps, known: Known): Promise<Known> {
-  if (known.marker === null) return known;
-  const key = markerOf(deps.config);
-  const stores = deps.storesFor(2 * PROBE_MS);
+export async function checkMarker<State extends Watched>(deps: Deps, state: State): Promise<State> {
+  if (state.marker === null) return state;
+  const key = markerKey(deps.config);
+  const stores = deps.storesFor(2 * PROBE_TIMEOUT_MS);
   try {
-    const isNew = known.marker === "set";
+    const isNew = state.marker === "set";
     const isThere = (await stores.redis.command(isNew ? ["SET", key, 1] : ["GET", key])) !== null;
-    if (isNew || isThere === known.isEmptied) {
+    if (isNew || isThere === state.isEmptied) {
       await report(deps, stores, { marker: { key, isThere } });
     }
-    return { ...known, isEmptied: !isThere };
+    return { ...state, isEmptied: !isThere };
   } catch (error) {
-    if (error instanceof UpstreamError) return known;
+    if (error instanceof UpstreamError) return state;
     throw error;
   }
 }
 
-function report(deps: Deps, stores: Stores, found: Report): Promise<void> {
-  return callHub(deps, stores, (hub) => hub.report(found));
+function report(deps: Deps, stores: Stores, findings: Report): Promise<void> {
+  return callHub(deps, stores, (hub) => hub.report(findings));
 }
 
 function callHub<Reply>(
@@ -71,6 +77,6 @@ function callHub<Reply>(
   call: (hub: MetricsHubStub) => Promise<Reply>,
 ): Promise<Reply> {
   if (metricsHub === null) throw new NotConfigured(NO_HUB);
-  const options = { timeoutMs: PROBE_MS, outcome: "not_applied" } as const;
+  const options = { timeoutMs: PROBE_TIMEOUT_MS, outcome: "not_applied" } as const;
   return callObject({ traffic, deadline, after }, options, () => call(metricsHub()));
 }

@@ -24,7 +24,7 @@ import { monitoringRoutes } from "./routes.ts";
  * app.route("/", monitoring());
  */
 export function monitoring(options?: MountOptions): Hono {
-  watcher.tell = count;
+  watcher.tell = recordOutcome;
   const routes = monitoringRoutes({ needsApiKeys: false });
   const paths = routes.map(({ path }) => path);
   return mounted(honoOf(routes), options, paths);
@@ -34,7 +34,7 @@ export function monitoring(options?: MountOptions): Hono {
  * Records a middleware call. Successes are recorded too, because the alert is based on the failure rate. Errors that
  * come from neither a store nor a secret belong to the app, and do not count as failures.
  */
-function count(
+function recordOutcome(
   c: Context,
   { operation, trips = 0, durationMs = 0, error }: MiddlewareOutcome,
 ): void {

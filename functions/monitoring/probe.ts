@@ -29,52 +29,55 @@ export interface DependencyState {
 }
 
 /** Timeout of one probe. */
-export const PROBE_MS = 1_000;
+export const PROBE_TIMEOUT_MS = 1_000;
 
 /** Timeout of the Postgres probe, which allows a suspended database to wake. */
-export const POSTGRES_MS = 3_000;
+export const POSTGRES_TIMEOUT_MS = 3_000;
 
 /** Deadline of all probes. The caller's deadline is ignored, because the result is shared with other callers. */
-const PROBE_ALL_MS = POSTGRES_MS + PROBE_MS;
+const PROBE_ALL_MS = POSTGRES_TIMEOUT_MS + PROBE_TIMEOUT_MS;
 
 /** Probes the Redis and Postgres databases whose names pass `shouldProbe`. */
 export function probeStores(
   { isolate, traffic, clock }: Deps,
-  isWanted: (name: string) => boolean,
+  shouldProbe: (name: string) => boolean,
 ): Promise<DependencyState[]> {
   const scope = { traffic, deadline: deadlineAfter(clock, PROBE_ALL_MS) };
   const redis = [...isolate.redisByName]
-    .filter(([name]) => isWanted(name))
+    .filter(([name]) => shouldProbe(name))
     .map(([name, database]) =>
-      probe(name, () => database.port(scope).command(["PING"], { timeoutMs: PROBE_MS })),
+      probe(name, () => database.port(scope).command(["PING"], { timeoutMs: PROBE_TIMEOUT_MS })),
     );
-  const postgres = isWanted("postgres") ? postgresOf(isolate) : null;
+  const postgres = shouldProbe("postgres") ? postgresOf(isolate) : null;
   if (postgres === null) return Promise.all(redis);
-  const select = () => postgres.port(scope).query("SELECT 1", [], { timeoutMs: POSTGRES_MS });
+  const select = () =>
+    postgres.port(scope).query("SELECT 1", [], { timeoutMs: POSTGRES_TIMEOUT_MS });
   return Promise.all([...redis, probe("postgres", select)]);
 }
 
-export function probeGuards({ isolate, traffic, clock }: Deps): Promise<DependencyState[]> {
+export function probeCoordinators({ isolate, traffic, clock }: Deps): Promise<DependencyState[]> {
   const scope = { traffic, deadline: deadlineAfter(clock, PROBE_ALL_MS) };
   return Promise.all(
-    GUARDS.flatMap((guard) => {
-      const stubs = isolate.objects(guard.of);
-      return stubs === null ? [] : [probeGuard(guard, stubs(isolate.config.instance), scope)];
+    COORDINATORS.flatMap((coordinator) => {
+      const stubs = isolate.objects(coordinator.of);
+      return stubs === null
+        ? []
+        : [probeCoordinator(coordinator, stubs(isolate.config.instance), scope)];
     }),
   );
 }
 
 /** Lists the dependencies that this deployment has not configured. */
-export function missingOf({ isolate }: Deps): DependencyState[] {
+export function listUnconfigured({ isolate }: Deps): DependencyState[] {
   const { faults } = isolate.config;
   return [
-    isolate.redis === null ? unusable("redis", faults.redis?.sentence) : null,
-    faults.redisNodes === null ? null : unusable("node/*", faults.redisNodes.sentence),
-    faults.redisShards === null ? null : unusable("shard/*", faults.redisShards.sentence),
-    postgresOf(isolate) === null ? unusable("postgres", faults.postgres?.sentence) : null,
-    isolate.metricsHub === null ? unusable("metrics-hub", NO_HUB) : null,
-    ...GUARDS.map(({ name, of }) =>
-      isolate.objects(of) === null ? unusable(name, notBound(of).message) : null,
+    isolate.redis === null ? notConfigured("redis", faults.redis?.sentence) : null,
+    faults.redisNodes === null ? null : notConfigured("node/*", faults.redisNodes.sentence),
+    faults.redisShards === null ? null : notConfigured("shard/*", faults.redisShards.sentence),
+    postgresOf(isolate) === null ? notConfigured("postgres", faults.postgres?.sentence) : null,
+    isolate.metricsHub === null ? notConfigured("metrics-hub", NO_HUB) : null,
+    ...COORDINATORS.map(({ name, of }) =>
+      isolate.objects(of) === null ? notConfigured(name, notBound(of).message) : null,
     ),
   ].filter((state) => state !== null);
 }
@@ -82,59 +85,59 @@ export function missingOf({ isolate }: Deps): DependencyState[] {
 type Scope = Omit<ObjectCallScope, "after">;
 
 /** A Durable Object that manages Redis nodes. */
-interface GuardStub {
+interface CoordinatorStub {
   /** Returns the number of partitions or nodes that have lost their data and need an operator. */
   lost(): Promise<number>;
 }
 
-interface Guard {
+interface Coordinator {
   readonly name: string;
-  readonly of: ObjectBinding<GuardStub>;
-  readonly said: (lost: number) => string;
+  readonly of: ObjectBinding<CoordinatorStub>;
+  readonly describeLoss: (lost: number) => string;
 }
 
 /** The service is ready only if each of these objects responds and reports no data loss. */
-const GUARDS: readonly Guard[] = [
+const COORDINATORS: readonly Coordinator[] = [
   {
     name: "ring-coordinator",
     of: objectBinding("RING_COORDINATOR"),
-    said: (lost) =>
+    describeLoss: (lost) =>
       `${lost} coordinator-ring partitions have lost their data on two of their three nodes`,
   },
   {
     name: "quorum-keeper",
     of: objectBinding("QUORUM_KEEPER"),
-    said: (lost) => `${lost} of the 3 quorum-consistency nodes have lost their data`,
+    describeLoss: (lost) => `${lost} of the 3 quorum-consistency nodes have lost their data`,
   },
 ];
 
-async function probeGuard(
-  { name, said }: Guard,
-  stub: GuardStub,
+async function probeCoordinator(
+  { name, describeLoss }: Coordinator,
+  stub: CoordinatorStub,
   scope: Scope,
 ): Promise<DependencyState> {
-  let lostNow = 0;
-  const options = { timeoutMs: PROBE_MS, outcome: "not_applied" } as const;
+  let lostCount = 0;
+  const options = { timeoutMs: PROBE_TIMEOUT_MS, outcome: "not_applied" } as const;
   const state = await probe(name, async () => {
-    lostNow = await callObject({ ...scope, after }, options, () => stub.lost());
+    lostCount = await callObject({ ...scope, after }, options, () => stub.lost());
   });
-  if (lostNow === 0) return state;
-  const detail = `${said(lostNow)}. Follow "Lost nodes" in docs/on-call.md`;
+  if (lostCount === 0) return state;
+  const detail = `${describeLoss(lostCount)}. Follow "Lost nodes" in docs/on-call.md`;
   return { ...state, state: "down", detail };
 }
 
-export async function probe(name: string, ask: () => Promise<unknown>): Promise<DependencyState> {
+export async function probe(name: string, call: () => Promise<unknown>): Promise<DependencyState> {
   const startedAtMs = performance.now();
   try {
-    await ask();
+    await call();
     return { name, state: "up", latencyMs: sinceMs(startedAtMs) };
   } catch (error) {
-    const detail = error instanceof UpstreamError ? saidOf(error) : "internal";
+    const detail = error instanceof UpstreamError ? describeError(error) : "internal";
     return { name, state: "down", latencyMs: sinceMs(startedAtMs), detail };
   }
 }
 
-function saidOf({ fault, storeCode }: UpstreamError): string {
+function describeError({ fault, storeCode }: UpstreamError): string {
   const limit = STORE_LIMITS.get(storeCode);
   if (limit !== undefined) return limit.detail;
   return storeCode === null ? fault : `${fault} ${storeCode}`;
@@ -144,7 +147,7 @@ function sinceMs(startedAtMs: number): number {
   return Math.round((performance.now() - startedAtMs) * 10) / 10;
 }
 
-function unusable(name: string, detail: string | undefined): DependencyState {
-  const said = detail === undefined ? {} : { detail };
-  return { name, state: "not_configured", latencyMs: null, ...said };
+function notConfigured(name: string, detail: string | undefined): DependencyState {
+  const describeLoss = detail === undefined ? {} : { detail };
+  return { name, state: "not_configured", latencyMs: null, ...describeLoss };
 }

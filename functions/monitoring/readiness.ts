@@ -10,22 +10,22 @@ import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import { VERSION } from "../../shared/version.ts";
 import type { Deps } from "../runtime/deps.ts";
-import { type Alarm, alarmsOf, isSuspect } from "./alerts.ts";
-import { askHub, withMarker } from "./health-check.ts";
+import { type Alert, evaluateAlerts, isSuspect } from "./alerts.ts";
+import { checkMarker, queryHub } from "./health-check.ts";
 import {
   type DependencyState,
-  missingOf,
-  POSTGRES_MS,
-  PROBE_MS,
+  listUnconfigured,
+  POSTGRES_TIMEOUT_MS,
+  PROBE_TIMEOUT_MS,
   probe,
-  probeGuards,
+  probeCoordinators,
   probeStores,
 } from "./probe.ts";
 
 export interface Readiness {
   readonly status: "ready" | "not_ready";
   readonly checkedAt: number;
-  readonly alarms: readonly Pick<Alarm, "cause" | "detail">[];
+  readonly alarms: readonly Pick<Alert, "cause" | "detail">[];
   readonly durability: Config["durability"];
   /** Readable descriptions of the pattern guarantees that this deployment does not provide. */
   readonly notPromised: readonly string[];
@@ -35,7 +35,7 @@ export interface Readiness {
   readonly version: string;
 }
 
-export interface Needs {
+export interface ReadinessOptions {
   /**
    * Whether API keys are required. The standalone service is unusable without them, but a custom Worker may not need
    * any.
@@ -43,11 +43,11 @@ export interface Needs {
   readonly needsApiKeys: boolean;
 }
 
-const READINESS_MS = 1_000;
+const READINESS_TTL_MS = 1_000;
 /** Time for a full check: two calls to the hub, then the Postgres probe. */
-const ASKING_MS = 2 * PROBE_MS + POSTGRES_MS;
-const LOOK_AGAIN_MS = 20;
-const LOOKS_MAX = (ASKING_MS + 200) / LOOK_AGAIN_MS;
+const CHECK_MS_MAX = 2 * PROBE_TIMEOUT_MS + POSTGRES_TIMEOUT_MS;
+const POLL_INTERVAL_MS = 20;
+const POLLS_MAX = (CHECK_MS_MAX + 200) / POLL_INTERVAL_MS;
 
 /**
  * Returns the cached readiness report. The endpoint is public, so an isolate probes its dependencies at most once per
@@ -56,46 +56,48 @@ const LOOKS_MAX = (ASKING_MS + 200) / LOOK_AGAIN_MS;
  * While one request runs the probes, the others poll for its result every `POLL_INTERVAL_MS`. They cannot await its
  * promise, because the platform cancels that promise together with its request.
  */
-export async function recentReadiness(deps: Deps, needs: Needs): Promise<Readiness> {
+export async function recentReadiness(deps: Deps, options: ReadinessOptions): Promise<Readiness> {
   const { caches, clock } = deps;
-  const found = caches.named<Readiness>("readiness", { entriesMax: 1, ttlMs: READINESS_MS });
-  const asking = caches.named<true>("readiness-asking", { entriesMax: 1, ttlMs: ASKING_MS });
-  for (let look = 0; look < LOOKS_MAX; look += 1) {
-    const known = found.get("", clock());
-    if (known !== undefined) return known;
-    if (asking.get("", clock()) === undefined) break;
-    await sleep(LOOK_AGAIN_MS);
+  const reports = caches.named<Readiness>("readiness", { entriesMax: 1, ttlMs: READINESS_TTL_MS });
+  const running = caches.named<true>("readiness-asking", { entriesMax: 1, ttlMs: CHECK_MS_MAX });
+  for (let poll = 0; poll < POLLS_MAX; poll += 1) {
+    const cached = reports.get("", clock());
+    if (cached !== undefined) return cached;
+    if (running.get("", clock()) === undefined) break;
+    await sleep(POLL_INTERVAL_MS);
   }
-  asking.set("", true, clock());
-  const readiness = await readinessOf(deps, needs);
-  found.set("", readiness, clock());
-  asking.delete("");
+  running.set("", true, clock());
+  const readiness = await checkReadiness(deps, options);
+  reports.set("", readiness, clock());
+  running.delete("");
   return readiness;
 }
 
-async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readiness> {
+async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): Promise<Readiness> {
   const { config, isolate } = deps;
-  const [redis, { watched, states }, guards] = await Promise.all([
+  const [redis, { watched, states }, coordinators] = await Promise.all([
     probeStores(deps, (name) => name !== "postgres"),
-    hubAndPostgres(deps),
-    probeGuards(deps),
+    probeHubAndPostgres(deps),
+    probeCoordinators(deps),
   ]);
-  const dependencies = [...redis, ...states, ...guards, ...missingOf(deps)];
-  const alarms = alarmsOf(config, watched, dependencies);
+  const dependencies = [...redis, ...states, ...coordinators, ...listUnconfigured(deps)];
+  const alerts = evaluateAlerts(config, watched, dependencies);
   // An omitted setting does not affect readiness until a request needs it. The hub is required, because without it that
   // request's failure would go unreported.
   const isReady =
-    alarms.length === 0 &&
+    alerts.length === 0 &&
     isolate.metricsHub !== null &&
     !(needsApiKeys && config.apiKeys === null) &&
     dependencies.every(({ state }) => state !== "down");
-  const told = new Map(alarms.map(({ cause, detail }) => [cause + detail, { cause, detail }]));
+  const distinctAlerts = new Map(
+    alerts.map(({ cause, detail }) => [cause + detail, { cause, detail }]),
+  );
   return {
     status: isReady ? "ready" : "not_ready",
     checkedAt: deps.clock(),
-    alarms: [...told.values()],
+    alarms: [...distinctAlerts.values()],
     durability: config.durability,
-    notPromised: notPromisedBy(config),
+    notPromised: listMissingGuarantees(config),
     configuration: settingFaults(config).map(({ sentence }) => sentence),
     dependencies,
     version: VERSION,
@@ -103,40 +105,41 @@ async function readinessOf(deps: Deps, { needsApiKeys }: Needs): Promise<Readine
 }
 
 /** Postgres is probed only after it has failed a request, because regular probes would keep it awake. */
-async function hubAndPostgres(
+async function probeHubAndPostgres(
   deps: Deps,
 ): Promise<{ readonly watched: Watched | null; readonly states: readonly DependencyState[] }> {
   const { isolate, config } = deps;
-  const answers: Watched[] = [];
-  const ask = async () => answers.push(await askHub(deps, deps.storesFor(2 * PROBE_MS), false));
-  const hub = isolate.metricsHub === null ? [] : [await probe("metrics-hub", ask)];
-  const [known] = answers;
-  const hasFailed = known?.failing.some((one) => isSuspect("postgres", one)) ?? false;
-  const [watched, asked] = await Promise.all([
-    known === undefined ? null : withMarker(deps, known),
+  const results: Watched[] = [];
+  const query = async () =>
+    results.push(await queryHub(deps, deps.storesFor(2 * PROBE_TIMEOUT_MS), false));
+  const hub = isolate.metricsHub === null ? [] : [await probe("metrics-hub", query)];
+  const [cached] = results;
+  const hasFailed = cached?.failing.some((failure) => isSuspect("postgres", failure)) ?? false;
+  const [watched, probed] = await Promise.all([
+    cached === undefined ? null : checkMarker(deps, cached),
     probeStores(deps, (name) => hasFailed && name === "postgres"),
   ]);
   const hasPostgres = config.databaseUrl !== null && config.faults.instance === null;
-  return { watched, states: [...(hasPostgres && !hasFailed ? [NOT_ASKED] : asked), ...hub] };
+  return { watched, states: [...(hasPostgres && !hasFailed ? [NOT_PROBED] : probed), ...hub] };
 }
 
-const NOT_ASKED: DependencyState = { name: "postgres", state: "up", latencyMs: null };
+const NOT_PROBED: DependencyState = { name: "postgres", state: "up", latencyMs: null };
 
-function notPromisedBy(config: Config): string[] {
+function listMissingGuarantees(config: Config): string[] {
   const locksUseRedis = resolveLockStore(config).kind !== "objects";
   const reason = config.isWithoutRedis ? "no Redis is configured" : "LOCK_STORE is durable-objects";
-  const ofLocks = locksUseRedis
+  const lockWarnings = locksUseRedis
     ? []
     : [
         `distributed-lock stores its locks only in Durable Objects, because ${reason}. It does not exclude other Redlock clients.`,
       ];
-  if (config.isWithoutRedis) return ofLocks;
+  if (config.isWithoutRedis) return lockWarnings;
   const replicating = locksUseRedis
     ? "coordinator-ring, quorum-consistency and distributed-lock"
     : "coordinator-ring and quorum-consistency";
   const { redisNodes, redisShards, faults } = config;
   // A malformed list does not fall back to the main database. `configuration` reports it.
-  const ofMainDatabase = [
+  const singleDatabaseWarnings = [
     redisNodes === null && faults.redisNodes === null
       ? `${replicating} have all their nodes in one Redis database. They are consistent, but they do not survive the loss of that database. To change that, set REDIS_NODES: see docs/deploying.md.`
       : null,
@@ -145,8 +148,8 @@ function notPromisedBy(config: Config): string[] {
       : null,
   ];
   return [
-    ...ofMainDatabase.filter((sentence) => sentence !== null),
+    ...singleDatabaseWarnings.filter((sentence) => sentence !== null),
     ...duplicateDatabaseWarnings(config),
-    ...ofLocks,
+    ...lockWarnings,
   ];
 }

@@ -4,10 +4,10 @@ import { type Endpoint, endpoint } from "../http/endpoint.ts";
 import { healthText, PROMETHEUS_TYPE, prometheusText } from "../http/metrics/prometheus.ts";
 import { json, typed } from "../http/reply.ts";
 import type { Deps } from "../runtime/deps.ts";
-import { alarmsOf, isSuspect, needsProof } from "./alerts.ts";
-import { askHub, withMarker } from "./health-check.ts";
+import { evaluateAlerts, isSuspect, needsProbe } from "./alerts.ts";
+import { checkMarker, queryHub } from "./health-check.ts";
 import { probeStores } from "./probe.ts";
-import { type Needs, recentReadiness } from "./readiness.ts";
+import { type ReadinessOptions, recentReadiness } from "./readiness.ts";
 
 const LIVE = {
   operation: "service.live",
@@ -86,11 +86,11 @@ const METRICS = {
   problems: { 503: ["durable_object_unavailable"], 504: ["deadline"] },
 } as const;
 
-export function monitoringRoutes(needs: Needs): Endpoint[] {
+export function monitoringRoutes(options: ReadinessOptions): Endpoint[] {
   return [
     endpoint("GET /health/live", LIVE, () => json({ status: "live" }, 200)),
     endpoint("GET /health/ready", READY, async (call) => {
-      const readiness = await recentReadiness(call.deps, needs);
+      const readiness = await recentReadiness(call.deps, options);
       if (readiness.status === "ready") return json(readiness, 200);
       const headers = { "Retry-After": String(RETRY_AFTER_MS / 1_000) };
       return {
@@ -106,15 +106,17 @@ export function monitoringRoutes(needs: Needs): Endpoint[] {
 
 /** Renders `/metrics`. Probes a store only if it has failed a request. */
 async function metricsText(deps: Deps): Promise<string> {
-  const known = await askHub(deps, deps, true);
-  const { totals, gauges, failing } = known;
+  const check = await queryHub(deps, deps, true);
+  const { totals, gauges, failing } = check;
   const [watched, suspects] = await Promise.all([
-    withMarker(deps, known),
-    probeStores(deps, (name) => failing.some((one) => needsProof(one) && isSuspect(name, one))),
+    checkMarker(deps, check),
+    probeStores(deps, (name) =>
+      failing.some((failure) => needsProbe(failure) && isSuspect(name, failure)),
+    ),
   ]);
-  const alarms = alarmsOf(deps.config, watched, suspects).map(
+  const alerts = evaluateAlerts(deps.config, watched, suspects).map(
     ({ cause, labels }): Gauge => ["alarm", { cause, ...labels }, 1],
   );
-  const shown: Gauge[] = alarms.length === 0 ? [["alarm", {}, 0]] : alarms;
+  const shown: Gauge[] = alerts.length === 0 ? [["alarm", {}, 0]] : alerts;
   return healthText(totals, [...shown, ...gauges]) + prometheusText(totals);
 }

@@ -12,7 +12,7 @@ import {
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { VERSION } from "../../../shared/version.ts";
 import { startShell, withOwnHub } from "../../http/test/app-fixture.ts";
-import { PROBE_MS } from "../probe.ts";
+import { PROBE_TIMEOUT_MS } from "../probe.ts";
 import type { Readiness } from "../readiness.ts";
 
 const shell = (bindings: Readonly<Record<string, string>> = {}) =>
@@ -188,7 +188,7 @@ describe("/health/ready", () => {
           signal?.addEventListener("abort", () => reject(signal.reason as Error));
         }),
     );
-    const answer = await inTime(2 * PROBE_MS, shell().call("/health/ready"));
+    const answer = await inTime(2 * PROBE_TIMEOUT_MS, shell().call("/health/ready"));
     const { dependencies } = answer.json() as Readiness;
     expect(dependencies.map(({ name, state, detail }) => [name, state, detail])).toEqual([
       ["redis", "down", "timeout"],
