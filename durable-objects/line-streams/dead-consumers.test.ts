@@ -3,11 +3,11 @@ import { CONSUMERS_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 import {
   DEAD_MAX,
-  handovers,
   IDLE_MAX,
-  knownGroup,
-  knownTopic,
   nextDeathInMs,
+  parseGroupSettings,
+  parseTopicSettings,
+  planHandovers,
 } from "./dead-consumers.ts";
 
 const NOW_MS = 1_000_000;
@@ -30,7 +30,7 @@ describe("the messages of a dead consumer", () => {
       old: [4, 30_000],
       older: [1, 90_000],
     });
-    expect(handovers(fields, GROUP, NOW_MS)).toEqual([
+    expect(planHandovers(fields, GROUP, NOW_MS)).toEqual([
       { from: "old", to: "bob" },
       { from: "older", to: "ann" },
     ]);
@@ -38,7 +38,7 @@ describe("the messages of a dead consumer", () => {
 
   it("go to nobody when all consumers are dead", ({ expect }) => {
     const fields = fieldsOf({ ann: [1, 60_000], bob: [1, 60_000] });
-    expect(handovers(fields, GROUP, NOW_MS)).toEqual([
+    expect(planHandovers(fields, GROUP, NOW_MS)).toEqual([
       { from: "ann", to: NOBODY },
       { from: "bob", to: NOBODY },
     ]);
@@ -46,12 +46,12 @@ describe("the messages of a dead consumer", () => {
 
   it("stay with a consumer whose visibility time is long", ({ expect }) => {
     const fields = fieldsOf({ ann: [1, 179_000] });
-    expect(handovers(fields, { ...GROUP, visibilityMs: 60_000 }, NOW_MS)).toEqual([]);
+    expect(planHandovers(fields, { ...GROUP, visibilityMs: 60_000 }, NOW_MS)).toEqual([]);
   });
 
   it("are moved for a limited number of consumers in a round", ({ expect }) => {
     const many = Array.from({ length: DEAD_MAX + 1 }, (_, i) => [`c${i}`, [0, 60_000]] as const);
-    expect(handovers(fieldsOf(Object.fromEntries(many)), GROUP, NOW_MS).length).toBe(DEAD_MAX);
+    expect(planHandovers(fieldsOf(Object.fromEntries(many)), GROUP, NOW_MS).length).toBe(DEAD_MAX);
   });
 });
 
@@ -62,14 +62,14 @@ describe("a dead consumer without messages", () => {
     );
 
   it("is removed only when there are many", ({ expect }) => {
-    expect(handovers(idle(IDLE_MAX), GROUP, NOW_MS)).toEqual([]);
-    expect(handovers(idle(IDLE_MAX + 1), GROUP, NOW_MS).length).toBe(IDLE_MAX + 1);
+    expect(planHandovers(idle(IDLE_MAX), GROUP, NOW_MS)).toEqual([]);
+    expect(planHandovers(idle(IDLE_MAX + 1), GROUP, NOW_MS).length).toBe(IDLE_MAX + 1);
   });
 
   it("is removed before it takes the place of a new one", ({ expect }) => {
     const alive = Array.from({ length: CONSUMERS_MAX - 1 }, (_, i) => [`a${i}`, [1, 0]] as const);
     const fields = fieldsOf({ ...Object.fromEntries(alive), old: [0, 60_000] });
-    expect(handovers(fields, GROUP, NOW_MS).map(({ from }) => from)).toEqual(["old"]);
+    expect(planHandovers(fields, GROUP, NOW_MS).map(({ from }) => from)).toEqual(["old"]);
   });
 });
 
@@ -87,12 +87,18 @@ describe("the next round", () => {
 
 describe("the stored configuration of a topic and a group", () => {
   it("is read as the Worker writes it", ({ expect }) => {
-    expect(knownTopic("1 r 5 4 - 60000")).toEqual({
+    expect(parseTopicSettings("1 r 5 4 - 60000")).toEqual({
       partitions: 4,
       maxLength: null,
       retentionMs: 60_000,
     });
-    expect(knownGroup("1 r 5 4 latest 30000 3 1")).toEqual({ partitions: 4, visibilityMs: 30_000 });
-    expect([knownTopic("2 r 5 4 - -"), knownGroup("1 r 5 4")]).toEqual([null, null]);
+    expect(parseGroupSettings("1 r 5 4 latest 30000 3 1")).toEqual({
+      partitions: 4,
+      visibilityMs: 30_000,
+    });
+    expect([parseTopicSettings("2 r 5 4 - -"), parseGroupSettings("1 r 5 4")]).toEqual([
+      null,
+      null,
+    ]);
   });
 });

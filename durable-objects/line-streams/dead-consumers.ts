@@ -22,13 +22,13 @@ export interface Handover {
  * The fields of a group's stored configuration that maintenance needs. See `functions/line-streams/group-config.ts` for
  * the format.
  */
-export interface KnownGroup {
+export interface GroupSettings {
   readonly partitions: number;
   readonly visibilityMs: number;
 }
 
 /** Returns null if the format is not recognized. */
-export function knownGroup(text: string): KnownGroup | null {
+export function parseGroupSettings(text: string): GroupSettings | null {
   const [, partitions, visibilityMs] = /^1 \S+ \d+ (\d+) \S+ (\d+) \d+ [01]$/.exec(text) ?? [];
   if (partitions === undefined || visibilityMs === undefined) return null;
   return { partitions: Number(partitions), visibilityMs: Number(visibilityMs) };
@@ -38,23 +38,23 @@ export function knownGroup(text: string): KnownGroup | null {
  * The fields of a topic's stored configuration that maintenance needs. See `functions/line-streams/topic-config.ts` for
  * the format.
  */
-export interface KnownTopic {
+export interface TopicSettings {
   readonly partitions: number;
   readonly maxLength: number | null;
   readonly retentionMs: number | null;
 }
 
 /** Returns null if the format is not recognized. */
-export function knownTopic(text: string): KnownTopic | null {
+export function parseTopicSettings(text: string): TopicSettings | null {
   const [, partitions, maxLength, retentionMs] =
     /^1 \S+ \d+ (\d+) (\d+|-) (\d+|-)$/.exec(text) ?? [];
   if (partitions === undefined) return null;
-  const bound = (written: string | undefined) =>
+  const parseLimit = (written: string | undefined) =>
     written === undefined || written === "-" ? null : Number(written);
   return {
     partitions: Number(partitions),
-    maxLength: bound(maxLength),
-    retentionMs: bound(retentionMs),
+    maxLength: parseLimit(maxLength),
+    retentionMs: parseLimit(retentionMs),
   };
 }
 
@@ -63,12 +63,12 @@ export function knownTopic(text: string): KnownTopic | null {
  * consumer. Dead consumers without messages are skipped, unless there are more than `IDLE_MAX` of them or the group is
  * nearly full.
  */
-export function handovers(
+export function planHandovers(
   fields: ReadonlyMap<string, string>,
-  group: KnownGroup,
+  group: GroupSettings,
   nowMs: number,
 ): Handover[] {
-  const { alive, dead } = consumersOf(fields, group, nowMs);
+  const { alive, dead } = classifyConsumers(fields, group, nowMs);
   const held = (name: string) => Number(fields.get(`c ${name}`) ?? 0);
   const heldBy = new Map(alive.map(({ name }) => [name, held(name)] as const));
   const idle = dead.filter(({ name }) => held(name) === 0);
@@ -85,10 +85,10 @@ export function handovers(
 /** Time until the first live consumer counts as dead if it stays silent. Null if there is no live consumer. */
 export function nextDeathInMs(
   fields: ReadonlyMap<string, string>,
-  group: KnownGroup,
+  group: GroupSettings,
   nowMs: number,
 ): number | null {
-  const { alive } = consumersOf(fields, group, nowMs);
+  const { alive } = classifyConsumers(fields, group, nowMs);
   if (alive.length === 0) return null;
   // For a consumer that is waiting in a long poll, this time is in the future: the end of its wait.
   const seenAtMs = Math.min(...alive.map(({ seenMs }) => seenMs));
@@ -96,9 +96,9 @@ export function nextDeathInMs(
 }
 
 /** Splits the group's consumers into live and dead, each sorted by name. */
-function consumersOf(
+function classifyConsumers(
   fields: ReadonlyMap<string, string>,
-  { visibilityMs }: KnownGroup,
+  { visibilityMs }: GroupSettings,
   nowMs: number,
 ) {
   const aliveSinceMs = nowMs - deadAfterMs(visibilityMs);

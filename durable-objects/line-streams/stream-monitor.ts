@@ -39,10 +39,10 @@ import { wakeBy } from "../set-alarm.ts";
 import {
   type MaintenanceResult,
   maintainTopic,
-  type Unexpired,
+  type NextExpiry,
   type WatchedTopic,
 } from "./topic-maintenance.ts";
-import { LOOK_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
+import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 
 /** Deadline of one maintenance round. */
 const ROUND_MS = 20_000;
@@ -60,19 +60,20 @@ const UNEXPIRED = "unexpired";
 type Row = { instance: string; tenant: string; topic: string; everyMs: number };
 
 /** State attached to a socket so that it survives hibernation. Cleared when the response is sent. */
-interface Attached extends Pick<SocketWait, "group" | "waiter"> {
+interface SocketAttachment extends Pick<SocketWait, "group" | "waiter"> {
   readonly consumer: string | undefined;
   readonly untilMs: number;
 }
 
-const attachedTo = (socket: WebSocket): Attached | null => socket.deserializeAttachment();
+const readAttachment = (socket: WebSocket): SocketAttachment | null =>
+  socket.deserializeAttachment();
 
 const clock = () => Date.now();
 
 registerExportedClass("StreamMonitor");
 
 export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorObject {
-  readonly #room = new WaitingPolls({ clock, after });
+  readonly #polls = new WaitingPolls({ clock, after });
   readonly #stores: ObjectStores;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
@@ -80,11 +81,11 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     ctx.storage.sql.exec(SCHEMA);
     this.#stores = objectStores(env, clock);
     for (const socket of ctx.getWebSockets()) {
-      const wait = attachedTo(socket);
+      const wait = readAttachment(socket);
       if (wait === null) continue;
       // An overdue waiter is not registered again, so it receives `unknown`.
-      if (clock() < wait.untilMs) this.#room.register(wait.group, wait.waiter, wait.consumer);
-      void this.#answer(socket, this.#room.next(wait.group, wait.waiter, null, null));
+      if (clock() < wait.untilMs) this.#polls.register(wait.group, wait.waiter, wait.consumer);
+      void this.#respond(socket, this.#polls.next(wait.group, wait.waiter, null, null));
     }
   }
 
@@ -95,7 +96,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     consumer?: string,
     mayQueue?: boolean,
   ): Promise<Registration> {
-    return this.#room.register(group, waiter, consumer, mayQueue);
+    return this.#polls.register(group, waiter, consumer, mayQueue);
   }
 
   /**
@@ -105,26 +106,26 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
   override async fetch(request: Request): Promise<Response> {
     const query = decodeURIComponent(new URL(request.url).search.slice(1));
     const { group, waiter, waitMs, dueInMs }: SocketWait = JSON.parse(query);
-    const { 0: theirs, 1: ours } = new WebSocketPair();
-    const consumer = this.#room.consumerOf(group, waiter);
-    const untilMs = clock() + waitMs + LOOK_MS_MAX;
-    this.ctx.acceptWebSocket(ours);
-    ours.serializeAttachment({ group, waiter, consumer, untilMs } satisfies Attached);
-    void this.#answer(ours, this.#room.next(group, waiter, null, dueInMs));
-    const headers = { [WAITERS_HEADER]: String(this.#room.size) };
-    return new Response(null, { status: 101, webSocket: theirs, headers });
+    const { 0: client, 1: server } = new WebSocketPair();
+    const consumer = this.#polls.consumerOf(group, waiter);
+    const untilMs = clock() + waitMs + FETCH_MS_MAX;
+    this.ctx.acceptWebSocket(server);
+    server.serializeAttachment({ group, waiter, consumer, untilMs } satisfies SocketAttachment);
+    void this.#respond(server, this.#polls.next(group, waiter, null, dueInMs));
+    const headers = { [WAITERS_HEADER]: String(this.#polls.size) };
+    return new Response(null, { status: 101, webSocket: client, headers });
   }
 
   override webSocketMessage(socket: WebSocket, message?: string | ArrayBuffer): void {
-    const wait = attachedTo(socket);
+    const wait = readAttachment(socket);
     if (wait === null) return;
-    if (message === EXPIRED) this.#room.expired(wait.group, wait.waiter);
-    else this.#room.endWait(wait.group, wait.waiter);
+    if (message === EXPIRED) this.#polls.expired(wait.group, wait.waiter);
+    else this.#polls.endWait(wait.group, wait.waiter);
   }
 
   override webSocketClose(socket: WebSocket): void {
-    const wait = attachedTo(socket);
-    if (wait !== null) this.#room.done(wait.group, wait.waiter, false);
+    const wait = readAttachment(socket);
+    if (wait !== null) this.#polls.done(wait.group, wait.waiter, false);
   }
 
   override webSocketError(socket: WebSocket): void {
@@ -136,33 +137,33 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
    * Workers of earlier versions wait in this call.
    */
   async next(group: string, waiter: string, waitMs: number, dueInMs: number | null): Promise<Wake> {
-    return await this.#room.next(group, waiter, waitMs, dueInMs);
+    return await this.#polls.next(group, waiter, waitMs, dueInMs);
   }
 
   /** Removes a waiter that has finished. If `hasMore` is set, wakes another waiter of its group. */
   async done(group: string, waiter: string, hasMore: boolean): Promise<void> {
-    this.#room.done(group, waiter, hasMore);
+    this.#polls.done(group, waiter, hasMore);
   }
 
   /** Ends the waits of a consumer that has been removed. */
   async dismiss(group: string, consumer: string): Promise<void> {
-    this.#room.dismiss(group, consumer);
+    this.#polls.dismiss(group, consumer);
   }
 
   /** Signals that messages were appended to the topic. */
   async appended(): Promise<void> {
-    this.#room.wakeOneOfEach();
+    this.#polls.wakeOneOfEach();
   }
 
   /** Signals that keys were written. The watchers of a key form a group named after that key. */
   async changed(keys: readonly string[]): Promise<void> {
-    for (const key of keys) this.#room.wakeAll(key);
+    for (const key of keys) this.#polls.wakeAll(key);
   }
 
   /** Signals that the group has messages that become deliverable in `dueInMs`. */
   async due(group: string, dueInMs: number): Promise<void> {
-    if (dueInMs <= 0) this.#room.wakeOne(group);
-    else this.#room.due(group, dueInMs);
+    if (dueInMs <= 0) this.#polls.wakeOne(group);
+    else this.#polls.due(group, dueInMs);
   }
 
   /** Requests a maintenance round for this topic in `inMs`. Safe to retry. */
@@ -179,7 +180,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
         MAINTENANCE_MS_MIN,
       );
     }
-    await this.#wakeIn(inMs);
+    await this.#scheduleAlarm(inMs);
   }
 
   /**
@@ -191,7 +192,7 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     const { sql } = storage;
     const watched = this.#watched();
     if (watched === undefined) return;
-    const done = await this.#round(watched);
+    const done = await this.#runRound(watched);
     if (done === null) {
       // If an alarm is set, the topic was recreated during the round.
       if ((await storage.getAlarm()) === null) sql.exec("DELETE FROM watched");
@@ -202,11 +203,11 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     const everyMs = isFailed ? 2 * watched.everyMs : MAINTENANCE_MS_MIN;
     if (everyMs !== watched.everyMs) sql.exec("UPDATE watched SET everyMs = ?", everyMs);
     const nextInMs = isFailed ? everyMs : done.nextInMs;
-    if (nextInMs !== null) await this.#wakeIn(nextInMs);
+    if (nextInMs !== null) await this.#scheduleAlarm(nextInMs);
   }
 
-  async #answer(socket: WebSocket, answer: Promise<Wake>): Promise<void> {
-    const wake = await answer;
+  async #respond(socket: WebSocket, result: Promise<Wake>): Promise<void> {
+    const wake = await result;
     try {
       socket.serializeAttachment(null);
       socket.send(wake);
@@ -220,24 +221,24 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     return this.ctx.storage.sql.exec<Row>("SELECT * FROM watched").toArray()[0];
   }
 
-  async #wakeIn(inMs: number): Promise<void> {
+  async #scheduleAlarm(inMs: number): Promise<void> {
     await wakeBy(this.ctx.storage, clock() + Math.max(MAINTENANCE_MS_MIN, inMs));
   }
 
   /** Returns null if the topic no longer exists. */
-  async #round(watched: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
+  async #runRound(watched: WatchedTopic): Promise<MaintenanceResult | "failed" | null> {
     const deadline = deadlineAfter(clock, ROUND_MS);
     const attempts = { deadline, clock, random: Math.random, sleep };
     try {
       const redis = this.#stores.redisNamed("redis", deadline);
       const { kv } = this.ctx.storage;
-      const unexpired = kv.get<Unexpired>(UNEXPIRED);
+      const unexpired = kv.get<NextExpiry>(UNEXPIRED);
       const done = await maintainTopic(
         { redis, attempts, unexpired, newId: () => crypto.randomUUID() },
         watched,
       );
       if (done?.unexpired) kv.put(UNEXPIRED, done.unexpired);
-      for (const group of done?.dueGroups ?? []) this.#room.wakeOne(group);
+      for (const group of done?.dueGroups ?? []) this.#polls.wakeOne(group);
       return done;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;

@@ -33,11 +33,11 @@ import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts
 import { defineScript } from "../../shared/redis/script.ts";
 import {
   DEAD_MAX,
-  handovers,
-  type KnownTopic,
-  knownGroup,
-  knownTopic,
   nextDeathInMs,
+  parseGroupSettings,
+  parseTopicSettings,
+  planHandovers,
+  type TopicSettings,
 } from "./dead-consumers.ts";
 import trimSource from "./trim.lua";
 
@@ -49,7 +49,7 @@ const TRIMS_MAX = 64;
  * Maximum number of rounds per retention period in a topic without writes. Its messages are therefore deleted slightly
  * late.
  */
-const ROUNDS_A_RETENTION = 24;
+const ROUNDS_PER_RETENTION = 24;
 
 export interface WatchedTopic {
   readonly instance: string;
@@ -58,14 +58,14 @@ export interface WatchedTopic {
 }
 
 /** Records that no message outlives its retention before `untilMs`, as long as the topic has this configuration. */
-export interface Unexpired {
+export interface NextExpiry {
   readonly config: string;
   readonly untilMs: number;
 }
 
-export interface MaintenanceParts {
+export interface MaintenanceContext {
   /** The next expiry, as found by an earlier round. */
-  readonly unexpired?: Unexpired | undefined;
+  readonly unexpired?: NextExpiry | undefined;
   readonly redis: RedisPort;
   readonly attempts: Attempts;
   readonly newId: () => string;
@@ -77,31 +77,31 @@ export interface MaintenanceResult {
   /** Time until the next round has work, or null if it never will. */
   readonly nextInMs: number | null;
   /** The next expiry, if this round determined it. Pass it to later rounds. */
-  readonly unexpired?: Unexpired | undefined;
+  readonly unexpired?: NextExpiry | undefined;
 }
 
 /** Runs one round. Returns null if the topic no longer exists. */
 export async function maintainTopic(
-  parts: MaintenanceParts,
+  context: MaintenanceContext,
   watched: WatchedTopic,
 ): Promise<MaintenanceResult | null> {
   const keys = topicKeys(watched, watched.topic);
-  const fields = await hashOf(parts, keys.topic);
+  const fields = await readHash(context, keys.topic);
   const config = fields.get("config");
-  const topic = config === undefined ? null : knownTopic(config);
+  const topic = config === undefined ? null : parseTopicSettings(config);
   if (config === undefined || topic === null) return null;
   const dueGroups: string[] = [];
   let nextInMs = Number.POSITIVE_INFINITY;
-  let unexpired: Unexpired | undefined;
+  let unexpired: NextExpiry | undefined;
   try {
     for (const field of fields.keys()) {
       if (!field.startsWith("g ")) continue;
       const name = field.slice(2);
-      const replaced = await replaceDead(parts, keys, name);
+      const replaced = await replaceDead(context, keys, name);
       if (replaced.moved > 0) dueGroups.push(name);
       nextInMs = Math.min(nextInMs, replaced.nextInMs);
     }
-    const trimmed = await trimOld(parts, keys, { ...topic, config });
+    const trimmed = await trimOld(context, keys, { ...topic, config });
     nextInMs = Math.min(nextInMs, trimmed.nextInMs);
     unexpired = trimmed.unexpired;
   } catch (error) {
@@ -117,27 +117,27 @@ export async function maintainTopic(
 }
 
 /** Moves the messages of dead consumers to live consumers, and removes the dead consumers. */
-async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: string) {
+async function replaceDead(context: MaintenanceContext, keys: TopicKeys, name: string) {
   const groupKeys = keys.group(name);
-  const fields = await hashOf(parts, groupKeys.group);
+  const fields = await readHash(context, groupKeys.group);
   const config = fields.get("config");
-  const group = config === undefined ? null : knownGroup(config);
+  const group = config === undefined ? null : parseGroupSettings(config);
   if (config === undefined || group === null) {
     return { moved: 0, nextInMs: Number.POSITIVE_INFINITY };
   }
   // The local clock is accurate enough to rule out dead consumers, which saves a `TIME` command.
-  let nowMs = parts.attempts.clock();
-  if (handovers(fields, group, nowMs).length > 0) nowMs = await storeNowMs(parts);
-  const dead = handovers(fields, group, nowMs);
+  let nowMs = context.attempts.clock();
+  if (planHandovers(fields, group, nowMs).length > 0) nowMs = await storeNowMs(context);
+  const dead = planHandovers(fields, group, nowMs);
   let nextInMs = nextDeathInMs(fields, group, nowMs) ?? Number.POSITIVE_INFINITY;
   if (dead.length === DEAD_MAX) nextInMs = 0;
   const partitions = Array.from({ length: group.partitions }, (_, partition) => partition);
   let moved = 0;
   for (const { from, to } of dead) {
-    const operation = keys.operation(workerOperationId(parts.newId()));
-    const { reply } = await attemptWrite("redis", parts.attempts, ({ timeoutMs, expiresAtMs }) =>
+    const operation = keys.operation(workerOperationId(context.newId()));
+    const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
       runReassign(
-        evenIfFull(parts.redis),
+        evenIfFull(context.redis),
         [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitions)],
         [
           config,
@@ -168,13 +168,13 @@ async function replaceDead(parts: MaintenanceParts, keys: TopicKeys, name: strin
 
 /** Trims old messages, and returns when there will be more to trim. */
 async function trimOld(
-  { redis, attempts, unexpired }: MaintenanceParts,
+  { redis, attempts, unexpired }: MaintenanceContext,
   keys: TopicKeys,
-  { config, partitions, maxLength, retentionMs }: KnownTopic & { readonly config: string },
-): Promise<{ readonly nextInMs: number; readonly unexpired?: Unexpired }> {
+  { config, partitions, maxLength, retentionMs }: TopicSettings & { readonly config: string },
+): Promise<{ readonly nextInMs: number; readonly unexpired?: NextExpiry }> {
   if (maxLength === null && retentionMs === null) return { nextInMs: Number.POSITIVE_INFINITY };
   const nowMs = attempts.clock();
-  const roundMs = (retentionMs ?? 0) / ROUNDS_A_RETENTION;
+  const roundMs = (retentionMs ?? 0) / ROUNDS_PER_RETENTION;
   if (maxLength === null && unexpired?.config === config && nowMs < unexpired.untilMs) {
     return { nextInMs: Math.max(unexpired.untilMs - nowMs, roundMs) };
   }
@@ -185,10 +185,10 @@ async function trimOld(
       [keys.topic, ...streams],
       [config, maxLength ?? 0, retentionMs ?? 0, TRIM_MAX],
     );
-  let done = await trim();
-  for (let trims = 1; done.trimmed >= TRIM_MAX && trims < TRIMS_MAX; trims += 1)
-    done = await trim();
-  const { trimmed, tooOldInMs, hadOld } = done;
+  let result = await trim();
+  for (let trims = 1; result.trimmed >= TRIM_MAX && trims < TRIMS_MAX; trims += 1)
+    result = await trim();
+  const { trimmed, tooOldInMs, hadOld } = result;
   if (trimmed >= TRIM_MAX) return { nextInMs: 0 };
   if (retentionMs === null || (trimmed === 0 && tooOldInMs === null)) {
     return { nextInMs: Number.POSITIVE_INFINITY };
@@ -198,8 +198,8 @@ async function trimOld(
   return { nextInMs, unexpired: { config, untilMs: nowMs + tooOldInMs } };
 }
 
-async function hashOf(
-  { redis, attempts }: MaintenanceParts,
+async function readHash(
+  { redis, attempts }: MaintenanceContext,
   key: string,
 ): Promise<Map<string, string>> {
   const reply = await attemptRead(attempts, (timeoutMs) =>
@@ -211,7 +211,7 @@ async function hashOf(
   return fields;
 }
 
-async function storeNowMs({ redis, attempts }: MaintenanceParts): Promise<number> {
+async function storeNowMs({ redis, attempts }: MaintenanceContext): Promise<number> {
   const reply = await attemptRead(attempts, (timeoutMs) => redis.command(["TIME"], { timeoutMs }));
   const [seconds] = list(reply);
   return integer(seconds) * 1_000;

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.ts";
-import { LOOK_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
-import { LOOKS_AT_ONCE_MAX } from "./wakeup-throttle.ts";
+import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
+import { CONCURRENT_FETCHES_MAX } from "./wakeup-throttle.ts";
 
 /** A room whose time passes when the test says so. */
 function stage() {
@@ -158,7 +158,7 @@ describe("a second look", () => {
     for (const id of ["a", "b"]) room.register("g", id);
     for (const id of ["a", "b"]) wait("g", id, { waitMs: 60_000 });
     room.wakeOne("g");
-    await pass(LOOK_MS_MAX - 1);
+    await pass(FETCH_MS_MAX - 1);
     expect([...answers]).toEqual([["a", "look"]]);
     await pass(1);
     expect(answers.get("b")).toBe("look");
@@ -217,7 +217,7 @@ describe("many waiters", () => {
     room.done("hot", "w0", false);
     room.done("hot", "w1", false);
     await settled();
-    expect([...answers.keys()].slice(LOOKS_AT_ONCE_MAX)).toEqual(["w32", "other"]);
+    expect([...answers.keys()].slice(CONCURRENT_FETCHES_MAX)).toEqual(["w32", "other"]);
   });
 
   it("do not miss a change when their wait ends in the queue", async ({ expect }) => {
@@ -231,8 +231,8 @@ describe("many waiters", () => {
   it("are not held up by waiters that never come back", async ({ expect }) => {
     const { room, answers, pass } = crowd(100);
     room.wakeAll("hot");
-    await pass(LOOK_MS_MAX);
-    expect(answers.size).toBe(2 * LOOKS_AT_ONCE_MAX);
+    await pass(FETCH_MS_MAX);
+    expect(answers.size).toBe(2 * CONCURRENT_FETCHES_MAX);
   });
 
   it("are woken one at a time by a message", async ({ expect }) => {

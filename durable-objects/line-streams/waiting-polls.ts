@@ -22,10 +22,10 @@ import {
   WAITERS_MAX,
   type Wake,
 } from "../../shared/protocols/waiting/monitor.ts";
-import { LOOKS_AT_ONCE_MAX, WakeupThrottle } from "./wakeup-throttle.ts";
+import { CONCURRENT_FETCHES_MAX, WakeupThrottle } from "./wakeup-throttle.ts";
 
 /** Maximum time that a fetching waiter may take to return. */
-export const LOOK_MS_MAX = 5_000;
+export const FETCH_MS_MAX = 5_000;
 
 interface Waiter {
   readonly group: string;
@@ -34,9 +34,9 @@ interface Waiter {
   /** Whether the waiter's consumer has been removed. */
   isDismissed: boolean;
   /** Resolves the waiter's pending `next` call. Null while the waiter is fetching. */
-  answer: ((wake: Wake) => void) | null;
+  resolveNext: ((wake: Wake) => void) | null;
   /** Whether the waiter must fetch again when it returns. */
-  mustLookAgain: boolean;
+  mustFetchAgain: boolean;
   /**
    * Like `mustFetchAgain`, but because the watched key changed. All waiters of the key are marked, so this flag is not
    * passed on.
@@ -55,7 +55,7 @@ interface Due {
   readonly timer: Timer;
 }
 
-interface Room {
+interface WaiterGroup {
   readonly waiters: Map<string, Waiter>;
   due: Due | null;
 }
@@ -64,8 +64,8 @@ export class WaitingPolls {
   readonly #after: After;
   readonly #clock: () => number;
   /** Waiters by group. */
-  readonly #rooms = new Map<string, Room>();
-  readonly #looks = new WakeupThrottle<Waiter>();
+  readonly #groups = new Map<string, WaiterGroup>();
+  readonly #throttle = new WakeupThrottle<Waiter>();
   #size = 0;
 
   constructor(parts: { readonly after: After; readonly clock: () => number }) {
@@ -84,26 +84,26 @@ export class WaitingPolls {
   register(group: string, id: string, consumer?: string, mayQueue = false): Registration {
     if (this.#size >= WAITERS_MAX) return "too_many_waiters";
     this.#remove(group, id);
-    const room = this.#rooms.get(group) ?? { waiters: new Map(), due: null };
-    this.#rooms.set(group, room);
+    const waiterGroup = this.#groups.get(group) ?? { waiters: new Map(), due: null };
+    this.#groups.set(group, waiterGroup);
     const waiter: Waiter = {
       group,
       id,
       consumer,
       isDismissed: false,
-      answer: null,
-      mustLookAgain: false,
+      resolveNext: null,
+      mustFetchAgain: false,
       hasChanged: false,
       wasDue: false,
-      timer: NEVER,
+      timer: NO_TIMER,
     };
-    room.waiters.set(id, waiter);
+    waiterGroup.waiters.set(id, waiter);
     this.#size += 1;
-    if (mayQueue && this.#looks.isFull) {
-      this.#expectBack(waiter);
+    if (mayQueue && this.#throttle.isFull) {
+      this.#startFetchTimeout(waiter);
       return "queued";
     }
-    this.#startLook(waiter);
+    this.#startFetch(waiter);
     return "registered";
   }
 
@@ -113,56 +113,56 @@ export class WaitingPolls {
    * @param waitMs null for a waiter that runs its own timer and calls `endWait`
    */
   next(group: string, id: string, waitMs: number | null, dueInMs: number | null): Promise<Wake> {
-    const waiter = this.#rooms.get(group)?.waiters.get(id);
-    if (waiter === undefined || waiter.answer !== null) return Promise.resolve("unknown");
+    const waiter = this.#groups.get(group)?.waiters.get(id);
+    if (waiter === undefined || waiter.resolveNext !== null) return Promise.resolve("unknown");
     if (dueInMs !== null) this.due(group, dueInMs);
     if (waiter.isDismissed) return Promise.resolve("dismissed");
-    const hasLooked = this.#looks.isLooking(waiter);
-    const mustLook = waiter.mustLookAgain || waiter.hasChanged;
-    waiter.mustLookAgain = false;
+    const hasFetched = this.#throttle.isFetching(waiter);
+    const mustFetch = waiter.mustFetchAgain || waiter.hasChanged;
+    waiter.mustFetchAgain = false;
     waiter.hasChanged = false;
-    if (mustLook && hasLooked) {
-      this.#startLook(waiter);
+    if (mustFetch && hasFetched) {
+      this.#startFetch(waiter);
       return Promise.resolve("look");
     }
     waiter.wasDue = false;
     waiter.timer.cancel();
     return new Promise((resolve) => {
-      waiter.answer = resolve;
+      waiter.resolveNext = resolve;
       if (waitMs !== null) waiter.timer = this.#after(waitMs, () => this.endWait(group, id));
-      if (hasLooked) this.#looks.remove(waiter);
-      else this.#looks.enqueue(waiter);
+      if (hasFetched) this.#throttle.remove(waiter);
+      else this.#throttle.enqueue(waiter);
       this.#admit();
     });
   }
 
   /** Ends a wait that has timed out. A waiter that is still queued fetches now, so that it does not miss the change. */
   endWait(group: string, id: string): void {
-    const waiter = this.#rooms.get(group)?.waiters.get(id);
-    if (waiter?.answer) this.#wake(waiter, this.#looks.isQueued(waiter) ? "look" : "over");
+    const waiter = this.#groups.get(group)?.waiters.get(id);
+    if (waiter?.resolveNext) this.#wake(waiter, this.#throttle.isQueued(waiter) ? "look" : "over");
   }
 
   /** Queues a fetch, because the value that the waiter read has expired. */
   expired(group: string, id: string): void {
-    const waiter = this.#rooms.get(group)?.waiters.get(id);
-    if (waiter?.answer) this.#looks.enqueue(waiter);
+    const waiter = this.#groups.get(group)?.waiters.get(id);
+    if (waiter?.resolveNext) this.#throttle.enqueue(waiter);
     this.#admit();
   }
 
   consumerOf(group: string, id: string): string | undefined {
-    return this.#rooms.get(group)?.waiters.get(id)?.consumer;
+    return this.#groups.get(group)?.waiters.get(id)?.consumer;
   }
 
   /** Removes a waiter that has finished. If `hasMore` is set, wakes another waiter of its group. */
   done(group: string, id: string, hasMore: boolean): void {
     const waiter = this.#remove(group, id);
-    if (hasMore || waiter?.mustLookAgain || waiter?.wasDue) this.wakeOne(group);
+    if (hasMore || waiter?.mustFetchAgain || waiter?.wasDue) this.wakeOne(group);
     this.#admit();
   }
 
   /** Prevents this consumer's waiters from starting another fetch. They pass on their wake-ups when they finish. */
   dismiss(group: string, consumer: string): void {
-    for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
+    for (const waiter of this.#groups.get(group)?.waiters.values() ?? []) {
       if (waiter.consumer !== consumer) continue;
       waiter.isDismissed = true;
       this.#wake(waiter, "dismissed");
@@ -171,87 +171,89 @@ export class WaitingPolls {
 
   /** Wakes one waiter, because there may be messages for the group. */
   wakeOne(group: string): void {
-    const waiters = [...(this.#rooms.get(group)?.waiters.values() ?? [])];
-    const waiting = waiters.find(({ answer }) => answer !== null);
-    const looking = waiters.filter(({ answer }) => answer === null);
-    const untold = looking.find(({ mustLookAgain }) => !mustLookAgain);
-    if (waiting !== undefined && looking.length < LOOKS_AT_ONCE_MAX) this.#wake(waiting);
-    else if (untold !== undefined) untold.mustLookAgain = true;
+    const waiters = [...(this.#groups.get(group)?.waiters.values() ?? [])];
+    const waiting = waiters.find(({ resolveNext }) => resolveNext !== null);
+    const fetching = waiters.filter(({ resolveNext }) => resolveNext === null);
+    const unmarked = fetching.find(({ mustFetchAgain }) => !mustFetchAgain);
+    if (waiting !== undefined && fetching.length < CONCURRENT_FETCHES_MAX) this.#wake(waiting);
+    else if (unmarked !== undefined) unmarked.mustFetchAgain = true;
   }
 
   /** Queues a fetch for every waiter of the group, because their key has changed. */
   wakeAll(group: string): void {
-    for (const waiter of this.#rooms.get(group)?.waiters.values() ?? []) {
-      if (waiter.answer === null) waiter.hasChanged = true;
-      else this.#looks.enqueue(waiter);
+    for (const waiter of this.#groups.get(group)?.waiters.values() ?? []) {
+      if (waiter.resolveNext === null) waiter.hasChanged = true;
+      else this.#throttle.enqueue(waiter);
     }
     this.#admit();
   }
 
   /** Wakes one waiter of every group. */
   wakeOneOfEach(): void {
-    for (const group of [...this.#rooms.keys()]) this.wakeOne(group);
+    for (const group of [...this.#groups.keys()]) this.wakeOne(group);
   }
 
   /** Schedules a wake-up for a message that is due in `dueInMs`. */
   due(group: string, dueInMs: number): void {
-    const room = this.#rooms.get(group);
-    if (room === undefined) return;
+    const waiterGroup = this.#groups.get(group);
+    if (waiterGroup === undefined) return;
     const atMs = this.#clock() + dueInMs;
-    if (room.due !== null && room.due.atMs <= atMs) return;
-    room.due?.timer.cancel();
+    if (waiterGroup.due !== null && waiterGroup.due.atMs <= atMs) return;
+    waiterGroup.due?.timer.cancel();
     const timer = this.#after(dueInMs, () => {
-      room.due = null;
-      this.#wakeForDue(group, room);
+      waiterGroup.due = null;
+      this.#wakeForDue(group, waiterGroup);
     });
-    room.due = { atMs, timer };
+    waiterGroup.due = { atMs, timer };
   }
 
-  #wakeForDue(group: string, room: Room): void {
-    const waiting = [...room.waiters.values()].find(({ answer }) => answer !== null);
+  #wakeForDue(group: string, waiterGroup: WaiterGroup): void {
+    const waiting = [...waiterGroup.waiters.values()].find(
+      ({ resolveNext }) => resolveNext !== null,
+    );
     if (waiting !== undefined) waiting.wasDue = true;
     this.wakeOne(group);
   }
 
   /** Wakes queued waiters while slots are free. */
   #admit(): void {
-    for (let next = this.#looks.dequeue(); next !== undefined; next = this.#looks.dequeue()) {
+    for (let next = this.#throttle.dequeue(); next !== undefined; next = this.#throttle.dequeue()) {
       this.#wake(next);
     }
   }
 
   #wake(waiter: Waiter, wake: Wake = "look"): void {
-    const { answer } = waiter;
-    this.#startLook(waiter);
-    answer?.(wake);
+    const { resolveNext } = waiter;
+    this.#startFetch(waiter);
+    resolveNext?.(wake);
   }
 
-  #startLook(waiter: Waiter): void {
-    waiter.answer = null;
-    this.#looks.start(waiter);
-    this.#expectBack(waiter);
+  #startFetch(waiter: Waiter): void {
+    waiter.resolveNext = null;
+    this.#throttle.start(waiter);
+    this.#startFetchTimeout(waiter);
   }
 
-  #expectBack(waiter: Waiter): void {
+  #startFetchTimeout(waiter: Waiter): void {
     waiter.timer.cancel();
-    waiter.timer = this.#after(LOOK_MS_MAX, () => this.done(waiter.group, waiter.id, true));
+    waiter.timer = this.#after(FETCH_MS_MAX, () => this.done(waiter.group, waiter.id, true));
   }
 
   #remove(group: string, id: string): Waiter | undefined {
-    const room = this.#rooms.get(group);
-    const waiter = room?.waiters.get(id);
-    if (room === undefined || waiter === undefined) return undefined;
+    const waiterGroup = this.#groups.get(group);
+    const waiter = waiterGroup?.waiters.get(id);
+    if (waiterGroup === undefined || waiter === undefined) return undefined;
     waiter.timer.cancel();
-    waiter.answer?.("over");
-    room.waiters.delete(id);
-    this.#looks.remove(waiter);
+    waiter.resolveNext?.("over");
+    waiterGroup.waiters.delete(id);
+    this.#throttle.remove(waiter);
     this.#size -= 1;
-    if (room.waiters.size === 0) {
-      room.due?.timer.cancel();
-      this.#rooms.delete(group);
+    if (waiterGroup.waiters.size === 0) {
+      waiterGroup.due?.timer.cancel();
+      this.#groups.delete(group);
     }
     return waiter;
   }
 }
 
-const NEVER = { cancel() {} };
+const NO_TIMER = { cancel() {} };

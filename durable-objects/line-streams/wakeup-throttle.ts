@@ -7,19 +7,19 @@
  */
 
 /** Maximum number of concurrent fetches. Further waiters are queued. */
-export const LOOKS_AT_ONCE_MAX = 32;
+export const CONCURRENT_FETCHES_MAX = 32;
 
 export class WakeupThrottle<Waiter extends { readonly group: string }> {
-  readonly #looking = new Set<Waiter>();
+  readonly #fetching = new Set<Waiter>();
   /** Queues by group, in round-robin order. No queue is empty. */
   readonly #queued = new Map<string, Set<Waiter>>();
 
   get isFull(): boolean {
-    return this.#looking.size >= LOOKS_AT_ONCE_MAX;
+    return this.#fetching.size >= CONCURRENT_FETCHES_MAX;
   }
 
-  isLooking(waiter: Waiter): boolean {
-    return this.#looking.has(waiter);
+  isFetching(waiter: Waiter): boolean {
+    return this.#fetching.has(waiter);
   }
 
   isQueued(waiter: Waiter): boolean {
@@ -47,12 +47,12 @@ export class WakeupThrottle<Waiter extends { readonly group: string }> {
   /** Gives the waiter a slot, even if none is free. */
   start(waiter: Waiter): void {
     this.remove(waiter);
-    this.#looking.add(waiter);
+    this.#fetching.add(waiter);
   }
 
   /** Frees the waiter's slot, or its place in the queue. */
   remove(waiter: Waiter): void {
-    this.#looking.delete(waiter);
+    this.#fetching.delete(waiter);
     const queue = this.#queued.get(waiter.group);
     queue?.delete(waiter);
     if (queue?.size === 0) this.#queued.delete(waiter.group);
