@@ -1,7 +1,7 @@
 /**
  * @module
- * Every operation of the shard directory, which decides which shard owns which slots. Workers fetch the shard map from
- * it every few seconds, and whenever a shard reports that their map is stale.
+ * The operations of the shard directory, which decides which shard owns which slots. Workers fetch the shard map from
+ * the directory every few seconds, and whenever a shard reports that their map is stale.
  */
 
 import type { StoreShard } from "../../shared/config/databases.ts";
@@ -29,12 +29,13 @@ import {
 export interface DirectoryParts {
   readonly sql: Sql;
   readonly instance: string;
-  /** All configured shards, also those without slots. */
+  /** All configured shards, including those without slots. */
   readonly shards: readonly StoreShard[];
   /** Returns a database by its name in `redisDatabases`. */
   readonly redisNamed: (name: string) => RedisPort;
   /**
-   * The URL of that database. It identifies the database; after the next deployment its name may belong to another one.
+   * Returns a database's URL. The URL identifies the database, whereas its name may refer to a different database after
+   * the next deploy.
    */
   readonly addressOf: (name: string) => string;
   readonly clock: Clock;
@@ -47,7 +48,7 @@ export type MapReply =
   | { readonly kind: "map"; readonly map: ShardMap }
   | { readonly kind: "data_lost" };
 
-/** The map, and what is changing. */
+/** The shard map, and the migration in progress. */
 export interface Overview {
   readonly map: ShardMap;
   readonly migration: Pick<Migration, "id" | "kind" | "shard"> | null;
@@ -82,10 +83,10 @@ export interface MigrationState {
   readonly trouble: string | null;
 }
 
-/** How long one alarm works before the next one continues. The platform would end it after 15 minutes. */
+/** How long one alarm works before it hands over to the next. The platform would terminate it after 15 minutes. */
 const WORK_MS_MAX = 60_000;
 
-/** How long to wait after a shard did not answer. */
+/** Delay before a shard that did not respond is retried. */
 export const RETRY_MS = 1_000;
 
 export class Directory {
@@ -94,9 +95,9 @@ export class Directory {
   readonly #beginners: Beginners;
   #turn: Promise<void> = Promise.resolve();
   #waiting = 0;
-  /** Why migrations do not continue, by the database or shard that is the reason. */
+  /** Reasons why a migration is stalled, keyed by the database or shard that causes the stall. */
   readonly #troubles = new Map<string, string>();
-  /** The databases that were too full for their last write. */
+  /** Databases that rejected their last write because they were full. */
   readonly #full = new Set<string>();
   /** Why the last `work()` failed. Each reason is logged once. */
   #loggedTrouble: string | undefined;
@@ -122,7 +123,7 @@ export class Directory {
     return map === null ? { kind: "data_lost" } : { kind: "map", map };
   }
 
-  /** Null when data was lost and nobody has accepted that. */
+  /** Returns null if data was lost and no operator has accepted the loss yet. */
   async overview(): Promise<Overview | null> {
     const reply = await this.map();
     if (reply.kind === "data_lost") return null;
@@ -135,7 +136,7 @@ export class Directory {
     return { map: reply.map, migration, moving };
   }
 
-  /** Serves slots as empty whose shard has lost them. Returns how many. */
+  /** Resumes serving slots whose data was lost. Returns how many of them are now empty. */
   acceptLoss(): Promise<number> {
     return this.#inTurn(async () => {
       if (this.#rows.map() === null) await begin(this.#beginners, true);
@@ -186,7 +187,10 @@ export class Directory {
     return { kind: "rolling_back", migration: migration.id };
   }
 
-  /** Promotes the most advanced replica of a shard to its primary. A running migration waits until that is done. */
+  /**
+   * Promotes the most advanced replica of a shard to its primary. A running migration waits until the promotion has
+   * finished.
+   */
   async failOver(shard: string): Promise<FailoverReply> {
     const reply = await this.map();
     if (reply.kind === "data_lost") return reply;
@@ -200,15 +204,15 @@ export class Directory {
     });
   }
 
-  /** Whether `work()` has something to do: a migration is running, or a shard waits for its old primary. */
+  /** Whether `work()` has anything to do: a migration is running, or a shard is waiting for its old primary. */
   hasWork(): boolean {
     const rows = this.#rows;
     return rows.runningMigration() !== null || rows.shards().some(({ isDown }) => isDown === 1);
   }
 
   /**
-   * Continues a migration. Returns after how many milliseconds there is more to do, or null when everything is done.
-   * `RETRY_MS`: a shard still waits for its old primary.
+   * Continues a migration. Returns the milliseconds until more work is due, or null if everything is done. The result
+   * is `RETRY_MS` if a shard is still waiting for its old primary.
    */
   work(): Promise<number | null> {
     return this.#inTurn(async () => {
@@ -223,7 +227,7 @@ export class Directory {
         this.#loggedTrouble = undefined;
         return waitMs ?? (this.hasWork() ? RETRY_MS : null);
       } catch (error) {
-        // No shard is failing, and the next alarm has a new budget.
+        // The subrequest limit is not a shard failure, and the next alarm has a new budget.
         if (isUpstreamSubrequestLimit(error)) return 0;
         this.#noteStall(error);
         throw error;
@@ -259,7 +263,7 @@ export class Directory {
     return { ...this.#beginners, clock, sleep, addressOf };
   }
 
-  /** Runs one piece of work after another. While others wait, a migration stops after its current group of slots. */
+  /** Runs tasks one at a time. While another task is waiting, a migration yields after its current batches of slots. */
   async #inTurn<Reply>(work: () => Promise<Reply>): Promise<Reply> {
     const before = this.#turn;
     this.#waiting += 1;
@@ -294,7 +298,7 @@ export class Directory {
     const redis = watched(
       () => redisNamed(database),
       (error, isWrite) => {
-        // Whether that stalls the migration is known only later, because a call that frees space is sent again.
+        // A full database does not necessarily stall the migration, because a call that frees space is retried.
         if (isFull(error)) this.#full.add(database);
         else if (error !== null) {
           const text = `The Redis database ${database} is failing (${error.fault}). Check that it is running and reachable.`;
@@ -309,7 +313,7 @@ export class Directory {
   }
 }
 
-/** Calls `note` after each call: with the error, or with null when the call succeeded. */
+/** Wraps a Redis client so that `onResult` runs after each call, with the error or with null on success. */
 function watched(
   redis: () => RedisPort,
   note: (error: UpstreamError | null, isWrite: boolean) => void,
@@ -330,7 +334,10 @@ function watched(
   };
 }
 
-/** A promoted replica is the primary until the configuration names it as such. Until then the shard has no replicas. */
+/**
+ * Returns a shard's primary and replicas. A promoted replica acts as the primary, and the shard has no replicas, until
+ * the configuration names that database as the primary.
+ */
 function databasesOf({ shards, addressOf }: DirectoryParts, { id, promoted }: ShardRow) {
   const configured = shards.find((shard) => shard.id === id);
   const replicas = configured?.replicas.map(({ database }) => database) ?? [];

@@ -1,9 +1,9 @@
 /**
  * @module
- * Runs a migration phase by phase. No slot enters a phase before all slots have finished the previous one, so
- * the phase tells an operator what can still be undone.
+ * Runs a migration phase by phase. No slot enters a phase before all slots have finished the previous one, so the phase
+ * shows an operator what can still be undone.
  *
- * Everything is decided from rows. This code may stop at any moment, and the next call continues.
+ * Every decision is based on stored rows, so this code may be interrupted at any point and the next call resumes.
  */
 
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
@@ -25,29 +25,33 @@ import {
 } from "./move-slots.ts";
 import { canBeUndone, type MigrationPhase, type Move, type MoveStep } from "./rows.ts";
 
-/** How many slots move together. They share one pause at their switch. */
+/** Number of slots that move together in one batch. They share a single write pause during cutover. */
 const LOT_SLOTS = 16;
-/** How many lots move at the same time. Each makes one or two calls at a time. */
+/** Number of batches that move concurrently. Each batch makes one or two calls at a time. */
 const LOTS_AT_ONCE = 3;
 
-/** If the copies of a slot differ more often than this, copying again does not help, and the migration is undone. */
+/**
+ * If the copies of a slot differ more often than this, copying again will not help, and the migration is rolled back.
+ */
 const RESTARTS_MAX = 5;
 
 /**
- * The time between the last switch and the deletion of the old copies, or a switch back to the previous owner. After
- * this time no Worker has a map that names the source, and no write that was sent there is still on its way.
+ * Delay after the last cutover before the old copies are deleted, or before slots switch back to their previous owner.
+ * By then, no Worker has a map that names the source, and no write to the source is still in flight.
  */
 export const ROLLBACK_MS = MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX;
 
 export interface Migrators extends Movers {
-  /** False when other work waits for the directory. Then no further lot is started. */
+  /**
+   * Returns false if another task is waiting for the directory or time has run out. No further batch is then started.
+   */
   readonly mayGoOn: () => boolean;
-  /** Tells the operator about the running migration, in its status and in the log. */
+  /** Adds a notice for the operator to the running migration's status and to the log. */
   readonly notify: (text: string) => void;
 }
 
 /**
- * Continues as far as possible. Returns after how many milliseconds there is more to do, or null when everything is
+ * Advances the migration as far as possible. Returns the milliseconds until more work is due, or null if everything is
  * done.
  */
 export async function migrate(migrators: Migrators): Promise<number | null> {
@@ -108,7 +112,8 @@ const clean: Work = async (movers, { source, target, slots }) => {
 };
 
 /**
- * Deletes the copy of a target that owns none of the slots. If it does not answer, its next import deletes the copy.
+ * Deletes the copy on a target that owns none of the slots. If the target does not respond, its next import deletes the
+ * copy.
  */
 const forget: Work = async (movers, { target, slots }) => {
   try {
@@ -125,7 +130,8 @@ const forget: Work = async (movers, { target, slots }) => {
 };
 
 /**
- * Turns a switched slot into a move back to its source, because only the target has what was written since the switch.
+ * Reverses the move of a switched slot. The data must be copied back, because only the target has the writes made since
+ * the switch.
  */
 const turn: Work = async ({ rows }, { slots }) => {
   for (const slot of slots) {
@@ -146,11 +152,12 @@ const SWITCHED: Steps = {
   handing_over: cutOver,
 };
 /**
- * For slots that must finish their move: those moving back, and those restarted while others are already cleaned up.
+ * Steps for slots that must finish their move: slots that are moving back, and slots that restarted while others were
+ * already being cleaned up.
  */
 const TO_THE_END: Steps = { ...SWITCHED, switched: clean };
 
-/** What each phase does with a slot at each step. A phase is finished with steps that are not listed. */
+/** The action that each phase takes for a slot at each step. A slot at an unlisted step has finished the phase. */
 const STEPS: Readonly<Record<MigrationPhase, Steps>> = {
   dual: PREPARED,
   copying: COPIED,
@@ -164,14 +171,14 @@ const STEPS: Readonly<Record<MigrationPhase, Steps>> = {
     copied: forget,
     verified: forget,
     switching: giveBack,
-    // The target may own them, but no map has named it, so nobody has written there.
+    // The target may own the slots, but no map has named it, so it has received no writes.
     handing_over: giveBack,
     switched: turn,
   },
   rolled_back: {},
 };
 
-/** Does the next step of every slot that the phase is not finished with. Returns false when there is none. */
+/** Runs the next step of every slot that has not finished the phase. Returns false if there is no such slot. */
 async function goOn(
   migrators: Migrators,
   phase: MigrationPhase,
@@ -206,7 +213,7 @@ function lotsOf(moves: readonly Move[]): readonly LotOf[] {
   return lots;
 }
 
-/** Works on several lots at once. When one fails, the running ones end before the failure is thrown. */
+/** Runs several batches concurrently. If one fails, the running batches finish before the error is thrown. */
 async function forEachLot(
   lots: readonly LotOf[],
   isGoingOn: () => boolean,

@@ -1,26 +1,27 @@
 /**
  * @module
- * The steps that move slots from one shard to another while clients read and write them (as Vitess `Reshard`
- * does: copy, catch up, compare, switch, undo).
+ * The steps that move slots from one shard to another while clients read and write them. Vitess `Reshard` works in the
+ * same way: copy, catch up, compare, switch, undo.
  *
- * Each shard keeps an index of its records by the sequence of their last change. So the target can copy what has
- * changed since the last copy, repeatedly. Only the last few changes are copied while writes are blocked.
+ * Each shard indexes its records by the sequence of their last change, so the target can repeatedly copy whatever has
+ * changed since the last copy. Only the last few changes are copied while writes are blocked.
  *
- *     prepare   the target is emptied, then marked `importing`
- *     copy      records in the order of their last change, until there are no more
- *     verify    the digests of both sides are compared, and the target is pruned if they differ
- *     switch    see `cutover.ts`
- *     empty     the source deletes its copy
+ * - *Prepare.* The target is emptied, then marked `importing`.
+ * - *Copy.* Records are copied in the order of their last change, until none are left.
+ * - *Verify.* The digests of both sides are compared, and the target is pruned if they differ.
+ * - *Switch.* See `cutover.ts`.
+ * - *Empty.* The source deletes its copy.
  *
  * Slots with the same source and target move together, so that several slots need no more calls than one.
  *
  * Invariants:
  *
  * 1. Each step can be retried from the start, even if it was half done and duplicates of its calls still arrive.
- * 2. A copied record never replaces a newer change. The target accepts only newer records, and remembers deletions for
+ * 2. A copied record never replaces a newer change. The target accepts only newer records, and retains tombstones for
  *    `TOMBSTONE_MS`.
- * 3. A migration may take any time. If the source has forgotten a deletion before it was copied, the digests differ and
- *    `prune` deletes the key on the target. Only if they differ for another reason does the copy restart from scratch.
+ * 3. A migration may take arbitrarily long. If a tombstone expires on the source before it is copied, the digests
+ *    differ and `prune` deletes the key on the target. The copy restarts from scratch only if they differ for another
+ *    reason.
  */
 
 import type { Clock } from "../../shared/kernel/time.ts";
@@ -42,20 +43,22 @@ import {
 } from "./redis/migration-scripts.ts";
 import type { DirectoryRows, Move } from "./rows.ts";
 
-/** How many records of a slot, and how many bytes of values, one call reads. */
+/** Maximum number of records per slot, and bytes of values, that one call reads. */
 const PAGE_RECORDS = 32;
 const PAGE_BYTES = 1024 * 1024;
 
-/** How many names of a slot one call compares. */
+/** Maximum number of key names per slot that one call compares. */
 const PAGE_NAMES = 256;
 
-/** How often both sides are compared while clients write. The switch compares them once more, when nobody writes. */
+/**
+ * How many times both sides are compared while clients write. The cutover compares them once more, with writes paused.
+ */
 const VERIFY_ROUNDS = 3;
 
 export interface Movers {
   readonly rows: DirectoryRows;
   readonly clock: Clock;
-  /** The current primary of a shard. */
+  /** Returns the current primary of a shard. */
   readonly storeOf: (shard: string) => ShardStore;
 }
 
@@ -66,7 +69,7 @@ export interface Lot {
   readonly slots: readonly number[];
 }
 
-/** The source has no mark that it owns a slot: its data is probably lost, and an operator must decide. */
+/** The source lacks the ownership mark for a slot. Its data is probably lost, and an operator must intervene. */
 export class SourceLost extends Error {
   override readonly name = "SourceLost";
   readonly shard: string;
@@ -87,8 +90,8 @@ export async function prepare(movers: Movers, { source, target, slots }: Lot): P
 }
 
 /**
- * Deletes the copy of the shard that does not own the slots, after a check that the owner still has its data. Otherwise
- * the other shard may hold the only copy.
+ * Deletes the copy on the shard that does not own the slots. First checks that the owner still has its data, because
+ * otherwise this may be the only copy.
  */
 export async function emptyCopy(
   movers: Movers,
@@ -111,7 +114,7 @@ export async function empty(
 ): Promise<void> {
   const store = storeOf(shard);
   const epoch = rows.nextEpoch();
-  // The shard may have the mark `own`: it was given the slots, the reply was lost, and the move was undone.
+  // The shard may have the mark `own` if it was given the slots, its reply was lost, and the move was then rolled back.
   const after = ["absent", "gone", "importing", "fenced", "own"] as const;
   const refused = await mark(store, slots, { epoch, state: "gone", after });
   let left = slots.filter((slot) => !refused.has(slot));
@@ -126,7 +129,7 @@ export async function empty(
 
 const NONE: ReadonlySet<number> = new Set();
 
-/** Copies everything that has changed since the last copy. Returns the slots that the target refuses. */
+/** Copies everything that has changed since the last copy. Returns the slots that the target rejects. */
 export async function copy(
   movers: Movers,
   { source, target, slots }: Lot,
@@ -152,7 +155,7 @@ export async function copy(
     });
     if (records.length > 0) {
       const { redis, keys } = storeOf(target);
-      // A rollback returns keys to the shard that had them, which may have been full when the migration began.
+      // A rollback returns keys to their original shard, which may already have been full when the migration started.
       const port = moves.every(({ isBack }) => isBack === 1) ? evenIfFull(redis) : redis;
       for (const slot of await importRecords({ redis: port, keys }, records)) refused.add(slot);
       rows.countCopied(records.length);
@@ -167,8 +170,8 @@ export async function copy(
 }
 
 /**
- * Entries of keys that expire whose records have changed without them, because a Worker of an earlier version wrote them.
- * The target gets no such entry, so the digests would differ for as long as the source has it.
+ * Finds stale entries in the expiry index: a Worker of an earlier version changed their records without updating the
+ * index. The target never receives such an entry, so the digests would differ for as long as the source has it.
  */
 function leftoversIn(changes: readonly Change[], found: readonly RawRecord[]): readonly Change[] {
   return changes.slice(0, found.length).filter(({ entry, sequence }, index) => {
@@ -176,13 +179,13 @@ function leftoversIn(changes: readonly Change[], found: readonly RawRecord[]): r
   });
 }
 
-/** @throws SourceLost */
+/** @throws SourceLost if the shard neither owns nor has fenced one of the slots */
 function requireOwner(shard: string, slots: readonly SlotChanges[]): void {
   const isOwner = slots.every(({ mark }) => mark?.state === "own" || mark?.state === "fenced");
   if (!isOwner) throw new SourceLost(shard);
 }
 
-/** Saves up to which sequence the slot is copied, and returns that sequence. */
+/** Saves and returns the sequence up to which the slot has been copied. */
 function advance(
   rows: DirectoryRows,
   { slot, changes, upTo }: SlotChanges,
@@ -196,8 +199,8 @@ function advance(
 }
 
 /**
- * Deletes the values on the target that are no longer in the indexes of the source. The source has either deleted them, or
- * changed them and then the next copy brings them back. Returns the slots in which something was deleted.
+ * Deletes values on the target that are no longer in the source's indexes. The source has either deleted them or
+ * changed them, in which case the next copy restores them. Returns the slots in which something was deleted.
  */
 export async function prune(
   { rows, storeOf }: Movers,
@@ -232,12 +235,12 @@ function nameOf({ member, entry = member, sequence }: Change): string {
   return `${sequence} ${entry}`;
 }
 
-/** Up to which sequence a page lists everything. */
+/** Returns the sequence up to which a page is complete. */
 function endOf(page: SlotChanges | undefined): number {
   return page === undefined || page.isAll ? Number.POSITIVE_INFINITY : page.upTo;
 }
 
-/** Compares both sides. If they differ only because clients keep writing, the switch compares them again. */
+/** Compares source and target. If they differ only because clients keep writing, the cutover compares them again. */
 export async function verify(movers: Movers, lot: Lot): Promise<void> {
   const { rows, storeOf } = movers;
   let unlike = lot.slots;
@@ -263,8 +266,8 @@ export async function unlikeOf(
   { source, target, slots }: Lot,
 ): Promise<readonly number[]> {
   if (slots.length === 0) return [];
-  // Of the keys that expire, those count that still exist. Both shards remember them for some time, so their clocks may
-  // differ.
+  // An expiring key counts only while it is live. Both shards retain it for a while after it expires, which tolerates
+  // clock skew between them.
   const fromMs = clock() + TOMBSTONE_MS;
   const [here, there] = await Promise.all([
     digestsOf(storeOf(source), slots, fromMs),

@@ -1,10 +1,10 @@
 /**
  * @module
- * Decides which shard owns which slots: when the directory starts for the first time, when a shard is added,
- * and when one is removed.
+ * Decides which shard owns which slots: when the directory starts for the first time, when a shard is added, and when
+ * one is removed.
  *
- * The marks on the shards outlive the directory. When the directory starts with an empty database, it takes the owners
- * from the marks. Only if no shard has any mark are the slots assigned from scratch.
+ * The marks on the shards outlive the directory. If the directory starts with an empty database, it restores the owners
+ * from the marks. The slots are assigned from scratch only if no shard has any mark.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
 import {
@@ -17,7 +17,7 @@ import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 
-/** So many configured shards get slots at the first start. The others get slots when an operator adds them. */
+/** Number of configured shards that get slots on the first start. Other shards get slots when an operator adds them. */
 const MEMBERS_AT_FIRST = 3;
 
 export function firstMembers(shards: readonly StoreShard[]): readonly string[] {
@@ -31,9 +31,9 @@ export interface SlotOwner {
 }
 
 /**
- * Finds the owner of every slot in the marks of all shards: the shard that owns it, otherwise the fenced shard that
- * owned it last. Returns null when data was lost, unless an operator has accepted that: some slots have no owner, but
- * there are marks.
+ * Derives each slot's owner from the marks of all shards: the shard that owns the slot, or else the fenced shard that
+ * owned it last. If there are marks but some slot has no owner, data was lost, and the result is null unless an
+ * operator has accepted the loss.
  */
 export function ownersByMarks(
   marks: ReadonlyMap<string, ReadonlyMap<number, Mark>>,

@@ -2,17 +2,17 @@
  * @module
  * Promotes a replica to the primary of its shard, at an operator's request.
  *
- * Replication is asynchronous: the last acknowledged writes of the old primary may not have reached any replica. So no
- * promotion happens automatically, and the reply says how much can be lost. A promotion that stops halfway can leave
- * the shard without a primary until the old one responds, or until another promotion succeeds.
+ * Replication is asynchronous: the last acknowledged writes of the old primary may not have reached any replica.
+ * Promotion is therefore never automatic, and the result reports how much may be lost. A promotion that stops halfway
+ * can leave the shard without a primary until the old one responds, or until another promotion succeeds.
  *
  * Invariants:
  *
  * 1. Once the new primary serves requests, the old one acknowledges no write. It is fenced; if it does not respond, the
  *    promotion waits until no Worker has a map that names it.
- * 2. If the old primary responds, nothing is lost: the replica must have received the fence, and so everything before
- *    it.
- * 3. A running migration continues afterwards. Slots that it left between two shards get an owner first.
+ * 2. If the old primary responds, nothing is lost: the replica must have received the fence, and therefore everything
+ *    before it.
+ * 3. A running migration continues afterwards. Slots that were in the middle of a cutover get an owner first.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
@@ -46,18 +46,21 @@ export type Promotion =
       /** The id of the promoted replica. */
       readonly replica: string;
       readonly lostAtMost: {
-        /** Null when the old primary does not answer, so that nobody can count them. */
+        /** Null if the old primary does not respond, in which case the lost writes cannot be counted. */
         readonly writes: number | null;
         /** Only writes that were acknowledged in the last `sinceMs` milliseconds can be lost. */
         readonly sinceMs: number;
-        /** Slots that had just moved to the shard and had not reached the replica. They are lost as a whole. */
+        /** Number of slots that had just moved to the shard but had not reached the replica. They are lost entirely. */
         readonly slots: number;
       };
     }
-  /** No replica answers, has the shard's data, takes writes, and has caught up with the old primary if that answers. */
+  /**
+   * No replica qualifies. A candidate must respond, have the shard's data, accept writes and, if the old primary
+   * responds, have caught up with it.
+   */
   | { readonly kind: "no_candidate" };
 
-/** How long a replica may take to catch up with an old primary that answers. */
+/** How long a replica may take to catch up with a responsive old primary. */
 const CATCH_UP_MS_MAX = 2_000;
 const LOOK_EVERY_MS = 20;
 
@@ -80,7 +83,7 @@ export async function promote(
   if (found === null) return await goOnAsBefore(promoters, row);
   const fence = await fenceOldPrimary(promoters, row);
   const candidate = await (fence === null ? look() : caughtUp(promoters, row.id, found, fence));
-  // A new incarnation tells sessions that the new primary may lack something that they have seen.
+  // A new incarnation signals to sessions that the new primary may lack data that they have seen.
   const incarnation = fence === null ? rows.nextEpoch() : row.incarnation;
   const promoted = { ...row, incarnation };
   const slots = candidate === null ? null : await takesOver(promoters, promoted, candidate);
@@ -90,7 +93,7 @@ export async function promote(
   return { kind: "promoted", replica: candidate.id, lostAtMost: { ...lostAtMost, slots } };
 }
 
-/** Lets the old primary serve requests again, also after an earlier promotion that stopped halfway. */
+/** Lets the old primary serve requests again. This also recovers from an earlier promotion that stopped halfway. */
 async function goOnAsBefore(promoters: Promoters, row: ShardRow): Promise<Promotion> {
   const { rows, storeOf } = promoters;
   const epoch = rows.nextEpoch();
@@ -100,8 +103,7 @@ async function goOnAsBefore(promoters: Promoters, row: ShardRow): Promise<Promot
   if (refused === null && row.isDown === 1) return { kind: "no_candidate" };
   const served = refused === null ? [] : owned.filter((slot) => !refused.has(slot));
   rows.publish(() => {
-    // Nobody may write to the old primary before it answers: a replica may have stopped following it and would show old
-    // data.
+    // Block writes until the old primary responds: a replica may have stopped following it, and would serve stale data.
     rows.saveShard({ ...row, isDown: refused === null ? 1 : 0 });
     // A replica that stopped following the primary never gets this epoch, so reads do not use it.
     for (const slot of served) rows.saveOwner(slot, row.id, epoch);
@@ -109,7 +111,7 @@ async function goOnAsBefore(promoters: Promoters, row: ShardRow): Promise<Promot
   return { kind: "no_candidate" };
 }
 
-/** Gives shards without a primary their old one back, if it answers. */
+/** Restores the old primary of each shard that has no primary, if it responds. */
 export async function resumeOldPrimaries(promoters: Promoters): Promise<void> {
   for (const row of promoters.rows.shards()) {
     if (row.isDown === 1) await goOnAsBefore(promoters, row);
@@ -131,8 +133,8 @@ async function mostAdvanced(
 }
 
 /**
- * Returns the epoch of the fence. Returns null when the old primary did not answer, after no Worker writes to it any
- * more, or when it has lost all its data and so refuses every write.
+ * Fences the old primary, and returns the epoch of the fence. If the primary does not respond, waits until no Worker
+ * can write to it and returns null. Also returns null if it has lost all its data, and therefore rejects every write.
  */
 async function fenceOldPrimary(promoters: Promoters, row: ShardRow): Promise<number | null> {
   const { rows, sleep, storeOf } = promoters;
@@ -168,7 +170,10 @@ async function caughtUp(
   }
 }
 
-/** Makes the candidate the primary. Returns how many slots it had not received, or null when it takes no writes. */
+/**
+ * Makes the candidate the primary. Returns the number of slots that it had not received, or null if it does not accept
+ * writes.
+ */
 async function takesOver(
   promoters: Promoters,
   row: ShardRow,
@@ -176,7 +181,7 @@ async function takesOver(
 ): Promise<number | null> {
   const { rows, storeAt, addressOf } = promoters;
   const store = storeAt(database, row.id);
-  // A database without this command, such as Upstash's, either takes writes already or never will.
+  // A database without this command, such as Upstash, either accepts writes already or never will.
   await answered(store.redis.command(["REPLICAOF", "NO", "ONE"]));
   if ((await answered(markAs(store, [], { epoch: 0, state: "gone" }))) === null) return null;
   await settleMoves(promoters, row.id, state);
@@ -215,7 +220,9 @@ async function settleMoves(
   }
 }
 
-/** The slots of a shard, and those of all others, according to the map. Leaves out slots between two shards. */
+/**
+ * Returns the slots that the map assigns to this shard and to all others, excluding slots in the middle of a cutover.
+ */
 function settledSlots({ rows }: Promoters, shard: string) {
   const between = new Set(rows.moves().flatMap((move) => (isBetween(move) ? [move.slot] : [])));
   const settled = rows.owners().filter(({ slot }) => !between.has(slot));
@@ -240,7 +247,7 @@ function ownedBy({ rows }: Promoters, shard: string): readonly number[] {
   return rows.owners().flatMap((owner) => (owner.shard === shard ? [owner.slot] : []));
 }
 
-/** Null when the database did not answer or refused the call. */
+/** Returns the result of a call, or null if the database did not respond or rejected the call. */
 async function answered<Reply>(call: Promise<Reply>): Promise<Reply | null> {
   try {
     return await call;

@@ -10,10 +10,10 @@ import type { Sql } from "../sql.ts";
  * The progress of a slot on its way from `source` to `target`.
  *
  * - `planned`: the target may still have old records.
- * - `copying`: the target takes in records.
+ * - `copying`: the target is importing records.
  * - `copied`: the target has received all records once.
  * - `verified`: both had the same records, except for writes that arrived in the meantime.
- * - `switching`: the source may already refuse writes; the target does not own the slot yet.
+ * - `switching`: the source may already reject writes; the target does not own the slot yet.
  * - `handing_over`: the target may already own the slot.
  * - `switched`: the map names the target; the source still has its copy.
  */
@@ -26,7 +26,7 @@ export type MoveStep =
   | "handing_over"
   | "switched";
 
-/** Whether both shards may refuse the slot. */
+/** Whether the slot is in the middle of its cutover, during which both shards may reject it. */
 export function isBetween({ step }: Pick<Move, "step">): boolean {
   return step === "switching" || step === "handing_over";
 }
@@ -36,7 +36,7 @@ export interface Move {
   readonly source: string;
   readonly target: string;
   readonly step: MoveStep;
-  /** The slot moves back, because a migration is undone after the slot was switched. */
+  /** The slot is moving back, because the migration was rolled back after the slot had been switched. */
   readonly isBack: 0 | 1;
   /** The epoch of the mark `importing` on the target. */
   readonly importEpoch: number;
@@ -66,7 +66,7 @@ export interface Migration {
   readonly copiedKeys: number;
   /** When a slot was last switched, by this migration or an earlier one. */
   readonly switchedAtMs: number;
-  /** The longest time that a slot took no writes. */
+  /** The longest time for which a slot rejected writes. */
   readonly longestPauseMs: number;
 }
 
@@ -76,7 +76,7 @@ export interface ShardRow {
   readonly incarnation: number;
   /** The URL of the replica that was promoted to primary; empty while the configured primary is in use. */
   readonly promoted: string;
-  /** The shard has no primary: the old one was given up, and there is no new one yet. */
+  /** The shard has no primary: the old primary was abandoned, and no replica has been promoted yet. */
   readonly isDown: 0 | 1;
 }
 
@@ -118,15 +118,15 @@ const PLANNED = {
   restarts: 0,
 } as const;
 
-/** How many migrations are remembered. */
+/** Number of migrations that are retained. */
 const MIGRATIONS_KEPT = 100;
 
-/** Stands for the id of the newest migration. */
+/** Alias for the ID of the newest migration. */
 const LATEST = "latest";
 
 const OF_THE_LATEST = "WHERE rowid = (SELECT MAX(rowid) FROM migrations)";
 
-/** False once the sources are being emptied or the migration is already being undone. */
+/** False once the sources are being emptied or the migration is already being rolled back. */
 export function canBeUndone(phase: MigrationPhase): boolean {
   return ["dual", "copying", "verifying", "switching"].includes(phase);
 }
@@ -144,26 +144,26 @@ export class DirectoryRows {
     sql.exec(SCHEMA);
   }
 
-  /** A new epoch, higher than that of any mark. */
+  /** Allocates an epoch that is higher than that of any mark. */
   nextEpoch(): number {
     this.#sql.exec("UPDATE epochs SET last = last + 1");
     return this.#read<{ last: number }>("SELECT last FROM epochs")[0]?.last ?? 0;
   }
 
-  /** Null before the first `publish`. */
+  /** Returns the shard map, or null before the first `publish`. */
   map(): ShardMap | null {
     this.#map ??= this.#readMap();
     return this.#map;
   }
 
-  /** Makes the changes of `change` visible to Workers as one new map. */
+  /** Runs `change`, and publishes its effects to Workers as one new map. */
   publish(change: () => void): void {
     change();
     this.#sql.exec("UPDATE epochs SET last = last + 1, map = last + 1");
     this.#map = null;
   }
 
-  /** Whether the owners were decided. The shards may not have been told yet. */
+  /** Whether the owners have been decided. The shards may not have been notified yet. */
   isBegun(): boolean {
     return this.#read("SELECT last FROM epochs").length > 0;
   }
@@ -177,13 +177,13 @@ export class DirectoryRows {
     return this.#read<ShardRow>("SELECT * FROM shards ORDER BY position");
   }
 
-  /** Call it inside `publish` once there is a map. */
+  /** Once a map exists, this must be called inside `publish`. */
   saveShard({ id, position, incarnation, promoted, isDown }: ShardRow): void {
     const values = [id, position, incarnation, promoted, isDown] as const;
     this.#sql.exec("INSERT OR REPLACE INTO shards VALUES (?, ?, ?, ?, ?)", ...values);
   }
 
-  /** Call it inside `publish` once there is a map. */
+  /** Once a map exists, this must be called inside `publish`. */
   saveOwner(slot: number, shard: string, since: number): void {
     this.#sql.exec("INSERT OR REPLACE INTO slots VALUES (?, ?, ?)", slot, shard, since);
   }
@@ -192,13 +192,13 @@ export class DirectoryRows {
     return this.#read<OwnerRow>("SELECT * FROM slots ORDER BY slot");
   }
 
-  /** The migration that is not finished yet; there is at most one. */
+  /** Returns the unfinished migration. There is at most one. */
   runningMigration(): Migration | null {
     const latest = this.migration(LATEST);
     return latest === null || FINISHED.has(latest.phase) ? null : latest;
   }
 
-  /** @param id or `LATEST` */
+  /** @param id a migration's ID, or `LATEST` */
   migration(id: string): Migration | null {
     const [found] =
       id === LATEST
@@ -221,12 +221,12 @@ export class DirectoryRows {
     for (const move of moves) this.saveMove({ ...move, ...PLANNED });
   }
 
-  /** Does nothing when the migration has left the phase `from`. */
+  /** Changes the phase, unless the migration is no longer in the phase `from`. */
   setPhase(id: string, from: MigrationPhase, to: MigrationPhase): void {
     this.#sql.exec("UPDATE migrations SET phase = ? WHERE id = ? AND phase = ?", to, id, from);
   }
 
-  /** What an operator must know about a migration even after it has ended, oldest first. */
+  /** Returns a migration's notices for operators, oldest first. They are retained after the migration has ended. */
   notices(id: string): readonly string[] {
     const query = "SELECT text FROM notices WHERE migration = ? ORDER BY rowid";
     return this.#read<{ text: string }>(query, id).map(({ text }) => text);

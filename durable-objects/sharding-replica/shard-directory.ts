@@ -1,19 +1,21 @@
 /**
  * @module
  * The ShardDirectory object, one for each deployment. The class is a shell around `directory.ts`. Its alarm runs the
- * migrations. Their progress is in rows, so the object may be stopped and started at any time.
+ * migrations. Their progress is stored in rows, so the object may be stopped and started at any time.
  *
- * Workers only fetch the shard map from it; reads and writes of keys never pass through it. Ownership is decided by the marks
- * on the shards (`slot-marks.ts`), not by the map. So at most one shard accepts writes of a slot, whatever crashes and however
- * late a call arrives. `test/moving-slots.redis.test.ts` checks this with random crashes and late calls.
+ * Workers only fetch the shard map from it; reads and writes of keys never pass through it. Ownership is decided by the
+ * marks on the shards (`slot-marks.ts`), not by the map. As a result, at most one shard accepts writes to a slot,
+ * whatever crashes and however late a call arrives. `test/moving-slots.redis.test.ts` checks this with random crashes
+ * and late calls.
  *
  * - After a crash, the next request for the map restarts the migration, which repeats its last step.
  * - A shard that does not respond is retried after a second, and then with backoff up to once a minute.
- * - If the copies still differ after pruning, the source accepts writes again and the copy restarts. After five restarts the
- *   migration is rolled back, and its status says why.
- * - If the target loses its data, `acceptLoss` returns the slots to the source, provided that it still has its copy. If the
- *   target never responds again, `rollBack` works without it.
- * - If this object loses its storage, the marks replace it (`ownership.ts`). `REDIS_SHARDS` must then name promoted primaries.
+ * - If the copies still differ after pruning, the source accepts writes again and the copy restarts. After five
+ *   restarts the migration is rolled back, and its status says why.
+ * - If the target loses its data, `acceptLoss` returns the slots to the source, provided that it still has its copy. If
+ *   the target never responds again, `rollBack` works without it.
+ * - If this object loses its storage, it is rebuilt from the marks (`ownership.ts`). `REDIS_SHARDS` must then name
+ *   promoted primaries.
  */
 import { DurableObject } from "cloudflare:workers";
 import { redisDatabases, storeShards } from "../../shared/config/databases.ts";
@@ -37,13 +39,13 @@ import {
 } from "./directory.ts";
 import { SourceLost } from "./move-slots.ts";
 
-/** The deadline of one call to a shard, repeats included. */
+/** Deadline of one call to a shard, including retries. */
 const CALL_MS = 5_000;
-/** When the next alarm runs if one never ends. */
+/** Delay until the next alarm if an alarm handler never finishes. */
 const WATCHDOG_MS = 60_000;
-/** The longest pause while a shard does not answer. */
+/** Maximum backoff while a shard does not respond. */
 const RETRY_MS_MAX = 60_000;
-/** Key in the storage: since when the work has not gone on. */
+/** Storage key for the time since when the work has been blocked. */
 const BLOCKED_SINCE = "blockedSinceMs";
 
 const clock = () => Date.now();
@@ -68,7 +70,8 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
       sleep,
       newId: () => crypto.randomUUID(),
     });
-    // The object may have crashed while slots were between two shards. They should not wait for the watchdog's alarm.
+    // The object may have crashed in the middle of a cutover. Those slots should not have to wait for the watchdog
+    // alarm.
     if (this.#directory.hasWork()) {
       void ctx.blockConcurrencyWhile(() => ctx.storage.setAlarm(clock()));
     }
@@ -99,9 +102,10 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
     return reply;
   }
 
-  /** Takes `MAP_TTL_MS` and a few seconds when the old primary does not respond. */
+  /** Takes `MAP_TTL_MS` plus a few seconds if the old primary does not respond. */
   async failOver(shard: string): Promise<FailoverReply> {
-    // The call may end with its caller and leave the shard without a primary. Then this alarm continues.
+    // If the caller disconnects, this call may be cancelled and leave the shard without a primary. The alarm then takes
+    // over.
     await this.ctx.storage.setAlarm(clock() + WATCHDOG_MS);
     const reply = await this.#directory.failOver(shard);
     if (this.#directory.hasWork()) await this.#goOn();
@@ -125,13 +129,13 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
     else await storage.deleteAlarm();
   }
 
-  /** An operator has changed something: shards that did not respond are retried immediately. */
+  /** Resumes work after an operator's change. Shards that did not respond are retried immediately. */
   async #goOn(): Promise<void> {
     await this.ctx.storage.delete(BLOCKED_SINCE);
     await this.ctx.storage.setAlarm(clock());
   }
 
-  /** While something is unresponsive, backs off by a quarter of the outage so far. */
+  /** Returns the delay until the next alarm. During an outage, it is a quarter of the outage's duration so far. */
   async #pauseMs(waitMs: number | null): Promise<number> {
     const { storage } = this.ctx;
     const sinceMs = await storage.get<number>(BLOCKED_SINCE);
@@ -154,7 +158,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
   }
 }
 
-/** Repeats calls that fail: every call of the directory to a shard is safe to repeat. */
+/** Creates Redis clients that retry failed calls. Every call from the directory to a shard is safe to retry. */
 function patientRedis({ redisNamed }: ObjectStores): (name: string) => RedisPort {
   return (name) => {
     const patiently = <Reply>(call: (redis: RedisPort, timeoutMs: number) => Promise<Reply>) => {

@@ -6,7 +6,7 @@ import { coordinatorRingRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of coordinator-ring, for your own Hono app. They need the object `RingCoordinator`.
+ * The routes of coordinator-ring, for your own Hono app. They require the Durable Object `RingCoordinator`.
  *
  * @example
  * app.route("/coordinator-ring", coordinatorRing());

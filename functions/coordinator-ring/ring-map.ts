@@ -1,8 +1,8 @@
 /**
  * @module
- * The isolate's cached map: which nodes serve which partition. A stale map does no harm, because the nodes reject
- * requests with an old epoch; then the request fetches a new map from the coordinator. Otherwise the map is refreshed
- * in the background and no request waits for it.
+ * The isolate's cached map of which nodes serve which partition. A stale map is harmless: the nodes reject a request
+ * with an old epoch, and the request then fetches a new map from the coordinator. Otherwise the map is refreshed in the
+ * background, so requests do not wait for it.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
@@ -23,12 +23,12 @@ export interface MapText {
   readonly down: readonly string[];
 }
 
-/** How the map reaches the coordinator. */
+/** The cache's connection to the coordinator. */
 export interface MapSource {
   map(): Promise<MapText>;
-  /** Returns at once. `take` is called when the coordinator answers. */
+  /** Fetches the map in the background, and passes it to `onMap`. */
   mapLater(take: (map: MapText) => void): void;
-  /** Returns at once. `lost` is called if the coordinator does not take the report. */
+  /** Sends a report in the background. Calls `onFailure` if the coordinator does not receive it. */
   report(report: Report, lost: () => void): void;
 }
 
@@ -36,42 +36,42 @@ export interface Report {
   readonly partition: number;
   readonly node: string;
   readonly news: RingNews;
-  /** The record is of a key that will not exist after this time. Missing if it does not exist. */
+  /** For `deleted`: the time until the key expires. Omitted if the key is already gone or expires soon. */
   readonly inMs?: number;
 }
 
 const MAP_TTL_MS = 5_000;
-/** A request waits for a new map when the cached one is older: the leaders may have changed. */
+/** If the cached map is older than this, a request waits for a new map, because the leaders may have changed. */
 const MAP_TTL_MS_MAX = 30_000;
-/** Between two renewals in the background. */
+/** Minimum interval between background refreshes. */
 const RENEW_MS = 500;
-/** Between two renewals for which a request waits, after a node failed. */
+/** Minimum interval between blocking refreshes after a node has failed. */
 const REFRESH_MS = 50;
-/** Between two reports of the same failure. */
+/** Minimum interval between reports of the same failure. */
 const REPORT_MS = 200;
-/** Between two reports that a node answers again: the map learns of it later. */
+/** Minimum interval between reports that a node responds again. The map takes a while to reflect its return. */
 const RETURNED_MS = 5_000;
 const REPORTS_MAX = 1_000;
-/** A node that did not answer is avoided for this long, even if the coordinator says that it works. */
+/** A node that did not respond is avoided for this long, even if the coordinator considers it alive. */
 const DOUBT_MS = 1_000;
 
-/** The map of an isolate, kept between requests. */
+/** An isolate's cached map, shared by its requests. */
 export class KnownRing {
   #texts: readonly string[] = [];
   #configurations: (Configuration | undefined)[] = [];
   #down: ReadonlySet<string> = new Set();
   #askedAtMs = Number.NEGATIVE_INFINITY;
   #isDoubted = false;
-  /** The coordinator did not answer last time. */
+  /** The last call to the coordinator failed. */
   #isAlone = false;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   readonly #reports = new Map<string, number>();
-  /** Reports that are sent when the coordinator answers next. */
+  /** Reports to send when the coordinator next responds. */
   readonly #later = new Map<string, Report>();
-  /** When each node failed to answer last. */
+  /** When each node last failed to respond. */
   readonly #silentAtMs = new Map<string, number>();
 
-  /** The map for one request. */
+  /** Returns a view of the map for one request. */
   mapFor(source: MapSource, clock: Clock): RingMap {
     return {
       configurationOf: async (partition, beyond) => {
@@ -101,7 +101,8 @@ export class KnownRing {
         const report = { partition, node, news: failure };
         if (!isKnown) this.#report(source, clock(), report);
         else if (failure === "behind") this.#postpone(report);
-        // It still leads, because too few others worked. One of them may have returned.
+        // The node is down but still leads, because too few others were available for an election. One of them may have
+        // returned.
         else if (!isFollower) this.#report(source, clock(), report, RETURNED_MS);
       },
       reportAnswer: (partition, node) => {
@@ -143,7 +144,7 @@ export class KnownRing {
       this.#sendPostponed(source);
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
-      // The request needs a map before it sends anything to a node.
+      // Without a map, the request has sent nothing to any node, so it cannot have been applied.
       if (this.#texts.length === 0) throw error.withOutcome("not_applied");
       this.#isAlone = true;
     }
@@ -188,7 +189,7 @@ export class KnownRing {
     const reports = [...this.#later.values()];
     this.#later.clear();
     for (const report of reports) {
-      // A node that is down gets all data when it returns.
+      // A node that is down is fully synchronized when it returns, so it needs no report.
       if (!this.#down.has(report.node)) source.report(report, () => this.#postpone(report));
     }
   }
@@ -198,7 +199,10 @@ function nameOf({ partition, node, news, inMs = 0 }: Report): string {
   return news === "returned" ? `${news} ${node}` : `${news} ${node} ${partition} ${inMs}`;
 }
 
-/** At most `ms`, and more than half of it. One report counts for all values that live about as long. */
+/**
+ * Rounds `ms` down to `DELETED_REPORT_MS` times a power of two, so that one report covers all values with a similar
+ * TTL.
+ */
 function roughly(ms: number): number {
   return DELETED_REPORT_MS * 2 ** Math.floor(Math.log2(ms / DELETED_REPORT_MS));
 }

@@ -1,14 +1,15 @@
 /**
  * @module
- * The timer after which a call queries a further voter. Timers that are set in one tick fire together, at the latest of their
- * times. So parallel calls that share a request to a slow voter also share the request to the next one.
+ * The hedging timer, after which a call queries an additional voter. Timers that are set in the same tick fire
+ * together, at the latest of their times. Parallel calls that share a request to a slow voter therefore also share the
+ * request to the next voter.
  */
 import { collectInTick } from "../../shared/kernel/batching/tick.ts";
 import { type After, after } from "../../shared/kernel/time.ts";
 
 interface Hedge {
   readonly ms: number;
-  /** Null once it is cancelled. */
+  /** Null once the timer is cancelled. */
   work: (() => void) | null;
   onCancel: () => void;
 }

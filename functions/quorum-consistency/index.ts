@@ -6,7 +6,7 @@ import { quorumConsistencyRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of quorum-consistency, for your own Hono app. They need the object `QuorumKeeper`.
+ * The routes of quorum-consistency, for your own Hono app. They require the Durable Object `QuorumKeeper`.
  *
  * @example
  * app.route("/quorum-consistency", quorumConsistency());

@@ -10,10 +10,10 @@ import { stripTenant, tenantKey } from "../../shared/redis/keys.ts";
 export interface ListKeys {
   readonly tenant: string;
   readonly prefix: string;
-  /** The last key of the page before; null for the first page. */
+  /** The last key of the previous page, or null for the first page. */
   readonly after: string | null;
   readonly limit: number;
-  /** The page ends when its values together have so many bytes. 0: it has no values. */
+  /** The page ends when its values total this many bytes. With 0, values are omitted. */
   readonly valueBytes: number;
 }
 
@@ -23,7 +23,11 @@ export interface KeysPage {
   readonly next: string | null;
 }
 
-/** @throws NoAgreement also when the nodes do not agree on the first key, as it would be missing */
+/**
+ * Lists one page of keys.
+ * @throws NoAgreement if there is no quorum, or if the nodes do not agree on the first key, which would otherwise be
+ * skipped
+ */
 export async function listKeys(
   quorum: Quorum,
   { tenant, prefix, after, limit, valueBytes }: ListKeys,
@@ -37,7 +41,7 @@ export async function listKeys(
   return { ...page, next: page.next === null ? null : stripTenant(page.next) };
 }
 
-/** The keys up to the first one whose value is missing. */
+/** Reads the listed keys, and ends the page before the first key whose value could not be read. */
 async function pageOf(
   quorum: Quorum,
   { names, next }: NamesPage,
@@ -50,7 +54,7 @@ async function pageOf(
   const [first] = names;
   if (end === 0 && first !== undefined) {
     if (!values.has(first)) throw failure;
-    // The nodes differed on it, so it was read after the others, and these were too much already.
+    // The nodes disagreed on the first key, so it was read last, after the other values had used up the byte limit.
     return await pageOf(quorum, { names: [first], next: first }, valueBytes);
   }
   const items = (end < 0 ? names : names.slice(0, end)).flatMap((name) => {

@@ -1,6 +1,6 @@
 /**
  * @module
- * What operators see of the nodes.
+ * Reports the nodes' state to operators.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { present } from "../../shared/protocols/quorum-consistency/read.ts";
@@ -16,7 +16,7 @@ async function answered<Answer>(work: Promise<Answer>): Promise<Answer | null> {
   }
 }
 
-/** Which version of a record each node holds. */
+/** Reads which version of a record each node holds. */
 export async function replicasOf({ voters }: KeepingQuorum, name: string) {
   const answers = await Promise.all(voters.map((voter) => answered(voter.read(name))));
   const newest = answers.reduce(
@@ -33,7 +33,10 @@ export async function replicasOf({ voters }: KeepingQuorum, name: string) {
   });
 }
 
-/** What each node has missed, by the hints on the other two. Hints on a node that does not answer are not counted. */
+/**
+ * Counts the writes that each node has missed, from the hints on the other two nodes. Hints on an unresponsive node are
+ * not counted.
+ */
 export async function hintsOf({ voters }: KeepingQuorum) {
   return await Promise.all(
     voters.map(async ({ id: node }) => {

@@ -1,25 +1,26 @@
 /**
  * @module
- * Remembers what a client has written and read, so that no later read shows it older data (Terry et al.,
- * "Session Guarantees for Weakly Consistent Replicated Data", 1994; Cloudflare D1's sessions travel with the client in
- * the same way).
+ * Remembers what a client has written and read, so that no later read shows it older data (Terry et al., "Session
+ * Guarantees for Weakly Consistent Replicated Data", 1994; Cloudflare D1's sessions travel with the client in the same
+ * way).
  *
  * Each write raises the sequence of its stripe, and a replica receives the changes of its primary in order. A replica
- * whose stripe has reached a sequence therefore has everything up to it. So one number for each stripe is enough.
+ * whose stripe has reached a sequence therefore has everything up to it. One number per stripe is enough to track this.
  *
  * Invariants:
  *
- * 1. Nothing that was seen is forgotten. What does not fit into `SESSION_CHARACTERS_MAX` becomes "read from the primary
- *    only". If there are too many primaries even for that, the next read reports that data may be lost.
+ * 1. Nothing that the session has seen is forgotten. Anything that does not fit into `SESSION_CHARACTERS_MAX` becomes
+ *    "read from the primary only". If there are too many primaries even for that, the next read reports that data may
+ *    be lost.
  * 2. A request with a session uses a shard map at least as new as the one that served the session last.
- * 3. What has expired for a session stays expired, also on a database whose clock is a little behind.
+ * 3. A key that has expired for a session stays expired, even on a database whose clock is slightly behind.
  *
- * The text form is base64url of these parts. Numbers have seven bits in each byte, the low ones first.
+ * The token is the base64url encoding of these fields. Numbers are varints, with the low seven bits first.
  *
- *     format byte | epoch of the map | highest sequence | for each primary:
- *       incarnation | count of stripes, or PRIMARY_ONLY | for each stripe: stripe byte | highest sequence - its sequence
+ *     format byte | epoch of the map | highest sequence | for each primary: incarnation | count of stripes, or
+ *     PRIMARY_ONLY | for each stripe: stripe byte | highest sequence - its sequence
  *
- * A sequence contains a time. A highest sequence that belongs to no stripe is the time of the latest expiry.
+ * A sequence encodes a timestamp. If the highest sequence belongs to no stripe, it encodes the latest expiry seen.
  */
 import { fromBase64Url, toBase64Url } from "../../shared/kernel/encoding/base64.ts";
 import {
@@ -33,11 +34,11 @@ export const SESSION_CHARACTERS_MAX = 2_048;
 
 const FORMAT = 1;
 const PRIMARY_ONLY = 255;
-/** Incarnations are counted from 1, so a read takes this one for a primary that no longer exists. */
+/** Incarnations start at 1, so a read treats this value as a primary that no longer exists. */
 const NO_PRIMARY = 0;
-/** Enough for every number here: none exceeds 2^53. */
+/** Maximum length of a varint. No number in a token exceeds 2^53. */
 const NUMBER_BYTES_MAX = 8;
-/** A stripe and its sequence, as base64url. */
+/** Maximum length of a stripe and its sequence in base64url. */
 const STRIPE_CHARACTERS_MAX = ((1 + NUMBER_BYTES_MAX) * 4) / 3;
 
 type Seen = Map<number, number> | "primary_only";
@@ -45,7 +46,7 @@ type Seen = Map<number, number> | "primary_only";
 export class Session {
   #epoch: number;
   readonly #seen: Map<number, Seen>;
-  /** The latest time that has come for this session, because something has expired then. */
+  /** The latest expiry time that this session has seen pass. */
   #reachedMs: number;
 
   constructor(epoch = 0, seen = new Map<number, Seen>(), reachedMs = 0) {
@@ -54,12 +55,14 @@ export class Session {
     this.#reachedMs = reachedMs;
   }
 
-  /** The epoch of the newest map that this session was served by. */
+  /** The epoch of the newest map that has served this session. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** The sequence that a replica's stripe must have reached. Infinite when only the primary may answer. */
+  /**
+   * Returns the sequence that a replica's stripe must have reached, or infinity if only the primary may serve the read.
+   */
   needs(incarnation: number, stripe: number): number {
     const seen = this.#seen.get(incarnation);
     if (seen === "primary_only") return Number.POSITIVE_INFINITY;
@@ -76,7 +79,7 @@ export class Session {
     if (seen !== "primary_only") seen.set(stripe, Math.max(seen.get(stripe) ?? 0, sequence));
   }
 
-  /** Whether the time `atMs` has come: by the clock of the database that answers, or because it had come before. */
+  /** Whether `atMs` has passed, either by the serving database's clock or by an earlier observation of this session. */
   isOver({ atMs, nowMs }: { readonly atMs: number; readonly nowMs: number }): boolean {
     const reachedMs = this.#reachedMs <= nowMs + CLOCKS_DIFFER_MS_MAX ? this.#reachedMs : 0;
     const isOver = atMs <= Math.max(nowMs, reachedMs);
@@ -91,13 +94,16 @@ export class Session {
     return lost.length > 0;
   }
 
-  /** What was seen of the stripe is lost. The client is told once; later reads do not ask for it. */
+  /**
+   * Forgets a stripe whose data was lost, so that the loss is reported once and later reads no longer require that
+   * data.
+   */
   forget(incarnation: number, stripe: number): void {
     const seen = this.#seen.get(incarnation);
     if (seen !== "primary_only") seen?.delete(stripe);
   }
 
-  /** The session belongs to another deployment, or to one whose directory was reset. */
+  /** Resets a session that belongs to another deployment, or to a deployment whose directory was reset. */
   forgetAll(): void {
     this.#epoch = 0;
     this.#seen.clear();
@@ -111,7 +117,7 @@ export class Session {
     }
   }
 
-  /** Shortens the text by about so many characters: the primaries with the most stripes become "primary only" first. */
+  /** Shortens the token by about `characters`. The primaries with the most stripes become "primary only" first. */
   #shorten(characters: number): void {
     const exact = [...this.#seen].filter(([, seen]) => stripesOf(seen) > 0);
     if (exact.length === 0) {
@@ -147,7 +153,7 @@ export class Session {
   }
 }
 
-/** Null when the text is not a session. */
+/** Parses a consistency token. Returns null if it is invalid. */
 export function parseSession(text: string): Session | null {
   const bytes = text.length > SESSION_CHARACTERS_MAX ? null : fromBase64Url(text);
   if (bytes === null) return null;
@@ -172,7 +178,7 @@ export function parseSession(text: string): Session | null {
   return new Session(epoch, seen, highest > highestOf(seen) ? timeOfSequence(highest) : 0);
 }
 
-/** Whether it is over by the clock of every database. */
+/** Whether `atMs` has passed on every database's clock, allowing for clock skew. */
 function isLongOver(atMs: number, nowMs: number): boolean {
   return atMs + CLOCKS_DIFFER_MS_MAX <= nowMs;
 }
@@ -190,7 +196,10 @@ function stripesOf(seen: Seen): number {
   return seen === "primary_only" ? 0 : seen.size;
 }
 
-/** Each request writes and reads hundreds of these. `&` is exact up to 2^53, and much faster than `%` beyond 2^31. */
+/**
+ * Appends a varint. Each request encodes and decodes hundreds of them. `&` is exact up to 2^53, and much faster than
+ * `%` beyond 2^31.
+ */
 function pushNumber(bytes: number[], value: number): void {
   let rest = value;
   for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest & 127) + 128);

@@ -21,35 +21,41 @@ export interface ShardingAccess {
   readonly attempts: Attempts;
   /** Returns a database by its name in `redisDatabases`. */
   readonly redisNamed: (name: string) => RedisPort;
-  /** Asks the shard directory for the current map. */
+  /** Fetches the current map from the shard directory. */
   readonly fetchMap: () => Promise<ShardMap>;
-  /** The isolate's cached map, as the only entry `MAP`. */
+  /** The isolate's cached map, stored as the single entry `MAP`. */
   readonly maps: BoundedCache<KnownMap>;
-  /** How fast each database answered this isolate; see `replica-choice.ts`. */
+  /** Each database's recent latency, as measured by this isolate (`replica-choice.ts`). */
   readonly loads: BoundedCache<number>;
-  /** Runs work after the caller was answered, with a deadline of its own. Without it, calls wait for each new map. */
+  /**
+   * Runs work after the response has been sent, with its own deadline. If this method is absent, every map refresh
+   * blocks a call.
+   */
   afterReply?(work: (access: ShardingAccess) => Promise<unknown>): void;
 }
 
 export interface KnownMap {
   readonly map: ShardMap;
   readonly askedAtMs: number;
-  /** A request asks for the next map after its reply. */
+  /** A request has already scheduled a background refresh. */
   readonly isBeingRenewed?: boolean;
 }
 
-/** How long reads use an old map while the directory does not answer. The marks on the shards keep them correct. */
+/**
+ * How long reads may use an old map while the directory is unavailable. The marks on the shards keep such reads
+ * correct.
+ */
 const OLD_MAP_MS_MAX = 60_000;
 
 export const KNOWN_MAP = { entriesMax: 1, ttlMs: OLD_MAP_MS_MAX } as const;
 export const KNOWN_LOADS = { entriesMax: 1_000, ttlMs: 60_000 } as const;
 
-/** A map of this age is renewed after a reply, so that an isolate in use never waits for the directory. */
+/** A map of this age is refreshed in the background, so that a busy isolate never waits for the directory. */
 const RENEWED_AFTER_MS = 0.8 * MAP_TTL_MS;
 
 const MAP = "map";
 
-/** The cached map, or a new one when it is older than `MAP_TTL_MS`. A promotion relies on that bound. */
+/** Returns the cached map, or fetches a new map if it is older than `MAP_TTL_MS`. Promotions rely on that bound. */
 export async function currentMap(access: ShardingAccess): Promise<ShardMap> {
   const nowMs = access.attempts.clock();
   const known = access.maps.get(MAP, nowMs);
@@ -58,7 +64,10 @@ export async function currentMap(access: ShardingAccess): Promise<ShardMap> {
   return known.map;
 }
 
-/** The cached map if `currentMap` would wait for a new one, which is usually the same. Otherwise null. */
+/**
+ * Returns the cached map if it has expired, and null otherwise. The new map that `currentMap` waits for is usually
+ * identical.
+ */
 export function expiredMap({ maps, attempts }: ShardingAccess): ShardMap | null {
   const nowMs = attempts.clock();
   const known = maps.get(MAP, nowMs);
@@ -68,11 +77,11 @@ export function expiredMap({ maps, attempts }: ShardingAccess): ShardMap | null 
 function renew(access: ShardingAccess, known: KnownMap): void {
   if (access.afterReply === undefined) return;
   access.maps.set(MAP, { ...known, isBeingRenewed: true }, known.askedAtMs);
-  // If this fails, the next call that needs a newer map asks for it, and reports the failure.
+  // If this fails, the next call that needs a newer map fetches it and reports any failure.
   access.afterReply((later) => freshMap(later).catch(() => undefined));
 }
 
-/** The same for reads, which use an old map when the directory does not answer. */
+/** Like `currentMap`, but falls back to an old map if the directory is unavailable. For reads only. */
 export async function readersMap(access: ShardingAccess): Promise<ShardMap> {
   try {
     return await currentMap(access);
@@ -83,7 +92,7 @@ export async function readersMap(access: ShardingAccess): Promise<ShardMap> {
   }
 }
 
-/** Asks the directory for its current map, and caches it. */
+/** Fetches the current map from the directory, and caches it. */
 export async function freshMap(access: ShardingAccess): Promise<ShardMap> {
   const askedAtMs = access.attempts.clock();
   const map = await access.fetchMap();
@@ -93,7 +102,7 @@ export async function freshMap(access: ShardingAccess): Promise<ShardMap> {
   return map;
 }
 
-/** The same, but returns `known` when the directory does not answer. */
+/** Like `freshMap`, but returns `known` if the directory is unavailable. */
 export async function nextMap(access: ShardingAccess, known: ShardMap): Promise<ShardMap> {
   try {
     return await freshMap(access);
@@ -103,23 +112,26 @@ export async function nextMap(access: ShardingAccess, known: ShardMap): Promise<
   }
 }
 
-/** How long to wait before the directory is asked again while a slot is between two shards. */
+/** Backoff between map fetches while a slot is in the middle of a cutover. */
 const PAUSE_FIRST_MS = 2;
 const PAUSE_MAX_MS = 100;
 
-/** The pause before a call that reached the wrong shard is repeated. The first repeat (`round` 0) does not wait. */
+/** Returns the delay before retrying a call that reached the wrong shard. The first retry (`round` 0) is immediate. */
 export function pauseBeforeMs(round: number): number {
   return round === 0
     ? 0
     : exponentialDelayMs(round, { firstMs: PAUSE_FIRST_MS, maxMs: PAUSE_MAX_MS });
 }
 
-/** Parallel calls of one request share the timer, and then the requests that follow. */
+/** Sleeps on a timer that the parallel calls of one request share, so that their retries are batched too. */
 export function pauseTogether({ attempts }: ShardingAccess, ms: number): Promise<void> {
   return jitteredPause(attempts, { minMs: ms, maxMs: ms });
 }
 
-/** @throws UpstreamError while the shard has no primary, because another one is being promoted */
+/**
+ * Returns the client for a shard's primary.
+ * @throws UpstreamError if the shard has no primary, because a replica is being promoted
+ */
 export function primaryOf(access: ShardingAccess, { primary }: MappedShard): RedisPort {
   if (primary !== null) return access.redisNamed(primary);
   const fault = "circuit_open";

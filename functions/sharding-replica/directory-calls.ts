@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls to the shard directory, the Durable Object that knows which shard owns which slots.
+ * Calls to the shard directory, the Durable Object that decides which shard owns which slots.
  */
 import type { MapReply } from "../../durable-objects/sharding-replica/directory.ts";
 import type { ShardDirectory } from "../../durable-objects/sharding-replica/shard-directory.ts";
@@ -19,13 +19,13 @@ export type ShardDirectoryStub = Pick<
   "map" | "overview" | "start" | "migration" | "rollBack" | "failOver" | "acceptLoss"
 >;
 
-/** There is one object for each deployment, named like its instance. */
+/** There is one object per deployment, named after its instance. */
 const SHARD_DIRECTORY = objectBinding<ShardDirectoryStub>("SHARD_DIRECTORY");
 
 /** Slots have lost their data, and no operator has accepted the loss yet. */
 export class DataLost extends Error {
   override readonly name = "DataLost";
-  /** Whether the write that failed because of it may have been applied. */
+  /** Whether the failed write may have been applied. */
   readonly outcome: Outcome;
 
   constructor(outcome: Outcome = "not_applied") {
@@ -34,7 +34,7 @@ export class DataLost extends Error {
   }
 }
 
-/** The timeout of a call, unless it says otherwise. */
+/** Default timeout of a call. */
 const CALL_MS = 2_000;
 
 export interface DirectoryScope extends ObjectCallScope {
@@ -42,7 +42,7 @@ export interface DirectoryScope extends ObjectCallScope {
   readonly instance: string;
 }
 
-/** Makes one call to the directory. `outcome` says what a failed call means for the caller. */
+/** Makes one call to the directory. `outcome` is reported to the caller if the call fails. */
 export function askDirectory<Reply>(
   scope: DirectoryScope,
   { outcome, timeoutMs = CALL_MS }: { readonly outcome: Outcome; readonly timeoutMs?: number },
@@ -55,9 +55,8 @@ export function askDirectory<Reply>(
 const sharedMap = /* @__PURE__ */ sharedObjectRead<MapReply>();
 
 /**
- * Parallel calls of one request share one call to the directory.
- *
- * @throws DataLost
+ * Fetches the shard map. Parallel calls of one request share a single call to the directory.
+ * @throws DataLost if data was lost and no operator has accepted the loss
  */
 export async function fetchMap(scope: DirectoryScope): Promise<ShardMap> {
   const reply = await sharedMap(scope, scope.instance, () =>

@@ -6,7 +6,7 @@ import { shardingReplicaRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of sharding-replica, for your own Hono app. They need the object `ShardDirectory`.
+ * The routes of sharding-replica, for your own Hono app. They require the Durable Object `ShardDirectory`.
  *
  * @example
  * app.route("/sharding-replica", shardingReplica());

@@ -1,12 +1,12 @@
 /**
  * @module
- * Lists the keys of a tenant: slot by slot, and inside a slot by their names.
+ * Lists the keys of a tenant: slot by slot, and by name within each slot.
  *
  * Invariants:
  *
  * 1. A key that exists from the first page to the last one is listed exactly once: its slot and its name never change,
  *    whatever is written and wherever the slot moves meanwhile.
- * 2. One call scans at most `LOOKS_MAX` keys, so no shard is busy with it for long.
+ * 2. One call scans at most `SCANNED_MAX` keys, so it never blocks a shard for long.
  */
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";
@@ -15,7 +15,7 @@ import { queryShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
 import { findNames, type NameQuestion, type NamesReply } from "./redis/list-keys.ts";
 import type { Member } from "./redis/records.ts";
 
-/** Where a page begins: with the members of a slot that come after one, or with the whole slot. */
+/** The start of a page: the members of `slot` that sort after `after`, which is empty for the whole slot. */
 export interface ListPosition {
   readonly slot: number;
   readonly after: string;
@@ -24,7 +24,7 @@ export interface ListPosition {
 export const BEGIN: ListPosition = { slot: 0, after: "" };
 
 export interface ListedMember extends Member {
-  /** Where a page begins that has this member first. */
+  /** The position of a page that starts with this member. */
   readonly place: ListPosition;
 }
 
@@ -37,21 +37,21 @@ export interface NamePage {
 }
 
 export interface ShardPageRequest {
-  /** The beginning of the members, tenant included (`tenantKey`). */
+  /** The prefix of the members, including the tenant (`tenantKey`). */
   readonly prefix: string;
   readonly from: ReadFrom;
   readonly limit: number;
   readonly place: ListPosition;
 }
 
-/** How many members one call looks at, which takes a few milliseconds. */
+/** Maximum number of members that one call scans, which takes a few milliseconds. */
 const LOOKS_MAX = 5_000;
-/** How many slots the first calls look at. They are enough for a page, unless few keys match. */
+/** Number of slots that the first calls scan. They fill a page unless few keys match. */
 const SLOTS_AT_FIRST = 64;
-/** A page ends after so many rounds of calls, even if it has found nothing. */
+/** A page ends after this many rounds of calls, even if it is empty. */
 const ROUNDS_MAX = 8;
 
-/** Takes one round trip where many keys match, and two where the shards have few keys. */
+/** Finds the key names of one page. Takes one round trip if many keys match, and two if the shards have few keys. */
 export async function findPage(
   access: ShardingAccess,
   session: Session,
@@ -79,18 +79,18 @@ export async function findPage(
     }
     const page = pageOf(slots, limit);
     const isEnough = page.members.length === limit || page.next === null || round >= ROUNDS_MAX;
-    // Without the whole first slot, the next page would begin where this one did.
+    // The first slot must be complete, or the next page would start at the same position as this one.
     if (isEnough && slots[0]?.isDone) return { kind: "page", ...page, isReset };
     if (slots.slice(0, width).every(({ isDone }) => isDone)) width = SLOTS;
   }
 }
 
-/** What is known of one slot. It is also the next question about it. */
+/** The scan of one slot: the members found so far, and the query that continues it. */
 class SlotSearch implements NameQuestion {
   readonly place: ListPosition;
   after = 0;
   isDone = false;
-  /** A member that is written meanwhile is found twice. */
+  /** A set, because a member that is written during the scan is found twice. */
   readonly #members = new Set<string>();
 
   constructor(place: ListPosition) {

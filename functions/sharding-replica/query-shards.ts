@@ -1,6 +1,7 @@
 /**
  * @module
- * Queries shards for slots: a replica that has everything the session has seen, otherwise the primary.
+ * Routes queries to the shards: to a replica if it has everything that the session has seen, and otherwise to the
+ * primary.
  *
  * Invariants:
  *
@@ -8,7 +9,7 @@
  *    and however old this Worker's shard map is (`read-consistency.ts`).
  * 2. The primary is queried after a replica only when the replica was behind or did not respond.
  * 3. With an expired map, the shards and the directory are queried in parallel. The replies count only if the directory
- *    confirms that map. Its validity begins when it was requested, so it covers those queries.
+ *    confirms that map. The confirmation is valid from the time it was requested, so it covers those queries.
  */
 import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
@@ -40,10 +41,10 @@ import { chooseReplica, measured } from "./replica-choice.ts";
 /** Where a read may be served. `any` treats the primary like one of the replicas. */
 export type ReadFrom = "primary" | "replica" | "any";
 
-/** How long to wait for a replica before the primary is asked. */
+/** How long to wait for a replica before falling back to the primary. */
 const REPLICA_MS = 300;
 
-/** A question about one slot. */
+/** A query about one slot. */
 export interface Question {
   readonly slot: number;
 }
@@ -56,7 +57,7 @@ export interface Reply extends Sight {
 export interface Questions<TQuery extends Question, TResult extends Reply> {
   readonly questions: readonly TQuery[];
   readonly from: ReadFrom;
-  /** Asks one database. It replies to each question, in their order. */
+  /** Sends the queries to one database, which returns one reply per query, in order. */
   readonly ask: (
     redis: RedisPort,
     keys: ShardKeys,
@@ -74,7 +75,7 @@ export type Answer<TResult> =
   | Unanswered;
 
 export type Unanswered =
-  /** Until the deadline no shard said that it owns the slot. */
+  /** No shard confirmed its ownership of the slot before the deadline. */
   | { readonly kind: "moving" }
   /** The owner has lost the data of the slot. */
   | { readonly kind: "lost" }
@@ -86,7 +87,7 @@ export interface Answers<TQuery, TResult> {
   readonly isReset: boolean;
 }
 
-/** Takes one round trip, and a second one for what a replica could not answer. */
+/** Runs the queries. Takes one round trip, plus a second for queries that a replica could not serve. */
 export async function queryShards<TQuery extends Question, TResult extends Reply>(
   access: ShardingAccess,
   session: Session,
@@ -136,7 +137,7 @@ function isSameMap(a: ShardMap, b: ShardMap): boolean {
   return a.epoch === b.epoch && JSON.stringify(a.shards) === JSON.stringify(b.shards);
 }
 
-/** How often the directory is asked for a map that is as new as the one the session was last served by. */
+/** Maximum attempts to fetch a map that is at least as new as the session's. */
 const NEWER_MAP_ROUNDS = 8;
 
 async function mapFor(
@@ -144,7 +145,7 @@ async function mapFor(
   session: Session,
   from: ReadFrom,
 ): Promise<{ map: ShardMap; isReset: boolean }> {
-  // The primary in an old map may have been replaced without knowing it.
+  // The primary in an old map may have been replaced without being fenced.
   let map = await (from === "primary" ? currentMap(access) : readersMap(access));
   for (let round = 0; map.epoch < session.epoch && round < NEWER_MAP_ROUNDS; round += 1) {
     await pauseTogether(access, pauseBeforeMs(round));
@@ -160,7 +161,7 @@ interface PendingQuery<TQuery> {
   readonly question: TQuery;
   readonly from: ReadFrom;
   readonly isStrict: boolean;
-  /** How often the directory was asked for a new map because of this read. */
+  /** How many times this read has refetched the map. */
   readonly looks: number;
 }
 
@@ -172,7 +173,8 @@ interface Group<TQuery> {
 }
 
 /**
- * Groups the reads so that each database gets one call. All reads of a shard that may use a replica use the same one.
+ * Groups the reads so that each database gets one call. All reads of a shard that may use a replica use the same
+ * replica.
  */
 function byStore<TQuery extends Question>(
   access: ShardingAccess,
@@ -251,7 +253,7 @@ function judgeGroup<TQuery extends Question, TResult extends Reply>(
   });
 }
 
-/** Decides whether the reply may be shown to the client. If so, the session remembers it. */
+/** Decides whether the reply may be returned to the client and, if so, records it in the session. */
 function judged<TQuery extends Question, TResult extends Reply>(
   session: Session,
   map: ShardMap,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Decides whether the reply of a database may be shown to a session. No other module decides that.
+ * Decides whether a database's reply is fresh enough for a session. No other module makes that decision.
  */
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
 
@@ -16,24 +16,26 @@ export interface Expectation {
   readonly mapEpoch: number;
   /** The epoch of the mark with which the shard became the owner of the slot, according to the map. */
   readonly since: number;
-  /** The sequence up to which the session has seen the stripe. Infinite when only the primary may answer. */
+  /** The sequence up to which the session has seen the stripe. Infinite when only the primary may serve the read. */
   readonly needs: number;
-  /** How often the directory was asked for a new map because of this read. */
+  /** How many times this read has refetched the map. */
   readonly looks: number;
-  /** The caller asked for the latest value (`read=primary`). */
+  /** The caller requested the latest value (`read=primary`). */
   readonly isStrict: boolean;
 }
 
-/** How often the directory is asked for a new map when the primary has less than the session has seen. */
+/** Maximum number of map refetches when the primary lacks data that the session has seen. */
 const LOOKS_MAX = 6;
 
 /**
- * - `current`: show the reply.
- * - `behind`: the replica lacks changes; ask the primary.
- * - `moved`: the map may be old; get a new one and ask again.
- * - `lost`: the newest map names this primary as the owner, but it has no mark for the slot, or one from before it was
- *   replaced.
- * - `reset`: show the reply, and report that the session had seen data which is lost.
+ * How a reply compares with what the session requires.
+ *
+ * - `current`: return the reply.
+ * - `behind`: the replica lacks changes, so query the primary.
+ * - `moved`: the map may be stale, so refetch it and retry.
+ * - `lost`: the newest map names this primary as the owner, but its mark for the slot is missing or predates the
+ *   database's replacement.
+ * - `reset`: return the reply, and report that data which the session had seen is lost.
  */
 export type ReadFreshness = "current" | "behind" | "moved" | "lost" | "reset";
 
@@ -44,7 +46,7 @@ export function verdictOn({ mark, last }: Sight, expected: Expectation): ReadFre
     return (mark === null || mark.state === "own") && looks > 0 ? "lost" : "moved";
   }
   const isServed = mark.state === "own" && mark.epoch <= mapEpoch;
-  // While a slot is between two shards nobody writes to it, so the previous owner has the current data.
+  // During a cutover no shard accepts writes to the slot, so the previous owner has the current data.
   const isLastOwner = mark.state === "fenced" && looks > 0 && !isStrict;
   if (!isServed && !isLastOwner) return "moved";
   if (last >= needs || (role === "primary" && !Number.isFinite(needs))) return "current";

@@ -9,7 +9,7 @@ import type { ShardingAccess } from "./context.ts";
 import { type Answer, queryShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
 import { type Member, readRecords, type ShardRead } from "./redis/records.ts";
 
-/** How many bytes of base64 values one reply of a database may have. */
+/** Maximum bytes of base64 values in one reply from a database. */
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
 
 export type FoundRecord = NonNullable<ShardRead["found"]> & {
@@ -32,7 +32,7 @@ export interface Reading {
   readonly isReset: boolean;
 }
 
-/** Takes one round trip, and a second one for keys that a replica could not serve. */
+/** Reads the keys. Takes one round trip, plus a second for keys that a replica could not serve. */
 export async function readAll(
   access: ShardingAccess,
   session: Session,

@@ -1,7 +1,7 @@
 /**
  * @module
  * Chooses the replica for a read: of two random ones, the one that recently responded to this isolate faster
- * (Mitzenmacher, "The Power of Two Choices", 2001). Each isolate uses only its own measurements, so they do not all
+ * (Mitzenmacher, "The Power of Two Choices", 2001). Each isolate uses only its own measurements, so isolates do not all
  * choose the same replica at the same time.
  */
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
@@ -9,12 +9,15 @@ import type { ShardingAccess } from "./context.ts";
 
 /** The weight of a new measurement in the moving average. */
 const WEIGHT = 0.2;
-/** The measurement for a database that did not answer. */
+/** The latency recorded for a failed call. */
 const FAILED_MS = 1_000;
 
 type Measures = Pick<ShardingAccess, "attempts" | "loads">;
 
-/** Returns the name of a replica's database, or null for the primary: without replicas, or if `any` chose it. */
+/**
+ * Returns the name of a replica's database. Returns null for the primary, if the shard has no replicas or `any` chose
+ * it.
+ */
 export function chooseReplica(
   { attempts, loads }: Measures,
   shard: MappedShard,
@@ -30,7 +33,7 @@ export function chooseReplica(
   return loadOf(other) < loadOf(one) ? other : one;
 }
 
-/** Starts to measure a call. Call `answered` or `failed` at its end. */
+/** Starts timing a call. Call `succeeded` or `failed` when it ends. */
 export function measured(measures: Measures, shard: MappedShard, replica: string | null) {
   const { attempts, loads } = measures;
   const startedAtMs = attempts.clock();

@@ -14,8 +14,8 @@ import { lastSequences } from "./redis/sequences.ts";
 export interface StoreState {
   readonly state: "up" | "down";
   /**
-   * The database has every write that is older than this. Null when a database does not answer, so that nobody can
-   * tell.
+   * The database has every write that is older than this. Null if the lag is unknown because a database did not
+   * respond.
    */
   readonly lagMs: number | null;
 }
@@ -31,7 +31,7 @@ export interface ShardState {
 /** How long to wait for one database. */
 const ASK_MS = 300;
 
-/** Asks every database once, all at the same time. */
+/** Queries every database once, in parallel. */
 export function shardStates(access: ShardingAccess, map: ShardMap): Promise<readonly ShardState[]> {
   const slots = new Map<number, number>();
   for (const owner of map.owners) slots.set(owner, (slots.get(owner) ?? 0) + 1);
@@ -72,8 +72,8 @@ async function stateOf(
 }
 
 /**
- * How many milliseconds a replica is behind, by the last sequences of the stripes. Replication keeps the order, so the
- * replica has everything up to the newest change that it shows.
+ * Computes a replica's lag in milliseconds from the last sequences of the stripes. Replication preserves order, so the
+ * replica has everything up to its newest change.
  */
 export function lagOf(
   primary: readonly number[],

@@ -4,8 +4,8 @@
  *
  * Invariants:
  *
- * 1. A write takes effect at most once, even if duplicates of it arrive late or at several shards: the record remembers
- *    its recent writes, and keeps that memory when its slot moves.
+ * 1. A write takes effect at most once, even if duplicates of it arrive late or at several shards: the record lists its
+ *    recent writes, and that list moves with its slot.
  * 2. A shard that does not own the slot rejects the write. Then this Worker gets a new shard map and retries until the
  *    deadline, so the caller notices a moving slot only as latency.
  * 3. The outcome `unknown` is reported only after the write has expired. From then on no duplicate of it can take
@@ -45,7 +45,7 @@ export interface Writes {
 
 export type Written =
   | { readonly kind: "judged"; readonly written: RecordWritten; readonly shard: string }
-  /** Until the deadline no shard took writes of the slot. */
+  /** No shard accepted writes to the slot before the deadline. */
   | { readonly kind: "moving"; readonly outcome: "not_applied" | "unknown" }
   /** The owner has lost the data of the slot. */
   | { readonly kind: "lost"; readonly outcome: "not_applied" | "unknown" }
@@ -94,8 +94,9 @@ function isUnknown(written: Written): boolean {
 }
 
 /**
- * A refusal by one shard does not mean that another shard did not apply an earlier copy: `unknown` stays `unknown`. And
- * that the deadline ended the last attempt says less than that the slot is moving.
+ * Combines an attempt's result with that of the previous attempt. `unknown` stays `unknown`, because a rejection by one
+ * shard does not prove that another shard has not applied an earlier copy. If the deadline cut the last attempt short,
+ * the more informative `moving` is reported.
  */
 function withEarlier(before: Written | undefined, written: Written, leftMs: number): Written {
   if (before?.kind !== "moving" || written.kind === "judged") return written;

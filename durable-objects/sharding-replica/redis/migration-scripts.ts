@@ -36,7 +36,7 @@ export interface ShardStore {
 
 export interface NewMark {
   readonly epoch: number;
-  /** `absent` refuses the slot, as if it had no mark, until an operator accepts the loss. */
+  /** With `absent`, the shard rejects the slot as if it had no mark, until an operator accepts the loss. */
   readonly state: MarkState | "absent";
   /** The mark replaces only these states. */
   readonly after: readonly (MarkState | "absent")[];
@@ -74,7 +74,7 @@ const runMark = defineScript<string[], (string | number)[], ReadonlyMap<number, 
 export interface Change {
   readonly slot: number;
   readonly member: string;
-  /** The member's place in the index of keys that expire, if it was found there. */
+  /** The member's entry in the expiry index, if it was found there. */
   readonly entry?: string;
   readonly sequence: number;
 }
@@ -82,9 +82,9 @@ export interface Change {
 export interface SlotChanges {
   readonly slot: number;
   readonly mark: Mark | null;
-  /** By ascending sequence. */
+  /** Sorted by ascending sequence. */
   readonly changes: readonly Change[];
-  /** Whoever has these changes has everything up to this sequence. */
+  /** A copy that includes these changes is complete up to this sequence. */
   readonly upTo: number;
   /** False when the shard has more changes. */
   readonly isAll: boolean;
@@ -95,7 +95,7 @@ export interface SlotCursor {
   readonly after: number;
 }
 
-/** The next `max` changes of each slot after a sequence. */
+/** Returns up to `max` changes of each slot after its cursor. */
 export async function changesAfter(
   { redis, keys }: ShardStore,
   cursors: readonly SlotCursor[],
@@ -139,7 +139,7 @@ function changesOf(slot: number, reply: RedisReply | undefined): readonly Change
 /** The stored fields of a record: change, writes, version, type, value, expiry. Null when it does not exist. */
 export type RawRecord = readonly string[] | null;
 
-/** Reads the first of these records: at least one, and no more once their values have `bytesMax` bytes. */
+/** Reads these records in order, and stops once their values total `bytesMax` bytes. Always reads at least one. */
 export function exportRecords(
   { redis, keys }: ShardStore,
   members: readonly string[],
@@ -163,7 +163,7 @@ export interface Import {
   readonly record: readonly string[];
 }
 
-/** Copies records to a shard. Returns the slots that refuse them. */
+/** Copies records to a shard. Returns the slots that reject them. */
 export function importRecords(
   { redis, keys }: ShardStore,
   records: readonly Import[],
@@ -201,9 +201,8 @@ const runRemove = defineScript<string[], (string | number)[], ReadonlySet<number
 );
 
 /**
- * Deletes copied values that still have these sequences. Returns the slots in which it deleted something.
- *
- * @param records `epoch` is that of the slot's mark `importing`
+ * Deletes copied values that still have these sequences. Returns the slots in which something was deleted.
+ * @param records `epoch` is the epoch of the slot's `importing` mark
  */
 export function pruneRecords(
   { redis, keys }: ShardStore,
@@ -220,7 +219,7 @@ const runPrune = defineScript<string[], (string | number)[], ReadonlySet<number>
   slotsOf,
 );
 
-/** Removes entries from the index of keys that expire, except those that belong to their records. */
+/** Removes entries from the expiry index, unless they still match their records. */
 export function removeLeftovers(
   { redis, keys }: ShardStore,
   changes: readonly Pick<Change, "slot" | "member" | "entry">[],
@@ -251,9 +250,8 @@ function recordKeys(keys: ShardKeys, records: readonly Pick<Change, "slot" | "me
 }
 
 /**
- * A digest of each slot. Two shards have the same one if they have the same keys with the same last changes.
- *
- * @param fromMs records that Redis deletes earlier than this do not count
+ * Returns a digest of each slot. Two shards have the same digest if they have the same keys with the same last changes.
+ * @param fromMs records that Redis deletes before this time are ignored
  */
 export function digestsOf(
   { redis, keys }: ShardStore,

@@ -1,6 +1,7 @@
 /**
  * @module
- * Finds wrong tokens on nodes that a call does not reach. Without a map it reaches none, and a write stops at the leader.
+ * Detects wrong tokens on nodes that a request never reaches. Without a map, a request reaches no node at all, and a
+ * failed write stops at the leader.
  */
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
@@ -16,7 +17,7 @@ const checked = new WeakSet<Deps["isolate"]>();
 /**
  * Pings every node if the coordinator could not create the ring, or if one node has rejected its token.
  *
- * @throws UpstreamError if the tokens keep the ring from working
+ * @throws UpstreamError if the tokens prevent the ring from working
  */
 export async function checkTokens(deps: Deps, { texts }: MapText): Promise<void> {
   const { isolate } = deps;

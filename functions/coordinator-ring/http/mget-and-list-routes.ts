@@ -36,9 +36,9 @@ import { explainRingFault } from "./problems.ts";
 import { ringOf } from "./request-context.ts";
 import { LIST, MGET } from "./schema.ts";
 
-/** How many bytes of base64 values one node returns. */
+/** Maximum bytes of base64 values that one node returns. */
 const REPLY_BYTES_MAX = JSON_BODY_BYTES_MAX;
-/** Not even the first value. */
+/** A byte limit that omits all values, including the first. */
 const NO_VALUES = -1;
 
 export const manyKeyRoutes = [
@@ -69,7 +69,7 @@ export const manyKeyRoutes = [
 
 type ListItem = z.output<typeof ListReply>["items"][number];
 
-/** Reads what exists under the next names. */
+/** Lists the next key names, and reads those that exist. */
 async function lookAtKeys(
   call: Call,
   { valueBytes, ...range }: KeyRange & NamesQuery,
@@ -86,7 +86,10 @@ async function lookAtKeys(
   return { items, next: last?.key.key ?? null };
 }
 
-/** The texts of the nodes' replies, the parsed values, and the text and bytes of the reply. */
+/**
+ * Memory estimate with four copies of each value: the nodes' reply text, the parsed value, and the response as text and
+ * as bytes.
+ */
 const FOUND_SIZE: ReplySize<FoundMany> = {
   copies: 4,
   sizeOf: (found) => {
@@ -107,7 +110,10 @@ function itemOf(key: string, found: RingRecord | UpstreamError | undefined): Rea
   return found.isLeftOut ? { key, status: 413, version } : { key, status: 200, ...found.value };
 }
 
-/** The keys that exist, up to the first value that does not fit into the reply, and how many places that were. */
+/**
+ * Builds a page of the keys that exist, up to the first value that does not fit into the response. Also returns how
+ * many of `places` the page covers.
+ */
 function pageOf(
   places: readonly InRing[],
   found: FoundMany,

@@ -43,7 +43,7 @@ const CODES = {
   TOO_MANY_OPS: "too_many_ops",
 } as const satisfies Record<RingFault, string>;
 
-/** Answers a failure of the ring itself. */
+/** Maps a failure of the ring itself to an error response. */
 export function explainRingFault(error: unknown): Refusal | null {
   const code = error instanceof UpstreamError ? CODES[error.storeCode as RingFault] : undefined;
   if (!(error instanceof UpstreamError) || code === undefined) return null;

@@ -43,10 +43,10 @@ type CoordinatorStub = Pick<
   | "operation"
 >;
 
-/** There is one object for each `INSTANCE`, with that name. */
+/** There is one object per `INSTANCE`, named after it. */
 const RING_COORDINATOR = objectBinding<CoordinatorStub>("RING_COORDINATOR");
 
-/** Kept between the requests of an isolate. */
+/** Ring state that the requests of an isolate share. */
 interface IsolateRing {
   readonly known: KnownRing;
   readonly keysOf: (node: string) => NodeKeys;
@@ -55,7 +55,10 @@ interface IsolateRing {
 
 const rings = new WeakMap<Config, IsolateRing>();
 
-/** @param bytesMax how many bytes of values a node may return to one call. Default: as many as lately. */
+/**
+ * Creates the ring client for a request.
+ * @param bytesMax maximum bytes of values that a node may return for one call. Defaults to the size of recent replies.
+ */
 export function ringOf(call: Call, bytesMax?: number): RingClient {
   const { deps } = call;
   const { config, clock, attempts } = deps;
@@ -87,7 +90,7 @@ export function ringOf(call: Call, bytesMax?: number): RingClient {
 function isolateRing(config: Config): IsolateRing {
   const nodes = storeNodes(config);
   if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
-  // Otherwise each node would merely count as unavailable, and the caller would be told to retry.
+  // Without this check, every node would merely look unavailable, and the error would advise the caller to retry.
   if (config.redisNodes === null && config.redis === null) throw missingStore(config, "redis");
   return {
     known: new KnownRing(),

@@ -30,7 +30,7 @@ import {
   RING,
 } from "./schema.ts";
 
-/** A recovery asks each node some times, and has all partitions in each message. */
+/** Timeout of a recovery, which calls each node several times with all partitions in every message. */
 const RECOVERY_MS = 20_000;
 
 const keyRoutes = watchedKeyRoutes(

@@ -22,7 +22,7 @@ import { type KeysPage, listKeys } from "../list.ts";
 import { quorumOf, tellDiffering } from "./request-context.ts";
 import { LIST, MGET } from "./schema.ts";
 
-/** How often a value is in memory while it is read: each node sends it. */
+/** Number of copies of a value that are in memory during a read, because every node sends it. */
 export const READ_COPIES = 12;
 
 const bytesIn = (values: readonly (FoundValue | null)[]) =>
@@ -75,7 +75,7 @@ async function readNewest(call: Call, asked: ManyNames): Promise<ManyRead["value
   return values;
 }
 
-/** @param value undefined when the nodes did not agree on it in time */
+/** @param value undefined if the nodes did not agree on the key in time */
 function itemOf(key: string, value: FoundValue | null | undefined): ReadItem {
   if (value === undefined) return { key, status: 503 };
   if (value === null) return { key, status: 404 };

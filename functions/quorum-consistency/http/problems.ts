@@ -43,7 +43,7 @@ export const refuse = problemsOf({
   },
 });
 
-/** Answers a `NoAgreement` that any route of the pattern has thrown. */
+/** Maps a `NoAgreement` from any of the pattern's routes to an error response. */
 export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): Refusal | null {
   if (!(error instanceof NoAgreement)) return null;
   const { reason, outcome } = error;

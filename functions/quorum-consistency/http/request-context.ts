@@ -1,6 +1,6 @@
 /**
  * @module
- * What a request needs: the three voters, within the request's deadline, and a way to call the keeper.
+ * Connects a request to the three voters, within the request's deadline, and to the keeper.
  */
 import type { QuorumKeeper } from "../../../durable-objects/quorum-consistency/quorum-keeper.ts";
 import type { Config } from "../../../shared/config/config.ts";
@@ -32,10 +32,10 @@ type KeeperStub = Pick<
   "attend" | "notice" | "begin" | "operation" | "lost"
 >;
 
-/** There is one object, named like the instance. */
+/** There is one object per instance, named after it. */
 const QUORUM_KEEPER = objectBinding<KeeperStub>("QUORUM_KEEPER");
 
-/** What an isolate keeps for a configuration. */
+/** State that an isolate caches for each configuration. */
 interface QuorumIsolateState {
   readonly makeVoters: MakeVoters;
   readonly peers: VoterHealth;
@@ -60,10 +60,10 @@ function keptFor(config: Config): QuorumIsolateState {
   return made;
 }
 
-/** The part of its time that a write waits for its turn. */
+/** Fraction of its remaining time that a write may spend waiting for the key's mutex. */
 const WAITING_PART = 3 / 4;
 
-/** Runs the writes of one key in this isolate one after another (`key-mutex.ts`). */
+/** Serializes this isolate's writes to one key (`key-mutex.ts`). */
 export function inTurn<Result>(
   { config, attempts }: Pick<Deps, "config" | "attempts">,
   name: string,
@@ -73,13 +73,20 @@ export function inTurn<Result>(
   return keptFor(config).turns.take(name, { ...attempts, waitMsMax }, work);
 }
 
-/** A round sends each node two requests. A slow node may still owe both answers when the next round begins. */
+/**
+ * Limit of open requests per node. A round sends each node two requests, and both may still be pending on a slow node
+ * when the next round starts.
+ */
 const OPEN_MAX = 2;
 
-/** @param readBytesMax a read of a larger value throws `ValueTooLarge` */
+/**
+ * Creates the quorum for a request.
+ * @param readBytesMax a read of a larger value throws `ValueTooLarge`
+ */
 export function quorumOf(call: Call, readBytesMax?: number): KeepingQuorum {
   const { deps } = call;
-  // A call that is cut off with its request closes the connection, which the next call would have to open again.
+  // Let pending calls outlive the request: cancelling one closes its connection, which the next call would have to
+  // reopen.
   const outlast = (work: Promise<unknown>) => call.deps.waitUntil(work);
   return quorumWith(deps, deps, {
     outlast,
@@ -89,12 +96,14 @@ export function quorumOf(call: Call, readBytesMax?: number): KeepingQuorum {
 }
 
 /**
- * The part of its time that a request gives each node at first. Nodes that answer slowly because of many large values must not
- * be asked again and again: that would make them slower.
+ * Minimum first timeout of a call to a node, as a fraction of the request's remaining time. If nodes are slow because
+ * of many large values, early retries would only slow them down further.
  */
 const FIRST_PART = 1 / 4;
 
-/** The same for work that goes on after the reply, which has its own deadline. */
+/**
+ * Creates a quorum from the given stores. Work that runs after the response uses this, because it has its own deadline.
+ */
 export function quorumWith(
   deps: Deps,
   stores: Pick<AllStores, "attempts" | "redisNamed">,
@@ -124,22 +133,21 @@ interface QuorumOptions {
   readonly outlast?: Quorum["outlast"];
 }
 
-/** What the keeper is told. An isolate repeats the same news only after `ttlMs`. */
+/** Events that are reported to the keeper. An isolate reports each event at most once per `ttlMs`. */
 const NEWS = {
   empty: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("empty") },
   missed: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("missed") },
   back: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("back") },
   /**
-   * The keeper removes what is left of the record later. It keeps a deletion for longer than this `ttlMs`, so it comes back
-   * for those that nobody told it about.
+   * The keeper removes the tombstone later. Tombstones are retained for longer than this `ttlMs`, so the keeper also
+   * finds those that were never reported.
    */
   deleted: { ttlMs: 60_000, tell: (keeper: KeeperStub) => keeper.attend(COLLECT_AFTER_MS) },
 };
 
 /**
- * Tells the keeper, after the reply, that there is or will be something to do.
- *
- * @param before done first; not at all for news that is not repeated
+ * Reports an event to the keeper after the response has been sent.
+ * @param before runs before the report. It is skipped if the report is throttled.
  */
 export function tellKeeper(
   deps: Deps,
@@ -160,12 +168,15 @@ function tellAfterReply(
 ): void {
   deps.afterReply(async (stores) => {
     await before(stores);
-    // Repeating it changes nothing, and nobody would tell the keeper later.
+    // Retry the report: it is idempotent, and the keeper may get no other.
     await attemptRead(stores.attempts, () => keeperOf(deps, stores, tell));
   });
 }
 
-/** Notes records that voters have missed. Their hints may be lost, or the keeper may not know yet that a node is back. */
+/**
+ * Stores hints for records that voters have missed. The original hints may be lost, or the keeper may not know yet that
+ * a node is back.
+ */
 export function tellDiffering(deps: Deps, missed: ReadonlyMap<string, readonly Voter[]>): void {
   if (missed.size === 0) return;
   tellKeeper(deps, "back", async (stores) => {
@@ -175,8 +186,8 @@ export function tellDiffering(deps: Deps, missed: ReadonlyMap<string, readonly V
 }
 
 /**
- * Has the keeper remove a value that expires. It looks when the value has expired, and then knows of all others. So an
- * isolate tells it again only of a value that expires earlier, and after a minute.
+ * Schedules the keeper to remove an expiring value. When the keeper runs, it discovers all other expiring values
+ * itself. An isolate therefore reports again only for a value that expires earlier, or after a minute.
  */
 export function tellExpiry(deps: Deps, ttlMs: number): void {
   const inMs = ttlMs + COLLECT_AFTER_MS;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The HTTP routes of the pattern. A route parses, makes one call and chooses a status.
+ * The HTTP routes of the quorum store. Each route parses the request, makes one call and chooses a status.
  */
 import type { Operation } from "../../../durable-objects/quorum-consistency/maintenance-rows.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
@@ -85,7 +85,7 @@ function tell(
   call.setHeader("Kv-Repaired", String(repaired));
 }
 
-/** Waits for the last node after the reply. If it fails, another node keeps a hint for it. */
+/** Waits for the last node after the response has been sent. If that node fails, another node stores a hint for it. */
 function goOn(call: Call, name: string, { missed }: Agreed<unknown>): void {
   const { deps } = call;
   const handOver = (missing: readonly Voter[]) => {

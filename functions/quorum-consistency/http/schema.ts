@@ -1,6 +1,6 @@
 /**
  * @module
- * The requests and replies of each endpoint.
+ * The request and response schemas of each endpoint.
  */
 import * as z from "zod";
 import type { EndpointSpec } from "../../http/endpoint.ts";

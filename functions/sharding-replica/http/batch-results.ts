@@ -1,6 +1,7 @@
 /**
  * @module
- * The items of a reply to `mget`, `mset` or a list. Each tells the result of its own key only.
+ * Builds the per-key items in responses to `mget`, `mset` and listings. Each item reports the result of its own key
+ * only.
  */
 import type * as z from "zod";
 import { stripTenant } from "../../../shared/redis/keys.ts";
@@ -25,7 +26,7 @@ export function itemRead(key: string, read: ShardReadResult | undefined): ReadIt
   return { key, status: 200, version, valueBase64, ...record };
 }
 
-/** A page ends before the first value that does not fit into the reply. */
+/** Builds the items of a page, which ends before the first value that does not fit into the response. */
 export function itemsListed(
   { members, next }: NamePage,
   reads: ReadonlyMap<string, ShardReadResult>,

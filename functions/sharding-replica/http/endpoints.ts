@@ -25,7 +25,9 @@ import {
   StartedReply,
 } from "./schema.ts";
 
-/** `parseSession` checks the value, not the pattern: a bad one is answered with `bad_session`. */
+/**
+ * The pattern accepts any value, because `parseSession` validates it. An invalid token is rejected with `bad_session`.
+ */
 const SESSION: RequestHeader = {
   name: "Kv-Session",
   pattern: /^/,

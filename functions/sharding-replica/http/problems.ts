@@ -76,7 +76,7 @@ export const refuse = problemsOf({
   },
 });
 
-/** Answers a `DataLost` that a handler has thrown. */
+/** Maps a `DataLost` from a handler to an error response. */
 export function explainDataLost(error: unknown): Refusal | null {
   return error instanceof DataLost ? refuse("data_lost", { outcome: error.outcome }) : null;
 }

@@ -8,12 +8,12 @@ import type { AllStores, Deps } from "../../runtime/deps.ts";
 import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../context.ts";
 import { type DirectoryScope, fetchMap } from "../directory-calls.ts";
 
-/** The stores and caches of one request. */
+/** Creates the context with the stores and caches of one request. */
 export function accessOf(call: Pick<Call, "deps" | "principal">): RequestAccess {
   return new RequestAccess(call.deps, call.principal.tenant);
 }
 
-/** One is made for every request, so its parts are created only when they are used. */
+/** An instance is created for every request, so its parts are created lazily. */
 export class RequestAccess implements ShardingAccess {
   readonly #deps: Deps;
   readonly #stores: AllStores;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The HTTP routes for keys, one by one and many at a time.
+ * The HTTP routes for single keys and batches of keys.
  */
 
 import { tenantKey } from "../../../shared/redis/keys.ts";
@@ -115,8 +115,8 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
       ttlMs,
     }));
     const callersKey = call.header("Idempotency-Key");
-    // A caller may use the same Idempotency-Key for a write of one of these keys, which is another operation. The space
-    // keeps the two apart: a caller's key cannot contain one.
+    // A caller may reuse this Idempotency-Key for a single write to one of these keys, which is a different operation.
+    // The prefix keeps the two apart, because a caller's key cannot contain a space.
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
     const op = opOf({ method: "PUT", idempotencyKey, body }, call.deps.newId);
@@ -141,7 +141,7 @@ function failedKeyOf(
   return failedBy(call, answers.find((answer) => answer.kind === "failed")?.error);
 }
 
-/** Thrown where shards did not answer for all keys of a page. */
+/** Thrown when the shards could not serve all keys of a page. */
 class Unserved extends Error {
   override readonly name = "Unserved";
   readonly answer: Unanswered;
@@ -152,7 +152,7 @@ class Unserved extends Error {
   }
 }
 
-/** Looks for the next keys, and reads them. */
+/** Lists the next keys, and reads them. */
 async function lookAtKeys(
   call: Call,
   session: Session,
@@ -170,17 +170,20 @@ async function lookAtKeys(
   return itemsListed(page, reads, hasValues);
 }
 
-/** How many bytes of base64 values each shard returns for a page. A page ends where one is missing. */
+/** Maximum bytes of base64 values that each shard returns for a page. The page ends at the first omitted value. */
 const PAGE_BYTES = 512 * 1024;
 
-/** Answers for a key or slot that no shard has served. */
+/** Returns or throws the error for a key or slot that no shard has served. */
 function refuseRead(read: Unanswered | undefined): Refusal {
   if (read === undefined || read.kind === "moving") return refuse("stale_epoch");
   if (read.kind === "lost") throw new DataLost();
   throw read.error;
 }
 
-/** The texts of the shards' replies, the parsed values, and the text and bytes of the reply. */
+/**
+ * Memory estimate with four copies of each value: the shards' reply text, the parsed value, and the response as text
+ * and as bytes.
+ */
 const MGET_SIZE: ReplySize<Reading> = {
   copies: 4,
   sizeOf: ({ reads }) =>
@@ -190,7 +193,7 @@ const MGET_SIZE: ReplySize<Reading> = {
     }, 0),
 };
 
-/** Null when the header is not a valid session. */
+/** Returns the request's session, or null if its `Kv-Session` header is invalid. */
 function sessionOf(call: Call): Session | null {
   const text = call.header("Kv-Session");
   return text === undefined ? new Session() : parseSession(text);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The request and reply bodies of the pattern.
+ * The request and response bodies of the sharded store.
  */
 import * as z from "zod";
 import { TtlMs } from "../../http/key-value/expiry.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The HTTP routes for the shards themselves: which shard has which slots, and how an operator changes that.
+ * The HTTP routes for inspecting and managing the shards.
  */
 import type { Overview } from "../../../durable-objects/sharding-replica/directory.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
@@ -22,7 +22,10 @@ import {
 import { refuse } from "./problems.ts";
 import { accessOf, type RequestAccess } from "./request-context.ts";
 
-/** When the old primary does not answer, a promotion waits until no Worker uses an old shard map any more. */
+/**
+ * Timeout of a failover. If the old primary does not respond, the promotion waits until no Worker uses an old shard
+ * map.
+ */
 const FAIL_OVER_MS = 15_000;
 
 const READ = { outcome: "not_applied" } as const;
@@ -101,7 +104,7 @@ function stateOf({ migration }: Overview, shard: string, slots: number): ShardSt
   return slots > 0 ? "active" : "out";
 }
 
-/** The id in the database name `shard/<shard>/replica/<id>`. */
+/** Extracts the replica ID from the database name `shard/<shard>/replica/<id>`. */
 function idOf(database: string): string {
   return database.slice(database.lastIndexOf("/") + 1);
 }

@@ -8,22 +8,22 @@ import type { Question, Reply } from "../query-shards.ts";
 import namesSource from "./list-keys.lua";
 
 export interface NameQuestion extends Question {
-  /** Leaves out members whose last change is not after this sequence. */
+  /** Skips members whose last change is at or before this sequence. */
   readonly after: number;
 }
 
 export interface NamesReply extends Reply {
   readonly members: readonly string[];
-  /** The `after` of the next question; null when the whole slot was looked at. */
+  /** The `after` of the next query, or null if the whole slot has been scanned. */
   readonly next: number | null;
 }
 
 export interface KeyNamesRequest {
   readonly questions: readonly NameQuestion[];
   readonly prefix: string;
-  /** With so many found members, no further slot is looked at. */
+  /** No further slot is scanned once this many members have been found. */
   readonly limit: number;
-  /** How many members to look at. */
+  /** Maximum number of members to scan. */
   readonly looksMax: number;
   readonly timeoutMs: number;
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Typed wrappers of the two scripts that read and write keys. The caller chooses the shard. Each reply has the
- * mark of the slot, which tells whether that was the right shard.
+ * Typed wrappers of the two scripts that read and write keys. The caller chooses the shard. Each reply includes the
+ * slot's mark, which shows whether that was the right shard.
  */
 
 import type { Expired } from "../../../shared/kernel/attempts.ts";
@@ -37,9 +37,9 @@ export interface Member {
 }
 
 export interface MemberWrite extends Member {
-  /** Null deletes. */
+  /** Null deletes the key. */
   readonly content: Content | null;
-  /** The key does not exist any more after so many milliseconds. Default: it exists until it is deleted. */
+  /** The key expires after this many milliseconds. By default, it never expires. */
   readonly ttlMs?: number | undefined;
 }
 
@@ -57,14 +57,17 @@ export type ShardWritten =
 
 export interface ShardWrites {
   readonly writes: readonly MemberWrite[];
-  /** The same for every write, but each is judged by itself. */
+  /** Shared by all writes, although each write is evaluated independently. */
   readonly judged: JudgedWrite;
   readonly timeoutMs: number;
-  /** By slot, the lowest epoch that its mark may have (`ShardMap.since`). Default: any. */
+  /**
+   * The lowest epoch that each slot's mark may have (`ShardMap.since`), indexed by slot. By default, any epoch is
+   * accepted.
+   */
   readonly since?: readonly number[];
 }
 
-/** Safe to repeat: a write that was applied before gets the same reply again. */
+/** Writes records to one shard. Safe to retry: a write that was already applied returns the same reply again. */
 export async function writeRecords(
   redis: RedisPort,
   keys: ShardKeys,
@@ -133,16 +136,19 @@ export interface ShardRead {
     /** Null when the value was left out. */
     readonly valueBase64: string | null;
   } | null;
-  /** When the key expires or has expired, and the time on this database. Null when it does not expire. */
+  /** The key's expiry time, and this database's current time. Null if the key does not expire. */
   readonly expiry: { readonly atMs: number; readonly nowMs: number } | null;
 }
 
-/** As `bytesMax`: leaves out all values. */
+/** A value for `bytesMax` that omits all values. */
 export const NO_VALUES = -1;
 
 export interface ShardReads {
   readonly members: readonly Member[];
-  /** Once the values together have so many bytes, the others are left out. The first one always comes; see `NO_VALUES`. */
+  /**
+   * Once the values total this many bytes, the rest are omitted. The first value is always included, except with
+   * `NO_VALUES`.
+   */
   readonly bytesMax: number;
   readonly timeoutMs: number;
 }

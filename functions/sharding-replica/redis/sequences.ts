@@ -4,7 +4,7 @@ import { integer, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import sequencesSource from "./sequences.lua";
 
-/** The last sequence of each stripe, on a primary or a replica; 0 for a stripe without writes. */
+/** Reads the last sequence of each stripe from a primary or a replica. It is 0 for a stripe without writes. */
 export function lastSequences(
   redis: RedisPort,
   keys: ShardKeys,

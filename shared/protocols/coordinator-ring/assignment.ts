@@ -1,10 +1,10 @@
 /**
  * @module
- * Which nodes should store each partition: consistent hashing with bounded loads.
+ * Assigns partitions to nodes, using consistent hashing with bounded loads.
  *
- * Each partition takes the first nodes after its own place on the hash ring that still have capacity (Mirrokni, Thorup and
- * Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016). A node that joins takes its share from the fullest nodes,
- * and nothing else moves. A node that leaves gives its partitions to the emptiest ones.
+ * Each partition takes the first nodes after its own place on the hash ring that still have capacity (Mirrokni, Thorup
+ * and Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016). A node that joins takes its share from the fullest
+ * nodes, and nothing else moves. A node that leaves gives its partitions to the emptiest ones.
  *
  * The order in which nodes are named does not matter. Their names are hashed, so a node may change its address.
  */
@@ -15,7 +15,7 @@ import { PARTITIONS } from "./partition.ts";
 
 export const REPLICAS = 3;
 
-/** The nodes of each partition. The first one should lead. */
+/** The nodes of each partition, with the preferred leader first. */
 export type Assignment = readonly (readonly string[])[];
 
 export function assign(nodes: readonly string[]): Assignment {
@@ -45,7 +45,7 @@ class Capacity {
     this.#share = Math.ceil(places / nodes.length);
   }
 
-  /** Takes the first node with capacity. If none is left at the end, takes the emptiest one. */
+  /** Takes the first node with spare capacity, or the least loaded node if none has any. */
   take(order: readonly string[]): string {
     const taken = (node: string) => this.#taken.get(node) ?? 0;
     const emptiest = order.reduce((a, b) => (taken(b) < taken(a) ? b : a));
@@ -55,7 +55,9 @@ class Capacity {
   }
 }
 
-/** Adds a node. It leads and stores as many partitions as the others, and takes them from the fullest ones. */
+/**
+ * Adds a node. It leads and stores as many partitions as the other nodes, and takes them from the most loaded nodes.
+ */
 export function join(assignment: Assignment, node: string): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
   const { led, held } = loadsOf(next);
@@ -86,8 +88,8 @@ export function join(assignment: Assignment, node: string): Assignment {
 }
 
 /**
- * Removes a node. The emptiest of the others take its partitions. Then leaders are evened out between nodes that already
- * have the data. Requires that three nodes are left.
+ * Removes a node, and gives its partitions to the least loaded nodes. Leaders are then rebalanced among nodes that
+ * already have the data. Requires that at least three nodes remain.
  */
 export function leave(assignment: Assignment, node: string): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
@@ -107,14 +109,14 @@ export function leave(assignment: Assignment, node: string): Assignment {
   return next;
 }
 
-/** Chooses leaders evenly, without changing the nodes of any partition. */
+/** Rebalances the leaders, without changing the nodes of any partition. */
 export function evenlyLed(assignment: Assignment): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
   evenLeads(next, [...new Set(assignment.flat())]);
   return next;
 }
 
-/** Makes a follower the leader where that evens out the load. No data must be copied for it. */
+/** Promotes followers to leaders wherever that evens out the load. This requires no copying of data. */
 function evenLeads(assignment: string[][], names: readonly string[]): void {
   const { led } = loadsOf(assignment);
   const leads = (node: string) => led.get(node) ?? 0;
@@ -135,7 +137,7 @@ function evenLeads(assignment: string[][], names: readonly string[]): void {
   );
 }
 
-/** How many partitions each node leads, and how many it stores. */
+/** Counts how many partitions each node leads and stores. */
 export function loadsOf(assignment: Assignment): {
   readonly led: Map<string, number>;
   readonly held: Map<string, number>;

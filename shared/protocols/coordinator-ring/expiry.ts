@@ -1,27 +1,32 @@
 /**
  * @module
- * Values that expire.
+ * Expiry of values in the ring.
  *
  * Invariants:
  *
- * 1. The leader that orders a write decides by its clock when the value expires. The record says so, and it is the same on
- *    every node, whoever copies it (`redis/expiry.lua`).
- * 2. The node that serves a read or evaluates a write compares this with its own clock. From then on, the key does not
- *    exist for it.
- * 3. The key is not reported as missing before a quorum has a newer record that says so, or the clocks of all nodes are
- *    past the expiry. Otherwise another leader, whose clock is behind, would still return the value.
- * 4. A record whose value has expired is removed like that of a deleted key, with the same allowance for late messages.
- *    But it waits for a fraction of the value's lifetime (`waitMs`), even if a reader has missed the value.
+ * 1. The leader that orders a write sets the expiry time by its own clock. The time is stored in the record, and is the
+ *    same on every node, however the record was copied (`redis/expiry.lua`).
+ * 2. The node that serves a read or evaluates a write compares the expiry time with its own clock. Once that time has
+ *    passed, the node treats the key as missing.
+ * 3. The key is not reported as missing until a quorum has stored a newer tombstone, or the clocks of all nodes are
+ *    past the expiry. Otherwise another leader, whose clock is behind, could still return the value.
+ * 4. An expired record is removed like a tombstone, with the same margin for late messages. Its removal also waits for
+ *    a fraction of the value's lifetime (`removalDelayMs`), even if a reader has already found the value expired.
  */
 import type { StoredRecord } from "../records/write-types.ts";
 import type { InRing, RingRecord } from "./node-interface.ts";
 import type { RingClient } from "./protocol-context.ts";
 import { writeRecord } from "./write.ts";
 
-/** The clocks of two nodes differ by less. The README names this as a limit, because the third invariant depends on it. */
+/**
+ * Upper bound on the clock skew between two nodes. The README lists it as a limit, because invariant 3 depends on it.
+ */
 const CLOCKS_APART_MS = 10_000;
 
-/** `ending`: it has expired for the node that answered, but perhaps not for all others. `over`: for all of them. */
+/**
+ * Classifies a value by its expiry. `ending`: it has expired on the node that responded, but perhaps not on all others.
+ * `over`: it has expired on every node.
+ */
 export function lifeOf({ expiresInMs = 1 }: StoredRecord): "alive" | "ending" | "over" {
   if (expiresInMs > 0) return "alive";
   return expiresInMs > -CLOCKS_APART_MS ? "ending" : "over";
@@ -30,14 +35,14 @@ export function lifeOf({ expiresInMs = 1 }: StoredRecord): "alive" | "ending" | 
 const WAIT_SHARE = 0.1;
 const WAIT_MS_MAX = 24 * 60 * 60_000;
 
-/** How long a value that has lived for this time may wait for its removal after it has expired. */
+/** Returns how long the removal of an expired value may be delayed, given how long the value lived. */
 export function waitMs(livedMs: number): number {
   return Math.min(WAIT_MS_MAX, WAIT_SHARE * livedMs);
 }
 
 /**
- * Makes sure that nobody finds this `ending` value any more. Returns `exists` if the leader's clock is not yet so far, and
- * `changed` if there may be another value: read again then.
+ * Ensures that no later read finds this `ending` value. Returns `exists` if the value has not yet expired by the
+ * leader's clock, and `changed` if the key may have a new value and must be read again.
  */
 export async function withdraw(
   client: RingClient,
@@ -45,7 +50,7 @@ export async function withdraw(
   { version }: StoredRecord,
   { atMs }: Pick<RingRecord, "atMs">,
 ): Promise<"withdrawn" | "exists" | "changed"> {
-  // A deletion under the condition that the key does not exist: it stores that, and never deletes a value.
+  // A delete on condition that the key is absent stores a tombstone, but can never delete a live value.
   const { written } = await writeRecord(client, {
     ...at,
     content: null,

@@ -1,11 +1,11 @@
 /**
  * @module
- * Lists a tenant's keys, page by page: one partition after the other, and in each in the order of `indexMember`.
+ * Lists a tenant's keys page by page: partition by partition, and in `indexMember` order within each partition.
  *
- * A page queries a quorum of every partition that it touches. So it has all keys that were acknowledged before,
- * whichever nodes lead or fail, and wherever data moves. The position of a key in this order never changes, so a key
- * that exists throughout is in exactly one page. A page may also have keys that no longer exist: only a read can
- * confirm them.
+ * A page queries a quorum of every partition that it touches. It therefore includes every previously acknowledged key,
+ * regardless of which nodes lead or fail and where data moves. A key's position in this order never changes, so a key
+ * that exists throughout the listing appears in exactly one page. A page may also include keys that no longer exist, so
+ * a read must confirm each key.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts";
@@ -17,7 +17,7 @@ import { type RingClient, ringError, unanswered } from "./protocol-context.ts";
 export interface KeyRange {
   readonly tenant: string;
   readonly prefix: string;
-  /** The last key of the page before. Null for the first page. */
+  /** The last key of the previous page, or null for the first page. */
   readonly after: string | null;
   readonly limit: number;
 }
@@ -27,12 +27,15 @@ export interface KeyPage {
   readonly isLast: boolean;
 }
 
-/** Sorts behind every character of an index member. */
+/** Sorts after every character of an index member. */
 const BEHIND_ALL = "\u007f";
-/** A name that sorts like the order of the list: the number of the partition, a space, and the index member. */
+/** Width of the partition number in a sort key, which consists of the padded number, a space and the index member. */
 const NUMBER_DIGITS = 3;
 
-/** @throws UpstreamError, with a RingFault as its `storeCode` if nodes answered, but not a quorum */
+/**
+ * Lists one page of keys.
+ * @throws UpstreamError with a RingFault as its `storeCode` if some nodes responded, but no quorum
+ */
 export async function listKeys(client: RingClient, range: KeyRange): Promise<KeyPage> {
   const known: ListFailures = { outdated: new Map(), failed: new Set() };
   const { reply } = await attemptWrite("redis", client.attempts, async () => {
@@ -45,11 +48,11 @@ export async function listKeys(client: RingClient, range: KeyRange): Promise<Key
   return reply;
 }
 
-/** What earlier attempts have found out. */
+/** Failures that earlier attempts have run into. */
 interface ListFailures {
-  /** Nodes know a higher epoch of the partition than this one. */
+  /** For each partition, an epoch that a node has rejected as stale. */
   readonly outdated: Map<number, number>;
-  /** These nodes have not answered. They are asked only if the others are no quorum. */
+  /** Nodes that failed to respond. They are queried only if the others do not form a quorum. */
   readonly failed: Set<string>;
 }
 
@@ -58,7 +61,7 @@ interface Own {
   readonly configuration: Configuration;
 }
 
-/** Partitions by node. The nodes of each partition are a quorum. */
+/** Chooses a quorum for each partition, and returns the partitions grouped by node. */
 async function nodesToAsk(
   client: RingClient,
   { tenant, after }: KeyRange,
@@ -89,9 +92,9 @@ async function nodesToAsk(
 }
 
 interface NodeList {
-  /** In the order of the list. */
+  /** Sort keys, in ascending order. */
   readonly names: readonly string[];
-  /** The node may have further ones. */
+  /** The node may have more keys. */
   readonly isCut: boolean;
 }
 
@@ -143,7 +146,7 @@ function askFor(
   };
 }
 
-/** All keys up to the point that every node has reached. */
+/** Merges the lists, up to the last key that every node has reached. */
 function merged(lists: readonly NodeList[], limit: number): KeyPage {
   const ends = lists.flatMap(({ names, isCut }) => (isCut ? names.slice(-1) : [])).sort();
   const end = ends[0];

@@ -3,12 +3,13 @@
  * The calls that Workers and the coordinator make to the nodes. `redis/` implements them as scripts, and tests use a
  * model.
  *
- * For each partition, a node stores the highest epoch that it knows (its *promise*) and rejects lower ones. A node that
- * knows no epoch of a partition rejects every call, because it may have lost a promise together with its data. So
- * does a database whose promise is below the call's `minEpoch`: another one has taken its place.
+ * For each partition, a node stores the highest epoch that it has seen (its *promise*) and rejects lower epochs. A node
+ * without a promise for a partition rejects every call, because it may have lost a promise together with its data. A
+ * database whose promise is below the call's `minEpoch` also rejects the call, because another database has replaced
+ * it.
  *
- * Every call may be sent twice. A call that changes records has an expiry, and the node rejects it after that, by its
- * own clock.
+ * Every call may be sent twice. A call that changes records has an expiry time, after which the node rejects it, by the
+ * node's own clock.
  */
 import type { Expired } from "../../kernel/attempts.ts";
 import type { JudgedWrite } from "../records/write-conditions.ts";
@@ -31,20 +32,20 @@ export interface RingRecord {
   readonly ballot: Ballot;
   /** Null if the key is deleted or never existed. */
   readonly value: StoredRecord | null;
-  /** The writes that the record remembers (`opsText`). */
+  /** The record's recent writes, used to detect retries (`opsText`). */
   readonly ops: string;
   /** When the record got its ballot, by the leader's clock. */
   readonly atMs: number;
-  /** `endsAtMs` in `Listed`. Only in records without values (`ReadAsk`). */
+  /** See `Listed.endsAtMs`. Set only on records that were read without their values (`ReadRequest.isWhole`). */
   readonly endsAtMs?: number | undefined;
-  /** The value was not read, because the values before it were already as long as the reply may be. */
+  /** The value was omitted, because earlier values had already filled the reply. */
   readonly isLeftOut?: boolean;
 }
 
 export interface InPartition {
   readonly partition: number;
   readonly epoch: number;
-  /** `minEpochOf` the node that is called. Default: any promise will do. */
+  /** The `minEpochOf` the node being called. By default, any promise is accepted. */
   readonly minEpoch?: number;
 }
 
@@ -53,24 +54,27 @@ interface Expiring extends InPartition {
 }
 
 export type Refusal =
-  /** The node knows a higher epoch. */
+  /** The node has promised a higher epoch. */
   | { readonly kind: "stale"; readonly epoch: number }
-  /** The node does not know the partition: it may have lost its data, or it has been replaced. */
+  /** The node does not have the partition: it may have lost its data, or been replaced. */
   | { readonly kind: "absent" };
 
 export interface WriteAsk extends InPartition, JudgedWrite {
   readonly key: RingKey;
   readonly content: Content | null;
-  /** So long after the leader has ordered the write, the value expires, or the record of a deleted key is to be removed. */
+  /**
+   * Time from when the leader orders the write until the value expires or, for a delete, until its tombstone may be
+   * removed.
+   */
   readonly ttlMs?: number | undefined;
 }
 
 export type WriteReply =
   | Refusal
   | Expired
-  /** The leader must first learn what was acknowledged under this key before its epoch. */
+  /** The leader must first recover the writes to this key that were acknowledged before its epoch. */
   | { readonly kind: "unsettled" }
-  /** The write was refused or is a repeat. The record that says so may not be acknowledged yet. */
+  /** The write was rejected or is a retry. The record behind that result may not be acknowledged yet. */
   | { readonly kind: "judged"; readonly written: RecordWritten }
   /** The leader has stored the record. It is acknowledged when a quorum has it. */
   | { readonly kind: "applied"; readonly record: RingRecord; readonly isCreated: boolean };
@@ -90,7 +94,7 @@ export interface ReadAsk extends InPartition {
   readonly isWhole: boolean;
 }
 
-/** The records of a `ReadAsk` without values. A key without a record has the ballot `NEVER`. */
+/** Converts the reply to a `ReadRequest` into records without values. A key without a record has the ballot `NEVER`. */
 export function listRecords(keys: readonly RingKey[], { records }: Read): readonly Listed[] {
   return keys.flatMap((key, at) => {
     const record = records[at];
@@ -103,16 +107,16 @@ export function listRecords(keys: readonly RingKey[], { records }: Read): readon
 export interface Read {
   readonly kind: "read";
   readonly promised: number;
-  /** The node leads in this epoch, and knows everything that was acknowledged before it. */
+  /** The node leads in this epoch, and has every write that was acknowledged in earlier epochs. */
   readonly isComplete: boolean;
   readonly records: readonly RingRecord[];
 }
 
-/** A range of index members in partitions, one after the other. The bounds are those of ZRANGEBYLEX. */
+/** A range of index members across consecutive partitions. The bounds use the syntax of ZRANGEBYLEX. */
 export interface RangeAsk {
   readonly partitions: readonly InPartition[];
   readonly fromFirst: string;
-  /** In all partitions but the first. */
+  /** The lower bound in every partition except the first. */
   readonly from: string;
   readonly to: string;
   readonly limit: number;
@@ -126,25 +130,28 @@ export interface InRange {
 export interface RingNodes {
   /** Checks the condition of a write and orders it. Only for the leader. */
   write(node: string, ask: WriteAsk): Promise<WriteReply>;
-  /** Stores each record unless the node has a newer one. Expires only if the node lacks one of the records. */
+  /**
+   * Stores each record unless the node has a newer one. The expiry is checked only if the node lacks one of the
+   * records.
+   */
   accept(node: string, ask: RecordsAsk): Promise<Refusal | Expired | { readonly kind: "held" }>;
   /**
-   * Gives the records of these keys a ballot of this epoch, unless they have one. The leader takes the newer one of its own
-   * record and the given one, or always its own if it knows everything from before the epoch. Only for the leader.
+   * Gives these keys' records a ballot of this epoch, unless they already have one. The leader keeps the newer of its
+   * own record and the given record, or always its own if it has every write from earlier epochs. Only for the leader.
    */
   settle(node: string, ask: RecordsAsk): Promise<Refusal | Expired | { readonly kind: "settled" }>;
   read(node: string, ask: ReadAsk): Promise<Refusal | Read>;
-  /** Reads records of several partitions. Once the values together have so many bytes, the others are left out. */
+  /** Reads records of several partitions. Once the values total `bytesMax` bytes, the rest are omitted. */
   readAll(
     node: string,
     asks: readonly ReadAsk[],
     bytesMax: number,
   ): Promise<readonly (Refusal | Read)[]>;
-  /** Lists names of keys until there are `limit`. Returns nothing for the partitions after that. */
+  /** Lists up to `limit` key names. Partitions after the one that reaches the limit get no reply. */
   range(node: string, ask: RangeAsk): Promise<readonly (Refusal | InRange)[]>;
   /**
-   * Promises the epochs of these configurations, and stores the configurations. A node refuses an epoch for which it knows
-   * another configuration, so only one of them can get a quorum.
+   * Promises the epochs of these configurations, and stores the configurations. A node rejects an epoch for which it
+   * has stored a different configuration, so only one configuration per epoch can get a quorum.
    */
   promise(node: string, ask: PromiseAsk): Promise<readonly PartitionReply[]>;
 }
@@ -158,10 +165,10 @@ export interface PromiseAsk {
   readonly partitions: readonly Configured[];
 }
 
-/** In the order of the request. */
+/** The reply for one partition. Replies are in request order. */
 export type PartitionReply = Refusal | { readonly kind: "promised" };
 
-/** A node that has lost its data has also lost its identity, and gets a new one. */
+/** Identifies a node's data set. A node that loses its data also loses its identity, and gets a new one. */
 export interface Identity {
   readonly nonce: string;
   /** Microseconds since 1970, by the node's clock. */
@@ -179,18 +186,21 @@ export interface Listed {
   readonly ballot: Ballot;
   readonly isDeleted: boolean;
   /**
-   * When the record got its ballot. Later for a record with fencing tokens that is deleted or expires, because that one is
-   * kept longer.
+   * When the record got its ballot. The time is shifted forward for a deleted or expiring record with fencing tokens,
+   * which is retained longer.
    */
   readonly atMs: number;
   /**
-   * When the value expires, by the clock of the leader that ordered it. Missing if it does not. If the key is deleted: until
-   * when its record may wait for its removal.
+   * When the value expires, by the clock of the leader that ordered it. Missing if it never expires. For a tombstone,
+   * the time until which its removal may be delayed.
    */
   readonly endsAtMs?: number | undefined;
 }
 
-/** What a record looked like when it was stored deleted or expiring. A plain value may have replaced it since. */
+/**
+ * An index entry, written when a record was stored as deleted or expiring. A plain value may have replaced the record
+ * since.
+ */
 export type Mark = Omit<Listed, "ballot">;
 
 export interface MarkPage {
@@ -203,13 +213,13 @@ export interface MarkPage {
 
 export interface RefreshAsk extends InPartition {
   readonly keys: readonly RingKey[];
-  /** An `unmarked` that was read before all keys of the partition were listed and refreshed. */
+  /** The value of `MarkPage.unmarked` that was read before all keys of the partition were listed and refreshed. */
   readonly covers: string | null;
 }
 
 export interface NodePartitionStatus {
   readonly promised: number;
-  /** `configurationText` of the newest configuration that the node knows. */
+  /** `configurationText` of the newest configuration that the node has stored. */
   readonly text: string;
   /** The digest of all ballots in the partition (`digest.ts`). Nodes with the same digest have the same records. */
   readonly digest: string;
@@ -222,12 +232,12 @@ export interface Admission extends PromiseAsk {
 
 /** The calls that only the coordinator makes. */
 export interface RingMaintenance extends RingNodes {
-  /** What the node knows of each partition. Null for a partition that it does not know. */
+  /** Returns the node's status of each partition, or null for a partition that it does not have. */
   told(
     node: string,
     partitions: readonly number[],
   ): Promise<readonly (NodePartitionStatus | null)[]>;
-  /** Null while the node has none. Fails if the node accepts no writes. */
+  /** Returns the node's identity, or null if it has none yet. Fails if the node accepts no writes. */
   identity(node: string): Promise<Identity | null>;
   /** Gives the node an identity unless it has one. Returns its identity and its time. */
   identify(
@@ -235,8 +245,8 @@ export interface RingMaintenance extends RingNodes {
     nonce: string,
   ): Promise<{ readonly identity: Identity; readonly nowMs: number }>;
   /**
-   * Lets a node without data take part in these partitions. The node refuses if its identity has changed or the call has
-   * expired: a late copy of this message must not let it vote after another loss.
+   * Admits an empty node to these partitions. The node rejects the call if its identity has changed or the call has
+   * expired, because a late duplicate must not let it vote after another data loss.
    */
   admit(node: string, ask: Admission): Promise<"admitted" | "refused">;
   /** Lists keys in the order of `indexMember`. A page with fewer than `limit` keys is the last one. */
@@ -248,7 +258,7 @@ export interface RingMaintenance extends RingNodes {
   marks(node: string, partition: number, cursor: string | null): Promise<MarkPage>;
   /** Sets or removes the marks of these keys, according to their records. */
   refresh(node: string, ask: RefreshAsk): Promise<Refusal | { readonly kind: "refreshed" }>;
-  /** Tells the leader that it knows everything that was acknowledged before these epochs. */
+  /** Records on the leader that it has every write that was acknowledged before these epochs. */
   complete(
     node: string,
     asks: readonly InPartition[],
@@ -259,8 +269,8 @@ export interface RingMaintenance extends RingNodes {
     ask: RecordsAsk,
   ): Promise<Refusal | Expired | { readonly kind: "collected" }>;
   /**
-   * Removes some data of a partition that the node no longer serves, and its promise last. Removes nothing if the node has
-   * promised a higher epoch.
+   * Removes a batch of data from a partition that the node no longer serves. The promise is removed last. Removes
+   * nothing if the node has promised a higher epoch.
    */
   forget(node: string, ask: InPartition): Promise<"more" | "forgotten" | "refused">;
 }

@@ -11,7 +11,10 @@ export function partitionOf(key: RingKey): number {
   return hash32(indexMember(key)) % PARTITIONS;
 }
 
-/** ASCII, so that Redis and JavaScript sort it alike. The name of a tenant contains no space. */
+/**
+ * Returns a key's name in the index. It is ASCII, so that Redis and JavaScript sort it identically. Tenant names
+ * contain no spaces.
+ */
 export function indexMember({ tenant, key }: RingKey): string {
   return `${tenant} ${encodeURIComponent(key)}`;
 }
