@@ -1,7 +1,7 @@
 /**
  * @module
- * `npm run nightly`: the randomised tests with many more seeds and steps, then the patterns that promise linearizable
- * keys under real faults.
+ * `npm run nightly`: runs the randomised tests with many more seeds and steps, then tests the patterns that guarantee
+ * linearizability under real faults.
  */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { type Part, runSteps } from "./command/run-steps.ts";
 const ROOT = join(import.meta.dirname, "..");
 const VITEST = join(ROOT, "node_modules", "vitest", "vitest.mjs");
 
-/** How many short histories the checkers are compared on; one takes microseconds. */
+/** How many short histories the checkers are compared on. Each takes microseconds. */
 const HISTORIES = 100_000;
 
 /** The variables that make a test run longer. */
@@ -48,7 +48,7 @@ const tests = (
   command: [
     process.execPath,
     VITEST,
-    // The files first: an option without a value would take the next argument as its value.
+    // Put the files before the options, because an option without a value would consume the next argument.
     "run",
     ...files,
     "--testTimeout",
@@ -58,7 +58,7 @@ const tests = (
   env,
 });
 
-/** The test files that contain one of these words. Throws if there is none. */
+/** Lists the test files that contain one of these words. Throws if there are none. */
 function testsWith(words: readonly string[]): readonly string[] {
   const args = ["grep", "-lw", ...words.flatMap((word) => ["-e", word]), "--", "*.test.ts"];
   return execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).trim().split("\n");

@@ -1,6 +1,7 @@
 /**
  * @module
- * redis-http without the rest of the stack: over a redis-server that it starts, or with `--redis redis://…` over yours.
+ * Runs redis-http without the rest of the stack, in front of a redis-server that it starts or, with `--redis
+ * redis://…`, your own.
  *
  * Recent commands need a recent `redis-server`: 7.4 for hash field expiry, 8.0 for `json.*`, `hgetdel`, `hgetex` and
  * `hsetex`, and 8.2 for `xackdel` and `xdelex`.
@@ -38,7 +39,7 @@ Finer differences from Upstash:
 
 interface Form {
   readonly usage: string;
-  /** Without `--redis`. `null`: one is started. */
+  /** The default for `--redis`. If `null`, a redis-server is started. */
   readonly redis: string | null;
 }
 
@@ -47,7 +48,7 @@ const ONLY: Form = {
   redis: "redis://127.0.0.1:6379",
 };
 
-/** Serves until Ctrl-C. Exits with a sentence on stderr when the arguments or the Redis are wrong. */
+/** Serves until Ctrl-C. Exits with a message on stderr if the arguments are invalid or Redis is unusable. */
 export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONLY): Promise<void> {
   const { options } = readCommandLine(
     {
@@ -116,7 +117,7 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
   await stopped;
   await http.close();
   await own?.stop();
-  // If Node ends by itself, it stops listening first, and a repeated signal kills it.
+  // Exit explicitly. On a natural exit Node removes its signal handlers first, and a repeated signal would kill it.
   process.exit(0);
 }
 

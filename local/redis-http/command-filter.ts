@@ -1,16 +1,17 @@
 /**
  * @module
- * Decides whether a command may be sent. What Upstash refuses over REST is refused here too, so that it is found
- * during development. Commands that block, or that change the state of the shared connection, never reach Redis.
+ * Decides whether a command may be sent. Whatever Upstash rejects over REST is rejected here too, so that the problem
+ * shows up during development. Commands that block, or that change the state of the shared connection, never reach
+ * Redis.
  *
- * Source: upstash.com/docs/redis/features/restapi, its compatibility table and its list of commands.
+ * Source: upstash.com/docs/redis/features/restapi, with its compatibility table and command list.
  */
 import { type Command, keyword } from "./command.ts";
 import type { CommandInfo, CommandTable } from "./command-table.ts";
 
 export interface Access {
   readonly readOnly: boolean;
-  /** The node follows another one. Upstash has no such nodes; whoever runs them may promote them. */
+  /** Whether the node is a replica. Upstash has no such nodes, and a self-hosted one may be promoted. */
   readonly isReplica?: boolean;
 }
 
@@ -33,7 +34,7 @@ const UNAVAILABLE = new Set([
   ...words("LCS MIGRATE MOVE OBJECT SORT SORT_RO SUBSTR XSETID"),
 ]);
 
-/** Of these, only the named subcommands are available. */
+/** Commands for which only the listed subcommands are available. */
 const SUBCOMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ["CLIENT", ["SETINFO"]],
   ["CONFIG", ["GET"]],
@@ -42,7 +43,7 @@ const SUBCOMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ["FUNCTION", ["DELETE", "FLUSH", "KILL", "LIST", "LOAD", "STATS"]],
 ]);
 
-/** Commands of Upstash that Redis 7.0 lacks, and since which version it has them. */
+/** Upstash commands that Redis 7.0 lacks, each with the Redis version that adds it, if any. */
 const NEWER: readonly (readonly [RegExp, string | null])[] = [
   [/^H(P?EXPIRE(AT|TIME)?|PERSIST|P?TTL)$/, "7.4"],
   [/^(JSON\..+|HGETDEL|HGETEX|HSETEX)$/, "8.0"],
@@ -53,7 +54,7 @@ const NEWER: readonly (readonly [RegExp, string | null])[] = [
 const READ_ONLY_DENIES = new Set(["KEYS", "SCAN"]);
 const READ_ONLY_ALLOWS = new Set(["PING", "ECHO", "TIME", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"]);
 
-/** The error to answer instead of sending it, or `null` when it may be sent. */
+/** Returns the error with which to reject the command, or `null` if it may be sent. */
 export function refusal(command: Command, access: Access, table: CommandTable): string | null {
   const { name } = command;
   if (access.isReplica && !access.readOnly && promotes(command)) return null;
@@ -71,7 +72,7 @@ export function refusal(command: Command, access: Access, table: CommandTable): 
   return null;
 }
 
-/** `REPLICAOF NO ONE`. */
+/** Whether the command is `REPLICAOF NO ONE`. */
 export function promotes(command: Command): boolean {
   return (
     command.name === "REPLICAOF" && keyword(command, 0) === "NO" && keyword(command, 1) === "ONE"
@@ -92,7 +93,7 @@ function notOffline(name: string): string | null {
   return `ERR unknown command '${name}': Upstash has it, but the Redis on this machine does not. ${remedy}`;
 }
 
-/** BLOCK stands before STREAMS; behind it come keys, which may have any name. */
+/** Looks for BLOCK only before STREAMS, because the keys after it may have any name. */
 function blocks(command: Command): boolean {
   for (let index = 0; index < command.args.length; index += 1) {
     const word = keyword(command, index);
@@ -103,7 +104,7 @@ function blocks(command: Command): boolean {
   return false;
 }
 
-/** An unknown command may be read: Redis itself will say that there is none. */
+/** Whether a read-only token may run the command. Unknown commands pass, so that Redis itself reports them. */
 function readable(name: string, info: CommandInfo | undefined): boolean {
   if (READ_ONLY_ALLOWS.has(name)) return true;
   if (READ_ONLY_DENIES.has(name)) return false;

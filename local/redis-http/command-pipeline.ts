@@ -1,24 +1,24 @@
 /**
  * @module
- * Sends commands over one connection, and matches replies to them by their order.
+ * Sends commands over one connection, and matches replies to them in order.
  *
- * ioredis opens the connection and logs in. The commands do not go through it: it cannot pass on a reply as bytes, and
- * it needs more CPU time for a command than all of this.
+ * ioredis only opens the connection and authenticates. The commands bypass it, because it cannot return a reply as raw
+ * bytes and uses more CPU time per command than this whole module.
  */
 import type { Socket } from "node:net";
 import type { Command } from "./command.ts";
 import { encodeCommands, ReplySplitter } from "./wire/resp.ts";
 
-/** What may wait for a store that does not keep up; beyond it, commands are refused unsent. */
+/** Limits on the backlog of a slow store. Beyond them, commands are rejected without being sent. */
 const COMMANDS_WAITING_MAX = 500_000;
 const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
-/** A call ends at most this part of its time too late. */
+/** How often timeouts are checked, as a fraction of the timeout. A call times out at most this much too late. */
 const LATE_PART = 1 / 30;
 
 /**
  * - `down`: nothing was sent.
- * - `lost`: sent, and the connection died before the reply: it may have been applied.
- * - `slow`: sent, and no reply came in time: it may have been applied, or be applied later.
+ * - `lost`: the connection closed before the reply, so the command may have been applied.
+ * - `slow`: no reply arrived in time, so the command may have been applied, or may still be.
  */
 export type StoreFailure = "down" | "lost" | "slow";
 
@@ -42,11 +42,14 @@ interface Call {
 
 export class CommandPipeline {
   readonly #socket: Socket;
-  /** Oldest first. One that has timed out stays until its replies have come, so that no other gets them. */
+  /**
+   * Pending calls, oldest first. A call that has timed out stays until its replies arrive, so that they are not matched
+   * to another call.
+   */
   readonly #calls: Call[] = [];
   #commandsWaiting = 0;
 
-  /** Takes over the socket of a ready connection, until that closes. */
+  /** Takes over the socket of a ready connection until it closes. */
   constructor(socket: Socket, replyWithinMs: number) {
     this.#socket = socket;
     const splitter = new ReplySplitter();
@@ -81,7 +84,7 @@ export class CommandPipeline {
       this.#commandsWaiting = waiting;
       const sentAtMs = performance.now();
       this.#calls.push({ commands: commands.length, replies: [], sentAtMs, resolve, reject });
-      // Gathers what is written in one turn of the event loop into one write.
+      // Coalesce all writes in this turn of the event loop.
       if (socket.writableCorked === 0) {
         socket.cork();
         setImmediate(() => socket.uncork());

@@ -1,25 +1,25 @@
 /**
  * @module
- * Reads from `COMMAND` what this Redis says about its commands (in the format of Redis 7.0: name, arity, flags, first
- * key, last key, step, ACL categories), so that no list of commands has to be kept here.
+ * Parses the reply to `COMMAND`, so that no list of commands has to be maintained here. Each entry has the format of
+ * Redis 7.0: name, arity, flags, first key, last key, step, ACL categories.
  */
 import { isErrorReply, type Reply } from "./wire/reply-json.ts";
 
 export interface CommandInfo {
   readonly flags: ReadonlySet<string>;
-  /** Such as `read`, `write`, `connection`; without the `@`. */
+  /** ACL categories without the `@`, such as `read`, `write` or `connection`. */
   readonly categories: ReadonlySet<string>;
   /**
-   * Where its keys stand, counted as in `COMMAND`: 0 is the name, a negative `last` counts from the
-   * end. `null` when they move with its arguments.
+   * Key positions as `COMMAND` reports them: 0 is the command name, and a negative `last` counts from the end. `null`
+   * if the positions depend on the arguments.
    */
   readonly keys: { readonly first: number; readonly last: number; readonly step: number } | null;
 }
 
-/** By lower-case name. */
+/** Keyed by lowercase command name. */
 export type CommandTable = ReadonlyMap<string, CommandInfo>;
 
-/** Throws when `reply` is not what `COMMAND` answers. */
+/** Throws if `reply` is not a valid `COMMAND` reply. */
 export function readCommandTable(reply: Reply): CommandTable {
   const table = new Map<string, CommandInfo>();
   for (const item of list(reply)) {

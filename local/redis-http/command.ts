@@ -1,20 +1,20 @@
-/** A command's argument: text goes out as UTF-8, bytes as they are. */
+/** A command argument. Strings are sent as UTF-8, and buffers unchanged. */
 export type Arg = string | Buffer;
 
 export interface Command {
-  /** Upper case. */
+  /** The command name in upper case. */
   readonly name: string;
-  /** As the client wrote it, where that may differ: Redis repeats a name it does not know. */
+  /** The name as the client wrote it, if that may differ. Redis echoes it in the error for an unknown command. */
   readonly written?: string;
   readonly args: readonly Arg[];
 }
 
-/** Whether it runs Lua: a script or a function. */
+/** Whether the command runs a Lua script or function. */
 export function runsScript({ name }: Command): boolean {
   return name.startsWith("EVAL") || name.startsWith("FCALL");
 }
 
-/** The argument at `index` as upper-case text; "" when there is none. For keywords, not for values. */
+/** Returns the argument at `index` in upper case, or "" if there is none. Use it for keywords, not for values. */
 export function keyword({ args }: Command, index: number): string {
   return args[index]?.toString().toUpperCase() ?? "";
 }

@@ -1,9 +1,10 @@
 /**
  * @module
- * Runs the commands of one request: refuses what Upstash refuses, translates scripts, sends, and counts.
+ * Runs the commands of one request: rejects those that Upstash rejects, translates scripts, then sends and counts the
+ * rest.
  *
- * 1. A refused command of a pipeline gives an error in its own place; the others run.
- * 2. A transaction with a refused command is discarded as a whole before anything is sent.
+ * 1. In a pipeline, a rejected command yields an error at its own position, and the others still run.
+ * 2. A transaction with a rejected command is discarded entirely, before anything is sent.
  */
 import { type Command, runsScript } from "./command.ts";
 import { type Access, promotes, refusal } from "./command-filter.ts";
@@ -13,22 +14,25 @@ import type { Translated } from "./scripts/translated-command.ts";
 import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply-json.ts";
 import { decodeReply, isEncodedError } from "./wire/resp.ts";
 
-/** A promoted replica that is started again must not follow its old primary. */
+/** Persists a promotion, so that the replica does not follow its old primary after a restart. */
 const REMEMBER: Command = { name: "CONFIG", args: ["REWRITE"] };
 const NULL = Buffer.from("$-1\r\n");
 const MULTI: Command = { name: "MULTI", args: [] };
 const EXEC: Command = { name: "EXEC", args: [] };
 
-/** `WAIT` with a longer timeout, or none, answers after this long with the count it has then. */
+/** The cap on the timeout of `WAIT`. With a longer timeout or none, it returns the current count after this long. */
 const WAIT_MAX_MS = 20_000;
 
-/** Since the start or the last reset. */
+/** Counts since the start or the last reset. */
 export interface Counters {
-  /** HTTP requests, whatever became of them. */
+  /** HTTP requests, regardless of outcome. */
   requests: number;
-  /** Commands sent to Redis: each one of a pipeline or transaction; a script is one, without its calls. */
+  /**
+   * Commands sent to Redis. Each command in a pipeline or transaction counts. A script counts as one, excluding the
+   * commands it calls.
+   */
   commands: number;
-  /** Of these, EVAL*, EVALSHA* and FCALL*, and each XREADGROUP, which runs as a script. */
+  /** How many of `commands` were EVAL*, EVALSHA* or FCALL*, including XREADGROUP, which runs as a script. */
   scripts: number;
 }
 
@@ -46,7 +50,7 @@ export class Executor {
     this.#counters = counters;
   }
 
-  /** Resolves to its reply, an error reply included. Rejects with `StoreError`. */
+  /** Runs one command and resolves to its reply, which may be an error reply. Rejects with `StoreError`. */
   async one(command: Command, access: Access): Promise<Reply> {
     const prepared = this.#prepare(command, access);
     if (prepared.kind === "refused") return prepared.error;
@@ -55,17 +59,17 @@ export class Executor {
     return restored(prepared.translated, decodeReply(bytes));
   }
 
-  /** Resolves to a reply for each, in order; not atomic. Rejects with `StoreError`. */
+  /** Runs the commands as a non-atomic pipeline, and resolves to their replies in order. Rejects with `StoreError`. */
   each(commands: readonly Command[], access: Access): Promise<readonly Reply[]> {
     return this.#each(commands, access, (item, bytes) => restored(item, decodeReply(bytes)));
   }
 
-  /** As `each`, but the replies stay the bytes that Redis sent (`Upstash-Response-Format: resp2`). */
+  /** Like `pipeline`, but returns the replies as raw bytes (`Upstash-Response-Format: resp2`). */
   eachAsBytes(commands: readonly Command[], access: Access): Promise<readonly Buffer[]> {
     return this.#each(commands, access, restoredBytes);
   }
 
-  /** Resolves to a reply for each, or to one error when the transaction was discarded. */
+  /** Resolves to one reply per command, or to a single error if the transaction was discarded. */
   async transaction(
     commands: readonly Command[],
     access: Access,
@@ -111,7 +115,7 @@ export class Executor {
     return waits ? this.#store.sendAlone(commands) : this.#store.send(commands);
   }
 
-  /** Decides and translates, but sends nothing and counts nothing. */
+  /** Checks and translates a command without sending or counting it. */
   #prepare(command: Command, access: Access): Prepared {
     const { table } = this.#store;
     const error = refusal(command, access, table);

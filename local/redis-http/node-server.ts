@@ -1,10 +1,10 @@
 /**
  * @module
- * The HTTP server of one Redis node: reads a request, checks its token, applies injected faults, and answers.
+ * The HTTP server of one Redis node: reads a request, checks its token, applies injected faults, and responds.
  *
- * 1. Every error body is JSON; nothing reaches the store before the token was checked.
- * 2. `upstash-sync-token` is new with each answer. Any token sent is accepted: one redis-server serves
- *    a node, so a client always reads its own writes there.
+ * 1. Every error body is JSON, and nothing reaches the store before the token has been checked.
+ * 2. Every response has a new `upstash-sync-token`. Any sync token in a request is accepted: a node is a single
+ *    redis-server, so a client always reads its own writes.
  */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -21,7 +21,7 @@ import { parseTarget, readClient } from "./wire/path-command.ts";
 import { errorJson } from "./wire/reply-json.ts";
 import { labelOf, METHODS, readFormat, readToken, readWork, type Work } from "./wire/request.ts";
 
-/** Longer than any client keeps an idle connection, so that no request meets a closing one. */
+/** Longer than any client's idle timeout, so that no request is sent on a closing connection. */
 const KEEP_ALIVE_MS = 120_000;
 const CONNECTIONS_MAX = 10_000;
 const EVENT_STREAMS_MAX = 1_000;
@@ -84,7 +84,7 @@ export class NodeServer {
     });
   }
 
-  /** Resolves to the port; 0 asks for a free one. Rejects when it is in use. */
+  /** Listens on `port`, or on a free one if it is 0, and resolves to the port. Rejects if the port is in use. */
   async listen(port: number, host: string): Promise<number> {
     await once(this.#server.listen(port, host), "listening");
     return (this.#server.address() as AddressInfo).port;
@@ -100,7 +100,7 @@ export class NodeServer {
 
   close(): Promise<void> {
     this.#closing.abort();
-    // In this order: a connection that is accepted in between would keep the server open.
+    // Stop listening before closing the connections. Otherwise one accepted in between would keep the server open.
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
     return closed;

@@ -2,11 +2,11 @@
  * @module
  * The connection to one redis-server, over RESP.
  *
- * 1. The commands of one call are written together and in order, so that two MULTI..EXEC blocks never mix.
- * 2. A command is sent at most once. If the connection breaks before its reply, that is a `lost` error. While the server
- *    is away, nothing is queued.
- * 3. Replies stay bytes: none is turned into text or an object here.
- * 4. When the server is back, the connection is, too, within `RECONNECT_EVERY_MS`.
+ * 1. The commands of one call are written together and in order, so two MULTI..EXEC blocks never interleave.
+ * 2. A command is sent at most once. If the connection breaks before the reply, the call fails with a `lost` error.
+ *    Nothing is queued while the server is unavailable.
+ * 3. Replies are returned as raw bytes, without decoding.
+ * 4. Once the server is back, the connection is restored within `RECONNECT_EVERY_MS`.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Redis, type RedisOptions } from "ioredis";
@@ -17,13 +17,13 @@ import { decodeReply } from "./wire/resp.ts";
 
 const RECONNECT_EVERY_MS = 100;
 const READY_POLL_MS = 10;
-/** A request to a store that is paused or stuck ends after this. */
+/** The timeout for a request to a paused or stuck store. */
 const REPLY_WITHIN_MS = 30_000;
 const CONNECT_WITHIN_MS = 2_000;
 
 export type RedisAddress =
   | { readonly host: string; readonly port: number; readonly password?: string }
-  /** `redis://` or `rediss://`, with user, password and database as far as needed. */
+  /** A `redis://` or `rediss://` URL, with user, password and database if needed. */
   | { readonly url: string };
 
 export class RedisConnection {
@@ -34,7 +34,7 @@ export class RedisConnection {
   #table: CommandTable | null = null;
   #trouble = "not connected yet";
 
-  /** Starts to connect; see `ready`. */
+  /** Starts connecting. Use `ready` to wait for the connection. */
   constructor(address: RedisAddress, options: { readonly replyWithinMs?: number } = {}) {
     this.#address = address;
     this.#replyWithinMs = options.replyWithinMs ?? REPLY_WITHIN_MS;
@@ -50,7 +50,7 @@ export class RedisConnection {
     return this.#channel?.isOpen === true && this.#table !== null;
   }
 
-  /** What the server says about its commands. Throws `StoreError` while it was never reached. */
+  /** The server's command table. Throws `StoreError` if the server has never been reached. */
   get table(): CommandTable {
     if (this.#table === null) throw this.#down();
     return this.#table;
@@ -63,13 +63,16 @@ export class RedisConnection {
     return this.isReady;
   }
 
-  /** Resolves to the bytes of each reply, error replies included; not atomic. Throws or rejects with `StoreError`. */
+  /**
+   * Sends the commands non-atomically, and resolves to the bytes of each reply, including error replies. Throws or
+   * rejects with `StoreError`.
+   */
   send(commands: readonly Command[]): Promise<readonly Buffer[]> {
     if (this.#channel === null || !this.isReady) throw this.#down();
     return this.#channel.send(commands);
   }
 
-  /** As `send`, over a connection of its own: for commands that would make the others wait. */
+  /** Like `send`, but on a dedicated connection, for commands that would block the others. */
   async sendAlone(commands: readonly Command[]): Promise<readonly Buffer[]> {
     const redis = await this.dedicated();
     try {
@@ -79,7 +82,7 @@ export class RedisConnection {
     }
   }
 
-  /** A ready connection that does not reconnect; the caller disconnects it. Rejects with `StoreError`. */
+  /** Opens a new connection that does not reconnect. The caller must disconnect it. Rejects with `StoreError`. */
   async dedicated(): Promise<Redis> {
     if (!this.isReady) throw this.#down();
     const redis = this.#connection({ lazyConnect: true, retryStrategy: () => null });

@@ -1,38 +1,39 @@
 /**
  * @module
- * Keeps a real replica behind its primary. Redis has no option for this, so the replica replicates from this relay
- * (`replicaof 127.0.0.1 <port>`), which delays what the primary sends.
+ * Makes a real replica lag behind its primary. Redis has no option for this, so the replica replicates from this relay
+ * (`replicaof 127.0.0.1 <port>`), which delays the primary's stream.
  *
- * 1. The replica has the data that its primary had `delayMs` ago. Bytes keep their order. If the delay is shortened,
- *    the replica catches up at once.
- * 2. What the replica sends is not delayed, nor is the handshake: a reconnect takes one delay, not six.
- * 3. When either side disconnects, so does the other, and the delayed bytes are lost, like the tail of any
- *    replication stream.
+ * 1. The replica has the data that its primary had `delayMs` ago. Bytes stay in order. If the delay is shortened, the
+ *    replica catches up immediately.
+ * 2. Neither the replica's traffic nor the handshake is delayed, so a reconnect takes one delay rather than six.
+ * 3. When either side disconnects, so does the other, and the delayed bytes are lost, like the tail of any replication
+ *    stream.
  *
- * A delay near Redis's `repl-timeout` (60 s by default) makes the replica disconnect: raise it for longer delays.
+ * A delay close to Redis's `repl-timeout` (60 s by default) makes the replica disconnect. Raise that setting for longer
+ * delays.
  */
 import { createServer, type Socket, connect as tcpConnect } from "node:net";
 
 /** How soon a changed delay is noticed. */
 const NOTICE_WITHIN_MS = 20;
-/** Beyond this the primary is made to wait; it buffers for its replicas itself. */
+/** Beyond this limit the relay stops reading from the primary, which has its own replica buffer. */
 const HELD_MAX_BYTES = 64 * 1024 * 1024;
 
 export interface ReplicationRelayOptions {
-  /** To listen on; 0 for a free one. */
+  /** The port to listen on; 0 picks a free one. */
   readonly port: number;
   readonly primary: { readonly host: string; readonly port: number };
-  /** Asked again and again; 0 for no lag. */
+  /** Returns the current delay, or 0 for none. It is polled, so the delay can change. */
   readonly delayMs: () => number;
 }
 
 export interface ReplicationRelay {
   readonly port: number;
-  /** Cuts every replica off. */
+  /** Stops listening, and disconnects all replicas. */
   close(): Promise<void>;
 }
 
-/** Resolves once it listens. Rejects when the port is in use. */
+/** Resolves once the relay is listening. Rejects if the port is in use. */
 export function startReplicationRelay(options: ReplicationRelayOptions): Promise<ReplicationRelay> {
   const links = new Set<Socket>();
   const server = createServer((replica) => {
@@ -94,10 +95,10 @@ function link({ replica, primary, delayMs }: Link): void {
   }
 }
 
-/** Enough to find PSYNC although it came in two pieces. */
+/** Enough to find PSYNC even if it is split across two chunks. */
 const HANDSHAKE_TAIL_CHARS = 64;
 
-/** What came from the primary and has not left for the replica yet. */
+/** Buffers the bytes from the primary that have not yet been forwarded to the replica. */
 class HeldBytes {
   readonly #replica: Socket;
   readonly #primary: Socket;
@@ -115,7 +116,7 @@ class HeldBytes {
     if (this.#sizeBytes > HELD_MAX_BYTES) this.#primary.pause();
   }
 
-  /** Sends what is old enough. Returns the time until the next is, or `null` when nothing is left. */
+  /** Forwards the chunks that are due. Returns the time until the next one is due, or `null` if none is left. */
   release(nowMs: number, delayMs: number): number | null {
     let due = 0;
     for (const { bytes, arrivedMs } of this.#chunks) {

@@ -8,17 +8,17 @@ import { NodeServer } from "./node-server.ts";
 import { type RedisAddress, RedisConnection } from "./redis-connection.ts";
 
 const HOST = "127.0.0.1";
-/** A node whose Redis is not up by then starts all the same, and answers 503 until it is. */
+/** A node whose Redis is not up by then still starts, and responds with 503 until Redis is up. */
 const STORES_UP_WITHIN_MS = 2_000;
 
 export interface RedisHttpNode {
   readonly id: string;
   readonly redis: RedisAddress;
-  /** Of its HTTP endpoint; 0 for any free one. */
+  /** The port of the node's HTTP endpoint; 0 picks a free one. */
   readonly port: number;
   readonly token: string;
   readonly readOnlyToken?: string;
-  /** It may be promoted: `REPLICAOF NO ONE`. */
+  /** Allows promoting the node with `REPLICAOF NO ONE`. */
   readonly isReplica?: boolean;
 }
 
@@ -29,16 +29,16 @@ export interface RedisHttpOptions {
 
 export interface RedisHttp {
   readonly nodes: ReadonlyMap<string, { readonly url: string; readonly port: number }>;
-  /** By node id, since the start or the last reset. */
+  /** Counters by node ID, since the start or the last reset. */
   counters(): Readonly<Record<string, Readonly<Counters>>>;
   resetCounters(): void;
-  /** Whether the node's Redis is reached now. */
+  /** Whether the node's Redis is currently reachable. */
   isReady(nodeId: string): boolean;
-  /** Ends every connection; requests under way are cut off. */
+  /** Closes all connections, aborting requests in flight. */
   close(): Promise<void>;
 }
 
-/** Resolves once every endpoint listens. Rejects, with nothing left open, when a port is in use. */
+/** Resolves once every endpoint is listening. If a port is in use, rejects and leaves nothing open. */
 export async function startRedisHttp(options: RedisHttpOptions): Promise<RedisHttp> {
   const { nodes, faults } = options;
   const running = nodes.map(({ redis, port, ...node }) => {

@@ -1,4 +1,7 @@
-/** @module A redis-server without a stack: this process is its supervisor. */
+/**
+ * @module
+ * Runs a redis-server without a stack. This process supervises it.
+ */
 
 import { makeDataDir } from "../command/install-location.ts";
 import { savedPassword } from "../command/saved-password.ts";
@@ -13,7 +16,7 @@ export interface OwnRedis {
   stop(): Promise<void>;
 }
 
-/** Rejects with a text for users when the folder is in use, or Redis does not start. */
+/** Rejects with a user-facing error if the folder is in use or Redis does not start. */
 export async function startStandaloneRedis(folder: string): Promise<OwnRedis> {
   makeDataDir(folder);
   const lock = await lockFolder(folder);

@@ -1,8 +1,8 @@
 /**
  * @module
- * Checks Neon's connection header as Neon's proxy does, with the same error texts.
+ * Checks the `Neon-Connection-String` header the way Neon's proxy does, with the same error messages.
  *
- * The host is ignored on purpose (at Neon it names the endpoint), so that loopback addresses work.
+ * The host is deliberately ignored (at Neon it names the endpoint), so that loopback addresses work.
  */
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { DatabaseNames } from "../database.ts";
@@ -14,8 +14,8 @@ interface Credentials extends DatabaseNames {
 const NO_PASSWORD = "missing authentication credentials: required password";
 
 /**
- * Whether the caller may ask; `null` when it may, else what Neon would say. `connectionString` and
- * `authorization` are the headers' values; Neon takes no token for an endpoint that wants a password.
+ * Authenticates a request by the values of its two headers. Returns `null` on success, or Neon's error message. Like
+ * Neon, it rejects a token where a password is required.
  */
 export function refusalOf(
   {
@@ -34,14 +34,14 @@ export function refusalOf(
   return `password authentication failed for user '${credentials.user}'`;
 }
 
-/** User and database of a connection string that `refusalOf` lets in. */
+/** Returns the user and database of a connection string that `checkCredentials` has accepted. */
 export function namesIn(connectionString: string): DatabaseNames {
   const credentials = readConnectionString(connectionString);
   if (typeof credentials === "string") throw new Error(credentials);
   return credentials;
 }
 
-/** Returns what it says, or Neon's text for what is wrong with it. */
+/** Returns the credentials, or Neon's error message if the connection string is invalid. */
 function readConnectionString(text: string | undefined): Credentials | string {
   if (text === undefined) return "invalid header: neon-connection-string";
   if (!URL.canParse(text)) return "invalid connection string: relative URL without a base";
@@ -65,7 +65,7 @@ function decoded(component: string): string | null {
   }
 }
 
-/** In a time that does not tell where they differ. */
+/** Compares two strings in constant time. */
 export function isSame(given: string, wanted: string): boolean {
   const digest = (text: string) => createHash("sha256").update(text).digest();
   return timingSafeEqual(digest(given), digest(wanted));

@@ -1,12 +1,12 @@
 /**
  * @module
- * Postgres' text as JSON of its type, for callers that do not ask for raw text, as Neon's proxy writes it
- * (`pg_text_to_json` in proxy/src/serverless/json.rs): booleans, int2, int4 and finite floats become JSON
- * values, json and jsonb are embedded as they are, arrays become arrays, all else stays a string.
+ * Converts Postgres text values to typed JSON, for clients that do not request raw text. It follows Neon's proxy
+ * (`pg_text_to_json` in proxy/src/serverless/json.rs): booleans, int2, int4 and finite floats become JSON values, json
+ * and jsonb are embedded unchanged, arrays become JSON arrays, and everything else stays a string.
  */
 import type { SqlText } from "../database.ts";
 
-/** Element type of an array type; `null` for a type that is no array. */
+/** Looks up the element type of an array type. Returns `null` for other types. */
 export type ElementTypeOf = (dataTypeID: number) => number | null;
 
 const BOOL = 16;
@@ -14,12 +14,12 @@ const INTEGERS: readonly number[] = [21, 23];
 const FLOATS: readonly number[] = [700, 701];
 const JSONS: readonly number[] = [114, 3802];
 
-/** Not an array as Postgres writes them. */
+/** Thrown for text that is not a valid Postgres array literal. */
 export class ArrayTextError extends Error {
   override readonly name = "ArrayTextError";
 }
 
-/** Returns JSON text. Throws `ArrayTextError` where the text of an array cannot be read. */
+/** Returns the value as JSON text. Throws `ArrayTextError` if an array cannot be parsed. */
 export function jsonOf(text: SqlText, dataTypeID: number, elementTypeOf: ElementTypeOf): string {
   if (text === null) return "null";
   const elementType = elementTypeOf(dataTypeID);
@@ -33,14 +33,14 @@ export function jsonOf(text: SqlText, dataTypeID: number, elementTypeOf: Element
   return JSON.stringify(text);
 }
 
-/** PostgreSQL documentation, "Array Input and Output Syntax". */
+/** Parses an array literal. See "Array Input and Output Syntax" in the PostgreSQL documentation. */
 class ArrayReader {
   readonly #text: string;
   readonly #jsonOfItem: (item: SqlText) => string;
   #at = 0;
 
   constructor(text: string, jsonOfItem: (item: SqlText) => string) {
-    // Bounds such as `[0:1]={...}` have no place in JSON.
+    // Drop explicit bounds such as `[0:1]={...}`, which JSON cannot represent.
     this.#text = text.startsWith("[") ? text.slice(text.indexOf("=") + 1) : text;
     this.#jsonOfItem = jsonOfItem;
   }

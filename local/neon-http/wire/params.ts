@@ -1,18 +1,21 @@
 /**
  * @module
- * JSON parameters as the text Postgres reads, exactly as Neon's proxy writes it (`json_to_pg_text` in
- * proxy/src/serverless/json.rs): null is NULL, a string is itself, numbers, booleans and objects are their
- * JSON, an array is a Postgres array in which every string and object is a quoted element.
+ * Converts JSON parameters to Postgres text format, exactly like Neon's proxy (`json_to_pg_text` in
+ * proxy/src/serverless/json.rs). null becomes NULL, strings are unchanged, and numbers, booleans and objects become
+ * JSON text. An array becomes a Postgres array literal in which every string and object is quoted.
  */
 import type { SqlText } from "../database.ts";
 
-/** TypeScript's library does not know them yet ("JSON.parse source text access"). */
+/** TypeScript's standard library does not declare these functions yet ("JSON.parse source text access"). */
 const { rawJSON, isRawJSON } = JSON as typeof JSON & {
   rawJSON(text: string): unknown;
   isRawJSON(value: unknown): boolean;
 };
 
-/** A reviver for JSON.parse: keeps every digit of a number such as 9007199254740993. Node hands it the third argument. */
+/**
+ * A JSON.parse reviver that preserves every digit of a number such as 9007199254740993. Node supplies the source text
+ * in the third argument.
+ */
 export function keepDigits(
   _key: string,
   value: unknown,
@@ -23,7 +26,7 @@ export function keepDigits(
   return rawJSON(source);
 }
 
-/** `value` is parsed JSON. */
+/** Converts one parsed JSON value to a Postgres parameter. */
 export function paramText(value: unknown): SqlText {
   if (value === null) return null;
   if (typeof value === "string") return value;

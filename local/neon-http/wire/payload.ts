@@ -1,14 +1,14 @@
 /**
  * @module
- * Reads body and headers of a request as Neon's proxy does (`Payload` and `HttpHeaders` in
- * proxy/src/serverless/sql_over_http.rs). Unknown fields are ignored, as there.
+ * Parses the body and headers of a request like Neon's proxy (`Payload` and `HttpHeaders` in
+ * proxy/src/serverless/sql_over_http.rs). As on Neon, unknown fields are ignored.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import * as z from "zod";
 import type { IsolationLevel, SqlRequest, SqlStatement, TransactionMode } from "../database.ts";
 import { keepDigits, paramText } from "./params.ts";
 
-/** As many as a Bind message has room for. */
+/** The most parameters that fit in a Bind message. */
 const PARAMS_MAX = 65_535;
 
 const Query = z.object({
@@ -25,25 +25,25 @@ const ISOLATION_LEVELS: ReadonlyMap<string, IsolationLevel> = new Map([
   ["Serializable", "SERIALIZABLE"],
 ]);
 
-/** How one statement's rows are to be written. */
+/** The output format of one statement's rows. */
 export interface RowShape {
   readonly isArray: boolean;
-  /** Every value as Postgres' text, instead of a JSON value of its type. */
+  /** Whether values stay in Postgres text format instead of becoming typed JSON. */
   readonly isRawText: boolean;
 }
 
 export interface Payload {
   readonly request: SqlRequest;
-  /** One for each statement. */
+  /** One shape per statement. */
   readonly shapes: readonly RowShape[];
 }
 
-/** What is wrong with a request, in Neon's words. */
+/** An invalid request. The message is the one that Neon would send. */
 export class PayloadError extends Error {
   override readonly name = "PayloadError";
 }
 
-/** Throws `PayloadError`. */
+/** Throws `PayloadError` if the request is invalid. */
 export function readPayload(body: string, headers: IncomingHttpHeaders): Payload {
   const mode = readMode(headers);
   const parsed = Payload.safeParse(parseJson(body));
@@ -64,7 +64,7 @@ export function readPayload(body: string, headers: IncomingHttpHeaders): Payload
   return { request: { kind: "single", statement }, shapes };
 }
 
-/** The first word of the SQL in upper case, past comments and parentheses; empty when there is none. */
+/** Returns the first word of the SQL in upper case, skipping comments and parentheses, or "" if there is none. */
 export function labelOf(request: SqlRequest): string {
   const text = (request.kind === "single" ? request.statement : request.statements[0])?.text ?? "";
   const word = /^(?:\s|\(|--[^\n]*(?:\n|$)|\/\*.*?\*\/)*([a-z]+)/is.exec(text);
@@ -79,12 +79,15 @@ function parseJson(body: string): unknown {
   }
 }
 
-/** A long number, a fraction, an exponent or half a surrogate pair. Parsing with a reviver is five times slower. */
+/**
+ * Matches bodies that may need the strict reviver, which is five times slower: a long number, a fraction, an exponent
+ * or an escaped surrogate.
+ */
 const NEEDS_CARE = /\d{16}|\d\.\d|\d[eE][-+\d]|\\u[dD][89a-fA-F]/;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** Neon's parser keeps every digit and refuses a lone surrogate; JavaScript's does neither. */
+/** Neon's parser preserves every digit and rejects lone surrogates, while JavaScript's does neither. */
 function strictly(key: string, value: unknown, context?: { readonly source?: string }): unknown {
   if (typeof value === "string" && LONE_SURROGATE.test(value)) {
     throw new SyntaxError("lone leading surrogate in hex escape");

@@ -1,8 +1,8 @@
 /**
  * @module
- * Writes an outcome with the body and status of Neon's proxy (proxy/src/serverless/sql_over_http.rs). Every body is
- * JSON, and every error has every field. A field that the server did not send is null; `code` and `severity` are then
- * empty.
+ * Turns an outcome into the status and body that Neon's proxy would send (proxy/src/serverless/sql_over_http.rs). Every
+ * body is JSON, and every error has all fields. A field that the server did not send is null, except that `code` and
+ * `severity` are empty strings.
  */
 import type { HttpReply } from "../../faults/apply.ts";
 import {
@@ -25,12 +25,12 @@ export function errorReply(status: number, error: PostgresError): HttpReply {
   return { status, headers: HEADERS, body: JSON.stringify(error) };
 }
 
-/** An error of the proxy itself: it has a message and nothing else. */
+/** Builds an error of the proxy itself, which has only a message. */
 export function proxyError(status: number, message: string): HttpReply {
   return errorReply(status, { ...emulatorError("", message), severity: "" });
 }
 
-/** Requires an outcome other than `done`. */
+/** Builds the response for any outcome other than `done`. */
 export function refusalReply(outcome: Exclude<SqlOutcome, { kind: "done" }>): HttpReply {
   switch (outcome.kind) {
     case "failed":
@@ -96,13 +96,13 @@ function rowsJson(
     isRawText ? JSON.stringify(value) : jsonOf(value, fields[i]?.dataTypeID ?? 0, elementTypeOf);
   const texts = rows.map((row) => {
     const values = row.map(valueJson);
-    // Two columns of one name both stay: the last one wins in the reader, as it does with Neon.
+    // Duplicate column names are all written. As with Neon, the last one wins when the JSON is parsed.
     return isArray ? `[${values}]` : `{${values.map((value, i) => `${names[i]}:${value}`)}}`;
   });
   return `[${texts.join(",")}]`;
 }
 
-/** The first word, and the number behind it; INSERT has an oid in between. */
+/** Splits a command tag into its first word and the row count. INSERT has an OID between the two. */
 export function readCommandTag(tag: string): { command: string; rowCount: number | null } {
   const [command = "", ...rest] = tag.split(" ");
   const count = command === "INSERT" ? rest[1] : rest.join(" ");

@@ -1,7 +1,7 @@
 /**
  * @module
- * Reads a request body up to a limit. The rest is read and thrown away, up to a second limit, because a client that
- * is still sending does not read the response.
+ * Reads a request body up to a limit. The excess is read and discarded, up to a second limit, because a client that is
+ * still sending does not read the response.
  */
 import type { IncomingMessage } from "node:http";
 
@@ -11,10 +11,10 @@ const DRAIN_MAX_BYTES = 10 * REQUEST_MAX_BYTES;
 export type Body =
   | { readonly kind: "read"; readonly text: string }
   | { readonly kind: "too-large" }
-  /** The client went away. */
+  /** The client disconnected. */
   | { readonly kind: "broken" };
 
-/** Always resolves. */
+/** Never rejects. */
 export function readBody(request: IncomingMessage): Promise<Body> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];

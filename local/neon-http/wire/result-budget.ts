@@ -1,8 +1,9 @@
 import { RESPONSE_MAX_BYTES, type SqlText } from "../database.ts";
 
 /**
- * Checks row by row whether a result still fits into a response, so that a result that is too large is stopped early and its
- * transaction rolled back. Rows count as Neon's driver asks for them: as JSON arrays, with a comma after each.
+ * Checks row by row whether a result still fits in a response, so that an oversized result is stopped early and its
+ * transaction rolled back. Rows are measured in the format that Neon's driver requests: JSON arrays, each followed by a
+ * comma.
  */
 export class ResultBudget {
   #leftBytes: number;
@@ -11,7 +12,7 @@ export class ResultBudget {
     this.#leftBytes = maxBytes;
   }
 
-  /** Adds a row; false once all rows together no longer fit. */
+  /** Counts a row. Returns false once the rows exceed the budget. */
   take(row: readonly SqlText[]): boolean {
     this.#leftBytes -= Buffer.byteLength(JSON.stringify(row)) + 1;
     return this.#leftBytes >= 0;

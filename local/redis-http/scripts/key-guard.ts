@@ -1,29 +1,33 @@
 /**
  * @module
- * Lets a script with `allow-key-locking` touch only the keys in KEYS. Upstash locks these and refuses any other.
+ * Restricts a script with `allow-key-locking` to the keys in KEYS. Upstash locks those keys and rejects any other.
  * Plain Redis does not check this, so the script gets a `redis` object that does.
  *
- * 1. The guard is put in front of the script's second line, on the same line: line numbers stay.
- * 2. An error of a guarded call has the text of Redis, with the line of the script that made the call.
- * 3. A guarded call does and returns the same as `redis.call` and `redis.pcall`.
- * 4. A command whose name is written in the script costs one table look-up. A command with keys at varying places, or
- *    with a computed name, costs one `COMMAND GETKEYS` more.
- * 5. XREADGROUP is also held to Upstash's limit on pending entries (`pending-limit.ts`).
+ * 1. The guard is prepended to the script's second line without a line break, so line numbers do not change.
+ * 2. An error in a guarded call has Redis's own text, and the number of the script line that made the call.
+ * 3. A guarded call behaves like `redis.call` or `redis.pcall`, and returns the same.
+ * 4. A command whose name is a literal in the script costs one table lookup. A command with movable keys or a computed
+ *    name costs an extra `COMMAND GETKEYS`.
+ * 5. XREADGROUP is also subject to Upstash's limit on pending entries (`pending-limit.ts`).
  */
 import type { CommandTable } from "../command-table.ts";
 import { PENDING_LIMIT } from "./pending-limit.ts";
 
 /**
- * Long strings, comments, quoted strings; and each `return` that ends a script with a call of Redis.
- * That would be a tail call, whose line Lua forgets; `return nil or f()` is the same without being one.
+ * Matches long strings, comments, quoted strings, and the `return` in `return redis.call(…)`. That is a tail call, for
+ * which Lua loses the line number, so it is rewritten to the equivalent `return nil or redis.call(…)`.
  */
 const TOKENS =
   /--\[(=*)\[[\s\S]*?\]\1\]|--[^\n]*|\[(=*)\[[\s\S]*?\]\2\]|"(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*'|\breturn(?=\s+redis\s*\.\s*p?call\b)/g;
 
 /**
- * `redis` is the real one here. P: by name, 0 for no keys, 1 for one key first, or {first, last, step} as
- * `COMMAND` counts. D: the declared keys as a set, nil when none are checked. `error` with a table
- * whose `__newindex` keeps Redis from noting a line of its own; `pcall(error, "", 3)` tells the caller's.
+ * The guard's Lua source, in which `redis` is still the real object.
+ *
+ * - `P` maps a command name to its key positions: 0 for no keys, 1 for a single key in first position, or {first, last,
+ *   step} as in `COMMAND`.
+ * - `D` is the set of declared keys, or nil if keys are not checked.
+ * - Errors are raised as tables whose `__newindex` keeps Redis from recording the guard's own line. `pcall(error, "",
+ *   3)` finds the caller's line instead.
  */
 const GUARD = `${PENDING_LIMIT}
 local D
@@ -72,8 +76,8 @@ local function declare(keys) D={} for i=1,#keys do D[keys[i]]=true end end
 const SCRIPT_END = "declare(KEYS) return setmetatable({call=call,pcall=try},{__index=redis})";
 
 /**
- * Functions get their keys as an argument; those registered without the flag are not checked. While a
- * library loads there is hardly any Lua: no `type`, no `pairs`, and of `redis` only what is named here.
+ * Functions receive their keys as an argument, and those registered without the flag are not checked. While a library
+ * loads, most of Lua is unavailable: there is no `type` or `pairs`, and `redis` has only the members listed here.
  */
 const LIBRARY_END = `
 local shadow={call=call,pcall=try,log=redis.log,
@@ -100,12 +104,12 @@ end
 return shadow
 `.replaceAll(/\s*\n\s*/g, " ");
 
-/** `body` is the script after its first line. Returns what is to stand there instead. */
+/** Returns `body`, the script without its first line, with the guard prepended. */
 export function guardScript(body: string, table: CommandTable): string {
   return guard(body, table, SCRIPT_END);
 }
 
-/** The same for a library of functions. */
+/** Like `guardScript`, for a function library. */
 export function guardLibrary(body: string, table: CommandTable): string {
   return guard(body, table, LIBRARY_END);
 }

@@ -1,9 +1,9 @@
 /**
  * @module
- * Translates libraries of functions that use Upstash's flag `allow-key-locking` in `register_function`. Plain Redis
- * refuses the flag, so it is removed, and the key guard does its work.
+ * Translates function libraries that use Upstash's `allow-key-locking` flag in `register_function`. Plain Redis rejects
+ * the flag, so it is removed and the key guard enforces it instead.
  *
- * FUNCTION LIST WITHCODE shows the code as it was sent, as long as this process loaded it.
+ * FUNCTION LIST WITHCODE shows the original code, provided that this process loaded it.
  */
 import { type Arg, type Command, keyword } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
@@ -14,10 +14,10 @@ import type { Translated } from "./translated-command.ts";
 const LIBRARIES_MAX = 100;
 
 export class LibraryTranslator {
-  /** Code as Redis has it -> as it was sent; the oldest first. */
+  /** Maps translated code to the original, oldest first. */
   readonly #sent = new Map<string, string>();
 
-  /** Any FUNCTION command may be given. */
+  /** Accepts any FUNCTION command. */
   translate(command: Command, table: CommandTable): Translated {
     const verb = keyword(command, 0);
     if (verb === "LIST") return { command, restore: (reply) => this.#withSentCode(reply) };

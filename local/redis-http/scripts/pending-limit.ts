@@ -6,8 +6,8 @@
 import type { Command } from "../command.ts";
 
 /**
- * Defines `overfull`, which takes the arguments of XREADGROUP and returns Upstash's error, or nil. Malformed arguments
- * are left to Redis. It costs one `XINFO CONSUMERS` per stream, a command that our counts of billed commands leave out.
+ * Lua that defines `overfull`, which takes the arguments of XREADGROUP and returns Upstash's error, or nil. Malformed
+ * arguments are left to Redis. It runs one `XINFO CONSUMERS` per stream, which the counts of billed commands exclude.
  */
 export const PENDING_LIMIT: string = `
 local function overfull(...)
@@ -39,7 +39,7 @@ if e then return {err=e} end
 return redis.pcall('XREADGROUP',unpack(ARGV))
 `;
 
-/** An XREADGROUP outside a script, as a script that checks the limit first. */
+/** Wraps a standalone XREADGROUP in a script that checks the limit first. */
 export function limitedReadGroup({ args }: Command): Command {
   return { name: "EVAL", args: [READ_GROUP, "0", ...args] };
 }

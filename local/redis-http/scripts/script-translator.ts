@@ -1,11 +1,11 @@
 /**
  * @module
- * Translates scripts written for Upstash, so that a plain Redis can run them. The translated text has another hash;
- * this module keeps both hashes.
+ * Translates scripts written for Upstash so that plain Redis can run them. Translation changes a script's hash, so this
+ * module tracks both hashes.
  *
- * 1. A client sees only the hash of the text that it sent: in SCRIPT LOAD, SCRIPT EXISTS, EVALSHA and in error texts.
- * 2. Only Redis knows which scripts are loaded: after SCRIPT FLUSH, a known hash gives NOSCRIPT.
- * 3. A forgotten translation costs the client one NOSCRIPT and one EVAL.
+ * 1. A client sees only the hash of the text that it sent: in SCRIPT LOAD, SCRIPT EXISTS, EVALSHA and error messages.
+ * 2. Redis alone tracks which scripts are loaded: after SCRIPT FLUSH, even a known hash gets NOSCRIPT.
+ * 3. An evicted translation costs the client one NOSCRIPT and one EVAL.
  */
 import { createHash } from "node:crypto";
 import { type Command, keyword } from "../command.ts";
@@ -27,14 +27,14 @@ interface Translation {
 }
 
 export class ScriptTranslator {
-  /** By text as sent; the oldest first. */
+  /** Keyed by the original script text, oldest first. */
   readonly #byText = new Map<string, Translation>();
   readonly #bySentSha = new Map<string, Translation>();
   readonly #byRedisSha = new Map<string, Translation>();
   readonly #libraries = new LibraryTranslator();
   #textChars = 0;
 
-  /** Any command may be given; those without a script come back as they are, except XREADGROUP. */
+  /** Accepts any command. Those without a script are returned unchanged, except XREADGROUP. */
   translate(command: Command, table: CommandTable): Translated {
     switch (command.name) {
       case "EVAL":
@@ -93,7 +93,7 @@ export class ScriptTranslator {
     return { command };
   }
 
-  /** `null` when Redis can run it as it is. */
+  /** Returns `null` if Redis can run the script unchanged. */
   #translation(script: string, table: CommandTable): Translation | null {
     const known = this.#byText.get(script);
     if (known !== undefined) return known;
@@ -123,7 +123,7 @@ export class ScriptTranslator {
     }
   }
 
-  /** Redis ends an error of a script with ` script: <its hash>, on @user_script:<line>.` */
+  /** Restores the client's hash in a script error, which Redis ends with ` script: <hash>, on @user_script:<line>.` */
   #withSentSha(reply: Reply): Reply {
     if (!isErrorReply(reply)) return reply;
     const message = reply.message.replace(/(?<= script: )[0-9a-f]{40}(?=, on )/, (sha) => {

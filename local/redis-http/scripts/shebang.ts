@@ -1,16 +1,16 @@
 /**
  * @module
- * Reads the `#!lua` line of a script and removes the flag `allow-key-locking`, which exists only at Upstash and which
- * Redis refuses. Other flags and the number of lines stay, so that errors name the right line.
+ * Parses the `#!lua` line of a script and removes the `allow-key-locking` flag, which exists only at Upstash and which
+ * Redis rejects. Other flags and the line count are preserved, so that errors name the right line.
  */
 
 const KEY_LOCKING = "allow-key-locking";
 
 export type Shebang =
   | { readonly kind: "as-it-is" }
-  /** The flag was given: `head` is the first line without it, `body` what follows its line feed. */
+  /** The script has the flag. `head` is the first line without the flag, and `body` is the rest of the script. */
   | { readonly kind: "key-locking"; readonly head: string; readonly body: string }
-  /** A `#!` that is not on the first line: Upstash ignores it, so `script` has it as a comment. */
+  /** The `#!` is not at the very start. Upstash ignores it, so `script` has it commented out. */
   | { readonly kind: "ignored"; readonly script: string };
 
 export function readShebang(script: string): Shebang {
@@ -28,7 +28,7 @@ export function readShebang(script: string): Shebang {
   return { kind: "key-locking", head, body: end === -1 ? "" : script.slice(end + 1) };
 }
 
-/** One word of the line without the flag; `part` is null when nothing of it is left. */
+/** Removes the flag from one word of the shebang line. `part` is null if nothing is left of the word. */
 function withoutFlag(part: string): { readonly found: boolean; readonly part: string | null } {
   const list = /^flags=(\S*)(\s*)$/.exec(part);
   const flags = list?.[1]?.split(",") ?? [];

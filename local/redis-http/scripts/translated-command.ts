@@ -1,9 +1,9 @@
 import type { Command } from "../command.ts";
 import type { Reply } from "../wire/reply-json.ts";
 
-/** A command as Redis is to get it. */
+/** A command in the form in which it is sent to Redis. */
 export interface Translated {
   readonly command: Command;
-  /** Turns Redis's reply into the one for the client. Absent when they are the same. */
+  /** Converts Redis's reply to the one that the client expects. Absent if no conversion is needed. */
   readonly restore?: (reply: Reply) => Reply;
 }

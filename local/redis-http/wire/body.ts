@@ -1,19 +1,19 @@
 import type { IncomingMessage } from "node:http";
 
-/** Upstash's bound for a request. */
+/** Upstash's limit on the size of a request. */
 export const BODY_MAX_BYTES = 10 * 1024 * 1024;
 
 export type Body =
   | { readonly kind: "whole"; readonly bytes: Buffer }
   | { readonly kind: "too-large"; readonly sizeBytes: number }
-  /** The client went away while sending. */
+  /** The client disconnected while sending. */
   | { readonly kind: "cut-off" };
 
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Reads the body. One that is too large is answered as soon as that is known; `sizeBytes` is the size
- * announced, or what had come until then.
+ * Reads the request body, and resolves as soon as it is known to be too large. `sizeBytes` is then the declared size,
+ * or the bytes received so far.
  */
 export function readBody(request: IncomingMessage): Promise<Body> {
   const announced = Number(request.headers["content-length"] ?? Number.NaN);
