@@ -22,7 +22,7 @@ describe("SqlEndpoint", () => {
     const endpoint = new SqlEndpoint({ database, password: "p", faults, target: "postgres" });
     let answered = Promise.resolve();
     const server = createServer((request, response) => {
-      answered = endpoint.answer(request, response);
+      answered = endpoint.handle(request, response);
     }).listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;

@@ -15,10 +15,10 @@ import type { FaultEngine } from "../faults/engine.ts";
 import type { SqlDatabase } from "./database.ts";
 import { emulatorError } from "./postgres/error.ts";
 import { ArrayTypes } from "./wire/array-types.ts";
-import { namesIn, refusalOf } from "./wire/connection-string.ts";
+import { checkCredentials, parseDatabaseNames } from "./wire/connection-string.ts";
 import { ArrayTextError } from "./wire/json-values.ts";
-import { labelOf, type Payload, PayloadError, readPayload } from "./wire/payload.ts";
-import { errorReply, proxyError, refusalReply, resultReply } from "./wire/reply.ts";
+import { faultLabel, type Payload, PayloadError, readPayload } from "./wire/payload.ts";
+import { errorReply, failureReply, proxyError, resultReply } from "./wire/reply.ts";
 import { REQUEST_MAX_BYTES, readBody } from "./wire/request-body.ts";
 
 export interface EndpointOptions {
@@ -106,7 +106,7 @@ export class SqlEndpoint {
     await replyWithFaults({
       faults,
       target,
-      label: labelOf(payload.request),
+      label: faultLabel(payload.request),
       request,
       response,
       closing: this.#closing.signal,
@@ -120,7 +120,7 @@ export class SqlEndpoint {
     const body = await readBody(request);
     if (body.kind === "broken") return null;
     const { authorization, "neon-connection-string": connectionString } = request.headers;
-    const authError = refusalOf(
+    const authError = checkCredentials(
       { connectionString: connectionString?.toString(), authorization },
       this.#options.password,
     );
@@ -149,7 +149,7 @@ export class SqlEndpoint {
     try {
       const database = this.#selectDatabase(request);
       const outcome = await database.run(sql, client.signal);
-      if (outcome.kind !== "done") return refusalReply(outcome);
+      if (outcome.kind !== "done") return failureReply(outcome);
       const isRaw = shapes.every(({ isRawText }) => isRawText);
       const elementTypeOf = isRaw
         ? () => null
@@ -168,7 +168,9 @@ export class SqlEndpoint {
 
   #selectDatabase({ headers }: IncomingMessage): SqlDatabase {
     const { database } = this.#options;
-    return database.named?.(namesIn(String(headers["neon-connection-string"]))) ?? database;
+    return (
+      database.named?.(parseDatabaseNames(String(headers["neon-connection-string"]))) ?? database
+    );
   }
 
   #getArrayTypes(database: SqlDatabase): ArrayTypes {

@@ -37,28 +37,31 @@ Finer differences from Upstash:
     script's last statement calls redis.call under another name.
   - Lua and SORT ALPHA compare strings by the server's locale. With --redis, start your server with LC_ALL=C to compare bytes.`;
 
-interface Form {
+interface CommandVariant {
   readonly usage: string;
   /** The default for `--redis`. If `null`, a redis-server is started. */
   readonly redis: string | null;
 }
 
-const ONLY: Form = {
+const ONLY_REDIS_HTTP: CommandVariant = {
   usage: withArguments(commandText("local"), "--only redis-http"),
   redis: "redis://127.0.0.1:6379",
 };
 
 /** Serves until Ctrl-C. Exits with a message on stderr if the arguments are invalid or Redis is unusable. */
-export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONLY): Promise<void> {
+export async function runRedisHttpOnly(
+  argv: readonly string[],
+  variant: CommandVariant = ONLY_REDIS_HTTP,
+): Promise<void> {
   const { options } = readCommandLine(
     {
-      usage: form.usage,
+      usage: variant.usage,
       summary: "Runs a local Redis behind Upstash's REST API until Ctrl-C.",
       options: {
         redis: {
           kind: "text",
           value: "URL",
-          help: `use this Redis: redis:// or rediss://, with user, password and database if needed (default: ${form.redis ?? "start a new one"})`,
+          help: `use this Redis: redis:// or rediss://, with user, password and database if needed (default: ${variant.redis ?? "start a new one"})`,
         },
         data: {
           kind: "text",
@@ -89,7 +92,7 @@ export async function runRedisHttpOnly(argv: readonly string[], form: Form = ONL
     argv,
   );
   const { token: givenToken, "read-only-token": readOnlyToken } = options;
-  const given = options.redis ?? form.redis;
+  const given = options.redis ?? variant.redis;
   const own = given === null ? await ownRedis(resolve(options.data)) : null;
   const redis = own?.url ?? given ?? "";
   const token = givenToken ?? own?.password ?? randomBytes(24).toString("base64url");
@@ -126,13 +129,13 @@ async function ownRedis(folder: string): Promise<OwnRedis> {
   return startStandaloneRedis(folder).catch((error: Error) => fail(error.message));
 }
 
-interface Start {
+interface StartOptions {
   readonly options: { readonly redis: string; readonly "http-port": number };
   readonly token: string;
   readonly readOnlyToken: string | null;
 }
 
-async function start({ options, token, readOnlyToken }: Start): Promise<RedisHttp> {
+async function start({ options, token, readOnlyToken }: StartOptions): Promise<RedisHttp> {
   const port = options["http-port"];
   const readOnly = readOnlyToken === null ? {} : { readOnlyToken };
   const node = { id: NODE, redis: { url: options.redis }, port, token, ...readOnly };

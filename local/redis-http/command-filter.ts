@@ -9,7 +9,7 @@
 import { type Command, keyword } from "./command.ts";
 import type { CommandInfo, CommandTable } from "./command-table.ts";
 
-export interface Access {
+export interface Permissions {
   readonly readOnly: boolean;
   /** Whether the node is a replica. Upstash has no such nodes, and a self-hosted one may be promoted. */
   readonly isReplica?: boolean;
@@ -44,7 +44,7 @@ const SUBCOMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** Upstash commands that Redis 7.0 lacks, each with the Redis version that adds it, if any. */
-const NEWER: readonly (readonly [RegExp, string | null])[] = [
+const NEWER_COMMANDS: readonly (readonly [RegExp, string | null])[] = [
   [/^H(P?EXPIRE(AT|TIME)?|PERSIST|P?TTL)$/, "7.4"],
   [/^(JSON\..+|HGETDEL|HGETEX|HSETEX)$/, "8.0"],
   [/^X(ACKDEL|DELEX)$/, "8.2"],
@@ -55,25 +55,29 @@ const READ_ONLY_DENIES = new Set(["KEYS", "SCAN"]);
 const READ_ONLY_ALLOWS = new Set(["PING", "ECHO", "TIME", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"]);
 
 /** Returns the error with which to reject the command, or `null` if it may be sent. */
-export function refusal(command: Command, access: Access, table: CommandTable): string | null {
+export function checkCommand(
+  command: Command,
+  permissions: Permissions,
+  table: CommandTable,
+): string | null {
   const { name } = command;
-  if (access.isReplica && !access.readOnly && promotes(command)) return null;
+  if (permissions.isReplica && !permissions.readOnly && isPromotion(command)) return null;
   if (UNAVAILABLE.has(name)) return unavailable(name);
   const subcommands = SUBCOMMANDS.get(name);
   if (subcommands !== undefined && !subcommands.includes(keyword(command, 0))) {
     return unavailable(`${name} ${keyword(command, 0)}`.trim());
   }
-  if (name.startsWith("XREAD") && blocks(command)) return unavailable(`${name} BLOCK`);
-  const missing = table.has(name.toLowerCase()) ? null : notOffline(name);
+  if (name.startsWith("XREAD") && isBlocking(command)) return unavailable(`${name} BLOCK`);
+  const missing = table.has(name.toLowerCase()) ? null : missingLocallyError(name);
   if (missing !== null) return missing;
-  if (access.readOnly && !readable(name, table.get(name.toLowerCase()))) {
+  if (permissions.readOnly && !isAllowedReadOnly(name, table.get(name.toLowerCase()))) {
     return `NOPERM this user has no permissions to run the '${name.toLowerCase()}' command or its subcommand`;
   }
   return null;
 }
 
 /** Whether the command is `REPLICAOF NO ONE`. */
-export function promotes(command: Command): boolean {
+export function isPromotion(command: Command): boolean {
   return (
     command.name === "REPLICAOF" && keyword(command, 0) === "NO" && keyword(command, 1) === "ONE"
   );
@@ -83,8 +87,8 @@ function unavailable(what: string): string {
   return `ERR Command is not available: '${what}'. See https://upstash.com/docs/redis/overall/rediscompatibility for details`;
 }
 
-function notOffline(name: string): string | null {
-  const [, version] = NEWER.find(([names]) => names.test(name)) ?? [];
+function missingLocallyError(name: string): string | null {
+  const [, version] = NEWER_COMMANDS.find(([names]) => names.test(name)) ?? [];
   if (version === undefined) return null;
   const remedy =
     version === null
@@ -94,7 +98,7 @@ function notOffline(name: string): string | null {
 }
 
 /** Looks for BLOCK only before STREAMS, because the keys after it may have any name. */
-function blocks(command: Command): boolean {
+function isBlocking(command: Command): boolean {
   for (let index = 0; index < command.args.length; index += 1) {
     const word = keyword(command, index);
     if (word === "STREAMS") return false;
@@ -105,7 +109,7 @@ function blocks(command: Command): boolean {
 }
 
 /** Whether a read-only token may run the command. Unknown commands pass, so that Redis itself reports them. */
-function readable(name: string, info: CommandInfo | undefined): boolean {
+function isAllowedReadOnly(name: string, info: CommandInfo | undefined): boolean {
   if (READ_ONLY_ALLOWS.has(name)) return true;
   if (READ_ONLY_DENIES.has(name)) return false;
   return info === undefined || (info.categories.has("read") && !info.flags.has("write"));

@@ -13,7 +13,7 @@ import { encodeCommands, ReplySplitter } from "./wire/resp.ts";
 const COMMANDS_WAITING_MAX = 500_000;
 const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
 /** How often timeouts are checked, as a fraction of the timeout. A call times out at most this much too late. */
-const LATE_PART = 1 / 30;
+const TIMEOUT_CHECK_FRACTION = 1 / 30;
 
 /**
  * - `down`: nothing was sent.
@@ -53,10 +53,13 @@ export class CommandPipeline {
   constructor(socket: Socket, replyWithinMs: number) {
     this.#socket = socket;
     const splitter = new ReplySplitter();
-    const watch = setInterval(() => this.#giveUp(replyWithinMs), replyWithinMs * LATE_PART).unref();
+    const watch = setInterval(
+      () => this.#rejectTimedOut(replyWithinMs),
+      replyWithinMs * TIMEOUT_CHECK_FRACTION,
+    ).unref();
     socket.removeAllListeners("data");
     socket.on("data", (chunk: Buffer) => {
-      for (const reply of splitter.take(chunk)) this.#take(reply);
+      for (const reply of splitter.take(chunk)) this.#onReply(reply);
     });
     socket.once("close", () => {
       clearInterval(watch);
@@ -93,7 +96,7 @@ export class CommandPipeline {
     });
   }
 
-  #take(reply: Buffer): void {
+  #onReply(reply: Buffer): void {
     const [call] = this.#calls;
     if (call === undefined) return;
     this.#commandsWaiting -= 1;
@@ -102,7 +105,7 @@ export class CommandPipeline {
     call.resolve(call.replies);
   }
 
-  #giveUp(afterMs: number): void {
+  #rejectTimedOut(afterMs: number): void {
     const lastMs = performance.now() - afterMs;
     let slow: StoreError | undefined;
     for (const { sentAtMs, reject } of this.#calls) {

@@ -7,7 +7,7 @@
  * 2. A transaction with a rejected command is discarded entirely, before anything is sent.
  */
 import { type Command, runsScript } from "./command.ts";
-import { type Access, promotes, refusal } from "./command-filter.ts";
+import { checkCommand, isPromotion, type Permissions } from "./command-filter.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
 import type { Translated } from "./scripts/translated-command.ts";
@@ -15,7 +15,7 @@ import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply-json.ts"
 import { decodeReply, isEncodedError } from "./wire/resp.ts";
 
 /** Persists a promotion, so that the replica does not follow its old primary after a restart. */
-const REMEMBER: Command = { name: "CONFIG", args: ["REWRITE"] };
+const PERSIST_CONFIG: Command = { name: "CONFIG", args: ["REWRITE"] };
 const NULL = Buffer.from("$-1\r\n");
 const MULTI: Command = { name: "MULTI", args: [] };
 const EXEC: Command = { name: "EXEC", args: [] };
@@ -51,32 +51,32 @@ export class Executor {
   }
 
   /** Runs one command and resolves to its reply, which may be an error reply. Rejects with `StoreError`. */
-  async one(command: Command, access: Access): Promise<Reply> {
-    const prepared = this.#prepare(command, access);
+  async one(command: Command, permissions: Permissions): Promise<Reply> {
+    const prepared = this.#prepare(command, permissions);
     if (prepared.kind === "refused") return prepared.error;
     const [bytes = NULL] = await this.#send([prepared.translated.command]);
-    if (promotes(command)) await this.#store.send([REMEMBER]);
+    if (isPromotion(command)) await this.#store.send([PERSIST_CONFIG]);
     return restored(prepared.translated, decodeReply(bytes));
   }
 
   /** Runs the commands as a non-atomic pipeline, and resolves to their replies in order. Rejects with `StoreError`. */
-  each(commands: readonly Command[], access: Access): Promise<readonly Reply[]> {
-    return this.#each(commands, access, (item, bytes) => restored(item, decodeReply(bytes)));
+  each(commands: readonly Command[], permissions: Permissions): Promise<readonly Reply[]> {
+    return this.#each(commands, permissions, (item, bytes) => restored(item, decodeReply(bytes)));
   }
 
   /** Like `pipeline`, but returns the replies as raw bytes (`Upstash-Response-Format: resp2`). */
-  eachAsBytes(commands: readonly Command[], access: Access): Promise<readonly Buffer[]> {
-    return this.#each(commands, access, restoredBytes);
+  eachAsBytes(commands: readonly Command[], permissions: Permissions): Promise<readonly Buffer[]> {
+    return this.#each(commands, permissions, restoredBytes);
   }
 
   /** Resolves to one reply per command, or to a single error if the transaction was discarded. */
   async transaction(
     commands: readonly Command[],
-    access: Access,
+    permissions: Permissions,
   ): Promise<readonly Reply[] | ErrorReply> {
     const prepared: Translated[] = [];
     for (const command of commands) {
-      const item = this.#prepare(command, access);
+      const item = this.#prepare(command, permissions);
       if (item.kind === "refused") return item.error;
       prepared.push(item.translated);
     }
@@ -94,10 +94,10 @@ export class Executor {
 
   async #each<Result>(
     commands: readonly Command[],
-    access: Access,
+    permissions: Permissions,
     read: (item: Pick<Translated, "restore">, bytes: Buffer) => Result,
   ): Promise<readonly Result[]> {
-    const prepared = commands.map((command) => this.#prepare(command, access));
+    const prepared = commands.map((command) => this.#prepare(command, permissions));
     const toSend = prepared.flatMap((item) =>
       item.kind === "send" ? [item.translated.command] : [],
     );
@@ -116,9 +116,9 @@ export class Executor {
   }
 
   /** Checks and translates a command without sending or counting it. */
-  #prepare(command: Command, access: Access): Prepared {
+  #prepare(command: Command, permissions: Permissions): Prepared {
     const { table } = this.#store;
-    const error = refusal(command, access, table);
+    const error = checkCommand(command, permissions, table);
     if (error !== null) return { kind: "refused", error: { message: error } };
     const translated =
       command.name === "WAIT"

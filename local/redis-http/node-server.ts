@@ -11,7 +11,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { type HttpReply, refuseConnection, replyWithFaults, send } from "../faults/apply.ts";
 import type { FaultEngine } from "../faults/engine.ts";
-import type { Access } from "./command-filter.ts";
+import type { Permissions } from "./command-filter.ts";
 import { type Counters, Executor } from "./executor.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { BODY_MAX_BYTES, readBody } from "./wire/body.ts";
@@ -71,7 +71,7 @@ export class NodeServer {
         console.error("redis-http failed unexpectedly:", error);
         send(
           response,
-          this.#signed(
+          this.#withCommonHeaders(
             refuse(500, "ERR redis-http failed unexpectedly; the error is in its log"),
             request,
           ),
@@ -116,24 +116,24 @@ export class NodeServer {
     const body = await readBody(request);
     if (body.kind === "cut-off") return;
     const target = parseTarget(url);
-    const refusal = (status: number, error: string) =>
-      send(response, this.#signed(refuse(status, error), request));
+    const reject = (status: number, error: string) =>
+      send(response, this.#withCommonHeaders(refuse(status, error), request));
     if (body.kind === "too-large") {
       const sizes = `Limit: ${BODY_MAX_BYTES} bytes, Actual: ${body.sizeBytes} bytes`;
-      return refusal(413, `ERR max request size exceeded. ${sizes}`);
+      return reject(413, `ERR max request size exceeded. ${sizes}`);
     }
     if (!METHODS.includes(request.method ?? "")) {
-      return refusal(405, `ERR method not allowed: use ${METHODS.join(", ")}`);
+      return reject(405, `ERR method not allowed: use ${METHODS.join(", ")}`);
     }
-    if (target === null) return refusal(400, "ERR the URL is not valid percent-encoding");
-    const access = this.#access(readToken(target, request.headers));
-    if (access === null) return refusal(401, UNAUTHORIZED);
+    if (target === null) return reject(400, "ERR the URL is not valid percent-encoding");
+    const permissions = this.#authorize(readToken(target, request.headers));
+    if (permissions === null) return reject(401, UNAUTHORIZED);
     const work = readWork(target, request.headers, body.bytes);
-    if (work.kind === "bad") return refusal(400, work.error);
+    if (work.kind === "bad") return reject(400, work.error);
     const format = readFormat(request.headers, work.value);
-    if (format.kind === "bad") return refusal(400, format.error);
-    if (work.value.kind === "stream") return this.#stream(work.value, access, exchange);
-    const asked = { work: work.value, format: format.value, access };
+    if (format.kind === "bad") return reject(400, format.error);
+    if (work.value.kind === "stream") return this.#stream(work.value, permissions, exchange);
+    const job = { work: work.value, format: format.value, access: permissions };
     await replyWithFaults({
       faults,
       client,
@@ -142,25 +142,25 @@ export class NodeServer {
       request,
       response,
       closing: this.#closing.signal,
-      apply: async () => this.#signed(await answer(asked, this.#executor), request),
-      storeError: (status, message) => this.#signed(refuse(status, message), request),
+      apply: async () => this.#withCommonHeaders(await answer(job, this.#executor), request),
+      storeError: (status, message) => this.#withCommonHeaders(refuse(status, message), request),
     });
   }
 
   async #stream(
     { stream, names }: Extract<Work, { kind: "stream" }>,
-    access: Access,
+    permissions: Permissions,
     { request, response }: Exchange,
   ): Promise<void> {
     const { store } = this.#options;
-    const refusal = (reply: HttpReply) => send(response, this.#signed(reply, request));
-    if (access.readOnly && stream === "MONITOR") {
+    const reject = (reply: HttpReply) => send(response, this.#withCommonHeaders(reply, request));
+    if (permissions.readOnly && stream === "MONITOR") {
       const who = "NOPERM this user has no permissions to run the 'monitor' command";
-      return refusal(refuse(400, `${who} or its subcommand`));
+      return reject(refuse(400, `${who} or its subcommand`));
     }
-    if (!store.isReady) return refusal(storeFailure("down", "this node's Redis is unreachable"));
+    if (!store.isReady) return reject(storeFailure("down", "this node's Redis is unreachable"));
     if (this.#eventStreams >= EVENT_STREAMS_MAX) {
-      return refusal(
+      return reject(
         refuse(
           503,
           `ERR the limit of ${EVENT_STREAMS_MAX} event streams is reached: close one first`,
@@ -173,14 +173,14 @@ export class NodeServer {
     this.#eventStreams -= 1;
   }
 
-  #access(token: string | null): Access | null {
+  #authorize(token: string | null): Permissions | null {
     const { isReplica = false } = this.#options;
     if (token === this.#options.token) return { readOnly: false, isReplica };
     if (token !== null && token === this.#options.readOnlyToken) return { readOnly: true };
     return null;
   }
 
-  #signed(reply: HttpReply, request: IncomingMessage): HttpReply {
+  #withCommonHeaders(reply: HttpReply, request: IncomingMessage): HttpReply {
     this.#syncTokens += 1;
     const token = `${this.#syncTokenEpoch}.${this.#syncTokens.toString(36)}`;
     const headers = { ...reply.headers, ...corsHeaders(request), "upstash-sync-token": token };

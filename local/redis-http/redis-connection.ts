@@ -32,7 +32,7 @@ export class RedisConnection {
   readonly #redis: Redis;
   #channel: CommandPipeline | null = null;
   #table: CommandTable | null = null;
-  #trouble = "not connected yet";
+  #lastError = "not connected yet";
 
   /** Starts connecting. Use `ready` to wait for the connection. */
   constructor(address: RedisAddress, options: { readonly replyWithinMs?: number } = {}) {
@@ -100,10 +100,10 @@ export class RedisConnection {
   }
 
   #down(): StoreError {
-    return new StoreError("down", `this node's Redis is unreachable (${this.#trouble})`);
+    return new StoreError("down", `this node's Redis is unreachable (${this.#lastError})`);
   }
 
-  #connection(more: RedisOptions): Redis {
+  #connection(overrides: RedisOptions): Redis {
     const options: RedisOptions = {
       connectTimeout: CONNECT_WITHIN_MS,
       maxLoadingRetryTime: RECONNECT_EVERY_MS,
@@ -114,13 +114,13 @@ export class RedisConnection {
       autoResubscribe: false,
       maxRetriesPerRequest: 0,
       stringNumbers: true,
-      ...more,
+      ...overrides,
     };
     const address = this.#address;
     const redis =
       "url" in address ? new Redis(address.url, options) : new Redis({ ...address, ...options });
     redis.on("error", (error: Error) => {
-      this.#trouble = error.message;
+      this.#lastError = error.message;
     });
     return redis;
   }
@@ -130,7 +130,7 @@ export class RedisConnection {
       const replies = await channel.send([{ name: "COMMAND", args: [] }]);
       this.#table = readCommandTable(replies.map(decodeReply)[0] ?? null);
     } catch (error) {
-      this.#trouble = error instanceof Error ? error.message : String(error);
+      this.#lastError = error instanceof Error ? error.message : String(error);
     }
   }
 }

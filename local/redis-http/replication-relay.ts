@@ -64,7 +64,7 @@ interface Link {
 }
 
 function link({ replica, primary, delayMs }: Link): void {
-  const held = new HeldBytes(replica, primary);
+  const held = new DelayBuffer(replica, primary);
   let isStreaming = false;
   let handshake = "";
   let timer: NodeJS.Timeout | null = null;
@@ -99,7 +99,7 @@ function link({ replica, primary, delayMs }: Link): void {
 const HANDSHAKE_TAIL_CHARS = 64;
 
 /** Buffers the bytes from the primary that have not yet been forwarded to the replica. */
-class HeldBytes {
+class DelayBuffer {
   readonly #replica: Socket;
   readonly #primary: Socket;
   #chunks: { readonly bytes: Buffer; readonly arrivedMs: number }[] = [];

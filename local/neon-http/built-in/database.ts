@@ -89,9 +89,9 @@ class BuiltInDatabase implements SqlDatabase {
       this.#others.delete(oldest[0]);
       void oldest[1].close();
     }
-    const made = withFallback(this.#open(names), this.#main);
-    this.#others.set(key, made);
-    return made;
+    const pool = withFallback(this.#open(names), this.#main);
+    this.#others.set(key, pool);
+    return pool;
   }
 
   async close(): Promise<void> {

@@ -4,7 +4,7 @@
  * does request it. The catalog is therefore read lazily: on first use, and again when a new type appears.
  */
 import type { SqlDatabase, SqlResult } from "../database.ts";
-import type { ElementTypeOf } from "./json-values.ts";
+import type { ElementTypeLookup } from "./json-values.ts";
 
 const ARRAY_TYPES = "SELECT oid, typelem FROM pg_catalog.pg_type WHERE typcategory = 'A'";
 
@@ -24,7 +24,7 @@ export class ArrayTypes {
    * Returns a lookup that covers every type in `results`. If the catalog cannot be queried, unknown types are treated
    * as scalars.
    */
-  async of(results: readonly SqlResult[]): Promise<ElementTypeOf> {
+  async of(results: readonly SqlResult[]): Promise<ElementTypeLookup> {
     const used = results.flatMap(({ fields }) => fields.map(({ dataTypeID }) => dataTypeID));
     const isNew = used.some((id) => id >= FIRST_USER_TYPE && !this.#known.has(id));
     if (this.#elementTypes === null || isNew) await this.#read(used);

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
-import { refusalOf } from "./connection-string.ts";
+import { checkCredentials } from "./connection-string.ts";
 
 const asked = (connectionString: string | undefined, authorization?: string) =>
-  refusalOf({ connectionString, authorization }, "s3:cr@t");
+  checkCredentials({ connectionString, authorization }, "s3:cr@t");
 
 describe("refusalOf", () => {
   it("lets in who has the password, whatever host, user and database are", ({ expect }) => {

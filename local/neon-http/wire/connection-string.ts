@@ -17,7 +17,7 @@ const NO_PASSWORD = "missing authentication credentials: required password";
  * Authenticates a request by the values of its two headers. Returns `null` on success, or Neon's error message. Like
  * Neon, it rejects a token where a password is required.
  */
-export function refusalOf(
+export function checkCredentials(
   {
     connectionString,
     authorization,
@@ -35,7 +35,7 @@ export function refusalOf(
 }
 
 /** Returns the user and database of a connection string that `checkCredentials` has accepted. */
-export function namesIn(connectionString: string): DatabaseNames {
+export function parseDatabaseNames(connectionString: string): DatabaseNames {
   const credentials = readConnectionString(connectionString);
   if (typeof credentials === "string") throw new Error(credentials);
   return credentials;
@@ -47,17 +47,17 @@ function readConnectionString(text: string | undefined): Credentials | string {
   if (!URL.canParse(text)) return "invalid connection string: relative URL without a base";
   const url = new URL(text);
   if (url.protocol !== "postgres:" && url.protocol !== "postgresql:") return "incorrect scheme";
-  const database = decoded(url.pathname.split("/")[1] ?? "");
+  const database = tryDecode(url.pathname.split("/")[1] ?? "");
   if (database === null || database === "") return "invalid database name";
-  const user = decoded(url.username);
+  const user = tryDecode(url.username);
   if (user === null) return "invalid username: incomplete utf-8 byte sequence";
   if (user === "") return "missing username";
-  const password = decoded(url.password);
+  const password = tryDecode(url.password);
   if (password === null || password === "") return NO_PASSWORD;
   return { user, database, password };
 }
 
-function decoded(component: string): string | null {
+function tryDecode(component: string): string | null {
   try {
     return decodeURIComponent(component);
   } catch {
@@ -66,7 +66,7 @@ function decoded(component: string): string | null {
 }
 
 /** Compares two strings in constant time. */
-export function isSame(given: string, wanted: string): boolean {
+export function isSame(given: string, expected: string): boolean {
   const digest = (text: string) => createHash("sha256").update(text).digest();
-  return timingSafeEqual(digest(given), digest(wanted));
+  return timingSafeEqual(digest(given), digest(expected));
 }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { ArrayTextError, jsonOf } from "./json-values.ts";
+import { ArrayTextError, toJson } from "./json-values.ts";
 
 const TEXT = 25;
 const TEXT_ARRAY = 1009;
@@ -11,7 +11,7 @@ const elementTypeOf = (id: number) =>
     [1000, 16],
     [199, 114],
   ]).get(id) ?? null;
-const parsed = (text: string | null, id: number) => JSON.parse(jsonOf(text, id, elementTypeOf));
+const parsed = (text: string | null, id: number) => JSON.parse(toJson(text, id, elementTypeOf));
 
 /** As array_out does it, simplified: it always quotes. */
 const arrayText = (value: unknown): string =>
@@ -38,7 +38,7 @@ describe("jsonOf", () => {
   });
 
   it("embeds JSON as it is: digits that JavaScript cannot hold stay", ({ expect }) => {
-    expect(jsonOf('{"n": 9007199254740993}', 114, elementTypeOf)).toBe('{"n": 9007199254740993}');
+    expect(toJson('{"n": 9007199254740993}', 114, elementTypeOf)).toBe('{"n": 9007199254740993}');
   });
 
   it("reads arrays by the type of their elements", ({ expect }) => {
@@ -56,7 +56,7 @@ describe("jsonOf", () => {
 
   it("says so when the text is no array", ({ expect }) => {
     for (const text of ["", "{", "{a", '{"a', "{a}b", "{a}}", "1 2"]) {
-      expect(() => jsonOf(text, TEXT_ARRAY, elementTypeOf), text).toThrow(ArrayTextError);
+      expect(() => toJson(text, TEXT_ARRAY, elementTypeOf), text).toThrow(ArrayTextError);
     }
   });
 

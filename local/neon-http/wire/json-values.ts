@@ -7,7 +7,7 @@
 import type { SqlText } from "../database.ts";
 
 /** Looks up the element type of an array type. Returns `null` for other types. */
-export type ElementTypeOf = (dataTypeID: number) => number | null;
+export type ElementTypeLookup = (dataTypeID: number) => number | null;
 
 const BOOL = 16;
 const INTEGERS: readonly number[] = [21, 23];
@@ -20,11 +20,15 @@ export class ArrayTextError extends Error {
 }
 
 /** Returns the value as JSON text. Throws `ArrayTextError` if an array cannot be parsed. */
-export function jsonOf(text: SqlText, dataTypeID: number, elementTypeOf: ElementTypeOf): string {
+export function toJson(
+  text: SqlText,
+  dataTypeID: number,
+  getElementType: ElementTypeLookup,
+): string {
   if (text === null) return "null";
-  const elementType = elementTypeOf(dataTypeID);
+  const elementType = getElementType(dataTypeID);
   if (elementType !== null) {
-    return new ArrayReader(text, (item) => jsonOf(item, elementType, elementTypeOf)).read();
+    return new ArrayReader(text, (item) => toJson(item, elementType, getElementType)).read();
   }
   if (dataTypeID === BOOL) return text === "t" ? "true" : "false";
   if (JSONS.includes(dataTypeID)) return text;
@@ -36,13 +40,13 @@ export function jsonOf(text: SqlText, dataTypeID: number, elementTypeOf: Element
 /** Parses an array literal. See "Array Input and Output Syntax" in the PostgreSQL documentation. */
 class ArrayReader {
   readonly #text: string;
-  readonly #jsonOfItem: (item: SqlText) => string;
+  readonly #itemToJson: (item: SqlText) => string;
   #at = 0;
 
-  constructor(text: string, jsonOfItem: (item: SqlText) => string) {
+  constructor(text: string, itemToJson: (item: SqlText) => string) {
     // Drop explicit bounds such as `[0:1]={...}`, which JSON cannot represent.
     this.#text = text.startsWith("[") ? text.slice(text.indexOf("=") + 1) : text;
-    this.#jsonOfItem = jsonOfItem;
+    this.#itemToJson = itemToJson;
   }
 
   read(): string {
@@ -54,7 +58,7 @@ class ArrayReader {
   #array(): string {
     this.#expect("{");
     const items: string[] = [];
-    while (!this.#skips("}")) {
+    while (!this.#consume("}")) {
       if (items.length > 0) this.#expect(",");
       items.push(this.#item());
     }
@@ -63,14 +67,14 @@ class ArrayReader {
 
   #item(): string {
     if (this.#text[this.#at] === "{") return this.#array();
-    if (this.#skips('"')) return this.#jsonOfItem(this.#quoted());
+    if (this.#consume('"')) return this.#itemToJson(this.#quoted());
     const end = /[,}]/g;
     end.lastIndex = this.#at;
     const found = end.exec(this.#text);
     if (found === null) throw new ArrayTextError("unterminated array");
     const item = this.#text.slice(this.#at, found.index);
     this.#at = found.index;
-    return this.#jsonOfItem(item === "NULL" ? null : item);
+    return this.#itemToJson(item === "NULL" ? null : item);
   }
 
   #quoted(): string {
@@ -84,13 +88,13 @@ class ArrayReader {
     }
   }
 
-  #skips(character: string): boolean {
+  #consume(character: string): boolean {
     if (this.#text[this.#at] !== character) return false;
     this.#at += 1;
     return true;
   }
 
   #expect(character: string): void {
-    if (!this.#skips(character)) throw new ArrayTextError(`expected ${character} in an array`);
+    if (!this.#consume(character)) throw new ArrayTextError(`expected ${character} in an array`);
   }
 }

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { labelOf, PayloadError, readPayload } from "./payload.ts";
+import { faultLabel, PayloadError, readPayload } from "./payload.ts";
 
 const single = (text: string) => ({ kind: "single", statement: { text, params: [] } }) as const;
 
@@ -100,10 +100,10 @@ describe("readPayload", () => {
 
 describe("labelOf", () => {
   it("is the first word of the SQL, past comments and parentheses", ({ expect }) => {
-    expect(labelOf(single("select 1"))).toBe("SELECT");
-    expect(labelOf(single("  -- note\n /* long\n note */ ((Insert into t"))).toBe("INSERT");
-    expect(labelOf(single("-- nothing"))).toBe("");
-    expect(labelOf(single(""))).toBe("");
+    expect(faultLabel(single("select 1"))).toBe("SELECT");
+    expect(faultLabel(single("  -- note\n /* long\n note */ ((Insert into t"))).toBe("INSERT");
+    expect(faultLabel(single("-- nothing"))).toBe("");
+    expect(faultLabel(single(""))).toBe("");
   });
 
   it("is that of the first statement of a batch", ({ expect }) => {
@@ -111,6 +111,6 @@ describe("labelOf", () => {
       JSON.stringify({ queries: [{ query: "update t" }, { query: "select 1" }] }),
       {},
     );
-    expect(labelOf(request)).toBe("UPDATE");
+    expect(faultLabel(request)).toBe("UPDATE");
   });
 });

@@ -53,7 +53,7 @@ export function readPayload(body: string, headers: IncomingHttpHeaders): Payload
   const isRawText = headers["neon-raw-text-output"] === "true";
   const isArrayDefault = headers["neon-array-mode"] === "true";
   const queries = "queries" in parsed.data ? parsed.data.queries : [parsed.data];
-  const statements = queries.map(statementOf);
+  const statements = queries.map(toStatement);
   const shapes = queries.map(({ arrayMode }) => {
     return { isArray: arrayMode ?? isArrayDefault, isRawText };
   });
@@ -65,7 +65,7 @@ export function readPayload(body: string, headers: IncomingHttpHeaders): Payload
 }
 
 /** Returns the first word of the SQL in upper case, skipping comments and parentheses, or "" if there is none. */
-export function labelOf(request: SqlRequest): string {
+export function faultLabel(request: SqlRequest): string {
   const text = (request.kind === "single" ? request.statement : request.statements[0])?.text ?? "";
   const word = /^(?:\s|\(|--[^\n]*(?:\n|$)|\/\*.*?\*\/)*([a-z]+)/is.exec(text);
   return (word?.[1] ?? "").toUpperCase();
@@ -73,7 +73,7 @@ export function labelOf(request: SqlRequest): string {
 
 function parseJson(body: string): unknown {
   try {
-    return NEEDS_CARE.test(body) ? JSON.parse(body, strictly) : JSON.parse(body);
+    return NEEDS_REVIVER.test(body) ? JSON.parse(body, strictReviver) : JSON.parse(body);
   } catch (error) {
     throw unreadable(error instanceof Error ? error.message : "not JSON");
   }
@@ -83,19 +83,23 @@ function parseJson(body: string): unknown {
  * Matches bodies that may need the strict reviver, which is five times slower: a long number, a fraction, an exponent
  * or an escaped surrogate.
  */
-const NEEDS_CARE = /\d{16}|\d\.\d|\d[eE][-+\d]|\\u[dD][89a-fA-F]/;
+const NEEDS_REVIVER = /\d{16}|\d\.\d|\d[eE][-+\d]|\\u[dD][89a-fA-F]/;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** Neon's parser preserves every digit and rejects lone surrogates, while JavaScript's does neither. */
-function strictly(key: string, value: unknown, context?: { readonly source?: string }): unknown {
+function strictReviver(
+  key: string,
+  value: unknown,
+  context?: { readonly source?: string },
+): unknown {
   if (typeof value === "string" && LONE_SURROGATE.test(value)) {
     throw new SyntaxError("lone leading surrogate in hex escape");
   }
   return keepDigits(key, value, context);
 }
 
-function statementOf({ query, params }: z.output<typeof Query>): SqlStatement {
+function toStatement({ query, params }: z.output<typeof Query>): SqlStatement {
   if (query.includes("\0")) throw unsendable("string contains embedded null");
   if (params.length > PARAMS_MAX) throw unsendable("value too large to transmit");
   return { text: query, params: params.map(paramText) };

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { SqlOutcome } from "../database.ts";
 import { emulatorError } from "../postgres/error.ts";
-import { readCommandTag, refusalReply, resultReply } from "./reply.ts";
+import { failureReply, readCommandTag, resultReply } from "./reply.ts";
 
 const FIELDS = [
   "message",
@@ -52,7 +52,7 @@ const REFUSALS: readonly (readonly [
 describe("refusalReply", () => {
   it("has Neon's status, words and every field for each outcome", ({ expect }) => {
     for (const [outcome, status, message, code] of REFUSALS) {
-      const reply = refusalReply(outcome);
+      const reply = failureReply(outcome);
       const body = JSON.parse(String(reply.body));
       expect(reply.status, outcome.kind).toBe(status);
       expect(reply.headers["content-type"]).toBe("application/json");

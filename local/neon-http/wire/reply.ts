@@ -13,7 +13,7 @@ import {
   type SqlText,
 } from "../database.ts";
 import { emulatorError } from "../postgres/error.ts";
-import { type ElementTypeOf, jsonOf } from "./json-values.ts";
+import { type ElementTypeLookup, toJson } from "./json-values.ts";
 import type { RowShape } from "./payload.ts";
 
 const HEADERS = { "content-type": "application/json", "access-control-allow-origin": "*" } as const;
@@ -31,7 +31,7 @@ export function proxyError(status: number, message: string): HttpReply {
 }
 
 /** Builds the response for any outcome other than `done`. */
-export function refusalReply(outcome: Exclude<SqlOutcome, { kind: "done" }>): HttpReply {
+export function failureReply(outcome: Exclude<SqlOutcome, { kind: "done" }>): HttpReply {
   switch (outcome.kind) {
     case "failed":
       return errorReply(400, outcome.error);
@@ -59,7 +59,10 @@ export function refusalReply(outcome: Exclude<SqlOutcome, { kind: "done" }>): Ht
 export function resultReply(
   results: readonly SqlResult[],
   shapes: readonly RowShape[],
-  { isBatch, elementTypeOf }: { readonly isBatch: boolean; readonly elementTypeOf: ElementTypeOf },
+  {
+    isBatch,
+    elementTypeOf,
+  }: { readonly isBatch: boolean; readonly elementTypeOf: ElementTypeLookup },
 ): HttpReply {
   const parts = results.map((result, i) => {
     return resultJson(result, shapes[i] ?? { isArray: false, isRawText: false }, elementTypeOf);
@@ -73,7 +76,7 @@ function tooLargeReply(): HttpReply {
   return proxyError(507, `response is too large (max is ${RESPONSE_MAX_BYTES} bytes)`);
 }
 
-function resultJson(result: SqlResult, shape: RowShape, elementTypeOf: ElementTypeOf): string {
+function resultJson(result: SqlResult, shape: RowShape, elementTypeOf: ElementTypeLookup): string {
   const fields = result.fields.map((field) => ({ ...field, format: "text" }));
   const { command, rowCount } = readCommandTag(result.commandTag);
   return [
@@ -88,12 +91,12 @@ function resultJson(result: SqlResult, shape: RowShape, elementTypeOf: ElementTy
 function rowsJson(
   { fields, rows }: SqlResult,
   { isArray, isRawText }: RowShape,
-  elementTypeOf: ElementTypeOf,
+  elementTypeOf: ElementTypeLookup,
 ): string {
   if (isArray && isRawText) return JSON.stringify(rows);
   const names = fields.map(({ name }) => JSON.stringify(name));
   const valueJson = (value: SqlText, i: number) =>
-    isRawText ? JSON.stringify(value) : jsonOf(value, fields[i]?.dataTypeID ?? 0, elementTypeOf);
+    isRawText ? JSON.stringify(value) : toJson(value, fields[i]?.dataTypeID ?? 0, elementTypeOf);
   const texts = rows.map((row) => {
     const values = row.map(valueJson);
     // Duplicate column names are all written. As with Neon, the last one wins when the JSON is parsed.

@@ -15,7 +15,7 @@ const LIBRARIES_MAX = 100;
 
 export class LibraryTranslator {
   /** Maps translated code to the original, oldest first. */
-  readonly #sent = new Map<string, string>();
+  readonly #originals = new Map<string, string>();
 
   /** Accepts any FUNCTION command. */
   translate(command: Command, table: CommandTable): Translated {
@@ -30,16 +30,16 @@ export class LibraryTranslator {
   }
 
   #remember(guarded: string, code: string): void {
-    this.#sent.delete(guarded);
-    this.#sent.set(guarded, code);
-    const [oldest = ""] = this.#sent.keys();
-    if (this.#sent.size > LIBRARIES_MAX) this.#sent.delete(oldest);
+    this.#originals.delete(guarded);
+    this.#originals.set(guarded, code);
+    const [oldest = ""] = this.#originals.keys();
+    if (this.#originals.size > LIBRARIES_MAX) this.#originals.delete(oldest);
   }
 
   #withSentCode(reply: Reply): Reply {
     if (Array.isArray(reply)) return reply.map((item: Reply) => this.#withSentCode(item));
     if (!Buffer.isBuffer(reply)) return reply;
-    const code = this.#sent.get(reply.toString());
+    const code = this.#originals.get(reply.toString());
     return code === undefined ? reply : Buffer.from(code);
   }
 }

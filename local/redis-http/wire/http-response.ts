@@ -8,7 +8,7 @@
  * in time. After 502 and 504 the command may have been applied.
  */
 import type { HttpReply } from "../../faults/apply.ts";
-import type { Access } from "../command-filter.ts";
+import type { Permissions } from "../command-filter.ts";
 import { StoreError, type StoreFailure } from "../command-pipeline.ts";
 import type { Executor } from "../executor.ts";
 import { errorJson, isErrorReply, repliesJson, replyJson } from "./reply-json.ts";
@@ -28,7 +28,7 @@ const FAILURES: Readonly<Record<StoreFailure, { readonly status: number; readonl
 export interface Request {
   readonly work: Exclude<Work, { kind: "stream" }>;
   readonly format: Format;
-  readonly access: Access;
+  readonly access: Permissions;
 }
 
 /** Sends the commands and words their replies. Never rejects with `StoreError`. */
