@@ -1,4 +1,7 @@
-/** @module Reads the deployment's status: which patterns it serves, which databases it lacks, and details for a bug report. */
+/**
+ * @module
+ * Inspects a deployment: which patterns it serves, which databases it lacks, and details for a bug report.
+ */
 import { createClient } from "../../shared/client/index.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Manifest } from "../../shared/tooling.ts";
@@ -11,15 +14,18 @@ const DATABASES: readonly Database[] = ["Redis", "Postgres"];
 export interface Deployment {
   /** The base URL of its API. */
   readonly url: string;
-  /** Null if it is not a tooling mount, and may have any pattern. */
+  /** The patterns of a tooling mount. Null for other deployments, which may serve any pattern. */
   readonly patterns: readonly PatternId[] | null;
-  /** Databases that it is meant to run without. */
+  /** Databases that are intentionally not configured. */
   readonly missing: readonly Database[];
-  /** By label. None of them is an address or a secret. */
+  /** Details for the report, keyed by label. They contain no addresses or secrets. */
   readonly facts: Readonly<Record<string, string>>;
 }
 
-/** Does not fail if nothing usable is found: the Worker may mount single patterns, and otherwise the probes report the cause. */
+/**
+ * Succeeds even if neither a tooling mount nor the service is found. The Worker may mount individual patterns, and if
+ * not, the probes report the cause.
+ */
 export async function inspectDeployment(address: Address): Promise<Deployment> {
   try {
     const { url, key, mount } = await findTarget(address);
@@ -49,11 +55,11 @@ async function inspectService(service: Address): Promise<Deployment> {
   const { request } = createClient({ ...service, fetch: targetFetch });
   const [ready, openApi] = await Promise.all([
     request("GET /health/ready"),
-    // The largest response, so the first to exceed the Free plan's CPU time.
+    // This is the largest response, so it is the first to exceed the Free plan's CPU limit.
     request("GET /openapi.json"),
   ]);
   const { dependencies = [], alarms = [] } = ready.data ?? {};
-  // A malformed secret also leaves a database `not_configured`, but that must fail.
+  // A malformed secret also makes a database `not_configured`, but that must count as a failure rather than a skip.
   const isWellFormed = !alarms.some(({ cause }) => cause === "wrong_secret");
   const lacks = (database: Database) =>
     dependencies.some(

@@ -1,7 +1,7 @@
 /**
  * @module
- * `npm run smoke`: proves a deployment with a timed write and read, and checks of each pattern. It imports no package, so that the
- * installed package runs it without installing anything.
+ * `npm run smoke`: verifies a deployment with a timed write and read, and functional checks, for each pattern. It
+ * imports no packages, so the installed package can run it without installing anything.
  */
 import { readCommandLine } from "../command/command-line.ts";
 import { findService, TARGET_HELP } from "../command/find-service.ts";
@@ -84,7 +84,7 @@ try {
     service: { ...service, url, fetch: targetFetch },
     probes: PROBES.filter(({ pattern }) => chosen.includes(pattern)),
     name,
-    // A pattern that was asked for by name is never skipped.
+    // A pattern that was requested by name is never skipped.
     missing: options.pattern === null ? missing : [],
     signal,
   });

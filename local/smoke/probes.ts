@@ -10,15 +10,18 @@ import { STREAM_CHECKS } from "./checks/line-streams.ts";
 import { LIMIT_CHECKS } from "./checks/rate-limiting.ts";
 import { SESSION_CHECKS } from "./checks/session-store.ts";
 
-/** Of the board, the topic and the like. It is the same in every run, because some of them cannot be deleted. */
+/**
+ * The name for boards, topics and similar resources. It is the same in every run, because some of them cannot be
+ * deleted.
+ */
 export const NAME = "edge-kv-patterns-smoke";
 
 export interface Steps {
   /** `round` counts from 1. */
   write(round: number): Promise<unknown>;
-  /** Resolves with the round whose write it finds. */
+  /** Resolves with the number of the round whose write it observed. */
   read(): Promise<unknown>;
-  /** After each read, and not timed. */
+  /** Runs after each read, and is not timed. */
   settle?(): Promise<unknown>;
   cleanUp?(): Promise<unknown>;
 }
@@ -30,7 +33,10 @@ export interface Probe {
   /** The write and the read that are timed. */
   readonly steps: (kv: Client, names: Names) => Steps;
   readonly checks: readonly Check[];
-  /** A step with one round trip to a place, and the name of its time in `Server-Timing`. */
+  /**
+   * The step that measures the Worker's latency to a store. It makes exactly one round trip, reported as `timing` in
+   * `Server-Timing`.
+   */
   readonly distance?: {
     readonly to: string;
     readonly step: "write" | "read";
@@ -116,7 +122,7 @@ function lock({ request }: Client, { name: space, key }: Names): Steps {
 }
 
 function limit(kv: Client, { name, key }: Names): Steps {
-  // So slow that nothing comes back during a run.
+  // The limit refills too slowly to matter during a run.
   const rule = { algorithm: "gcra", limit: 10, windowMs: 86_400_000, onError: "closed" } as const;
   const policy = kv.rateLimit(name, rule);
   return {
@@ -166,7 +172,7 @@ function topic(kv: Client, { name, key }: Names): Steps {
       await kv.topic(name).send({ [key]: round });
     },
     async read() {
-      // Messages of a run that was killed may come too.
+      // The poll may also return messages from a run that was killed.
       const body = { consumer: "smoke", max: 100, waitMs: 0 };
       const { messages } = await dataOf(request(`POST ${groups}/poll`, { path, body }));
       receipts = messages.map(({ receipt }) => receipt);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Asks a Redis database directly about behaviour that Upstash does not document. The results are for bug reports and never
- * fail a run: the checks show whether a difference matters.
+ * Probes a Redis database directly for behaviour that Upstash does not document. The results are for bug reports and
+ * never fail a run, since the checks show whether a difference matters.
  */
 import { randomUUID } from "node:crypto";
 
@@ -13,7 +13,7 @@ export interface RedisAddress {
 export interface Finding {
   readonly name: string;
   readonly found: string;
-  /** What Redis itself returns. */
+  /** The result on standard Redis. */
   readonly expected: string;
 }
 
@@ -110,7 +110,8 @@ export async function probeRedis(
     expected: "ERR value is not an integer or out of range",
   });
 
-  // The service relies on the primary serving these two. A stale read disproves that; fresh ones prove nothing.
+  // The service relies on the primary serving these two kinds of read. A stale read would disprove that, although fresh
+  // reads do not prove it.
   let staleReads = 0;
   for (let round = 1; round <= READ_ROUNDS; round += 1) {
     await send("SET", key, round, "PX", TIMEOUT_MS * 6);
@@ -122,7 +123,7 @@ export async function probeRedis(
   return [...findings, { name: "stale reads", found: String(staleReads), expected: "0" }];
 }
 
-/** The result or the error of a command, as one line. */
+/** Runs a command, and returns its result or error as one line of text. */
 async function textOf(
   { url, token }: RedisAddress,
   command: readonly (string | number)[],

@@ -1,4 +1,8 @@
-/** @module What `smoke` prints: the times, the distances, and what to do. It is safe to paste into a bug report. */
+/**
+ * @module
+ * Formats the report of `smoke`: timings, latencies to the stores, and suggested fixes. It is safe to paste into a bug
+ * report.
+ */
 import { commandText, pagePath } from "../command/install-location.ts";
 import type { Finding } from "./redis-probes.ts";
 import type { Outcome } from "./run-probes.ts";
@@ -6,7 +10,7 @@ import type { Outcome } from "./run-probes.ts";
 /** Within one region a round trip takes a few milliseconds. */
 const NEAR_MS_MAX = 25;
 
-/** Of one invocation on the Workers Free plan. */
+/** The subrequest limit per invocation on the Workers Free plan. */
 const SUBREQUESTS_MAX = 50;
 
 export interface Results {
@@ -18,7 +22,7 @@ export interface Results {
   readonly secrets: readonly string[];
 }
 
-/** For text that comes from the service, a database or the network. */
+/** Removes secrets from text that comes from the service, a database or the network. */
 type Redact = (text: string) => string;
 
 export function reportOf({ facts, outcomes, findings, secrets }: Results): string {
@@ -129,7 +133,7 @@ function leftovers(outcomes: readonly Outcome[], redact: Redact): readonly strin
   return lines.length === 0 ? [] : [lines.join("\n")];
 }
 
-/** Patterns that fail alike are named together. */
+/** Describes the failures, grouping the patterns that failed in the same way. */
 function failures(outcomes: readonly Outcome[], redact: Redact): readonly string[] {
   const patterns = new Map<string, string[]>();
   for (const { probe, failures } of outcomes) {
@@ -157,7 +161,7 @@ function fixOf(code: string, isCheck: boolean): string {
     case "stopped":
       return "run it again.";
     default:
-      // The same store has just served this pattern's writes and reads.
+      // The store has just served this pattern's writes and reads, so a failed check is not an outage.
       if (isCheck) return "run it again. If it still fails, report a bug with this output.";
       return `read the Worker's log, or GET /health/ready if it has that route, to find the failing store. ${pagePath("docs/on-call.md")} says what to do.`;
   }

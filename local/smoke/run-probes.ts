@@ -1,19 +1,22 @@
-/** @module Runs the probes against a service, times them, and cleans up whatever happens. */
+/**
+ * @module
+ * Runs and times the probes against a service, and always cleans up afterwards.
+ */
 import { randomUUID } from "node:crypto";
 import { type ClientOptions, createClient, KvError } from "../../shared/client/index.ts";
 import type { Database, Names } from "./checks/check.ts";
 import type { Probe } from "./probes.ts";
 
-/** The first round creates objects and wakes databases, so its times say little. */
+/** The first round creates Durable Objects and wakes databases, so its times are not representative. */
 export const ROUNDS = 3;
 
 export interface SmokeOptions {
   readonly service: ClientOptions;
   readonly probes: readonly Probe[];
   readonly name: string;
-  /** Whatever needs one of these is skipped. */
+  /** Probes and checks that need one of these databases are skipped. */
   readonly missing: readonly Database[];
-  /** Abort it to clean up and end. */
+  /** When aborted, the run cleans up and ends. */
   readonly signal: AbortSignal;
 }
 
@@ -29,16 +32,16 @@ export interface Outcome {
   readonly times: { write: number; read: number };
   /** The first write includes creating objects and waking databases. */
   firstWriteMs: number | null;
-  /** How long the Worker has waited for the place of `probe.distance`. */
+  /** The time that the Worker waited for the store in `probe.distance`. */
   distanceMs: number | null;
-  /** The database without which the rounds were skipped. */
+  /** The missing database that caused the rounds to be skipped, if any. */
   readonly lacks: Database | null;
   checksPassed: number;
   /** A failed round ends the pattern's run. A failed check does not. */
   readonly failures: Failure[];
-  /** Why something was not deleted. */
+  /** The failure that prevented test data from being deleted, if any. */
   leftover: Failure | null;
-  /** The most store requests that one call has made. */
+  /** The highest number of store requests in any one call. */
   requestsMax: number;
 }
 
@@ -46,12 +49,13 @@ type CleanUp = () => Promise<unknown> | undefined;
 
 const STOPPED: Failure = { step: "run", code: "stopped", detail: "The command was stopped." };
 
-/** @throws Error if the address or the key cannot be right */
+/** @throws Error if the URL or the API key is malformed */
 export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
   const { probes, name } = options;
   const names = { name, key: `${name}-${randomUUID().slice(0, 8)}` };
   const runs = probes.map((probe) => runOf(probe, names, options));
-  // All at once, so that a store that is down costs one deadline. Later one by one, for the times.
+  // Run the first round in parallel, so that a store that is down costs only one deadline. Later rounds run one at a
+  // time, for accurate timings.
   await Promise.all(runs.map((run) => run.round(1)));
   for (let round = 2; round <= ROUNDS; round += 1) for (const run of runs) await run.round(round);
   await Promise.all(runs.map((run) => run.check()));
@@ -127,13 +131,13 @@ function runOf(probe: Probe, names: Names, { service: target, missing, signal }:
     },
     async cleanUp(): Promise<void> {
       const leftover = await runCleanUps(cleanUps);
-      // Where no write has succeeded, this would only repeat the failure.
+      // If no write succeeded, a cleanup error would only repeat the same failure.
       if (times.write < Infinity || outcome.checksPassed > 0) outcome.leftover = leftover;
     },
   };
 }
 
-/** The same service, with a listener for the headers of each response. */
+/** Wraps the client options so that `onHeaders` receives the headers of each response. */
 function observed(service: ClientOptions, onHeaders: (headers: Headers) => void): ClientOptions {
   return {
     ...service,
@@ -145,7 +149,7 @@ function observed(service: ClientOptions, onHeaders: (headers: Headers) => void)
   };
 }
 
-/** Runs all of them, the last one first, and returns the most serious failure. */
+/** Runs all cleanups in reverse order, and returns the most serious failure. */
 async function runCleanUps(cleanUps: readonly CleanUp[]): Promise<Failure | null> {
   const failures: Failure[] = [];
   for (const cleanUp of cleanUps.toReversed()) {

@@ -1,11 +1,10 @@
 /**
  * @module
- * SUBSCRIBE, PSUBSCRIBE and MONITOR as server-sent events, each over its own connection to Redis.
+ * Serves SUBSCRIBE, PSUBSCRIBE and MONITOR as server-sent events, each over its own Redis connection.
  *
- * 1. The headers are sent at once, before the first event.
- * 2. Text is never base64, whatever the request asks for.
- * 3. When the client disconnects, the connection to Redis is closed, and the other way round: no client waits at a
- *    dead stream.
+ * 1. The headers are sent immediately, before the first event.
+ * 2. Text is never base64-encoded, regardless of the requested encoding.
+ * 3. When the client disconnects, the Redis connection is closed, and vice versa, so no client waits on a dead stream.
  */
 import type { ServerResponse } from "node:http";
 import type { Redis } from "ioredis";
@@ -13,7 +12,7 @@ import type { Arg } from "../command.ts";
 import type { RedisConnection } from "../redis-connection.ts";
 import type { StreamKind } from "./request.ts";
 
-/** A reader slower than this much behind is cut off. */
+/** A client that falls further behind than this is disconnected. */
 const STREAM_BEHIND_MAX_BYTES = 8 * 1024 * 1024;
 
 export interface EventStreamOptions {
@@ -25,7 +24,7 @@ export interface EventStreamOptions {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Resolves when the stream has ended, however it ended. Requires that the store is ready. */
+/** Resolves when the stream has ended for any reason. The store must be ready. */
 export async function serveEventStream(options: EventStreamOptions): Promise<void> {
   const { kind, names, store, response, headers } = options;
   response.writeHead(200, {
@@ -69,7 +68,7 @@ async function subscribe(
   }
 }
 
-/** The lines are passed on as Redis writes them: their arguments are already escaped. */
+/** Forwards MONITOR lines verbatim, since Redis has already escaped their arguments. */
 function monitor(redis: Redis, response: ServerResponse): void {
   const { stream } = redis;
   let rest = "";

@@ -1,11 +1,11 @@
 /**
  * @module
- * Makes the HTTP response from the replies of Redis.
+ * Builds the HTTP response from Redis's replies.
  *
- * An error of Redis begins with its code (`ERR`, `OOM`, …). An error of redis-http itself, which could not ask Redis,
- * does not. Statuses: 200; 400 for what Redis or Upstash refuses. Upstash documents no status for an unreachable
- * store, so these are our own: 503 when nothing was sent, 502 when the connection broke, 504 when there was no reply
- * in time. After 502 and 504 the command may have been applied.
+ * A Redis error starts with its code (`ERR`, `OOM`, …), while an error about failing to reach Redis does not. The
+ * status is 200, or 400 for a command that Redis or Upstash rejects. Upstash documents no status for an unreachable
+ * store, so the emulator defines its own: 503 if nothing was sent, 502 if the connection broke, and 504 if no reply
+ * arrived in time. After a 502 or 504, the command may have been applied.
  */
 import type { HttpReply } from "../../faults/apply.ts";
 import type { Permissions } from "../command-filter.ts";
@@ -31,7 +31,7 @@ export interface Request {
   readonly access: Permissions;
 }
 
-/** Sends the commands and words their replies. Never rejects with `StoreError`. */
+/** Sends the commands and builds the response. A `StoreError` becomes an error response. */
 export async function answer(request: Request, executor: Executor): Promise<HttpReply> {
   try {
     return await replyTo(request, executor);

@@ -1,8 +1,8 @@
 /**
  * @module
- * Reads the commands from a JSON body. Errors use Upstash's wording.
+ * Parses the commands in a JSON body. Errors use Upstash's wording.
  *
- * Strings become UTF-8, numbers the digits that were written, booleans `true` and `false`.
+ * Strings are sent as UTF-8, numbers with the digits that the client wrote, and booleans as `true` and `false`.
  */
 import { isUtf8 } from "node:buffer";
 import type { Command } from "../command.ts";
@@ -13,13 +13,13 @@ export type Parsed<T> =
   | { readonly kind: "ok"; readonly value: T }
   | { readonly kind: "bad"; readonly error: string };
 
-/** A command: `["SET", "key", "value", "EX", 100]`. */
+/** Parses one command, such as `["SET", "key", "value", "EX", 100]`. */
 export function parseCommand(body: Buffer): Parsed<Command> {
   const json = parseJson(body, "ERR failed to parse command");
   return json.kind === "bad" ? json : toCommand(json.value);
 }
 
-/** Commands: `[["SET", "key", "value"], ["GET", "key"]]`. */
+/** Parses a list of commands, such as `[["SET", "key", "value"], ["GET", "key"]]`. */
 export function parseCommands(body: Buffer): Parsed<readonly Command[]> {
   const json = parseJson(body, "ERR failed to parse pipeline request");
   if (json.kind === "bad") return json;
@@ -69,7 +69,7 @@ function hasInexactNumber(value: unknown): boolean {
   return typeof value === "number" && !Number.isSafeInteger(value);
 }
 
-/** 1.10 stays 1.10, and a number beyond 2^53 keeps its digits. */
+/** A reviver that keeps a number's source text, so that 1.10 stays 1.10 and integers beyond 2^53 keep their digits. */
 function asWritten(_key: string, value: unknown, context?: { readonly source?: string }): unknown {
   return typeof value === "number" ? (context?.source ?? value) : value;
 }

@@ -1,9 +1,10 @@
 /**
  * @module
- * Reads the command from a path: `/set/foo/bar?EX=100`. A body is the value: `SET foo <body> EX 100`.
+ * Parses a command from a URL such as `/set/foo/bar?EX=100`. The request body, if any, is the value: `SET foo <body> EX
+ * 100`.
  *
- * Path segments and query are percent-decoded to bytes, so that `%FF` is one byte. An empty segment is an empty
- * argument. A query parameter without `=` is one argument.
+ * Path segments and the query are percent-decoded to bytes, so `%FF` is one byte. An empty segment is an empty
+ * argument, and a query parameter without `=` is a single argument.
  */
 import { isUtf8 } from "node:buffer";
 import type { Arg, Command } from "../command.ts";
@@ -17,8 +18,8 @@ export interface Target {
 }
 
 /**
- * A client may have a name, so that faults can be aimed at it: the path then begins with `/~name`, as no command
- * does. Returns the URL without it.
+ * Splits off the optional client name, which lets faults target one client. It is given as the path prefix `/~name`,
+ * which no command starts with.
  */
 export function readClient(url: string): { readonly client: string | null; readonly url: string } {
   const [prefix, client = null] = /^\/~([\w-]+)/.exec(url) ?? [];
@@ -27,7 +28,7 @@ export function readClient(url: string): { readonly client: string | null; reado
   return { client, url: rest.startsWith("/") ? rest : `/${rest}` };
 }
 
-/** Returns `null` for broken percent-encoding. */
+/** Returns `null` for invalid percent-encoding. */
 export function parseTarget(url: string): Target | null {
   if (url === "/") return ROOT;
   const mark = url.indexOf("?");
@@ -46,7 +47,7 @@ export function parseTarget(url: string): Target | null {
   return { segments, query, token: token?.toString() ?? null };
 }
 
-/** `body` stands behind the path's arguments and before the query's; an empty one is none. */
+/** Builds the command. A non-empty `body` goes after the path's arguments and before the query's. */
 export function pathCommand({ segments, query }: Target, body: Buffer): Command {
   const [name = "", ...args] = segments;
   const value = body.length === 0 ? [] : [isUtf8(body) ? body.toString() : body];
@@ -60,7 +61,10 @@ function whole(args: readonly (Arg | null)[]): args is readonly Arg[] {
   return !args.includes(null);
 }
 
-/** Text where the bytes are UTF-8, else the bytes; `null` for a `%` without two hex digits. */
+/**
+ * Percent-decodes to a string if the bytes are valid UTF-8, and to a buffer otherwise. Returns `null` for a `%` without
+ * two hex digits.
+ */
 function decode(text: string): Arg | null {
   if (!text.includes("%")) return text;
   if (/%(?![0-9a-fA-F]{2})/.test(text)) return null;

@@ -1,19 +1,22 @@
 /**
  * @module
- * Writes a reply of Redis as Upstash's JSON.
+ * Serializes a Redis reply as Upstash's JSON.
  *
- * 1. Integers keep every digit and become JSON numbers; bulk strings never become numbers.
- * 2. Base64 is made from the bytes that Redis sent. It covers every string at every depth except a single `OK`. An
- *    `OK` in an array is encoded, because the client decodes the items of an array.
- * 3. The text of an error is never encoded.
+ * 1. Integers become JSON numbers with every digit preserved. Bulk strings never become numbers.
+ * 2. Base64 encodes the exact bytes that Redis sent, and applies to every string at any depth except a top-level `OK`.
+ *    An `OK` inside an array is encoded, because the client decodes all array items.
+ * 3. Error messages are never encoded.
  */
 
-/** An error reply, or a refusal worded like one. */
+/** An error reply from Redis, or the emulator's rejection in the same format. */
 export interface ErrorReply {
   readonly message: string;
 }
 
-/** RESP2: null, an integer as its digits, a status or bulk string as bytes, an error, an array. */
+/**
+ * A decoded RESP2 reply: null, an integer as a string of digits, a status or bulk string as bytes, an error, or an
+ * array.
+ */
 export type Reply = null | string | Buffer | ErrorReply | readonly Reply[];
 
 export type Encoding = "plain" | "base64";

@@ -1,8 +1,8 @@
 /**
  * @module
- * Reads what an HTTP request asks for: command, pipeline, transaction or event stream. Sends nothing.
+ * Parses an HTTP request into a command, pipeline, transaction or event stream, without sending anything.
  *
- * Source of paths, headers and statuses: upstash.com/docs/redis/features/restapi.
+ * The paths, headers and statuses follow upstash.com/docs/redis/features/restapi.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import type { Arg, Command } from "../command.ts";
@@ -23,7 +23,10 @@ export type Work =
 
 export type Format = Encoding | "resp2";
 
-/** The request's token, `_token` first; `null` when it has none. A bare token counts as a bearer. */
+/**
+ * Returns the request's token, or `null` if it has none. `_token` takes precedence over the header, in which the
+ * `Bearer` prefix is optional.
+ */
 export function readToken(target: Target, headers: IncomingHttpHeaders): string | null {
   const header = headers.authorization;
   return target.token ?? header?.replace(/^bearer\s+/i, "") ?? null;
@@ -67,7 +70,7 @@ export function readWork(target: Target, headers: IncomingHttpHeaders, body: Buf
   return ok({ kind: "command", command: pathCommand(target, body) });
 }
 
-/** The name that faults and people know this request by: its first command. */
+/** Returns the label by which faults match this request: the name of its first command. */
 export function labelOf(work: Work): string {
   switch (work.kind) {
     case "command":

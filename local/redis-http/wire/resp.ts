@@ -1,7 +1,8 @@
 /**
  * @module
- * RESP2, the protocol of Redis. Replies are first split and then decoded, because some are passed on as bytes: a decoded
- * reply no longer tells a status from a bulk string, or one kind of null from the other.
+ * Encodes and decodes RESP2, the Redis protocol. Splitting and decoding are separate steps because some replies are
+ * forwarded as raw bytes: decoding loses the difference between a status and a bulk string, and between the two kinds
+ * of null.
  */
 import type { Command } from "../command.ts";
 import type { Reply } from "./reply-json.ts";
@@ -11,10 +12,10 @@ const ARRAY = 0x2a;
 const BULK = 0x24;
 const INTEGER = 0x3a;
 const ZERO = 0x30;
-/** Begins an error, and the length of a null. */
+/** The first byte of an error, and of the negative length that marks a null. */
 const MINUS = 0x2d;
 
-/** What to write for these commands: one text, unless an argument is bytes. */
+/** Encodes commands as chunks to write. The result is a single string unless an argument is binary. */
 export function encodeCommands(commands: readonly Command[]): readonly (string | Buffer)[] {
   const parts: (string | Buffer)[] = [];
   let text = "";
@@ -33,12 +34,12 @@ export function encodeCommands(commands: readonly Command[]): readonly (string |
   return parts;
 }
 
-/** Splits the bytes of a connection into replies. A long reply that comes in many chunks is read once. */
+/** Splits a connection's byte stream into replies. A long reply that spans many chunks is scanned only once. */
 export class ReplySplitter {
-  /** The whole items that the current reply begins with, and how many it still lacks. */
+  /** The complete items of the current reply so far, and how many items are still to come. */
   #begun: Buffer[] = [];
   #itemsLeft = 1;
-  /** The beginning of its next item, and how many bytes that lacks at least. */
+  /** The incomplete next item, and the minimum number of bytes that it still needs. */
   #unread: Buffer[] = [];
   #missingBytes = 0;
 
@@ -70,7 +71,7 @@ export class ReplySplitter {
   }
 }
 
-/** Decodes one whole reply. */
+/** Decodes one complete reply. */
 export function decodeReply(bytes: Buffer): Reply {
   let at = 0;
   const next = (): Reply => {
@@ -90,12 +91,15 @@ export function decodeReply(bytes: Buffer): Reply {
   return next();
 }
 
-/** Whether this whole reply is an error. */
+/** Whether an undecoded reply is an error. */
 export function isEncodedError(bytes: Buffer): boolean {
   return bytes[0] === MINUS;
 }
 
-/** An item is a line, and for a bulk string its bytes. If it is cut short: where it ends at the earliest. */
+/**
+ * Returns the end offset of the item at `start`: one line, plus the payload for a bulk string. For an incomplete item,
+ * returns the earliest possible end.
+ */
 function endOfItem(bytes: Buffer, start: number): number {
   let end = start;
   while (end < bytes.length && bytes[end] !== CR) end += 1;
@@ -104,7 +108,7 @@ function endOfItem(bytes: Buffer, start: number): number {
   return length < 0 ? end : end + length + 2;
 }
 
-/** Of the array or bulk string whose whole first line begins at `start`; -1 for a null. */
+/** Returns the length of the array or bulk string at `start`, or -1 for a null. Its first line must be complete. */
 function lengthAt(bytes: Buffer, start: number): number {
   if (bytes[start + 1] === MINUS) return -1;
   let length = 0;

@@ -7,7 +7,7 @@ export const CACHE_CHECKS: readonly Check[] = [
   {
     name: "loading and invalidation",
     needs: ["Redis"],
-    // Not through `kv.cached`, which hides a failing cache from its caller.
+    // Uses raw requests, because `kv.cached` would hide a failing cache.
     async run({ kv, key, defer }) {
       const path = { id: `${key}-loaded` };
       defer(() => kv.forget(path.id));
@@ -17,7 +17,7 @@ export const CACHE_CHECKS: readonly Check[] = [
         const input = { path, query: { grant, ttlMs }, body: { value: AWKWARD_JSON } };
         return (await dataOf(kv.request(`PUT ${LOADED}`, input))).stored;
       };
-      // A failed load gives up its grant, so the next miss gets one.
+      // A failed load releases its grant, so the next miss gets a new one.
       await fill(await miss(), 0);
       const outdated = await miss();
       const renew = async () => {

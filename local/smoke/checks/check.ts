@@ -10,15 +10,15 @@ import {
 export type Database = "Redis" | "Postgres";
 
 export interface Names {
-  /** Of the board, the topic and the like: the same in every run. */
+  /** The name for boards, topics and similar resources. It is the same in every run. */
   readonly name: string;
-  /** Of the key, the member, the user or the lock: new in every run. */
+  /** The name for keys, members, users and locks. It is unique to the run. */
   readonly key: string;
 }
 
 export interface Fixture extends Names {
   readonly kv: Client;
-  /** What `kv` was created with. */
+  /** The options that `kv` was created with. */
   readonly service: ClientOptions;
   /** Registers a cleanup. Cleanups run at the end in reverse order, even after a failure. */
   defer(cleanUp: () => Promise<unknown>): void;
@@ -26,7 +26,7 @@ export interface Fixture extends Names {
 
 export interface Check {
   readonly name: string;
-  /** The check is skipped on a deployment that lacks one of these. Default: what its pattern needs. */
+  /** The check is skipped on a deployment that lacks one of these databases. Defaults to those of its pattern. */
   readonly needs?: readonly Database[];
   /** Must tolerate the leftovers of a run that was killed, or that had no `admin` scope. */
   run(fixture: Fixture): Promise<void>;
@@ -35,7 +35,7 @@ export interface Check {
 /** Expires whatever a killed run leaves behind, where the pattern has a TTL. */
 export const TTL_MS = 600_000;
 
-/** JSON that a careless encoder would change. */
+/** JSON that a faulty encoder would alter. */
 export const AWKWARD_JSON = { text: 'é😀 <&> "%d" \\', none: null, empty: {}, list: [] };
 
 /** Both values appear in the report, so pass only data that the check itself wrote. */
@@ -53,7 +53,7 @@ export async function dataOf<Data>(
   return data as NonNullable<Data>;
 }
 
-/** Some lists scan a whole database, and a smoke test must stay cheap on a large one. */
+/** Some listings scan the whole database, and a smoke test must stay cheap on a large one. */
 const PAGES_MAX = 5;
 
 /** Expects a list to contain exactly these items, unless it is too long to read to the end. */

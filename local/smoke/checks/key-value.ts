@@ -4,7 +4,7 @@ import type { Client, Values } from "../../../shared/client/index.ts";
 import { type Check, dataOf, expectEqual, expectListed, TTL_MS } from "./check.ts";
 
 const SHORT_TTL_MS = 1_000;
-/** For clocks that differ between the nodes. */
+/** Allows for clock skew between the nodes. */
 const MARGIN_MS = 1_000;
 
 type Base =
@@ -17,7 +17,7 @@ export function keyValueChecks(
   base: Base,
   valuesOf: (kv: Client, store: string) => Values,
 ): readonly Check[] {
-  // A replica may not have the write yet.
+  // Read from the primary, because a replica may not have the write yet.
   const reading = base === "/sharding-replica" ? ({ read: "primary" } as const) : {};
   return [
     {
@@ -28,7 +28,7 @@ export function keyValueChecks(
         const path = { store: name };
         defer(() => values.delete(key));
         const { version } = await values.set(key, 1, { ifAbsent: true, ttlMs: TTL_MS });
-        // Without a TTL, which the scripts store differently.
+        // This write has no TTL, because the scripts store that case differently.
         await values.set(key, 2, { ifVersion: version });
         const stale = await values.set(key, 3, { ifVersion: version }).catch(codeOf);
         expectEqual("result of a write with an old version", stale, "precondition_failed");

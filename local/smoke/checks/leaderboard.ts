@@ -3,7 +3,7 @@ import { AWKWARD_JSON, type Check, dataOf, expectEqual } from "./check.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
 
-/** Scores that a database may print with an exponent, or round. */
+/** Scores that a database might round, or print with an exponent. */
 const ROUND_SCORE = 1e15;
 const HIGHEST_SCORE = Number.MAX_SAFE_INTEGER;
 
@@ -13,7 +13,9 @@ interface Entry {
   readonly score: number | null;
 }
 
-/** The scripts find a score in one place with the tie rule `member`, and in another with the other rules. */
+/**
+ * The scripts store scores differently for the tie rule `member` than for the other rules, so both forms are checked.
+ */
 export const BOARD_CHECKS: readonly Check[] = (["earliest", "member"] as const).map((tie) => ({
   name: `ranks with tie: ${tie}`,
   async run({ kv, name, key, defer }) {
@@ -36,7 +38,7 @@ export const BOARD_CHECKS: readonly Check[] = (["earliest", "member"] as const).
       kv.request(`PATCH ${BOARD}/members/{member}`, { path: { ...path, member: ann }, body }),
     );
 
-    // Members of a killed run may be in between, so only the order is compared.
+    // Members left by a killed run may rank in between, so only the order is compared.
     const expectRanking = (what: string, entries: readonly Entry[] = []) => {
       const own = entries.filter(({ member }) => members.includes(member));
       const ranked = own.toSorted((a, b) => Number(a.rank) - Number(b.rank));

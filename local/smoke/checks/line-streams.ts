@@ -4,11 +4,11 @@ import { AWKWARD_JSON, type Check, dataOf, expectEqual, type Fixture } from "./c
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = `${TOPIC}/groups/{group}`;
 
-/** After waiting this long for nothing, a consumer polls with a cheaper script. */
+/** After waiting this long without a message, a consumer polls with a cheaper script. */
 const IDLE_MS = 5_000;
-/** For a message that is expected to arrive. */
+/** How long to wait for a message that is expected to arrive. */
 const WAIT_MS = 5_000;
-/** Messages that a killed run may have left. */
+/** The most polls to spend on draining messages left by a killed run. */
 const LEFTOVER_POLLS_MAX = 3;
 
 export const STREAM_CHECKS: readonly Check[] = [
@@ -17,7 +17,8 @@ export const STREAM_CHECKS: readonly Check[] = [
   { name: "handover between consumers", run: handover },
   { name: "idle consumer", run: idleConsumer },
   { name: "trimming", run: trimming },
-  // Last, because the service may notice late that a subscriber has gone, and send it another check's message.
+  // This check runs last, because the service may be slow to notice that the subscriber has left, and would send it
+  // another check's message.
   { name: "resumed subscription", run: subscription },
 ];
 
@@ -29,7 +30,7 @@ async function deadLetters(fixture: Fixture): Promise<void> {
       const receipts = await receive({ deliveries });
       await dataOf(request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
     }
-    // The next poll moves it to the dead letters.
+    // The next poll moves the message to the dead letters.
     await receive({ count: 0, waitMs: 0 });
     const { deadLetters } = await group.deadLetters({ limit: 100 });
     const own = deadLetters.filter(({ payload }) => Object(payload).tag === tagged.tag);
@@ -85,7 +86,7 @@ async function idleConsumer(fixture: Fixture): Promise<void> {
   await ack(await receive());
 }
 
-/** On a topic without groups, so that no leftover message can block it. */
+/** Uses a topic without groups, so that no leftover message can block trimming. */
 async function trimming({ kv, name, defer }: Fixture): Promise<void> {
   const path = { topic: `${name}-trimmed` };
   defer(() => dataOf(kv.request(`DELETE ${TOPIC}`, { path })));
@@ -137,7 +138,7 @@ async function eventsOf(response: Response, tag: string, count: number) {
 const statusesOf = ({ results }: { results: readonly { status: string }[] }) =>
   results.map(({ status }) => status);
 
-/** All checks share one topic and group. Each one recognises its own messages by their tag. */
+/** Sets up the topic and group that all checks share. Each check recognises its own messages by their tag. */
 async function queueOf({ kv, name, key, defer }: Fixture, check: string) {
   const path = { topic: `${name}-checks`, group: "smoke" };
   const tagged = { tag: `${key}-${check}`, ...AWKWARD_JSON };

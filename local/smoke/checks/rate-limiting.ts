@@ -4,7 +4,7 @@ import { type Check, dataOf, expectEqual } from "./check.ts";
 const LIMIT = 10;
 const DAY_MS = 86_400_000;
 
-/** So slow that nothing refills during a run. */
+/** Rules that refill too slowly to matter during a run. */
 const RULES = [
   { algorithm: "gcra", windowMs: DAY_MS },
   { algorithm: "fixed-window", windowMs: DAY_MS },
