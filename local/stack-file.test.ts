@@ -34,7 +34,7 @@ describe("stack.json", () => {
     expect(readdirSync(dir)).toEqual(["stack.json"]);
   });
 
-  it("is no stack when its supervisor is gone", async ({ expect }) => {
+  it("reports no stack if its supervisor has exited", async ({ expect }) => {
     const dir = folder();
     const gone = spawn(process.execPath, ["-e", ""]);
     await once(gone, "exit");
@@ -42,7 +42,9 @@ describe("stack.json", () => {
     expect(readStack(dir)).toBeNull();
   });
 
-  it("is no stack once it was removed, however often", ({ expect }) => {
+  it("reports no stack after the file is removed, and tolerates removing it twice", ({
+    expect,
+  }) => {
     const dir = folder();
     writeStackFile(dir, stack);
     removeStackFile(dir);
