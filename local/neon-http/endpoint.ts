@@ -151,11 +151,11 @@ export class SqlEndpoint {
       const outcome = await database.run(sql, client.signal);
       if (outcome.kind !== "done") return failureReply(outcome);
       const isRaw = shapes.every(({ isRawText }) => isRawText);
-      const elementTypeOf = isRaw
+      const getElementType = isRaw
         ? () => null
         : await this.#getArrayTypes(database).of(outcome.results);
       const isBatch = sql.kind === "transaction";
-      const reply = resultReply(outcome.results, shapes, { isBatch, elementTypeOf });
+      const reply = resultReply(outcome.results, shapes, { isBatch, getElementType });
       return isBatch
         ? { ...reply, headers: { ...reply.headers, ...echoedBatchHeaders(request) } }
         : reply;

@@ -51,7 +51,7 @@ export class Executor {
   }
 
   /** Runs one command and resolves to its reply, which may be an error reply. Rejects with `StoreError`. */
-  async one(command: Command, permissions: Permissions): Promise<Reply> {
+  async single(command: Command, permissions: Permissions): Promise<Reply> {
     const prepared = this.#prepare(command, permissions);
     if (prepared.kind === "refused") return prepared.error;
     const [bytes = NULL] = await this.#send([prepared.translated.command]);
@@ -60,13 +60,18 @@ export class Executor {
   }
 
   /** Runs the commands as a non-atomic pipeline, and resolves to their replies in order. Rejects with `StoreError`. */
-  each(commands: readonly Command[], permissions: Permissions): Promise<readonly Reply[]> {
-    return this.#each(commands, permissions, (item, bytes) => restored(item, decodeReply(bytes)));
+  pipeline(commands: readonly Command[], permissions: Permissions): Promise<readonly Reply[]> {
+    return this.#pipeline(commands, permissions, (item, bytes) =>
+      restored(item, decodeReply(bytes)),
+    );
   }
 
   /** Like `pipeline`, but returns the replies as raw bytes (`Upstash-Response-Format: resp2`). */
-  eachAsBytes(commands: readonly Command[], permissions: Permissions): Promise<readonly Buffer[]> {
-    return this.#each(commands, permissions, restoredBytes);
+  pipelineAsBytes(
+    commands: readonly Command[],
+    permissions: Permissions,
+  ): Promise<readonly Buffer[]> {
+    return this.#pipeline(commands, permissions, restoredBytes);
   }
 
   /** Resolves to one reply per command, or to a single error if the transaction was discarded. */
@@ -92,7 +97,7 @@ export class Executor {
     return prepared.map((item, index) => restored(item, replies[index] ?? null));
   }
 
-  async #each<Result>(
+  async #pipeline<Result>(
     commands: readonly Command[],
     permissions: Permissions,
     read: (item: Pick<Translated, "restore">, bytes: Buffer) => Result,

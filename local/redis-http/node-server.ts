@@ -16,10 +16,10 @@ import { type Counters, Executor } from "./executor.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { BODY_MAX_BYTES, readBody } from "./wire/body.ts";
 import { serveEventStream } from "./wire/event-stream.ts";
-import { answer, refuse, storeFailure } from "./wire/http-response.ts";
+import { errorResponse, execute, storeFailure } from "./wire/http-response.ts";
 import { parseTarget, readClient } from "./wire/path-command.ts";
 import { errorJson } from "./wire/reply-json.ts";
-import { labelOf, METHODS, readFormat, readToken, readWork, type Work } from "./wire/request.ts";
+import { faultLabel, METHODS, readFormat, readToken, readWork, type Work } from "./wire/request.ts";
 
 /** Longer than any client's idle timeout, so that no request is sent on a closing connection. */
 const KEEP_ALIVE_MS = 120_000;
@@ -72,7 +72,7 @@ export class NodeServer {
         send(
           response,
           this.#withCommonHeaders(
-            refuse(500, "ERR redis-http failed unexpectedly; the error is in its log"),
+            errorResponse(500, "ERR redis-http failed unexpectedly; the error is in its log"),
             request,
           ),
         );
@@ -117,7 +117,7 @@ export class NodeServer {
     if (body.kind === "cut-off") return;
     const target = parseTarget(url);
     const reject = (status: number, error: string) =>
-      send(response, this.#withCommonHeaders(refuse(status, error), request));
+      send(response, this.#withCommonHeaders(errorResponse(status, error), request));
     if (body.kind === "too-large") {
       const sizes = `Limit: ${BODY_MAX_BYTES} bytes, Actual: ${body.sizeBytes} bytes`;
       return reject(413, `ERR max request size exceeded. ${sizes}`);
@@ -138,12 +138,13 @@ export class NodeServer {
       faults,
       client,
       target: id,
-      label: labelOf(work.value),
+      label: faultLabel(work.value),
       request,
       response,
       closing: this.#closing.signal,
-      apply: async () => this.#withCommonHeaders(await answer(job, this.#executor), request),
-      storeError: (status, message) => this.#withCommonHeaders(refuse(status, message), request),
+      apply: async () => this.#withCommonHeaders(await execute(job, this.#executor), request),
+      storeError: (status, message) =>
+        this.#withCommonHeaders(errorResponse(status, message), request),
     });
   }
 
@@ -156,12 +157,12 @@ export class NodeServer {
     const reject = (reply: HttpReply) => send(response, this.#withCommonHeaders(reply, request));
     if (permissions.readOnly && stream === "MONITOR") {
       const who = "NOPERM this user has no permissions to run the 'monitor' command";
-      return reject(refuse(400, `${who} or its subcommand`));
+      return reject(errorResponse(400, `${who} or its subcommand`));
     }
     if (!store.isReady) return reject(storeFailure("down", "this node's Redis is unreachable"));
     if (this.#eventStreams >= EVENT_STREAMS_MAX) {
       return reject(
-        refuse(
+        errorResponse(
           503,
           `ERR the limit of ${EVENT_STREAMS_MAX} event streams is reached: close one first`,
         ),

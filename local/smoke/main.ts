@@ -12,7 +12,7 @@ import type { StackFile } from "../stack-file.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { NAME, PROBES } from "./probes.ts";
 import { probeRedis, type RedisAddress } from "./redis-probes.ts";
-import { reportOf } from "./report.ts";
+import { formatReport } from "./report.ts";
 import { ROUNDS, runProbes } from "./run-probes.ts";
 
 const EXIT = { failed: 1, usage: 2 } as const;
@@ -75,7 +75,7 @@ Exit code: 0 all patterns work, ${EXIT.failed} a pattern failed, ${EXIT.usage} i
 try {
   const { stack, ...service } = findService(options);
   if (!service.key) throw new Error("The API key is missing. Pass it with --key, or set KV_KEY.");
-  const redis = redisOf(stack);
+  const redis = chooseRedis(stack);
   const name = options.suffix === null ? NAME : `${NAME}-${options.suffix}`;
   const signal = stopSignal();
   const { url, patterns, facts, missing } = await inspectDeployment(service);
@@ -91,14 +91,14 @@ try {
   const findings = redis === null ? null : await probeRedis(redis, name, signal);
   const secrets = [service.key, new URL(service.url).hostname];
   if (redis !== null) secrets.push(redis.token, new URL(redis.url).hostname);
-  process.stdout.write(reportOf({ facts, outcomes, findings, secrets }));
+  process.stdout.write(formatReport({ facts, outcomes, findings, secrets }));
   if (outcomes.some(({ failures }) => failures.length > 0)) process.exitCode = EXIT.failed;
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = EXIT.usage;
 }
 
-function redisOf(local: StackFile | null): RedisAddress | null {
+function chooseRedis(local: StackFile | null): RedisAddress | null {
   if (options.redis === null) return local?.redis.main ?? null;
   const token = process.env["UPSTASH_REDIS_REST_TOKEN"];
   if (!token) throw new Error("--redis needs the database's token in UPSTASH_REDIS_REST_TOKEN.");

@@ -2,7 +2,7 @@
 import type { Client, Values } from "../../shared/client/index.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { CACHE_CHECKS } from "./checks/cache-aside.ts";
-import { type Check, type Database, dataOf, type Names, TTL_MS } from "./checks/check.ts";
+import { type Check, type Database, type Names, TTL_MS, unwrap } from "./checks/check.ts";
 import { LOCK_CHECKS } from "./checks/distributed-lock.ts";
 import { keyValueChecks, SHARD_STATES } from "./checks/key-value.ts";
 import { BOARD_CHECKS } from "./checks/leaderboard.ts";
@@ -106,16 +106,16 @@ function lock({ request }: Client, { name: space, key }: Names): Steps {
   return {
     async write(round) {
       const body = { owner: String(round), ttlMs: 30_000, requestId: `${key}-${round}` };
-      ({ lease } = await dataOf(
+      ({ lease } = await unwrap(
         request("POST /distributed-lock/{space}/locks/{name}/acquire", { path, body }),
       ));
     },
     async read() {
-      const state = await dataOf(request("GET /distributed-lock/{space}/locks/{name}", { path }));
+      const state = await unwrap(request("GET /distributed-lock/{space}/locks/{name}", { path }));
       return Number(state.holder);
     },
     settle: () =>
-      dataOf(
+      unwrap(
         request("POST /distributed-lock/{space}/locks/{name}/release", { path, body: { lease } }),
       ),
   };
@@ -130,7 +130,7 @@ function limit(kv: Client, { name, key }: Names): Steps {
     read: async () => rule.limit - (await policy.usage(key)).remaining,
     async cleanUp() {
       await policy.reset(key);
-      await dataOf(
+      await unwrap(
         kv.request("DELETE /rate-limiting/policies/{policy}", { path: { policy: name } }),
       );
     },
@@ -140,7 +140,7 @@ function limit(kv: Client, { name, key }: Names): Steps {
 function sessions(kv: Client, { key: userId }: Names): Steps {
   const body = { userId, idleMs: TTL_MS, absoluteMs: TTL_MS };
   return {
-    write: () => dataOf(kv.request("POST /session-store/sessions", { body })),
+    write: () => unwrap(kv.request("POST /session-store/sessions", { body })),
     read: async () => (await kv.sessions(userId).list()).length,
     cleanUp: () => kv.sessions(userId).endAll(),
   };
@@ -153,7 +153,7 @@ function board(kv: Client, { name, key }: Names): Steps {
     read: async () => (await scores.rank(key))?.score,
     async cleanUp() {
       await scores.remove(key);
-      await dataOf(kv.request("DELETE /leaderboard/boards/{board}", { path: { board: name } }));
+      await unwrap(kv.request("DELETE /leaderboard/boards/{board}", { path: { board: name } }));
     },
   };
 }
@@ -167,19 +167,19 @@ function topic(kv: Client, { name, key }: Names): Steps {
     async write(round) {
       if (round === 1) {
         const body = { from: "earliest", visibilityMs: 30_000, maxDeliveries: 3 } as const;
-        await dataOf(request(`PUT ${groups}`, { path, body }));
+        await unwrap(request(`PUT ${groups}`, { path, body }));
       }
       await kv.topic(name).send({ [key]: round });
     },
     async read() {
       // The poll may also return messages from a run that was killed.
       const body = { consumer: "smoke", max: 100, waitMs: 0 };
-      const { messages } = await dataOf(request(`POST ${groups}/poll`, { path, body }));
+      const { messages } = await unwrap(request(`POST ${groups}/poll`, { path, body }));
       receipts = messages.map(({ receipt }) => receipt);
       return messages.map(({ payload }) => Object(payload)[key]).findLast(Boolean);
     },
-    settle: () => dataOf(request(`POST ${groups}/ack`, { path, body: { receipts } })),
+    settle: () => unwrap(request(`POST ${groups}/ack`, { path, body: { receipts } })),
     cleanUp: () =>
-      dataOf(request("DELETE /line-streams/topics/{topic}", { path: { topic: name } })),
+      unwrap(request("DELETE /line-streams/topics/{topic}", { path: { topic: name } })),
   };
 }

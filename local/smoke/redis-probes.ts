@@ -92,7 +92,7 @@ export async function probeRedis(
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
   const key = `${name}-${randomUUID()}`;
-  const send = (...command: readonly (string | number)[]) => textOf(address, command);
+  const send = (...command: readonly (string | number)[]) => runCommand(address, command);
   const reached = await send("PING");
   if (reached !== "PONG") return [{ name: "PING", found: reached, expected: "PONG" }];
   const findings: Finding[] = [];
@@ -124,7 +124,7 @@ export async function probeRedis(
 }
 
 /** Runs a command, and returns its result or error as one line of text. */
-async function textOf(
+async function runCommand(
   { url, token }: RedisAddress,
   command: readonly (string | number)[],
 ): Promise<string> {

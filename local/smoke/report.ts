@@ -8,7 +8,7 @@ import type { Finding } from "./redis-probes.ts";
 import type { Outcome } from "./run-probes.ts";
 
 /** Within one region a round trip takes a few milliseconds. */
-const NEAR_MS_MAX = 25;
+const NEAR_MAX_MS = 25;
 
 /** The subrequest limit per invocation on the Workers Free plan. */
 const SUBREQUESTS_MAX = 50;
@@ -25,7 +25,7 @@ export interface Results {
 /** Removes secrets from text that comes from the service, a database or the network. */
 type Redact = (text: string) => string;
 
-export function reportOf({ facts, outcomes, findings, secrets }: Results): string {
+export function formatReport({ facts, outcomes, findings, secrets }: Results): string {
   const failed = outcomes.filter(({ failures }) => failures.length > 0).length;
   const skipped = outcomes.filter(isSkipped).length;
   const passed = outcomes.length - failed - skipped;
@@ -97,7 +97,7 @@ function distances(outcomes: readonly Outcome[]): readonly string[] {
   const known = outcomes.flatMap(({ probe: { distance }, distanceMs: ms, failures }) =>
     distance === undefined || ms === null || failures.length > 0
       ? []
-      : [{ ...distance, ms, isFar: ms > NEAR_MS_MAX }],
+      : [{ ...distance, ms, isFar: ms > NEAR_MAX_MS }],
   );
   if (known.length === 0) return [];
   const rows = known.map(({ to, ms, isFar }) => row(to, msText(ms), ...(isFar ? ["far"] : [])));
@@ -139,7 +139,7 @@ function failures(outcomes: readonly Outcome[], redact: Redact): readonly string
   for (const { probe, failures } of outcomes) {
     for (const { step, code, detail } of failures) {
       const isCheck = probe.checks.some(({ name }) => name === step);
-      const said = `  ${redact(detail)}\n  To fix it: ${fixOf(code, isCheck)}`;
+      const said = `  ${redact(detail)}\n  To fix it: ${suggestFix(code, isCheck)}`;
       const name = isCheck ? `${probe.pattern} (${step})` : probe.pattern;
       patterns.set(said, [...(patterns.get(said) ?? []), name]);
     }
@@ -147,7 +147,7 @@ function failures(outcomes: readonly Outcome[], redact: Redact): readonly string
   return [...patterns].map(([said, names]) => `${names.join(", ")}:\n${said}`);
 }
 
-function fixOf(code: string, isCheck: boolean): string {
+function suggestFix(code: string, isCheck: boolean): string {
   switch (code) {
     case "no_answer":
     case "not_the_service":

@@ -53,7 +53,7 @@ const STOPPED: Failure = { step: "run", code: "stopped", detail: "The command wa
 export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
   const { probes, name } = options;
   const names = { name, key: `${name}-${randomUUID().slice(0, 8)}` };
-  const runs = probes.map((probe) => runOf(probe, names, options));
+  const runs = probes.map((probe) => createRun(probe, names, options));
   // Run the first round in parallel, so that a store that is down costs only one deadline. Later rounds run one at a
   // time, for accurate timings.
   await Promise.all(runs.map((run) => run.round(1)));
@@ -63,8 +63,9 @@ export async function runProbes(options: SmokeOptions): Promise<Outcome[]> {
   return runs.map(({ outcome }) => outcome);
 }
 
-function runOf(probe: Probe, names: Names, { service: target, missing, signal }: SmokeOptions) {
-  const lackOf = (needs: readonly Database[]) => needs.find((one) => missing.includes(one)) ?? null;
+function createRun(probe: Probe, names: Names, { service: target, missing, signal }: SmokeOptions) {
+  const findMissing = (needs: readonly Database[]) =>
+    needs.find((one) => missing.includes(one)) ?? null;
   const times = { write: Infinity, read: Infinity };
   const failures: Failure[] = [];
   const outcome: Outcome = {
@@ -72,7 +73,7 @@ function runOf(probe: Probe, names: Names, { service: target, missing, signal }:
     times,
     firstWriteMs: null,
     distanceMs: null,
-    lacks: lackOf(probe.needs),
+    lacks: findMissing(probe.needs),
     checksPassed: 0,
     failures,
     leftover: null,
@@ -113,19 +114,19 @@ function runOf(probe: Probe, names: Names, { service: target, missing, signal }:
         if (found !== round) throw new Error("The read did not return what was just written.");
         await steps.settle?.();
       } catch (error) {
-        failures.push(failureOf(step, error));
+        failures.push(toFailure(step, error));
       }
     },
     async check(): Promise<void> {
       if (failures.length > 0) return;
       for (const { name, needs = probe.needs, run } of probe.checks) {
-        if (lackOf(needs) !== null) continue;
+        if (findMissing(needs) !== null) continue;
         if (signal.aborted) return void failures.push(STOPPED);
         try {
           await run({ ...names, kv, service, defer: (cleanUp) => cleanUps.push(cleanUp) });
           outcome.checksPassed += 1;
         } catch (error) {
-          failures.push(failureOf(name, error));
+          failures.push(toFailure(name, error));
         }
       }
     },
@@ -157,13 +158,13 @@ async function runCleanUps(cleanUps: readonly CleanUp[]): Promise<Failure | null
       await cleanUp();
     } catch (error) {
       const isGone = error instanceof KvError && error.status === 404;
-      if (!isGone) failures.push(failureOf("cleanup", error));
+      if (!isGone) failures.push(toFailure("cleanup", error));
     }
   }
   return failures.find(({ code }) => code !== "missing_scope") ?? failures[0] ?? null;
 }
 
-function failureOf(step: string, error: unknown): Failure {
+function toFailure(step: string, error: unknown): Failure {
   if (error instanceof KvError) return { step, code: error.code, detail: error.detail };
   const detail = error instanceof Error ? error.message : String(error);
   return { step, code: "wrong_answer", detail };

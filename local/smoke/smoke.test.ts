@@ -18,7 +18,7 @@ import { commandsSoFar } from "../testing/store-costs.ts";
 import { expectEqual, type Fixture } from "./checks/check.ts";
 import { inspectDeployment } from "./deployment.ts";
 import { NAME, PROBES, type Probe } from "./probes.ts";
-import { reportOf } from "./report.ts";
+import { formatReport } from "./report.ts";
 import { type Outcome, runProbes } from "./run-probes.ts";
 import { NOT_REACHED, scriptsMissingFrom } from "./test/scripts.ts";
 
@@ -48,7 +48,7 @@ async function reportFor(probes: readonly Probe[]): Promise<string> {
   const { signal } = new AbortController();
   const service = running.stack;
   const outcomes = await runProbes({ service, probes, name: NAME, missing: [], signal });
-  return reportOf({ facts: {}, outcomes, findings: null, secrets: [] });
+  return formatReport({ facts: {}, outcomes, findings: null, secrets: [] });
 }
 
 /** Until the test ends. */
@@ -239,7 +239,7 @@ describe("npm run smoke", () => {
 
   it("gives advice only for what is far, and for what stays", ({ expect }) => {
     const reportAt = (objectMs: number, leftover: Outcome["leftover"] = null) =>
-      reportOf({
+      formatReport({
         facts: {},
         findings: null,
         secrets: [],

@@ -4,14 +4,14 @@ import { ArrayTextError, toJson } from "./json-values.ts";
 
 const TEXT = 25;
 const TEXT_ARRAY = 1009;
-const elementTypeOf = (id: number) =>
+const getElementType = (id: number) =>
   new Map([
     [TEXT_ARRAY, TEXT],
     [1007, 23],
     [1000, 16],
     [199, 114],
   ]).get(id) ?? null;
-const parsed = (text: string | null, id: number) => JSON.parse(toJson(text, id, elementTypeOf));
+const parsed = (text: string | null, id: number) => JSON.parse(toJson(text, id, getElementType));
 
 /** As array_out does it, simplified: it always quotes. */
 const arrayText = (value: unknown): string =>
@@ -38,7 +38,7 @@ describe("jsonOf", () => {
   });
 
   it("embeds JSON as it is: digits that JavaScript cannot hold stay", ({ expect }) => {
-    expect(toJson('{"n": 9007199254740993}', 114, elementTypeOf)).toBe('{"n": 9007199254740993}');
+    expect(toJson('{"n": 9007199254740993}', 114, getElementType)).toBe('{"n": 9007199254740993}');
   });
 
   it("reads arrays by the type of their elements", ({ expect }) => {
@@ -56,7 +56,7 @@ describe("jsonOf", () => {
 
   it("says so when the text is no array", ({ expect }) => {
     for (const text of ["", "{", "{a", '{"a', "{a}b", "{a}}", "1 2"]) {
-      expect(() => toJson(text, TEXT_ARRAY, elementTypeOf), text).toThrow(ArrayTextError);
+      expect(() => toJson(text, TEXT_ARRAY, getElementType), text).toThrow(ArrayTextError);
     }
   });
 

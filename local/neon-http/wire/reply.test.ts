@@ -73,7 +73,7 @@ describe("resultReply", () => {
     rows: [["1", null]],
     commandTag: "SELECT 1",
   };
-  const options = { isBatch: false, elementTypeOf: () => null };
+  const options = { isBatch: false, getElementType: () => null };
 
   it("writes rows as objects of typed values unless asked otherwise", ({ expect }) => {
     const body = (isArray: boolean, isRawText: boolean) =>

@@ -61,11 +61,11 @@ export function resultReply(
   shapes: readonly RowShape[],
   {
     isBatch,
-    elementTypeOf,
-  }: { readonly isBatch: boolean; readonly elementTypeOf: ElementTypeLookup },
+    getElementType,
+  }: { readonly isBatch: boolean; readonly getElementType: ElementTypeLookup },
 ): HttpReply {
   const parts = results.map((result, i) => {
-    return resultJson(result, shapes[i] ?? { isArray: false, isRawText: false }, elementTypeOf);
+    return resultJson(result, shapes[i] ?? { isArray: false, isRawText: false }, getElementType);
   });
   const body = isBatch ? `{"results":[${parts.join(",")}]}` : (parts[0] ?? "null");
   if (Buffer.byteLength(body) > RESPONSE_MAX_BYTES) return tooLargeReply();
@@ -76,13 +76,13 @@ function tooLargeReply(): HttpReply {
   return proxyError(507, `response is too large (max is ${RESPONSE_MAX_BYTES} bytes)`);
 }
 
-function resultJson(result: SqlResult, shape: RowShape, elementTypeOf: ElementTypeLookup): string {
+function resultJson(result: SqlResult, shape: RowShape, getElementType: ElementTypeLookup): string {
   const fields = result.fields.map((field) => ({ ...field, format: "text" }));
   const { command, rowCount } = readCommandTag(result.commandTag);
   return [
     `{"rowAsArray":${shape.isArray}`,
     `"fields":${JSON.stringify(fields)}`,
-    `"rows":${rowsJson(result, shape, elementTypeOf)}`,
+    `"rows":${rowsJson(result, shape, getElementType)}`,
     `"command":${JSON.stringify(command)}`,
     `"rowCount":${rowCount}}`,
   ].join(",");
@@ -91,12 +91,12 @@ function resultJson(result: SqlResult, shape: RowShape, elementTypeOf: ElementTy
 function rowsJson(
   { fields, rows }: SqlResult,
   { isArray, isRawText }: RowShape,
-  elementTypeOf: ElementTypeLookup,
+  getElementType: ElementTypeLookup,
 ): string {
   if (isArray && isRawText) return JSON.stringify(rows);
   const names = fields.map(({ name }) => JSON.stringify(name));
   const valueJson = (value: SqlText, i: number) =>
-    isRawText ? JSON.stringify(value) : toJson(value, fields[i]?.dataTypeID ?? 0, elementTypeOf);
+    isRawText ? JSON.stringify(value) : toJson(value, fields[i]?.dataTypeID ?? 0, getElementType);
   const texts = rows.map((row) => {
     const values = row.map(valueJson);
     // Duplicate column names are all written. As with Neon, the last one wins when the JSON is parsed.

@@ -13,7 +13,7 @@ import type { RedisConnection } from "../redis-connection.ts";
 import type { StreamKind } from "./request.ts";
 
 /** A client that falls further behind than this is disconnected. */
-const STREAM_BEHIND_MAX_BYTES = 8 * 1024 * 1024;
+const BACKLOG_MAX_BYTES = 8 * 1024 * 1024;
 
 export interface EventStreamOptions {
   readonly kind: StreamKind;
@@ -83,6 +83,6 @@ function monitor(redis: Redis, response: ServerResponse): void {
 
 function write(response: ServerResponse, event: string): void {
   if (response.destroyed || response.writableEnded) return;
-  if (response.writableLength > STREAM_BEHIND_MAX_BYTES) response.destroy();
+  if (response.writableLength > BACKLOG_MAX_BYTES) response.destroy();
   else response.write(`data: ${event.replaceAll("\n", "\ndata: ")}\n\n`);
 }

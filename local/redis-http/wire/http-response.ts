@@ -25,44 +25,47 @@ const FAILURES: Readonly<Record<StoreFailure, { readonly status: number; readonl
     slow: { status: 504, fate: "the command may still be applied" },
   };
 
-export interface Request {
+export interface CommandRequest {
   readonly work: Exclude<Work, { kind: "stream" }>;
   readonly format: Format;
   readonly access: Permissions;
 }
 
 /** Sends the commands and builds the response. A `StoreError` becomes an error response. */
-export async function answer(request: Request, executor: Executor): Promise<HttpReply> {
+export async function execute(request: CommandRequest, executor: Executor): Promise<HttpReply> {
   try {
-    return await replyTo(request, executor);
+    return await runCommands(request, executor);
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     return storeFailure(error.failure, error.message);
   }
 }
 
-export function refuse(status: number, error: string): HttpReply {
+export function errorResponse(status: number, error: string): HttpReply {
   return { status, headers: JSON_TYPE, body: errorJson(error) };
 }
 
 export function storeFailure(failure: StoreFailure, message: string): HttpReply {
   const { status, fate } = FAILURES[failure];
-  return refuse(status, `${message}; ${fate}`);
+  return errorResponse(status, `${message}; ${fate}`);
 }
 
-async function replyTo({ work, format, access }: Request, executor: Executor): Promise<HttpReply> {
+async function runCommands(
+  { work, format, access }: CommandRequest,
+  executor: Executor,
+): Promise<HttpReply> {
   if (format === "resp2") {
     const commands = work.kind === "command" ? [work.command] : work.commands;
-    const replies = await executor.eachAsBytes(commands, access);
+    const replies = await executor.pipelineAsBytes(commands, access);
     const failed = work.kind === "command" && replies.some(isEncodedError);
     return { status: failed ? 400 : 200, headers: BYTES_TYPE, body: Buffer.concat(replies) };
   }
   if (work.kind === "command") {
-    const reply = await executor.one(work.command, access);
+    const reply = await executor.single(work.command, access);
     return json(isErrorReply(reply) ? 400 : 200, replyJson(reply, format));
   }
   if (work.kind === "pipeline") {
-    return json(200, repliesJson(await executor.each(work.commands, access), format));
+    return json(200, repliesJson(await executor.pipeline(work.commands, access), format));
   }
   const replies = await executor.transaction(work.commands, access);
   return "message" in replies

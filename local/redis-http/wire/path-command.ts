@@ -43,7 +43,7 @@ export function parseTarget(url: string): Target | null {
     if (name === "_token") token = decode(decoded[1] ?? "");
     else query.push(...decoded.map(decode));
   }
-  if (!whole(segments) || !whole(query)) return null;
+  if (!isFullyDecoded(segments) || !isFullyDecoded(query)) return null;
   return { segments, query, token: token?.toString() ?? null };
 }
 
@@ -57,7 +57,7 @@ export function pathCommand({ segments, query }: Target, body: Buffer): Command 
 
 const ROOT: Target = { segments: [], query: [], token: null };
 
-function whole(args: readonly (Arg | null)[]): args is readonly Arg[] {
+function isFullyDecoded(args: readonly (Arg | null)[]): args is readonly Arg[] {
   return !args.includes(null);
 }
 

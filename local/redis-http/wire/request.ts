@@ -71,7 +71,7 @@ export function readWork(target: Target, headers: IncomingHttpHeaders, body: Buf
 }
 
 /** Returns the label by which faults match this request: the name of its first command. */
-export function labelOf(work: Work): string {
+export function faultLabel(work: Work): string {
   switch (work.kind) {
     case "command":
       return work.command.name;

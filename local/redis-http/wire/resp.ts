@@ -37,7 +37,7 @@ export function encodeCommands(commands: readonly Command[]): readonly (string |
 /** Splits a connection's byte stream into replies. A long reply that spans many chunks is scanned only once. */
 export class ReplySplitter {
   /** The complete items of the current reply so far, and how many items are still to come. */
-  #begun: Buffer[] = [];
+  #completeItems: Buffer[] = [];
   #itemsLeft = 1;
   /** The incomplete next item, and the minimum number of bytes that it still needs. */
   #unread: Buffer[] = [];
@@ -60,12 +60,14 @@ export class ReplySplitter {
       at = end;
       if (this.#itemsLeft > 0) continue;
       const last = bytes.subarray(start, end);
-      replies.push(this.#begun.length === 0 ? last : Buffer.concat([...this.#begun, last]));
-      this.#begun = [];
+      replies.push(
+        this.#completeItems.length === 0 ? last : Buffer.concat([...this.#completeItems, last]),
+      );
+      this.#completeItems = [];
       this.#itemsLeft = 1;
       start = end;
     }
-    if (start < at) this.#begun.push(bytes.subarray(start, at));
+    if (start < at) this.#completeItems.push(bytes.subarray(start, at));
     this.#unread = at < bytes.length ? [bytes.subarray(at)] : [];
     return replies;
   }

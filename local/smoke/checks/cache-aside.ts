@@ -1,5 +1,5 @@
 /** @module The smoke checks for cache-aside. */
-import { AWKWARD_JSON, type Check, dataOf, expectEqual, TTL_MS } from "./check.ts";
+import { type Check, expectEqual, TRICKY_JSON, TTL_MS, unwrap } from "./check.ts";
 
 const LOADED = "/cache-aside/loaded/{id}";
 
@@ -11,27 +11,27 @@ export const CACHE_CHECKS: readonly Check[] = [
     async run({ kv, key, defer }) {
       const path = { id: `${key}-loaded` };
       defer(() => kv.forget(path.id));
-      const read = () => dataOf(kv.request(`GET ${LOADED}`, { path }));
+      const read = () => unwrap(kv.request(`GET ${LOADED}`, { path }));
       const miss = async () => (await read()).grant ?? "no grant";
       const fill = async (grant: string, ttlMs: number) => {
-        const input = { path, query: { grant, ttlMs }, body: { value: AWKWARD_JSON } };
-        return (await dataOf(kv.request(`PUT ${LOADED}`, input))).stored;
+        const input = { path, query: { grant, ttlMs }, body: { value: TRICKY_JSON } };
+        return (await unwrap(kv.request(`PUT ${LOADED}`, input))).stored;
       };
       // A failed load releases its grant, so the next miss gets a new one.
       await fill(await miss(), 0);
       const outdated = await miss();
       const renew = async () => {
         const query = { grant: outdated, leaseMs: 30_000 };
-        return (await dataOf(kv.request(`POST ${LOADED}/heartbeat`, { path, query }))).renewed;
+        return (await unwrap(kv.request(`POST ${LOADED}/heartbeat`, { path, query }))).renewed;
       };
       expectEqual("result of a heartbeat", await renew(), true);
       const poll = kv.request(`GET ${LOADED}`, { path, query: { token: "waiter" } });
-      expectEqual("result of a poll during a load", await dataOf(poll), { cursor: 0 });
+      expectEqual("result of a poll during a load", await unwrap(poll), { cursor: 0 });
       await kv.forget(path.id);
       expectEqual("result of a heartbeat after an invalidation", await renew(), false);
       expectEqual("result of a fill after an invalidation", await fill(outdated, TTL_MS), false);
       expectEqual("result of a fill", await fill(await miss(), TTL_MS), true);
-      expectEqual("cached value", await read(), { value: AWKWARD_JSON });
+      expectEqual("cached value", await read(), { value: TRICKY_JSON });
     },
   },
   {
@@ -39,12 +39,12 @@ export const CACHE_CHECKS: readonly Check[] = [
     async run({ kv, key, defer }) {
       const id = `${key}-item`;
       defer(() => kv.items.delete(id));
-      await kv.items.set(id, AWKWARD_JSON);
+      await kv.items.set(id, TRICKY_JSON);
       const body = { ids: [id, `${id}-missing`] };
       for (const what of ["loaded items", "cached items"]) {
-        const { items } = await dataOf(kv.request("POST /cache-aside/mget", { body }));
+        const { items } = await unwrap(kv.request("POST /cache-aside/mget", { body }));
         const found = items.map(({ status, value }) => value ?? status);
-        expectEqual(what, found, [AWKWARD_JSON, 404]);
+        expectEqual(what, found, [TRICKY_JSON, 404]);
       }
     },
   },

@@ -36,7 +36,7 @@ export interface Check {
 export const TTL_MS = 600_000;
 
 /** JSON that a faulty encoder would alter. */
-export const AWKWARD_JSON = { text: 'é😀 <&> "%d" \\', none: null, empty: {}, list: [] };
+export const TRICKY_JSON = { text: 'é😀 <&> "%d" \\', none: null, empty: {}, list: [] };
 
 /** Both values appear in the report, so pass only data that the check itself wrote. */
 export function expectEqual(what: string, actual: unknown, expected: unknown): void {
@@ -45,7 +45,7 @@ export function expectEqual(what: string, actual: unknown, expected: unknown): v
   throw new Error(`Wrong ${what}: expected ${show(expected)}, got ${show(actual)}.`);
 }
 
-export async function dataOf<Data>(
+export async function unwrap<Data>(
   response: Promise<{ readonly data?: Data; readonly error?: Problem | undefined }>,
 ): Promise<NonNullable<Data>> {
   const { data, error } = await response;

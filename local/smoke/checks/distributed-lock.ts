@@ -1,5 +1,5 @@
 /** @module The smoke checks for distributed-lock. */
-import { type Check, dataOf, expectEqual } from "./check.ts";
+import { type Check, expectEqual, unwrap } from "./check.ts";
 
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
@@ -11,13 +11,13 @@ export const LOCK_CHECKS: readonly Check[] = [
       const acquire = (owner: string) =>
         request(`POST ${LOCK}/acquire`, { path, body: { owner, ttlMs: 30_000 } });
       const release = (lease: string) =>
-        dataOf(request(`POST ${LOCK}/release`, { path, body: { lease } }));
-      const { lease, fence } = await dataOf(acquire("first"));
-      await dataOf(request(`POST ${LOCK}/heartbeat`, { path, body: { lease } }));
+        unwrap(request(`POST ${LOCK}/release`, { path, body: { lease } }));
+      const { lease, fence } = await unwrap(acquire("first"));
+      await unwrap(request(`POST ${LOCK}/heartbeat`, { path, body: { lease } }));
       const { error } = await acquire("second");
       await release(lease);
       expectEqual("error for a second owner", error?.code, "held");
-      const next = await dataOf(acquire("second"));
+      const next = await unwrap(acquire("second"));
       await release(next.lease);
       expectEqual("order of the fencing tokens", Math.sign(next.fence - fence), 1);
     },

@@ -1,5 +1,5 @@
 /** @module The smoke checks for leaderboard. */
-import { AWKWARD_JSON, type Check, dataOf, expectEqual } from "./check.ts";
+import { type Check, expectEqual, TRICKY_JSON, unwrap } from "./check.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
 
@@ -7,7 +7,7 @@ const BOARD = "/leaderboard/boards/{board}";
 const ROUND_SCORE = 1e15;
 const HIGHEST_SCORE = Number.MAX_SAFE_INTEGER;
 
-interface Entry {
+interface RankedMember {
   readonly member: string;
   readonly rank: number | null;
   readonly score: number | null;
@@ -24,7 +24,7 @@ export const BOARD_CHECKS: readonly Check[] = (["earliest", "member"] as const).
     const board = kv.leaderboard(path.board, rule);
     const [ann, bob, eve] = [`${key}-ann`, `${key}-bob`, `${key}-eve`];
     const members = [ann, bob, eve];
-    defer(() => dataOf(kv.request(`DELETE ${BOARD}`, { path })));
+    defer(() => unwrap(kv.request(`DELETE ${BOARD}`, { path })));
     for (const member of members) defer(() => board.remove(member));
     await board.submitAll([
       { member: ann, score: ROUND_SCORE },
@@ -33,13 +33,13 @@ export const BOARD_CHECKS: readonly Check[] = (["earliest", "member"] as const).
     ]);
     const { previous, score } = await board.submit(ann, 1);
     expectEqual("increment", [previous, score], [ROUND_SCORE, ROUND_SCORE + 1]);
-    const body = { metadata: AWKWARD_JSON };
-    await dataOf(
+    const body = { metadata: TRICKY_JSON };
+    await unwrap(
       kv.request(`PATCH ${BOARD}/members/{member}`, { path: { ...path, member: ann }, body }),
     );
 
     // Members left by a killed run may rank in between, so only the order is compared.
-    const expectRanking = (what: string, entries: readonly Entry[] = []) => {
+    const expectRanking = (what: string, entries: readonly RankedMember[] = []) => {
       const own = entries.filter(({ member }) => members.includes(member));
       const ranked = own.toSorted((a, b) => Number(a.rank) - Number(b.rank));
       expectEqual(
@@ -55,12 +55,12 @@ export const BOARD_CHECKS: readonly Check[] = (["earliest", "member"] as const).
     const top = await board.top({ limit: 100 });
     expectRanking("top entries", top.entries);
     const metadata = top.entries.find(({ member }) => member === ann)?.metadata;
-    expectEqual("metadata", metadata, AWKWARD_JSON);
+    expectEqual("metadata", metadata, TRICKY_JSON);
     expectRanking("monthly entries", (await board.top({ limit: 100, window: "monthly" })).entries);
     expectRanking("entries around a member", (await board.around(ann, { radius: 25 }))?.entries);
     expectRanking("ranking among members", (await board.among(members)).entries);
     const ranks = kv.request(`POST ${BOARD}/members/ranks`, { path, body: { members } });
-    expectRanking("ranks", (await dataOf(ranks)).entries);
+    expectRanking("ranks", (await unwrap(ranks)).entries);
     await board.remove(eve);
     expectEqual("rank of a removed member", await board.rank(eve), null);
   },

@@ -1,5 +1,5 @@
 /** @module The smoke checks for line-streams. */
-import { AWKWARD_JSON, type Check, dataOf, expectEqual, type Fixture } from "./check.ts";
+import { type Check, expectEqual, type Fixture, TRICKY_JSON, unwrap } from "./check.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = `${TOPIC}/groups/{group}`;
@@ -24,11 +24,11 @@ export const STREAM_CHECKS: readonly Check[] = [
 
 async function deadLetters(fixture: Fixture): Promise<void> {
   const { request } = fixture.kv;
-  const { path, topic, group, tagged, receive } = await queueOf(fixture, "dead");
+  const { path, topic, group, tagged, receive } = await setUpQueue(fixture, "dead");
   const exhaust = async () => {
     for (const deliveries of [1, 2]) {
       const receipts = await receive({ deliveries });
-      await dataOf(request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
+      await unwrap(request(`POST ${GROUP}/nack`, { path, body: { receipts, delayMs: 0 } }));
     }
     // The next poll moves the message to the dead letters.
     await receive({ count: 0, waitMs: 0 });
@@ -41,11 +41,11 @@ async function deadLetters(fixture: Fixture): Promise<void> {
   await topic.send(tagged);
   expectEqual("result of a redrive", await group.redrive(await exhaust()), { redriven: 1 });
   const discard = request(`POST ${GROUP}/dead-letters/discard`, { path, body: await exhaust() });
-  expectEqual("result of a discard", await dataOf(discard), { discarded: 1 });
+  expectEqual("result of a discard", await unwrap(discard), { discarded: 1 });
 }
 
 async function delayedMessages(fixture: Fixture): Promise<void> {
-  const { topic, tagged, receive, ack } = await queueOf(fixture, "delayed");
+  const { topic, tagged, receive, ack } = await setUpQueue(fixture, "delayed");
   const idempotencyKey = tagged.tag;
   await topic.send({ tag: "cancelled" }, { delayMs: 60_000, idempotencyKey });
   const cancelled = await topic.cancel(idempotencyKey);
@@ -56,22 +56,22 @@ async function delayedMessages(fixture: Fixture): Promise<void> {
 
 async function handover(fixture: Fixture): Promise<void> {
   const { request } = fixture.kv;
-  const { path, topic, tagged, receive, ack } = await queueOf(fixture, "handover");
+  const { path, topic, tagged, receive, ack } = await setUpQueue(fixture, "handover");
   const [from, to] = [`${fixture.key}-from`, `${fixture.key}-to`];
   for (const consumer of [from, to]) {
     const input = { path: { ...path, consumer } };
-    fixture.defer(() => dataOf(request(`DELETE ${GROUP}/consumers/{consumer}`, input)));
+    fixture.defer(() => unwrap(request(`DELETE ${GROUP}/consumers/{consumer}`, input)));
   }
   await topic.send(tagged);
   const body = { receipts: await receive({ consumer: from }), visibilityMs: 60_000 };
-  const extended = await dataOf(request(`POST ${GROUP}/extend`, { path, body }));
-  expectEqual("result of an extension", statusesOf(extended), ["ok"]);
+  const extended = await unwrap(request(`POST ${GROUP}/extend`, { path, body }));
+  expectEqual("result of an extension", listStatuses(extended), ["ok"]);
   const { groups } = await topic.stats();
   const holder = groups.flatMap(({ consumers }) => consumers).find((one) => one.consumer === from);
   expectEqual("number of pending messages in the stats", holder?.pending, 1);
-  const moved = await dataOf(request(`POST ${GROUP}/reassign`, { path, body: { from, to } }));
+  const moved = await unwrap(request(`POST ${GROUP}/reassign`, { path, body: { from, to } }));
   expectEqual("result of a reassignment", moved, { moved: 1 });
-  const { pending } = await dataOf(
+  const { pending } = await unwrap(
     request(`GET ${GROUP}/pending`, { path, query: { consumer: to } }),
   );
   expectEqual("number of pending messages", pending.length, 1);
@@ -79,7 +79,7 @@ async function handover(fixture: Fixture): Promise<void> {
 }
 
 async function idleConsumer(fixture: Fixture): Promise<void> {
-  const { topic, tagged, receive, ack } = await queueOf(fixture, "idle");
+  const { topic, tagged, receive, ack } = await setUpQueue(fixture, "idle");
   await receive({ count: 0, waitMs: IDLE_MS });
   await receive({ count: 0, waitMs: 100 });
   await topic.send(tagged);
@@ -89,26 +89,26 @@ async function idleConsumer(fixture: Fixture): Promise<void> {
 /** Uses a topic without groups, so that no leftover message can block trimming. */
 async function trimming({ kv, name, defer }: Fixture): Promise<void> {
   const path = { topic: `${name}-trimmed` };
-  defer(() => dataOf(kv.request(`DELETE ${TOPIC}`, { path })));
-  await dataOf(kv.request(`PUT ${TOPIC}`, { path, body: { partitions: 1, maxLength: 2 } }));
+  defer(() => unwrap(kv.request(`DELETE ${TOPIC}`, { path })));
+  await unwrap(kv.request(`PUT ${TOPIC}`, { path, body: { partitions: 1, maxLength: 2 } }));
   const topic = kv.topic(path.topic);
   for (const payload of [1, 2, 3]) await topic.send(payload);
   expectEqual("length of a trimmed topic", (await topic.stats()).length, 2);
   const query = { prefix: path.topic, limit: 1 };
-  const { topics } = await dataOf(kv.request("GET /line-streams/topics", { query }));
+  const { topics } = await unwrap(kv.request("GET /line-streams/topics", { query }));
   expectEqual("list of topics", topics, [path]);
 }
 
 async function subscription(fixture: Fixture): Promise<void> {
   const { request } = fixture.kv;
-  const { path, topic, tagged, ack } = await queueOf(fixture, "subscribed");
+  const { path, topic, tagged, ack } = await setUpQueue(fixture, "subscribed");
   const query = { consumer: "subscriber" };
   const subscribe = async (count: number, headers = {}) => {
     const signal = AbortSignal.timeout(WAIT_MS);
-    const response = await dataOf(
+    const response = await unwrap(
       request(`GET ${GROUP}/subscribe`, { path, query, headers, signal }),
     );
-    return await eventsOf(response, tagged.tag, count);
+    return await readEvents(response, tagged.tag, count);
   };
   await topic.sendAll([{ payload: tagged }, { payload: tagged }]);
   const [seen, missed] = await subscribe(2);
@@ -118,7 +118,7 @@ async function subscription(fixture: Fixture): Promise<void> {
 }
 
 /** Reads server-sent events until `count` messages with this tag have arrived, and closes the stream. */
-async function eventsOf(response: Response, tag: string, count: number) {
+async function readEvents(response: Response, tag: string, count: number) {
   let text = "";
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += chunk;
@@ -135,23 +135,23 @@ async function eventsOf(response: Response, tag: string, count: number) {
   throw new Error("The subscription ended before its messages arrived.");
 }
 
-const statusesOf = ({ results }: { results: readonly { status: string }[] }) =>
+const listStatuses = ({ results }: { results: readonly { status: string }[] }) =>
   results.map(({ status }) => status);
 
 /** Sets up the topic and group that all checks share. Each check recognises its own messages by their tag. */
-async function queueOf({ kv, name, key, defer }: Fixture, check: string) {
+async function setUpQueue({ kv, name, key, defer }: Fixture, check: string) {
   const path = { topic: `${name}-checks`, group: "smoke" };
-  const tagged = { tag: `${key}-${check}`, ...AWKWARD_JSON };
-  defer(() => dataOf(kv.request(`DELETE ${TOPIC}`, { path })));
-  await dataOf(kv.request(`PUT ${TOPIC}`, { path, body: { partitions: 1 } }));
+  const tagged = { tag: `${key}-${check}`, ...TRICKY_JSON };
+  defer(() => unwrap(kv.request(`DELETE ${TOPIC}`, { path })));
+  await unwrap(kv.request(`PUT ${TOPIC}`, { path, body: { partitions: 1 } }));
   const body = { from: "earliest", visibilityMs: 30_000, maxDeliveries: 2 };
-  await dataOf(kv.request(`PUT ${GROUP}`, { path, body }));
+  await unwrap(kv.request(`PUT ${GROUP}`, { path, body }));
 
   const settle = (receipts: readonly string[]) =>
-    dataOf(kv.request(`POST ${GROUP}/ack`, { path, body: { receipts } }));
+    unwrap(kv.request(`POST ${GROUP}/ack`, { path, body: { receipts } }));
   const ack = async (receipts: readonly string[]) => {
     const expected = receipts.map(() => "ok");
-    expectEqual("result of an acknowledgement", statusesOf(await settle(receipts)), expected);
+    expectEqual("result of an acknowledgement", listStatuses(await settle(receipts)), expected);
   };
   /** Expects `count` messages of this check, and returns their receipts. Acknowledges all others. */
   const receive = async ({
@@ -162,7 +162,7 @@ async function queueOf({ kv, name, key, defer }: Fixture, check: string) {
   } = {}) => {
     for (let polls = 1; ; polls += 1) {
       const body = { consumer, max: 100, waitMs };
-      const { messages } = await dataOf(kv.request(`POST ${GROUP}/poll`, { path, body }));
+      const { messages } = await unwrap(kv.request(`POST ${GROUP}/poll`, { path, body }));
       const own = messages.filter(({ payload }) => Object(payload).tag === tagged.tag);
       const others = messages.filter((message) => !own.includes(message));
       if (others.length > 0) await settle(others.map(({ receipt }) => receipt));

@@ -1,5 +1,5 @@
 /** @module The smoke checks for rate-limiting: each algorithm has its own scripts. */
-import { type Check, dataOf, expectEqual } from "./check.ts";
+import { type Check, expectEqual, unwrap } from "./check.ts";
 
 const LIMIT = 10;
 const DAY_MS = 86_400_000;
@@ -18,7 +18,7 @@ export const LIMIT_CHECKS: readonly Check[] = RULES.map((rule) => ({
   async run({ kv, name, key, defer }) {
     const path = { policy: `${name}-${rule.algorithm}` };
     const policy = kv.rateLimit(path.policy, { ...rule, limit: LIMIT, onError: "closed" });
-    defer(() => dataOf(kv.request("DELETE /rate-limiting/policies/{policy}", { path })));
+    defer(() => unwrap(kv.request("DELETE /rate-limiting/policies/{policy}", { path })));
     defer(() => policy.reset(key));
     const check = async (cost: number) => {
       const { allowed, remaining } = await policy.check(key, { cost });
@@ -40,7 +40,7 @@ export const LIMIT_CHECKS: readonly Check[] = RULES.map((rule) => ({
     }
     await policy.reset(key);
     expectEqual("remainder after a reset", (await policy.usage(key)).remaining, LIMIT);
-    const stored = await dataOf(kv.request("GET /rate-limiting/policies/{policy}", { path }));
+    const stored = await unwrap(kv.request("GET /rate-limiting/policies/{policy}", { path }));
     expectEqual("stored policy", [stored.algorithm, stored.limit], [rule.algorithm, LIMIT]);
   },
 }));
