@@ -17,9 +17,15 @@ import { emulatorError } from "./postgres/error.ts";
 import { ArrayTypes } from "./wire/array-types.ts";
 import { checkCredentials, parseDatabaseNames } from "./wire/connection-string.ts";
 import { ArrayTextError } from "./wire/json-values.ts";
-import { faultLabel, type Payload, PayloadError, readPayload } from "./wire/payload.ts";
+import {
+  faultLabel,
+  type Payload,
+  PayloadError,
+  REQUEST_MAX_BYTES,
+  readBody,
+  readPayload,
+} from "./wire/payload.ts";
 import { errorReply, failureReply, proxyError, resultReply } from "./wire/reply.ts";
-import { REQUEST_MAX_BYTES, readBody } from "./wire/request-body.ts";
 
 export interface EndpointOptions {
   readonly database: SqlDatabase;

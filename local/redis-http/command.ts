@@ -1,3 +1,12 @@
+import type { Reply } from "./wire/reply-json.ts";
+
+/** A command in the form in which it is sent to Redis. */
+export interface Translated {
+  readonly command: Command;
+  /** Converts Redis's reply to the one that the client expects. Absent if no conversion is needed. */
+  readonly restore?: (reply: Reply) => Reply;
+}
+
 /** A command argument. Strings are sent as UTF-8, and buffers unchanged. */
 export type Arg = string | Buffer;
 

@@ -6,11 +6,12 @@
  * 1. In a pipeline, a rejected command yields an error at its own position, and the others still run.
  * 2. A transaction with a rejected command is discarded entirely, before anything is sent.
  */
+
+import type { Translated } from "./command.ts";
 import { type Command, runsScript } from "./command.ts";
 import { checkCommand, isPromotion, type Permissions } from "./command-filter.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
-import type { Translated } from "./scripts/translated-command.ts";
 import { type ErrorReply, isErrorReply, type Reply } from "./wire/reply-json.ts";
 import { decodeReply, isEncodedError } from "./wire/resp.ts";
 

@@ -14,12 +14,20 @@ import type { FaultEngine } from "../faults/engine.ts";
 import type { Permissions } from "./command-filter.ts";
 import { type Counters, Executor } from "./executor.ts";
 import type { RedisConnection } from "./redis-connection.ts";
-import { BODY_MAX_BYTES, readBody } from "./wire/body.ts";
 import { serveEventStream } from "./wire/event-stream.ts";
 import { errorResponse, execute, storeFailure } from "./wire/http-response.ts";
 import { parseTarget, readClient } from "./wire/path-command.ts";
 import { errorJson } from "./wire/reply-json.ts";
-import { faultLabel, METHODS, readFormat, readToken, readWork, type Work } from "./wire/request.ts";
+import {
+  BODY_MAX_BYTES,
+  faultLabel,
+  METHODS,
+  readBody,
+  readFormat,
+  readToken,
+  readWork,
+  type Work,
+} from "./wire/request.ts";
 
 /** Longer than any client's idle timeout, so that no request is sent on a closing connection. */
 const KEEP_ALIVE_MS = 120_000;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { keepDigits, paramText } from "./params.ts";
+import { keepDigits, paramText } from "./json-values.ts";
 
 describe("paramText", () => {
   // The examples of Neon's own tests, proxy/src/serverless/json.rs.

@@ -3,10 +3,42 @@
  * Parses the body and headers of a request like Neon's proxy (`Payload` and `HttpHeaders` in
  * proxy/src/serverless/sql_over_http.rs). As on Neon, unknown fields are ignored.
  */
-import type { IncomingHttpHeaders } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import * as z from "zod";
 import type { IsolationLevel, SqlRequest, SqlStatement, TransactionMode } from "../database.ts";
-import { keepDigits, paramText } from "./params.ts";
+import { keepDigits, paramText } from "./json-values.ts";
+
+// Reads a request body up to a limit. The excess is read and discarded, up to a second limit, because a client that is
+// still sending does not read the response.
+
+export const REQUEST_MAX_BYTES = 10 * 1024 * 1024;
+const DRAIN_MAX_BYTES = 10 * REQUEST_MAX_BYTES;
+
+export type Body =
+  | { readonly kind: "read"; readonly text: string }
+  | { readonly kind: "too-large" }
+  /** The client disconnected. */
+  | { readonly kind: "broken" };
+
+/** Never rejects. */
+export function readBody(request: IncomingMessage): Promise<Body> {
+  return new Promise((resolve) => {
+    const chunks: Buffer[] = [];
+    let sizeBytes = 0;
+    request.on("data", (chunk: Buffer) => {
+      sizeBytes += chunk.length;
+      if (sizeBytes <= REQUEST_MAX_BYTES) chunks.push(chunk);
+      else chunks.length = 0;
+      if (sizeBytes > DRAIN_MAX_BYTES) request.destroy();
+    });
+    request.once("end", () => {
+      if (sizeBytes > REQUEST_MAX_BYTES) resolve({ kind: "too-large" });
+      else resolve({ kind: "read", text: Buffer.concat(chunks).toString("utf8") });
+    });
+    request.once("error", () => resolve({ kind: "broken" }));
+    request.once("close", () => resolve({ kind: "broken" }));
+  });
+}
 
 /** The most parameters that fit in a Bind message. */
 const PARAMS_MAX = 65_535;

@@ -5,11 +5,12 @@
  *
  * FUNCTION LIST WITHCODE shows the original code, provided that this process loaded it.
  */
+
+import type { Translated } from "../command.ts";
 import { type Arg, type Command, keyword } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
 import type { Reply } from "../wire/reply-json.ts";
 import { guardLibrary } from "./key-guard.ts";
-import type { Translated } from "./translated-command.ts";
 
 const LIBRARIES_MAX = 100;
 
