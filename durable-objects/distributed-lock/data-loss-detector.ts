@@ -1,13 +1,13 @@
 /**
  * @module
- * Finds nodes that have lost their data. Such a node has also forgotten the locks of other Redlock clients, and would
- * let a second holder in. Redlock's authors therefore quarantine it for as long as a lease can last ("Distributed Locks
- * with Redis", on crash recovery). Here, its vote that a lock is free does not count for the longest lease of this
- * service.
+ * Detects nodes that have lost their data. Such a node has also forgotten the locks of other Redlock clients, and would
+ * admit a second holder. Redlock's authors therefore quarantine it for the maximum lease duration ("Distributed Locks
+ * with Redis", on crash recovery). Here, its votes to grant a lock are ignored for this service's maximum lease
+ * duration.
  *
- * A loss is noticed because the node no longer knows the highest fencing token of the space. Once most nodes have
- * lost their data, there is nothing left to protect, and all votes count again. Leases of this space are safe in any
- * case: they are in its rows.
+ * A loss is detected when the node no longer has the space's highest fencing token. Once a majority of nodes has lost
+ * its data, there is nothing left to protect, and all votes count again. The space's own leases are safe in any case,
+ * because they are stored in the Durable Object.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
@@ -16,7 +16,7 @@ import type { LockNode } from "./lock-node.ts";
 
 export interface TrustParts {
   readonly clock: Clock;
-  /** The space has had no lease yet, so the nodes need not know it. */
+  /** Whether the space has never granted a lease, in which case the nodes are not expected to have a fencing token. */
   readonly isNewSpace: boolean;
 }
 
@@ -24,7 +24,7 @@ export function trustedNodes(
   nodes: readonly LockNode[],
   { clock, isNewSpace }: TrustParts,
 ): readonly LockNode[] {
-  /** By node: until when its vote does not count. */
+  /** When each node's quarantine ends. */
   const doubtedUntilMs = new Map<string, number>();
   const isDoubted = (id: string) => (doubtedUntilMs.get(id) ?? 0) > clock();
   const countDoubted = () => nodes.filter(({ id }) => isDoubted(id)).length;

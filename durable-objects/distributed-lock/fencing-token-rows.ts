@@ -1,10 +1,10 @@
 /**
  * @module
- * The highest fencing token that each resource has seen.
+ * Stores the highest fencing token that each resource has seen.
  *
- * Tokens of a space increase monotonically across all its locks. So a resource can be forgotten when nobody holds a
- * lease from before its highest token: all tokens that are still valid are higher. A token below a forgotten one may be
- * stale, and is rejected.
+ * A space's tokens increase monotonically across all its locks. A resource can therefore be evicted once all valid
+ * leases have a higher token than the resource has seen. For an unknown resource, a token below the highest evicted
+ * token may be stale, and is rejected.
  */
 import { RESOURCES_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
@@ -14,9 +14,9 @@ export type Checked =
   | { readonly kind: "stale_fence"; readonly highest: number }
   | { readonly kind: "too_many_resources" };
 
-/** So many are forgotten together, because that reads all of them. */
+/** Resources are evicted in batches of this size, because each eviction scans the whole table. */
 const FORGOTTEN_MAX = RESOURCES_MAX / 10;
-/** Has the highest token that was forgotten. No resource has an empty name. */
+/** The name of the row that holds the highest evicted token. No real resource has an empty name. */
 const FORGOTTEN = "";
 
 export class ResourceRows {
@@ -35,7 +35,7 @@ export class ResourceRows {
   /**
    * Accepts a fencing token, unless the resource has seen a higher one.
    *
-   * @param lowest the lowest token that somebody may still hold. It is asked for only when there is no room
+   * @param lowest returns the lowest token that may still be held. Called only when the table is full
    */
   check(resource: string, fence: number, lowest: () => number): Checked {
     const known = this.#highest(resource);

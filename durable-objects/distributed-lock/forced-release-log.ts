@@ -1,6 +1,6 @@
 /**
  * @module
- * Remembers which leases were ended by force, and by which API key.
+ * An audit log of force-released leases, with the API key that released each.
  */
 import { FORCED_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
@@ -16,9 +16,9 @@ export interface Forced {
   readonly seq: number;
   readonly atMs: number;
   readonly lock: string;
-  /** Null for another Redlock client. */
+  /** Null if another Redlock client held the lock. */
   readonly holder: string | null;
-  /** Fencing token of the lease; 0 for another Redlock client. */
+  /** The lease's fencing token, or 0 if another Redlock client held the lock. */
   readonly fence: number;
   /** Name of the API key. */
   readonly byKey: string;
@@ -38,7 +38,7 @@ export class ForcedReleaseLog {
     this.#sql.exec("DELETE FROM forced WHERE seq <= (SELECT MAX(seq) FROM forced) - ?", FORCED_MAX);
   }
 
-  /** Oldest first. */
+  /** Returns the entries after `seq`, oldest first. */
   after(seq: number, limit: number): readonly Forced[] {
     const query = "SELECT * FROM forced WHERE seq > ? ORDER BY seq LIMIT ?";
     const rows = readRows<Forced>(this.#sql, query, seq, limit);

@@ -1,12 +1,13 @@
 /**
  * @module
- * The leases of a space, in its rows and on its Redis nodes. The order is: reserve the fencing token in the rows, set
- * the lock on the nodes, store the lease, notify the holder. If the object restarts in between, nobody relies on the
- * lease, and the next one has a higher token.
+ * Manages a space's leases, in its SQLite tables and on its Redis nodes. Acquiring takes these steps in order: reserve
+ * the fencing token in SQLite, set the lock on the nodes, store the lease, notify the holder. If the Durable Object
+ * restarts in between, no caller relies on the lease, and the next lease has a higher token.
  *
- * A lease is taken, extended and ended in its slot (`semaphore-slots.ts`): there `lock` names the slot.
+ * The methods that take, extend and end a lease operate on its slot (see `semaphore-slots.ts`), so their `lock`
+ * argument is a slot name.
  *
- * The fencing token is what keeps a paused holder out (Kleppmann, "How to do distributed locking", 2016).
+ * The fencing token is what locks out a paused holder (Kleppmann, "How to do distributed locking", 2016).
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { REMEMBERED_MS } from "../../shared/protocols/distributed-lock/limits.ts";
@@ -30,21 +31,24 @@ export interface LeaseKeeperParts {
   readonly nodes: readonly LockNode[];
   readonly clock: Clock;
   readonly newId: () => string;
-  /** Resolves when a lease should be stored: together with others (`batches/group-commit.ts`). Default: at once. */
+  /**
+   * Resolves when a lease should be stored, so that several leases share a disk write (see `group-commit.ts`). Default:
+   * immediately.
+   */
   readonly turn?: () => Promise<void>;
 }
 
 export interface Taken extends LockVote {
-  /** The new lease, when the verdict is `done`. */
+  /** The new lease if the decision is `done`, and otherwise null. */
   readonly lease: Lease | null;
   /** Round trips to the nodes. */
   readonly trips: number;
 }
 
-/** What the nodes say to a step for all locks of a lease. */
+/** The nodes' combined vote on a step for all locks of a lease. */
 interface LockVote {
   readonly verdict: VoteOutcome;
-  /** The lock that the verdict is about. */
+  /** The lock that the decision applies to. */
   readonly lock: string;
 }
 
@@ -57,7 +61,7 @@ const NO_NODES: VoteOutcome = { kind: "too_few_nodes" };
 
 export class LeaseStore {
   readonly #parts: LeaseKeeperParts;
-  /** By lock: requests to nodes that are still open and may set the lock. */
+  /** For each lock, the in-flight node requests that may still set it. */
   readonly #setting = new Map<string, Promise<unknown>>();
   #learning: Promise<TooFewNodes | null> | null = null;
 
@@ -67,7 +71,7 @@ export class LeaseStore {
     this.#parts = { ...parts, nodes };
   }
 
-  /** The slots of a lock that have a lease, also one that is over. */
+  /** Returns the slots of a lock that have a lease, including leases that have ended. */
   slotsOf(lock: string): readonly Slot[] {
     return this.#parts.rows.slotsOf(lock).flatMap((slot) => {
       const lease = this.leaseOf(slot);
@@ -75,12 +79,12 @@ export class LeaseStore {
     });
   }
 
-  /** Those whose lease is held, or whose delay lasts. */
+  /** Returns the slots that are unavailable, because their lease is held or their lock delay has not yet passed. */
   closedSlots(lock: string, nowMs: number = this.#parts.clock()): readonly Slot[] {
     return this.slotsOf(lock).filter(({ lease }) => closedForMs(lease, nowMs) > 0);
   }
 
-  /** The slot for the next lease: the first one that is not closed. */
+  /** Returns the first available slot, for the next lease. */
   freeSlot(lock: string): string {
     const closed = new Set(this.closedSlots(lock).map(({ slot }) => slot));
     let at = 0;
@@ -88,12 +92,14 @@ export class LeaseStore {
     return slotName(lock, at);
   }
 
-  /** The slot that has this lease; the first one if none has. */
+  /** Returns the slot that holds this lease, or the first slot if none does. */
   slotWith(lock: string, lease: string): string {
     return this.slotsOf(lock).find((one) => one.lease.lease === lease)?.slot ?? lock;
   }
 
-  /** The last lease of a slot. If the clock was set back, the lease is cut to its `ttlMs`. */
+  /**
+   * Returns the latest lease of a slot. If the clock was set back, the remaining time is capped at the lease's `ttlMs`.
+   */
   leaseOf(lock: string): Lease | null {
     const { rows, clock } = this.#parts;
     const lease = rows.lease(lock);
@@ -104,7 +110,7 @@ export class LeaseStore {
     return { ...lease, endsAtMs };
   }
 
-  /** The answer to a request that was made before; null for a new one, which must queue. */
+  /** Returns the result for a retried request, or null for a new request, which must join the queue. */
   repeated(asked: AcquireRequest): Acquired | null {
     const { rows, clock } = this.#parts;
     const { lock, owner, request, call } = asked;
@@ -124,8 +130,8 @@ export class LeaseStore {
   }
 
   /**
-   * Takes the lock on the nodes, or all locks of the request with one lease. Requires that no lease of this space holds
-   * one of them, and that no other `take` of it is open.
+   * Acquires the request's locks on the nodes, under one lease. The caller must ensure that no lease of this space
+   * holds any of these locks, and that no other `take` is in progress for them.
    */
   async take(asked: AcquireRequest, nodeMs: number, call: () => string | null): Promise<Taken> {
     const { rows, clock } = this.#parts;
@@ -144,7 +150,7 @@ export class LeaseStore {
     if (isDone && isInTime) {
       const lease = { ...wanted, call: call() };
       for (const one of locksOf(lock, lease)) {
-        // A repeated request is recognised by its first lock.
+        // A retried request is identified by its first lock.
         rows.save(one, one === lock ? lease : { ...lease, isRemembered: false }, nowMs);
       }
       return { ...found, lease, trips };
@@ -153,7 +159,7 @@ export class LeaseStore {
     return { ...found, ...(isDone ? { verdict: NO_NODES } : {}), lease: null, trips };
   }
 
-  /** Extends a held lease to `wantedMs` from now, or to its hold limit. */
+  /** Extends a held lease to `requestedMs` from now, but not beyond its hold limit. */
   async keep(lock: string, lease: Lease, wantedMs: number): Promise<LeaseRenewal> {
     const { clock } = this.#parts;
     const startedMs = clock();
@@ -181,17 +187,18 @@ export class LeaseStore {
   }
 
   /**
-   * Ends a lease, so that the next waiter of this space can have the lock at once. `endedBy`: null if the request may
-   * be repeated.
+   * Ends a lease, so that the space's next waiter can acquire the lock immediately.
+   *
+   * @param endedBy the ID of the releasing request, or null if the acquire request may be retried
    */
   end(lock: string, lease: Lease, endedBy: string | null): void {
     const over = { state: "over", endsAtMs: this.#parts.clock(), endedBy } as const;
     this.#change(lock, lease, endedBy === null ? { ...over, isRemembered: false } : over);
   }
 
-  /** Removes leases up to this fencing token from the nodes. Later ones stay. */
+  /** Removes leases up to this fencing token from the nodes. Newer leases are unaffected. */
   async clean(lock: string, fence: number): Promise<void> {
-    // An open request could set the lock again after this one.
+    // Wait for in-flight requests, which could otherwise set the lock again after it is freed.
     await this.#setting.get(lock);
     const { rows, nodes, clock } = this.#parts;
     const last = rows.lease(lock);
@@ -200,21 +207,21 @@ export class LeaseStore {
     await vote(nodes, step, clock() + NODE_MS).settled;
   }
 
-  /** Removes the lock of another Redlock client from the nodes. False when too few nodes answer. */
+  /** Removes another Redlock client's lock from the nodes. Returns false if too few nodes respond. */
   async drop(lock: string): Promise<boolean> {
     const { nodes, clock } = this.#parts;
     const step: Step = { verb: "drop", lock, fence: 0, value: "", ttlMs: 0 };
     return (await vote(nodes, step, clock() + NODE_MS).verdict).kind === "done";
   }
 
-  /** Asks the nodes who holds a lock. */
+  /** Queries the nodes for the state of a lock. */
   look(lock: string): Promise<NodeResults | TooFewNodes> {
     const { nodes, clock } = this.#parts;
     const step: Step = { verb: "look", lock, fence: 0, value: "", ttlMs: 0 };
     return queryAll(nodes, step, clock() + NODE_MS);
   }
 
-  /** Changes a lease in the rows of all its locks. */
+  /** Updates a lease in the rows of all its locks. */
   #change(lock: string, lease: Lease, change: Partial<Lease>): void {
     const { rows, clock } = this.#parts;
     for (const one of locksOf(lock, lease)) {
@@ -224,8 +231,9 @@ export class LeaseStore {
   }
 
   /**
-   * Sends a step for all locks of a lease at once. It is done when it is for each of them. Resolves when the lease should be
-   * stored. `clean` waits for that too: it looks whether there is a later lease.
+   * Sends a step for all locks of a lease in parallel. The vote succeeds only if it succeeds for every lock. Resolves
+   * when the lease should be stored. `clean` also waits for that moment, because it checks whether a newer lease
+   * exists.
    */
   #voteOn(verb: "take" | "keep", lock: string, lease: Lease, endsAtMs: number): Promise<LockVote> {
     const rounds = locksOf(lock, lease).map((one) => {
@@ -260,13 +268,17 @@ export class LeaseStore {
     this.#setting.set(lock, all);
   }
 
-  /** Asks the nodes for the highest fencing token of the space. Null when it is known. Concurrent calls share one request. */
+  /**
+   * Loads the space's highest fencing token from the nodes, and returns null on success. Concurrent calls share one
+   * request.
+   */
   #learnFence(lock: string): Promise<TooFewNodes | null> {
     const learn = async () => {
       const { rows, clock } = this.#parts;
       const found = await this.look(lock);
       if ("kind" in found) return found;
-      // Tokens start at the time or above. So they keep rising even if the nodes have lost the highest one too.
+      // Tokens start no lower than the current time, so they keep increasing even if the nodes have also lost the
+      // highest token.
       rows.beginAbove(Math.max(found.highest, clock()));
       return null;
     };

@@ -3,19 +3,20 @@
  * The interface of a Redis node, as the lock server uses it.
  */
 
-/** How long a node may take to answer. */
+/** Timeout of a request to a node. */
 export const NODE_MS = 300;
-/** The same after a node was too slow: asking a busy node again too soon makes it busier. */
+/** The timeout after a node has timed out. It is longer because retrying too early adds to a busy node's load. */
 export const NODE_MS_MAX = 600;
 
 /**
- * What a node does with a lock. "Own" is a lock that this lock server has set; "foreign" one of another Redlock client.
+ * An operation that a node performs on a lock. An "own" lock was set by this lock server, and a "foreign" lock by
+ * another Redlock client.
  *
- * - `take`: sets the lock if it is free, or own with a lower fencing token.
- * - `keep`: the same; if the lock has this value already, extends its expiry, and never shortens it.
+ * - `take`: sets the lock if it is free, or if it is an own lock with a lower fencing token.
+ * - `keep`: like `take`, but if the lock already has this value, extends its expiry. It never shortens the expiry.
  * - `free`: removes an own lock with this fencing token or a lower one.
  * - `drop`: removes a foreign lock.
- * - `look`: changes nothing; done if the lock is not foreign.
+ * - `look`: changes nothing, and succeeds unless the lock is foreign.
  */
 export interface Step {
   readonly verb: "take" | "keep" | "free" | "drop" | "look";
@@ -27,13 +28,17 @@ export interface Step {
 
 export interface Stepped {
   readonly isDone: boolean;
-  /** How long another one holds the lock; null when it has no expiry, or the step is done. */
+  /** The remaining TTL of a conflicting lock. Null if that lock has no expiry, or if the step succeeded. */
   readonly leftMs: number | null;
-  /** The highest fencing token of the space that the node knew before; 0 for none. */
+  /** The space's highest fencing token on this node before the step, or 0 if it had none. */
   readonly highest: number;
 }
 
-/** Sends steps to one node in one request. Null: the node has no room for this step. @throws UpstreamError */
+/**
+ * Sends steps to one node in a single request. A result is null if the node is too full to run that step.
+ *
+ * @throws UpstreamError
+ */
 export type SendSteps = (
   steps: readonly Step[],
   timeoutMs: number,
@@ -41,13 +46,18 @@ export type SendSteps = (
 
 export interface LockNode {
   readonly id: string;
-  /** Does not send the step after `endsAtMs`. @throws UpstreamError */
+  /**
+   * Runs a step on the node. A step that is still queued at `endsAtMs` is not sent.
+   *
+   * @throws UpstreamError
+   */
   readonly ask: (step: Step, endsAtMs: number) => Promise<Stepped>;
 }
 
 /**
- * The nodes of locks that do not use Redis. Nodes only keep other Redlock clients out: the rows of a space keep its own callers
- * apart, with nodes or without. So this one agrees to every step, and Redis can be added or removed while locks are held.
+ * A stub node for locks that do not use Redis. Nodes only exclude other Redlock clients, while the space's own tables
+ * exclude its callers from each other. This stub can therefore accept every step, and Redis can be added or removed
+ * while locks are held.
  */
 export const WITHOUT_REDIS: readonly LockNode[] = [
   { id: "none", ask: async () => ({ isDone: true, leftMs: null, highest: 0 }) },

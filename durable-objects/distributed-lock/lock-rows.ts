@@ -1,7 +1,7 @@
 /**
  * @module
- * What a space stores: its fencing token, the last lease of each lock, finished requests, and the highest token that
- * each resource has seen. Also the queue positions of requests whose wait has ended.
+ * The SQLite tables of a space: its fencing token, the latest lease of each lock, finished requests, the highest token
+ * that each resource has seen, and the queue positions of requests whose wait has timed out.
  */
 import { assert } from "../../shared/kernel/assert.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
@@ -38,19 +38,25 @@ const SCHEMA = `
   ) WITHOUT ROWID;
 `;
 
-/** Deletes at most so many leases at a time, so that no request waits for a hundred thousand. */
+/** Maximum number of leases to delete at once, so that no request has to wait for a huge cleanup. */
 const FORGOTTEN_AT_ONCE_MAX = 1_000;
-/** Looks for old leases and requests at most so often: it reads all leases, as an index would cost a row for each write. */
+/**
+ * Minimum interval between cleanups of old leases and requests. A cleanup scans all leases, because an index would add
+ * a billed row to every write.
+ */
 const FORGETS_EVERY_MS = 1_000;
-/** Leases that are kept in memory, too. */
+/** Maximum number of leases cached in memory. */
 const RECENT_MAX = 2_000;
-/** Reserves so many fencing tokens with one write, so that most leases need none. */
+/** Fencing tokens are reserved in blocks of this size, so that most leases need no extra write. */
 const FENCES_AT_ONCE = 1_000;
-/** So many leases may be on their way at the same time: they have a fencing token, and no row yet. */
+/** Upper bound on the number of leases in progress, which have a fencing token but no row yet. */
 const TAKING_MAX = 1_000;
-/** Deletes places that are older, and so often. A request may wait for 30 s, and needs its place after a restart. */
+/**
+ * The retention of stored queue positions, and the interval between their cleanups. A request may wait for 30 s, and
+ * needs its position after a restart.
+ */
 const PLACES_FORGOTTEN_MS = 60_000;
-/** Notes the end of all waits with this margin, so that it is written at most so often. */
+/** Margin added to the stored `waitsUntilMs`, so that it is written at most once per this interval. */
 const WAITS_NOTED_MS = 1_000;
 
 interface PlaceRow {
@@ -70,23 +76,26 @@ export interface RequestRef {
   readonly request: string;
 }
 
-/** Which locks to list: those after `after` whose names begin with `prefix`, in the order of their names. */
+/** Selects a page of locks, sorted by name: those after `after` whose names start with `prefix`. */
 export interface LockPage {
   readonly prefix: string;
   readonly after: string;
   readonly limit: number;
 }
 
-/** Names of locks contain only characters before this one. */
+/** Sorts after every character that a lock name can contain. */
 const AFTER_NAMES = "\x7f";
 
 type LeaseRef = Pick<AcquireRequest, "lock" | "isRemembered" | "holders">;
 
-/** By which a lease that has reached its hold limit is among the finished requests. No owner has an empty name. */
+/**
+ * The key under which a lease that reached its hold limit is recorded among the finished requests. No real owner has an
+ * empty name.
+ */
 const limited = (lease: string) => ({ owner: "", request: lease });
 
 export class LockRows {
-  /** Id of this storage, by which its locks on the nodes are recognised. New storage gets a new id. */
+  /** A random ID of this storage, which identifies its locks on the nodes. New storage gets a new ID. */
   readonly object: string;
   readonly #sql: Sql;
   #fence: number | null;
@@ -96,11 +105,11 @@ export class LockRows {
   #locks: number;
   #requests: number;
   readonly #resources: ResourceRows;
-  /** At least as many as there are. */
+  /** An upper bound on the number of stored queue positions. */
   #places = 0;
   #placesForgottenAtMs = 0;
   #requestsForgottenAtMs = 0;
-  /** When all old leases had been deleted. */
+  /** When a cleanup last deleted all old leases. */
   #leasesForgottenAtMs = 0;
   readonly #recent = new Map<string, Lease | null>();
   readonly #slots = boundedCache<readonly string[]>({ entriesMax: RECENT_MAX, ttlMs: Infinity });
@@ -120,12 +129,12 @@ export class LockRows {
     this.#resources = new ResourceRows(sql);
   }
 
-  /** The highest fencing token ever used. Null in new storage, until the nodes were asked for it. */
+  /** The highest fencing token used so far. Null in new storage, until it has been loaded from the nodes. */
   get fence(): number | null {
     return this.#fence;
   }
 
-  /** Sets the token to begin above. Has no effect when there is one. */
+  /** Initializes the fencing token, so that new tokens exceed `highest`. Has no effect if it is already initialized. */
   beginAbove(highest: number): void {
     this.#fence ??= highest;
   }
@@ -140,7 +149,7 @@ export class LockRows {
     return this.#fence;
   }
 
-  /** Nobody waits beyond this time. */
+  /** An upper bound on the time at which all current waits end. */
   get waitsUntilMs(): number {
     return this.#waitsUntilMs;
   }
@@ -151,13 +160,13 @@ export class LockRows {
     this.#sql.exec("UPDATE server SET waitsUntilMs = ?", this.#waitsUntilMs);
   }
 
-  /** Records that nobody is waiting. */
+  /** Records that no request is waiting. */
   clearWaits(): void {
     this.#waitsUntilMs = 0;
     this.#sql.exec("UPDATE server SET waitsUntilMs = 0");
   }
 
-  /** Keeps the place in line of a request whose wait has ended, so that it survives a restart too. */
+  /** Stores the queue position of a request whose wait has ended, so that the position also survives a restart. */
   keepPlace({ lock, owner, request }: RequestRef, arrivedAtMs: number, nowMs: number): void {
     if (Math.abs(nowMs - this.#placesForgottenAtMs) > PLACES_FORGOTTEN_MS) {
       this.#placesForgottenAtMs = nowMs;
@@ -170,7 +179,7 @@ export class LockRows {
     this.#places += 1;
   }
 
-  /** When a request that was sent at `askedAtMs` first joined the line; null when it has no place from before. */
+  /** Returns when a request that was sent at `sentAtMs` first joined the queue, or null if it has no saved position. */
   placeOf({ lock, owner, request }: RequestRef, askedAtMs: number): number | null {
     const query =
       "SELECT arrivedAtMs, endedAtMs FROM places WHERE lock = ? AND owner = ? AND request = ?";
@@ -188,7 +197,10 @@ export class LockRows {
     return lease;
   }
 
-  /** The slots of a lock that may have a lease. Where a method here takes a lock for its lease, it is one of these. */
+  /**
+   * Returns the slots of a lock that may have a lease. The methods that read or save a lease take one of these slot
+   * names as `lock`.
+   */
   slotsOf(lock: string): readonly string[] {
     const known = this.#slots.get(lock, 0);
     if (known !== undefined) return known;
@@ -200,7 +212,10 @@ export class LockRows {
     return slots;
   }
 
-  /** Leases that have not ended, each with its slot. Reads all locks with the prefix, at most `LOCKS_MAX`. */
+  /**
+   * Returns the leases that have not ended, each with its slot. Scans all locks with the prefix, which is at most
+   * `LOCKS_MAX`.
+   */
   heldLeases(
     { prefix, after, limit }: LockPage,
     nowMs: number,
@@ -212,7 +227,7 @@ export class LockRows {
     return rows.map(({ lock, json }) => [lock, readLease(json)]);
   }
 
-  /** Stores the last lease of a lock. The request of the former lease is remembered if its caller can repeat it. */
+  /** Stores the latest lease of a lock. The previous lease's request is remembered if its caller can retry it. */
   save(lock: string, lease: Lease, nowMs: number): void {
     const before = this.lease(lock);
     if (before === null && lock !== lockOf(lock)) this.#slots.delete(lockOf(lock));
@@ -224,7 +239,7 @@ export class LockRows {
     this.#remember(lock, lease);
   }
 
-  /** Why a lease is over. Its holder may ask when somebody else has the lock already. */
+  /** Returns why a lease has ended. This still works after another owner has acquired the lock. */
   endingOf(lock: string, lease: string, nowMs: number): "hold_limit" | "not_held" {
     const wasLimited = this.isFinished({ lock: lockOf(lock), ...limited(lease) }, nowMs);
     return wasLimited ? "hold_limit" : endingOf(this.lease(lock), lease);
@@ -236,7 +251,10 @@ export class LockRows {
     return row !== undefined && row.endedAtMs + REMEMBERED_MS > nowMs;
   }
 
-  /** Why a lease for this request could not be stored; null if it can. Deletes old leases and requests if necessary. */
+  /**
+   * Returns the limit that prevents storing a lease for this request, or null if there is room. Deletes old leases and
+   * requests if necessary.
+   */
   lackFor({ lock, isRemembered, holders = 1 }: LeaseRef, nowMs: number): Lack | null {
     if (this.#requests >= REQUESTS_MAX) this.#forgetRequests(nowMs);
     if (this.#locks >= LOCKS_MAX && (holders > 1 || this.lease(lock) === null)) {
@@ -263,7 +281,7 @@ export class LockRows {
     this.#recent.set(lock, lease);
   }
 
-  /** Remembers what callers may still ask of a lease whose row goes. */
+  /** Before a lease's row is replaced or deleted, records the facts that its caller may still query. */
   #noteEnd(lock: string, lease: Lease, nowMs: number): void {
     if (lease.isRemembered) this.#finish(lock, lease, nowMs);
     const isLimited = endingOf(lease, lease.lease) === "hold_limit";

@@ -1,17 +1,18 @@
 /**
  * @module
- * The Durable Object `LockServer`, one for each space. The class is a shell around `lock-space.ts`. Open requests
- * keep it in memory; when nobody waits, everything it needs is in its rows.
+ * The Durable Object `LockServer`, one for each space. The class is a shell around `lock-space.ts`. Open requests keep
+ * the object in memory. When no request is waiting, all its state is in SQLite.
  *
- * The platform does not tell the names of objects. So one more object, `<instance>/<tenant>`, has a key for each space.
+ * The platform cannot list Durable Objects by name. An additional object, `<instance>/<tenant>`, therefore stores a key
+ * for each space.
  *
- * Start reading at `lock-space.ts`. `queue/lock-scheduler.ts` decides who is next, `queue/multi-lock.ts` handles requests
- * for several locks, and `semaphore-slots.ts` handles locks with several holders.
+ * Start reading at `lock-space.ts`. `queue/lock-scheduler.ts` decides who is next, `queue/multi-lock.ts` handles
+ * requests for several locks, and `semaphore-slots.ts` handles locks with several holders.
  *
- * The Durable Object's rows exclude the space's own callers from each other. The Redis nodes only exclude other Redlock
- * clients: a lease is granted once a majority has set its key, and a handover replaces the key in one step. Other clients
- * can take a lock about 10 ms after its release. Without Redis, the same code runs against one node that accepts every
- * step (`lock-node.ts`).
+ * The Durable Object's tables exclude the space's own callers from each other. The Redis nodes only exclude other
+ * Redlock clients: a lease is granted once a majority has set its key, and a handover replaces the key in one step.
+ * Other clients can take a lock about 10 ms after its release. Without Redis, the same code runs against one node that
+ * accepts every step (`lock-node.ts`).
  *
  * The state is kept in these places:
  *
@@ -25,19 +26,18 @@
  * | Memory | Waiters, acquisitions in progress, reservations for multi-lock requests |
  *
  * Recovery:
- *
- * - A restart while callers wait. They retry and report how long they have waited. All locks stay closed for 250 ms, so
- *   that the queue is rebuilt in order. If nobody was waiting in the last second, the space opens at once.
- * - A restart before a lease is stored. Nobody was told about that lease, and the next one replaces it. Other Redlock
- *   clients must wait out its `ttlMs`.
- * - A restart after it is stored. The caller retries and gets the same lease.
- * - Lost rows. Tokens continue above both the current time and the highest token that a majority of nodes knows. Earlier
- *   leases must expire first, but of a lock's several holders, only the first blocks an exclusive request. The resources'
- *   checked tokens are forgotten. Without Redis, tokens continue above the current time, and earlier leases are forgotten
- *   too.
+ * - A restart while callers wait. They retry and report how long they have waited. No lock is granted for 250 ms, so
+ *   that the queue is rebuilt in order. If no request was waiting in the last second, locks are granted immediately.
+ * - A restart before a lease is stored. No caller has received that lease, and the next lease replaces it. Other
+ *   Redlock clients must wait out its `ttlMs`.
+ * - A restart after a lease is stored. The caller retries and gets the same lease.
+ * - Lost storage. Tokens continue above both the current time and the highest token that a majority of nodes has.
+ *   Earlier leases must expire first, although only the first holder of a shared lock blocks an exclusive request. The
+ *   resources' checked tokens are lost. Without Redis, tokens continue above the current time, and earlier leases are
+ *   lost too.
  *
  * `functions/distributed-lock/test/simulation.test.ts` restarts the Durable Object at each of these points: with Redis,
- * without it, and while it is being added or removed.
+ * without Redis, and while Redis is being added or removed.
  */
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
@@ -99,8 +99,8 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * The same for several locks. An object of an earlier version does not know this call, and so never takes only one of
-   * them.
+   * Like `acquire`, for several locks. It is a separate method so that an older version of the object fails the call
+   * instead of acquiring only one of the locks.
    */
   async acquireAll(of: SpaceRef, asked: AcquireRequest): Promise<Acquired & Effort> {
     this.#list(of);
@@ -112,7 +112,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     this.#of(of).leave(call);
   }
 
-  /** Extends the lease of a lock, and never shortens it. If it holds several locks, any one will do. Safe to retry. */
+  /** Extends a lease, and never shortens it. For a multi-lock lease, `lock` may be any of its locks. Safe to retry. */
   async heartbeat(
     of: SpaceRef,
     lock: string,
@@ -131,13 +131,14 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Ends the current lease. Not safe to retry: that could end the next one. `byKey` names the API key of the caller.
+   * Ends the current lease. Not safe to retry, because a retry could end the next holder's lease. `byKey` is the name
+   * of the caller's API key.
    */
   async force(of: SpaceRef, lock: string, byKey: string): Promise<Forcing> {
     return await this.#of(of).force(lock, byKey);
   }
 
-  /** Leases that were ended by force, oldest first. */
+  /** Lists force-released leases, oldest first. */
   async forced(after: number, limit: number): Promise<readonly Forced[]> {
     return this.#forceLog.after(after, limit);
   }
@@ -169,7 +170,10 @@ export class LockServer extends DurableObject<WorkerEnv> {
     return Array.from(page, ([space]) => space);
   }
 
-  /** Puts the space into the list, once in its life. No lock waits for it: after a failure the next request tries again. */
+  /**
+   * Adds the space to its tenant's list of spaces, once. This runs in the background, and the next request retries
+   * after a failure.
+   */
   #list({ instance, tenant, space }: SpaceRef): void {
     if (this.#isListed) return;
     this.#isListed = true;
@@ -187,7 +191,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
     });
   }
 
-  /** An object cannot rely on knowing its own name, so each call says which space this is. */
+  /** A Durable Object cannot reliably read its own name, so each call identifies the space. */
   #of(of: SpaceRef): LockSpace {
     this.#space ??= new LockSpace({
       rows: this.#rows,

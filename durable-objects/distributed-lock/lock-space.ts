@@ -1,6 +1,6 @@
 /**
  * @module
- * The locks of a space: who holds them, and what callers can do with them. `lock-scheduler.ts` decides who is next.
+ * The operations on a space's locks: acquire, extend, release and inspect. `lock-scheduler.ts` decides who is next.
  */
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
@@ -29,7 +29,7 @@ export type ExtendLeaseResult =
 
 export type Forcing = { readonly trips: number } & (
   | { readonly kind: "ended" }
-  /** `unknown`: some nodes may have removed the lock of another Redlock client. */
+  /** `unknown` means that some nodes may have removed another Redlock client's lock. */
   | (TooFewNodes & { readonly outcome: "not_applied" | "unknown" })
 );
 
@@ -40,7 +40,7 @@ export class LockSpace {
   readonly #leases: LeaseStore;
   readonly #line: LockScheduler;
   readonly #several: MultiLock;
-  /** Calls whose callers have just disconnected. `acquire` may arrive after `leave`. */
+  /** Calls whose callers recently disconnected. They are remembered because `acquire` may arrive after `leave`. */
   readonly #left: BoundedCache<true> = boundedCache({ entriesMax: WAITERS_MAX, ttlMs: LEFT_MS });
 
   constructor(parts: LockSpaceParts) {
@@ -60,7 +60,9 @@ export class LockSpace {
     return { ...answer, tookMs: clock() - startedMs };
   }
 
-  /** The caller of this call has disconnected. Its place is removed, and a lease that only it knows ends. */
+  /**
+   * Handles a disconnected caller: removes it from the queue, and ends any lease that was granted only to this call.
+   */
   leave(ref: CallRef): void {
     const { lock, request, call } = ref;
     this.#left.set(call, true, this.#parts.clock());
@@ -97,7 +99,7 @@ export class LockSpace {
     return { kind: "kept", expiresInMs: leftMs(present, nowMs), holdDeadlineInMs, ...effort };
   }
 
-  /** @param op id of the request: a repeat gets the same answer until the lock is taken again */
+  /** @param op the request's ID. A retry with the same ID gets the same result until the lock is acquired again */
   release(lock: string, lease: string, op: string): Released {
     const slot = this.#leases.slotWith(lock, lease);
     const present = this.#leases.leaseOf(slot);
@@ -108,7 +110,9 @@ export class LockSpace {
     return "released";
   }
 
-  /** Ends the present leases, also of another Redlock client, and notes the API key that asked for it. */
+  /**
+   * Ends the lock's current leases, including one of another Redlock client, and logs the API key that requested this.
+   */
   async force(lock: string, byKey: string): Promise<Forcing> {
     const { clock, forceLog } = this.#parts;
     const closed = this.#leases.closedSlots(lock);
@@ -137,7 +141,10 @@ export class LockSpace {
       : { kind: "too_few_nodes", outcome: "unknown", trips };
   }
 
-  /** Asks the nodes if no lease of this space holds the lock. Null when too few of them answer. */
+  /**
+   * Returns the lock's state. Queries the nodes if no lease of this space holds the lock, and returns null if too few
+   * of them respond.
+   */
   async state(lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
     const leases = this.#leases.slotsOf(lock).map(({ lease }) => lease);
     const known = stateOf(leases, this.#line.of(lock), this.#parts.clock());
@@ -149,7 +156,7 @@ export class LockSpace {
     return { ...known, ...held, trips: 1 };
   }
 
-  /** The locks that leases of this space hold, once for each holder. Asks no node. */
+  /** Lists the locks that this space's leases hold, once for each holder. Does not query the nodes. */
   held(page: LockPage): HeldLocks {
     const { rows, clock } = this.#parts;
     const nowMs = clock();

@@ -2,16 +2,16 @@ import { LISTED_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { closedForMs, type Lease, leftMs } from "./lease.ts";
 import type { LockQueue } from "./queue/lock-queue.ts";
 
-/** What `GET …/locks/{name}` shows. */
+/** The data that `GET …/locks/{name}` returns. */
 export interface LockState {
   readonly state: "free" | "held" | "delayed";
-  /** Null when nobody or another Redlock client holds it. */
+  /** Null if the lock is not held, or is held by another Redlock client. */
   readonly holder: string | null;
-  /** Fencing token of the last lease; 0 when there was none recently. */
+  /** The fencing token of the latest lease, or 0 if there was no recent lease. */
   readonly fence: number;
   readonly expiresInMs: number | null;
   readonly waiting: number;
-  /** The first ones in line. */
+  /** The waiters at the front of the queue. */
   readonly waiters: readonly { readonly owner: string; readonly waitedMs: number }[];
 }
 
@@ -20,17 +20,20 @@ export interface HeldLock {
   readonly holder: string;
   readonly fence: number;
   readonly expiresInMs: number;
-  /** How many requests wait for it. */
+  /** The number of requests waiting for the lock. */
   readonly waiting: number;
 }
 
 export interface HeldLocks {
   readonly locks: readonly HeldLock[];
-  /** The last slot of the page; null when no held lock comes after it. */
+  /** The last slot of the page, or null if this is the last page. */
   readonly cursor: string | null;
 }
 
-/** The state as the space knows it. If it is `free`, another Redlock client may still hold the lock. Of several leases it tells the one that ends last. */
+/**
+ * Computes a lock's state from the space's own data. If the state is `free`, another Redlock client may still hold the
+ * lock. With several leases, it describes the lease that ends last.
+ */
 export function stateOf(
   leases: readonly Lease[],
   queue: LockQueue | undefined,

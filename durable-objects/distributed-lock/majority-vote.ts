@@ -8,20 +8,20 @@ import type { LockNode, Step, Stepped } from "./lock-node.ts";
 
 export interface TooFewNodes {
   readonly kind: "too_few_nodes";
-  /** With this code of Redis the nodes refuse everything, so that no retry helps. */
+  /** The Redis error code, if the nodes failed with a permanent error that a retry cannot fix. */
   readonly refusal?: string;
 }
 
 export type VoteOutcome =
   | { readonly kind: "done" }
-  /** Somebody else holds the lock, for at least `leftMs`; null when that is not known. */
+  /** Another client holds the lock for at least `leftMs`, which is null if unknown. */
   | { readonly kind: "refused"; readonly leftMs: number | null }
   | TooFewNodes;
 
 export interface Vote {
-  /** Resolves as soon as no further answer can change it. */
+  /** Resolves as soon as the remaining replies cannot change the outcome. */
   readonly verdict: Promise<VoteOutcome>;
-  /** Resolves when every node has answered or failed. */
+  /** Resolves when every node has replied or failed. */
   readonly settled: Promise<void>;
 }
 
@@ -55,13 +55,13 @@ export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): 
 }
 
 export interface NodeResults {
-  /** The highest fencing token that any of them knows. */
+  /** The highest fencing token on any node that replied. */
   readonly highest: number;
-  /** How long another Redlock client still holds the lock on a majority; null when none does. */
+  /** How much longer another Redlock client holds the lock on a majority of nodes, or null if no client does. */
   readonly heldForMs: number | null;
 }
 
-/** Asks all nodes, and waits for every answer. */
+/** Queries all nodes, and waits for every reply. */
 export async function queryAll(
   nodes: readonly LockNode[],
   step: Step,
@@ -80,7 +80,7 @@ export async function queryAll(
   };
 }
 
-/** Only a refusal that keeps a majority from answering is told. */
+/** Reports a permanent error only if too few other nodes remain to form a majority. */
 function tooFew(nodes: readonly LockNode[], errors: readonly UpstreamError[]): TooFewNodes {
   const refusals = errors.flatMap((error) => (isFinal(error) ? (error.storeCode ?? []) : []));
   const [refusal] = refusals;

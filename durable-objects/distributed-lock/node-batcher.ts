@@ -1,7 +1,8 @@
 /**
  * @module
- * Sends steps to one node, in batches. Steps that arrive while requests are open go together with the next request.
- * So a space with a hundred busy locks needs no more connections than one with a single lock. `batches/batch-scheduler.ts` decides when.
+ * Sends steps to one node in batches. Steps that arrive while requests are in flight are combined into the next
+ * request, so a space with a hundred busy locks needs no more connections than a space with one. `batch-scheduler.ts`
+ * decides when to send.
  */
 
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -16,10 +17,13 @@ import {
   type Stepped,
 } from "./lock-node.ts";
 
-/** Open requests to one node. The platform allows an object six, and there are three nodes. */
+/**
+ * Maximum number of concurrent requests to one node. The platform allows a Durable Object six connections, and there
+ * are three nodes.
+ */
 const REQUESTS_MAX = 2;
 const STEPS_A_REQUEST_MAX = 100;
-/** Beyond this, steps fail without being sent. */
+/** When this many steps are queued, new steps fail without being sent. */
 const STEPS_WAITING_MAX = 20_000;
 
 interface Waiting {
@@ -36,10 +40,10 @@ export class NodeBatcher implements LockNode {
   readonly #gate: BatchScheduler | null;
   #waiting: Waiting[] = [];
   #requests = 0;
-  /** Whether steps should have been sent, and too many requests were open. */
+  /** Whether steps are overdue because too many requests were in flight when their batch was due. */
   #isBehind = false;
 
-  /** @param gate shared by all nodes of a space; without it, steps are sent at once */
+  /** @param scheduler shared by all nodes of a space. If null, steps are sent immediately */
   constructor(id: string, clock: Clock, send: SendSteps, gate: BatchScheduler | null = null) {
     this.id = id;
     this.#clock = clock;

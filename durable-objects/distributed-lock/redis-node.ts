@@ -16,7 +16,11 @@ interface Space {
   readonly object: string;
 }
 
-/** Runs the steps on one node, in order and in one request. Null: the node has no room for it. @throws UpstreamError */
+/**
+ * Runs the steps on one node, in order and in one request. A result is null if the node is too full to run that step.
+ *
+ * @throws UpstreamError
+ */
 export async function askRedis(
   redis: RedisPort,
   space: Space,

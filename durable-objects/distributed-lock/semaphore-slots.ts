@@ -1,19 +1,20 @@
 /**
  * @module
- * Locks with several holders. Each lease is in a slot: a row, and a key on the nodes. The first slot has the name of the
- * lock, the others are `<lock>!1`, `<lock>!2`, … All slots of a lock have one line.
+ * Locks with several holders. Each lease occupies a slot, which consists of a row and a key on the nodes. The first
+ * slot has the lock's name, and the others are `<lock>!1`, `<lock>!2`, … All slots of a lock share one queue.
  *
- * The number of holders is not stored with the lock. Each request brings its own, and never shares the lock with more. So
- * callers may disagree: the lowest number among the holders counts, and who names none is alone.
+ * The holder limit is not stored with the lock. Each request specifies its own limit, and never shares the lock with
+ * more holders than that. If callers disagree, the lowest limit among the holders applies. A request without a limit is
+ * exclusive.
  */
 import type { Lease } from "./lease.ts";
 
-/** No name of a lock contains it, and it sorts before all characters that they do contain. */
+/** Lock names never contain this character, and it sorts before all characters that they can contain. */
 const MARK = "!";
 
 export interface Slot {
   readonly slot: string;
-  /** Its last lease. */
+  /** The slot's latest lease. */
   readonly lease: Lease;
 }
 
@@ -22,7 +23,7 @@ export const slotName = (lock: string, at: number): string =>
 
 export const lockOf = (slot: string): string => slot.split(MARK, 1)[0] ?? slot;
 
-/** Whether these leases and requests may all have one lock at the same time. An owner never has it twice. */
+/** Whether these leases and requests may all hold one lock at the same time. An owner never holds a lock twice. */
 export function mayShare(all: readonly Pick<Lease, "owner" | "holders">[]): boolean {
   const fits = all.every(({ holders = 1 }) => all.length <= holders);
   return fits && new Set(all.map(({ owner }) => owner)).size === all.length;

@@ -3,13 +3,13 @@
  * Persists the metrics ledger as one string, in a single row unless it is very long, because every row written is
  * billed.
  *
- * Earlier versions had a row for each subject and each isolate. What they left is added, and removed with the next write.
- * So nothing is lost and nothing is counted twice, also if such a version ran again in between.
+ * Earlier versions stored a row for each subject and each isolate. Any such rows are merged into the ledger, and
+ * deleted with the next write. Nothing is lost or counted twice, even if an earlier version ran again in between.
  */
 import type { Counters, Totals } from "../../shared/protocols/metrics/totals.ts";
 import { readRows, type Sql } from "../sql.ts";
 
-/** A row can have 2 MB, and a character up to 3 bytes. */
+/** A row holds up to 2 MB, and a character takes up to 3 bytes. */
 const PART_CHARACTERS = 500_000;
 
 const SCHEMA = "CREATE TABLE IF NOT EXISTS ledger (part INTEGER PRIMARY KEY, text TEXT NOT NULL)";
@@ -23,7 +23,10 @@ export function readLedger(sql: Sql): string | null {
   return parts.length === 0 ? null : parts.map(({ text }) => text).join("");
 }
 
-/** Call it inside a transaction. `text` must contain what `earlierRows` has returned. */
+/**
+ * Call this inside a transaction. `text` must include the result of `readLegacyRows`, because the legacy tables are
+ * dropped.
+ */
 export function writeLedger(sql: Sql, text: string): void {
   const parts = Math.ceil(text.length / PART_CHARACTERS);
   for (let part = 0; part < parts; part += 1) {
@@ -37,11 +40,11 @@ export function writeLedger(sql: Sql, text: string): void {
 
 export interface EarlierRows {
   readonly totals: Totals;
-  /** The number of each isolate's last batch. */
+  /** The sequence number of each isolate's last batch. */
   readonly added: ReadonlyMap<string, number>;
 }
 
-/** What an earlier version has stored; null when there is nothing. */
+/** Reads the rows of an earlier version, or returns null if there are none. */
 export function earlierRows(sql: Sql): EarlierRows | null {
   const tables = readRows(sql, "SELECT 1 FROM sqlite_master WHERE name = 'totals'");
   if (tables.length === 0) return null;

@@ -1,12 +1,13 @@
 /**
  * @module
- * All counts, and which batches they contain. It lives in the hub's memory, and is stored as one text.
+ * The ledger: all counter totals, and which batches they include. It lives in the hub's memory, and is stored as one
+ * string.
  *
  * Invariants:
- *
- * 1. A batch is added at most once. Each isolate numbers its batches and delivers them in order, so the last number
- *    says which ones were added.
- * 2. Totals and numbers are stored together. So a hub that was restarted knows exactly what its totals contain.
+ * 1. A batch is added at most once. Each isolate numbers its batches and delivers them in order, so the latest sequence
+ *    number identifies all batches that were added.
+ * 2. Totals and sequence numbers are stored together, so after a restart it is known exactly which batches the totals
+ *    include.
  */
 import {
   addCounters,
@@ -18,19 +19,22 @@ import {
 } from "../../shared/protocols/metrics/totals.ts";
 import { HealthState, type StoredWatch } from "./health-state.ts";
 
-/** The one object of the class that a deployment uses. */
+/** The name of a deployment's only `MetricsHub` instance. */
 export const METRICS_HUB_NAME = "metrics";
 
 /**
- * How long the hub remembers the batch numbers of a silent isolate. An isolate gives a batch up long
- * before (`BATCH_KEPT_MS`), so nothing that is forgotten here is ever sent again.
+ * How long the hub retains the sequence numbers of an inactive isolate. An isolate drops a batch much earlier
+ * (`BATCH_KEPT_MS`), so a batch is never resent after its number has been evicted.
  */
 const SOURCE_KEPT_MS = 60 * 60_000;
 
-/** Isolates whose numbers are remembered. Beyond it, those that were silent longest are forgotten. */
+/** Maximum number of isolates to track. Beyond this, the least recently active isolates are evicted. */
 export const SOURCES_MAX = 20_000;
 
-/** An isolate: the number of its last batch, the number of the last one that is stored, and when it delivered. */
+/**
+ * An isolate's progress: the sequence numbers of its last added batch and its last stored batch, and the time of its
+ * last delivery.
+ */
 interface Source {
   readonly added: number;
   readonly stored: number;
@@ -41,18 +45,18 @@ interface Source {
 interface Stored {
   readonly totals: Totals;
   readonly sources: readonly (readonly [source: string, added: number, seenAtMs: number])[];
-  /** Earlier versions neither write nor read it. */
+  /** The health state. Earlier versions neither write nor read this field. */
   readonly watch?: StoredWatch;
 }
 
 export class Ledger {
-  /** Gets each batch once, and is stored with the totals. */
+  /** Receives each batch exactly once, and is stored with the totals. */
   readonly watch: HealthState;
   readonly #totals = new Map<string, Counters>();
-  /** The one that delivered last is the last. */
+  /** Ordered from least to most recently active. */
   readonly #sources = new Map<string, Source>();
 
-  /** @param text what `store` has written, or null for an empty ledger */
+  /** @param text the output of `store`, or null for an empty ledger */
   constructor(text: string | null) {
     const { totals = {}, sources = [], watch } = JSON.parse(text ?? "{}") as Partial<Stored>;
     this.watch = new HealthState(watch);
@@ -66,7 +70,7 @@ export class Ledger {
     return Object.fromEntries(this.#totals);
   }
 
-  /** Adds those of the isolate's batches that it does not contain yet. Returns whether there were any. */
+  /** Adds the batches that the ledger does not include yet, and returns whether there were any. */
   add({ source, earlier = [], ...last }: Omit<Batch, "canWait">, nowMs: number): boolean {
     const { added = 0, stored = 0 } = this.#sources.get(source) ?? {};
     const news = [...earlier, last].filter((batch) => batch.sequence > added);
@@ -79,7 +83,7 @@ export class Ledger {
     return news.length > 0;
   }
 
-  /** Adds what an earlier version has counted, and the numbers of the batches in it. */
+  /** Merges the totals and sequence numbers that an earlier version stored. */
   takeOver(
     { totals, added }: { readonly totals: Totals; readonly added: ReadonlyMap<string, number> },
     nowMs: number,
@@ -88,12 +92,12 @@ export class Ledger {
     for (const [source, sequence] of added) this.add({ source, sequence, delta: {} }, nowMs);
   }
 
-  /** The number of the isolate's last batch that is stored. */
+  /** Returns the sequence number of the isolate's last stored batch. */
   storedOf(source: string): number {
     return this.#sources.get(source)?.stored ?? 0;
   }
 
-  /** Gives the whole ledger to `write` as text. It counts as stored unless `write` throws. */
+  /** Serializes the ledger and passes it to `write`. The ledger counts as stored unless `write` throws. */
   store(nowMs: number, write: (text: string) => void): void {
     for (const [source, { seenAtMs }] of this.#sources) {
       const isForgotten = seenAtMs <= nowMs - SOURCE_KEPT_MS || this.#sources.size > SOURCES_MAX;

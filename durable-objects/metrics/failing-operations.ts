@@ -2,8 +2,9 @@
  * @module
  * Tracks failing operations, and decides when to raise an alert.
  *
- * A lasting cause is an alarm from its first failure. Any other is one when at least 1 % of an operation's requests have
- * failed in three windows in a row. A window opens with a request, so time without requests neither raises nor ends it.
+ * A persistent cause (see `LASTING`) raises an alert on its first failure. Any other cause raises an alert when at
+ * least 1% of an operation's requests have failed in three consecutive windows. A window starts with a request, so time
+ * without requests neither extends nor breaks a streak.
  */
 
 import { FAILURE, type Failing, LASTING } from "../../shared/protocols/metrics/health-signals.ts";
@@ -12,26 +13,29 @@ import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 const WINDOW_MS = 15_000;
 const BAD_WINDOWS_MIN = 3;
 const BAD_SHARE = 0.01;
-/** An alarm ends so long after its last failure: a check each minute cannot miss it. */
+/** An alert ends this long after its last failure, so a health check that runs every minute cannot miss it. */
 const ALARM_MS = 2 * 60_000;
-/** Failures that are further apart have nothing to do with each other. */
+/** Failures that are further apart than this are treated as unrelated. */
 const KEPT_MS = 5 * 60_000;
 
 interface Streak {
   readonly cause: string;
   readonly firstAtMs: number;
   readonly lastAtMs: number;
-  /** Before the open one. */
+  /** The number of bad windows before the current window. */
   readonly badWindows: number;
   readonly openedAtMs: number;
   readonly failed: number;
   readonly requests: number;
 }
 
-/** By operation; those of a lasting cause by `<operation> <cause>`. Bounded like the counters. */
+/**
+ * Streaks keyed by operation, or by `<operation> <cause>` for a persistent cause. The number of keys is bounded like
+ * that of the counters.
+ */
 export type Streaks = Map<string, Streak>;
 
-/** Adds what an isolate has counted of one operation. */
+/** Adds an isolate's counters for one operation. */
 export function addFailures(
   streaks: Streaks,
   operation: string,
@@ -63,7 +67,7 @@ export function addFailures(
   });
 }
 
-/** The streak with a window that is open now. Null if it is over. */
+/** Advances a streak to the current window, or returns null if the streak has ended. */
 function continued(streak: Streak | undefined, nowMs: number): Streak | null {
   if (streak === undefined || nowMs - streak.lastAtMs >= KEPT_MS) return null;
   if (nowMs - streak.openedAtMs < WINDOW_MS) return streak;
@@ -76,7 +80,7 @@ function isBad({ failed, requests }: Streak): boolean {
   return failed > 0 && failed >= BAD_SHARE * requests;
 }
 
-/** Forgets what is over, and returns the rest. */
+/** Deletes expired streaks, and returns the remaining ones. */
 export function failingOf(streaks: Streaks, nowMs: number): Failing[] {
   return [...streaks].flatMap(([name, streak]) => {
     const { cause, firstAtMs, lastAtMs, badWindows } = streak;

@@ -1,13 +1,13 @@
 /**
  * @module
- * The hub's view of the deployment's health, and when the stores may be probed again.
+ * The hub's view of the deployment's health, and the schedule for probing the stores.
  *
  * Invariants:
- *
- * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_EVERY_MS`, the marker
- *    every `MARKER_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of its topic.
- * 2. Only what was used since its last probe is probed. So monitoring an idle deployment sends no command.
- * 3. The main Redis counts as flushed if a marker that it once had is missing. The marker never expires.
+ * 1. Each probe of the stores is assigned to one caller: a stats request at most every `STATS_EVERY_MS`, and a marker
+ *    check at most every `MARKER_MS`. In addition, a group that may be stalled (`stalled-groups.ts`) gets one probe of
+ *    its topic.
+ * 2. A resource is probed only if it was used since its last probe, so monitoring an idle deployment sends no commands.
+ * 3. The main Redis counts as flushed if its marker key has disappeared. The marker never expires.
  */
 
 import type {
@@ -23,26 +23,32 @@ import { addFailures, failingOf, type Streaks } from "./failing-operations.ts";
 import { addSign, type Groups, stoppedOf, takeDoubted } from "./stalled-groups.ts";
 
 const STATS_EVERY_MS = 5 * 60_000;
-/** Below a minute, so that a check each minute always reads it. */
+/** Less than a minute, so that a health check that runs every minute reads the marker each time. */
 const MARKER_MS = 50_000;
-/** Topics of one survey, and stores. The others wait for the next one: the Free plan allows a request 50 subrequests. */
+/**
+ * Maximum number of topics, and of stores, in one stats request. The rest wait for the next request, because the Free
+ * plan allows only 50 subrequests.
+ */
 const STATS_TARGETS_MAX = 10;
-/** Topics and stores that wait for a survey, and those whose gauges are kept. */
+/**
+ * Maximum number of topics, and of stores, that await a stats request. Also limits the number of resources whose gauges
+ * are retained.
+ */
 const PLACES_MAX = 200;
 
-/** Health checks and scrapes are neither use nor customers. */
+/** Prefix of health checks and scrapes, which count neither as usage nor as failing requests. */
 const OWN = "service.";
 
 interface State {
   readonly streaks: Streaks;
   readonly groups: Groups;
   readonly gauges: Map<string, readonly Gauge[]>;
-  /** Used since their last survey, the earliest first. */
+  /** The patterns, topics and stores that were used since their last stats request, oldest first. */
   readonly patterns: Set<string>;
   readonly topics: Set<ResourceName>;
   readonly stores: Set<ResourceName>;
   surveyAtMs: number;
-  /** The key that the main Redis has had. */
+  /** The marker key that is known to have existed in the main Redis. */
   marker: string | null;
   markerAtMs: number;
   isUsedSinceMarker: boolean;
@@ -134,7 +140,10 @@ export class HealthState {
     return key === state.marker ? "read" : "set";
   }
 
-  /** @param suspects topics with a stopped group: a lost sign of life must not keep an alarm up */
+  /**
+   * @param suspects topics with a stalled group. They are probed again, so that a lost activity report cannot leave an
+   * alert firing
+   */
   #survey(suspects: readonly ResourceName[], nowMs: number): StatsRequest | null {
     const state = this.#state;
     if (nowMs - state.surveyAtMs < STATS_EVERY_MS) return null;

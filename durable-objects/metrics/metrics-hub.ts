@@ -3,18 +3,18 @@
  * The Durable Object that aggregates the metrics of all isolates. The class is a thin shell: `counter-totals.ts` sums,
  * `health-state.ts` evaluates health, and `counter-rows.ts` persists.
  *
- * Isolates count in memory and deliver numbered batches after a response has left (`functions/http/metrics/`), so no
- * request waits for the hub. It never calls a store itself. One hub takes a few hundred deliveries a second, which is
- * more than a thousand busy isolates.
+ * Isolates count in memory and deliver numbered batches after a response has been sent (`functions/http/metrics/`), so
+ * no request waits for the hub. The hub never calls a store itself. It handles a few hundred deliveries a second, which
+ * is enough for over a thousand busy isolates.
  *
- * A count is added at most once. A stopped isolate loses its last 5 seconds. A restart of the hub loses nothing, because
- * isolates resend what was not stored; both together lose up to a minute. Batches that an isolate gives up show in
- * `edge_kv_events_total{pattern="metrics",event="batches_lost"}`. Without the `METRICS_HUB` binding, `/metrics` and
- * `/health/ready` return 503, and everything else works.
+ * A count is added at most once. A stopped isolate loses its last 5 seconds. A restart of the hub loses nothing,
+ * because isolates resend what was not stored. If both happen together, up to a minute is lost. Batches that an isolate
+ * drops appear in `edge_kv_events_total{pattern="metrics",event="batches_lost"}`. Without the `METRICS_HUB` binding,
+ * `/metrics` and `/health/ready` return 503, and everything else works.
  *
- * It sets no alarm and no timer. An alarm costs a written row, and memory is evicted before it fires. A timer keeps the
- * hub billed all day: 11,059 of the Free plan's 13,000 GB-s. So it persists when it is called, and an isolate calls
- * until its counts are stored.
+ * The hub sets no alarm and no timer. An alarm costs a written row, and memory is evicted before it fires. A timer
+ * would keep the hub billed all day: 11,059 of the Free plan's 13,000 GB-s. Instead, the hub persists when it is
+ * called, and an isolate keeps calling until its counts are stored.
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
@@ -23,7 +23,7 @@ import type { Batch, Totals } from "../../shared/protocols/metrics/totals.ts";
 import { createLedgerRows, earlierRows, readLedger, writeLedger } from "./counter-rows.ts";
 import { Ledger } from "./counter-totals.ts";
 
-/** How long batches may wait in memory while isolates go on delivering. */
+/** How long batches may remain only in memory while isolates keep delivering. */
 const STORE_EVERY_MS = 60_000;
 
 export class MetricsHub extends DurableObject<WorkerEnv> {
@@ -42,10 +42,10 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Adds the batches that are new; a replay changes nothing. Stores them before the reply, unless they can wait and the
-   * last write was less than `STORE_EVERY_MS` ago.
+   * Adds the new batches, and ignores replayed ones. Stores them before returning, unless `canWait` is set and the last
+   * write was less than `STORE_EVERY_MS` ago.
    *
-   * @returns the number of the isolate's last batch that is stored
+   * @returns the sequence number of the isolate's last stored batch
    */
   async add(batch: Batch): Promise<number> {
     const nowMs = Date.now();
@@ -60,19 +60,19 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Returns what requests have observed, and which store probes the caller should run. Includes the totals if the
-   * caller shows gauges.
+   * Returns the health that requests have observed, and which store probes the caller should run. Includes the totals
+   * if `showsGauges` is set.
    */
   async check(question: Question): Promise<Watched & { readonly totals: Totals }> {
     await this.ping();
     const nowMs = Date.now();
     const watched = this.#ledger.watch.ask(question, nowMs);
-    // Else a restart would hand the same look out again.
+    // Persist the assignment, or the same probe would be assigned again after a restart.
     if (watched.marker !== null || watched.survey !== null) this.#store(nowMs);
     return { ...watched, totals: question.showsGauges ? this.#ledger.totals : {} };
   }
 
-  /** Records the results of such a probe. */
+  /** Records the results of a probe that `check` assigned. */
   async report(found: Report): Promise<void> {
     const nowMs = Date.now();
     this.#ledger.watch.report(found, nowMs);

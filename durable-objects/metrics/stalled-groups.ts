@@ -1,10 +1,11 @@
 /**
  * @module
- * Detects stalled consumer groups without querying Redis: a message was produced after the group's last poll, and its
- * consumers have been silent since. A group is tracked from its first poll, so one that never had a consumer cannot
- * stall.
+ * Detects stalled consumer groups without querying Redis. A group is stalled if a message was produced after its last
+ * poll, and its consumers have been silent since. A group is tracked from its first poll, so a group that never had a
+ * consumer cannot stall.
  *
- * A group that falls silent after a fetch that may have left messages behind is suspect. One stats request settles it.
+ * A group is suspect if it falls silent after a fetch that may have left messages behind. One stats request then
+ * determines whether it is stalled.
  */
 import type {
   ResourceName,
@@ -12,22 +13,28 @@ import type {
   StoppedGroup,
 } from "../../shared/protocols/metrics/health-signals.ts";
 
-/** Beyond it, those that were silent longest are forgotten. */
+/** Maximum number of groups to track. Beyond this, the groups that polled least recently are evicted. */
 const GROUPS_MAX = 500;
-/** Enough to start a consumer again. */
+/** Minimum silence before a group counts as stalled. It is long enough to restart a consumer. */
 const SILENT_MS_MIN = 60_000;
 
 interface Group extends StoppedGroup {
   readonly readAtMs: number;
   readonly sentAtMs: number;
   readonly silentMs: number;
-  /** By the hub's clock: its last sign of life, or later when its first message began to wait. */
+  /**
+   * When the silence began, by the hub's clock: the group's last activity or, if later, the arrival of its first unread
+   * message.
+   */
   readonly sinceMs: number;
-  /** `likely` by its last look; `asked` once a survey has been handed out for it. */
+  /**
+   * `likely` if the last poll may have left messages behind, and `asked` once a stats request has been assigned for the
+   * group.
+   */
   readonly backlog?: "likely" | "asked" | undefined;
 }
 
-/** By `<tenant>/<topic>/<group>`. */
+/** Keyed by `<tenant>/<topic>/<group>`. */
 export type Groups = Map<string, Group>;
 
 export function addSign(groups: Groups, sign: Sign, nowMs: number): void {
@@ -66,7 +73,7 @@ export function stoppedOf(groups: Groups, nowMs: number): StoppedGroup[] {
     .map(({ of, group }) => ({ of, group }));
 }
 
-/** The topics of up to `max` groups that are in doubt. Each group is returned once for its silence. */
+/** Returns the topics of up to `max` suspect groups. Each group is returned only once per period of silence. */
 export function takeDoubted(groups: Groups, max: number, nowMs: number): ResourceName[] {
   const doubted = [...groups]
     .filter(([, one]) => one.backlog === "likely" && !hasUnread(one) && isSilent(one, nowMs))

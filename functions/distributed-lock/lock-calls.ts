@@ -3,10 +3,9 @@
  * Calls the Durable Object of a space, and retries calls that got no response.
  *
  * Invariants:
- *
- * 1. A retried `acquire` has the same id and reports how long it has waited. So it gets its queue position back after a
- *    restart of the object, and a lost response never takes a lock twice.
- * 2. A caller that stops waiting notifies the object. So a lock is never granted to a caller that has left.
+ * 1. A retried `acquire` has the same ID and reports how long it has waited. It therefore gets its queue position back
+ *    after the object restarts, and a lost response never causes a lock to be acquired twice.
+ * 2. A caller that stops waiting notifies the object, so a lock is never granted to a caller that has left.
  */
 
 import type { LockServer } from "../../durable-objects/distributed-lock/lock-server.ts";
@@ -44,7 +43,11 @@ export type LockServerStub = Pick<
   | "check"
 >;
 
-/** Makes one call to the object of a space. @throws UpstreamError */
+/**
+ * Calls the Durable Object of a space, without retrying.
+ *
+ * @throws UpstreamError
+ */
 export type AskSpace = <Answer>(
   call: (stub: LockServerStub) => Promise<Answer>,
   options?: { readonly timeoutMs?: number },
@@ -57,27 +60,27 @@ export interface LockAccess {
   readonly newId: () => string;
   /** Counts the round trips to the nodes that the object made for this request. */
   readonly countTrips: (trips: number) => void;
-  /** Runs work after the reply, with its own deadline. */
+  /** Runs `work` after the response has been sent, with its own deadline. */
   readonly afterReply: (work: (access: Pick<LockAccess, "ask">) => Promise<unknown>) => void;
 }
 
 export interface AcquireOptions
   extends Pick<AcquireRequest, "owner" | "ttlMs" | "waitMs" | "maxHoldMs" | "holders"> {
-  /** All of them or none. Names may be repeated, and their order does not matter. */
+  /** The locks to acquire atomically. Duplicates and order are ignored. */
   readonly locks: readonly string[];
   readonly requestId: string | null;
 }
 
 export interface Held extends Grant, Pick<Effort, "hasWaited"> {
-  /** Ends the lease, because its answer has not reached the caller. The request can be repeated. */
+  /** Ends the lease because the response did not reach the caller. The request can then be retried. */
   readonly giveBack: () => void;
 }
 
 export type AcquireOutcome = Held | Exclude<Acquired, Grant>;
 
 /**
- * Pauses between two calls of one request. The first is short, because an object that was restarted keeps places for
- * a moment only. They grow, so that ten thousand waiting requests do not overload an object that is slow.
+ * Backoff between the calls of one request. The first delay is short, because a restarted object waits only briefly for
+ * its earlier waiters. The delays grow, so that 10,000 waiting requests do not overload a slow object.
  */
 const PAUSE_MS_FIRST = 40;
 const PAUSE_MS_MAX = 200;
@@ -86,14 +89,15 @@ const CALLS_MAX = 50;
 const pauseMs = (calls: number, random: Random): number =>
   random() * exponentialDelayMs(calls - 1, { firstMs: PAUSE_MS_FIRST, maxMs: PAUSE_MS_MAX });
 
-/** One request, and how to withdraw it. */
+/** Returns functions that send an acquire request and withdraw it. */
 function requestFor(access: LockAccess, { requestId, locks: wanted, ...params }: AcquireOptions) {
   const { space } = access;
   const locks = [...new Set(wanted)].sort();
   const [lock = ""] = locks;
   const [call, id] = [access.newId(), requestId ?? access.newId()];
   const isSeveral = locks.length > 1;
-  // The id counts for these locks only, as that of a single lock does. No name of a lock contains a comma.
+  // Scopes the request ID to this set of locks, just as a single-lock ID is scoped to its lock. Lock names contain no
+  // commas.
   const request = isSeveral ? [...locks, id].join() : id;
   const asked = { ...params, lock, request, call, isRemembered: requestId !== null };
   const ref: CallRef = { lock, owner: params.owner, request, call };
@@ -109,9 +113,9 @@ function requestFor(access: LockAccess, { requestId, locks: wanted, ...params }:
 }
 
 /**
- * Acquires the locks, or waits for them. Requires a deadline that includes `waitMs`.
+ * Acquires the locks, waiting for them if necessary. The deadline must include `waitMs`.
  *
- * @param signal aborted when the caller has disconnected; the answer is then `left`
+ * @param signal aborted when the caller disconnects. The result is then `left`
  */
 export async function acquire(
   access: LockAccess,
@@ -131,7 +135,7 @@ export async function acquire(
         return { kind: "left" };
       }
       access.countTrips(answer.trips);
-      // Busy nodes may answer before the deadline. A request that has waited has used its time.
+      // Busy nodes may recover before the deadline, so retry. A request with a `waitMs` has already used up its time.
       const hasTime = calls < CALLS_MAX && deadline.remainingMs() > RETRY_TIME_MIN_MS;
       const mayAskAgain = hasTime && params.waitMs === 0;
       if (answer.kind === "granted") {
@@ -154,7 +158,7 @@ export async function acquire(
 }
 
 /**
- * Extends a lease. `lock`: any of its locks. Repeats the call while too few nodes answer, which is safe: a heartbeat never
+ * Extends a lease, given any of its locks. Retries while too few nodes respond, which is safe because a heartbeat never
  * shortens a lease.
  */
 export async function keep(
@@ -179,7 +183,7 @@ export async function keep(
   }
 }
 
-/** Subtracts the time that the answer travelled, after a call that took `callMs` in all. */
+/** Subtracts the network time from the lease's remaining time. `callMs` is the total duration of the call. */
 function onArrival<Answer extends Effort & { readonly expiresInMs: number }>(
   answer: Answer,
   callMs: number,
@@ -191,8 +195,8 @@ function onArrival<Answer extends Effort & { readonly expiresInMs: number }>(
 export type Released = "released" | "not_held" | "ambiguous";
 
 /**
- * Releases a lease with all its locks. `lock`: any of them. `ambiguous`: it is not held, perhaps because an attempt without
- * an answer has released it.
+ * Releases a lease with all its locks, given any one of them. `ambiguous` means that the lease is not held, possibly
+ * because an attempt whose response was lost released it.
  */
 export async function release(access: LockAccess, lock: string, lease: string): Promise<Released> {
   const op = access.newId();
@@ -209,7 +213,7 @@ export async function release(access: LockAccess, lock: string, lease: string): 
   return reply.kind === "not_held" && wasAmbiguous ? "ambiguous" : reply.kind;
 }
 
-/** Resolves to null as soon as the caller has disconnected. */
+/** Resolves with the result, or with null as soon as the caller disconnects. */
 async function orGone<Answer>(
   signal: AbortSignal,
   answer: Promise<Answer>,

@@ -1,4 +1,7 @@
-/** @module Work under a lock, for callers of the lock service. */
+/**
+ * @module
+ * Re-exports `withLock`, which runs work while holding a lock, for callers of the lock service.
+ */
 export {
   type HeldLock,
   LockLost,

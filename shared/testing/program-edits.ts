@@ -1,12 +1,12 @@
 /**
  * @module
- * Edits of the text of a program or a page, for builds and tests. They throw instead of silently doing nothing when somebody
- * has changed that text.
+ * Text edits to programs and pages, for builds and tests. If the text has changed so that an edit no longer applies,
+ * the edit throws instead of silently doing nothing.
  */
 
 const TIME = "redis.call('TIME')";
 
-/** As `String.replace`, but `by` is taken as it is. Throws if the part is not there. */
+/** Like `String.replace`, but inserts `replacement` literally, and throws if there is no match. */
 export function replaceOrThrow(text: string, part: string | RegExp, by: string): string {
   let isFound = false;
   const edited = text.replace(part, () => {
@@ -18,8 +18,8 @@ export function replaceOrThrow(text: string, part: string | RegExp, by: string):
 }
 
 /**
- * The script with a Lua expression wherever it reads the clock. Some scripts read none. Throws if one spells the call in another
- * way, because it would go on reading the machine's clock.
+ * Replaces every read of the clock in a Lua script with the expression `time`. A script may have no such reads. Throws
+ * if the script spells the call differently, because that call would still read the real clock.
  */
 export function readingTimeFrom(source: string, time: string): string {
   const parts = source.split(TIME);

@@ -1,13 +1,14 @@
 /**
  * @module
- * Schedules the batches of pending steps, which go to all nodes simultaneously. Steps that arrive while requests are in
- * flight wait briefly for those to finish and are sent together, so a busy space needs few requests.
+ * Schedules batches of pending steps, and sends them to all nodes simultaneously. Steps that arrive while requests are
+ * in flight wait briefly for those requests to finish and are then sent together, so a busy space needs few requests.
  *
- * The same moment matters to other Redlock clients. Some keep a node that they got alone, and then never get the others.
+ * Sending simultaneously matters for other Redlock clients: after a split vote, some of them hold on to the single node
+ * that they won, and then never acquire the other nodes.
  */
 import type { After } from "../../../shared/kernel/time.ts";
 
-/** How long a step waits for others at most. */
+/** The longest time that a step waits for its batch to be sent. */
 const GATHER_MS_MAX = 10;
 
 export class BatchScheduler {
@@ -21,17 +22,17 @@ export class BatchScheduler {
     this.#after = after;
   }
 
-  /** Adds a node, whose waiting steps `send` sends. */
+  /** Registers a node. `send` sends the node's pending steps. */
   join(send: () => void): void {
     this.#senders.push(send);
   }
 
-  /** A step waits. Nobody but other Redlock clients waits for one that is not urgent. */
+  /** Schedules a send for a new pending step. A step is not urgent if only other Redlock clients depend on it. */
   wait(isUrgent: boolean): void {
     const isBeingSent = this.#hasUrgent && this.#open === 0;
     if (isBeingSent) return;
     this.#hasUrgent ||= isUrgent;
-    // The same step is still to reach the other nodes.
+    // Deferred by a microtask, so that the same step is first queued for the other nodes.
     if (isUrgent && this.#open === 0) queueMicrotask(() => this.#send());
     else this.#planned ??= this.#after(GATHER_MS_MAX, () => this.#send());
   }

@@ -9,7 +9,7 @@ export class GroupCommit {
   readonly #after: After;
   readonly #gatherTime: GroupCommitWindow;
   #waiting: (() => void)[] = [];
-  /** How many others the last call had with it. */
+  /** The size of the previous group, minus one. */
   #others = 0;
 
   constructor(after: After, gatherTime: GroupCommitWindow) {
@@ -17,7 +17,7 @@ export class GroupCommit {
     this.#gatherTime = gatherTime;
   }
 
-  /** Resolves for all waiting calls at once. */
+  /** Joins the current group, and resolves when the whole group should write. */
   readonly next = (): Promise<void> =>
     new Promise((resolve) => {
       this.#waiting.push(resolve);

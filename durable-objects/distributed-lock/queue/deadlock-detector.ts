@@ -1,9 +1,9 @@
 /**
  * @module
- * Finds deadlocks: whether a new wait would close a cycle of owners that wait for each other.
+ * Detects deadlocks, by checking whether a new wait would close a cycle of owners that wait for each other.
  *
- * An owner waits for the holder of the lock and for everyone ahead of it in the queue. So handing a lock over adds no
- * new dependency, and only a new wait can cause a deadlock. That wait is rejected.
+ * An owner waits for the lock's holder and for all owners ahead of it in the queue. Handing a lock over therefore adds
+ * no new dependency, and only a new wait can cause a deadlock. Such a wait is rejected.
  */
 export interface Wait {
   readonly owner: string;
@@ -11,12 +11,15 @@ export interface Wait {
 }
 
 export interface WaitGraph<Waiting extends Wait> {
-  /** The owners that must finish first. */
+  /** Returns the owners that must finish before this wait can end. */
   readonly blockersOf: (wait: Waiting) => readonly string[];
   readonly waitsOf: (owner: string) => readonly Waiting[];
 }
 
-/** One owner of a cycle. It holds, or is in line before, what the previous owner waits for. */
+/**
+ * One owner in a cycle. It holds the lock that the previous owner waits for, or is ahead of that owner in the lock's
+ * queue.
+ */
 export interface CycleLink {
   readonly owner: string;
   readonly holds: string;
@@ -28,7 +31,7 @@ interface Path<Waiting extends Wait> {
   readonly before: Path<Waiting> | null;
 }
 
-/** The shortest cycle, beginning with the owner of the new wait; null when there is none. */
+/** Returns the shortest cycle, starting with the owner of the new wait, or null if there is no cycle. */
 export function cycleClosedBy<Waiting extends Wait>(
   wait: Waiting,
   graph: WaitGraph<Waiting>,

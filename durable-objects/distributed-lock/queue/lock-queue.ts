@@ -10,20 +10,27 @@ import type { CycleLink, Wait } from "./deadlock-detector.ts";
 
 export interface AcquireRequest {
   readonly lock: string;
-  /** All locks that are wanted together, `lock` first. Missing when it is only one. */
+  /** All locks to acquire together, starting with `lock`. Omitted for a single lock. */
   readonly locks?: readonly string[];
-  /** How many may hold the lock at once, this owner included (`semaphore-slots.ts`). Default: 1. Never with `locks`. */
+  /**
+   * The maximum number of concurrent holders, including this owner (see `semaphore-slots.ts`). Default: 1. Cannot be
+   * combined with `locks`.
+   */
   readonly holders?: number | undefined;
   readonly owner: string;
   readonly ttlMs: number;
   readonly waitMs: number;
   readonly maxHoldMs: number;
   readonly request: string;
-  /** Whether the caller chose the request's id, and can therefore repeat it. */
+  /** Whether the caller chose the request ID, and can therefore retry the request. */
   readonly isRemembered: boolean;
-  /** The id of the call. A retry after a missing answer has the same id; a repeat by the caller has another one. */
+  /**
+   * The ID of the call. An internal retry after a lost response reuses it, whereas a retry by the caller gets a new ID.
+   */
   readonly call: string;
-  /** How long the request had waited before this call: more than 0 if the object was restarted in the meantime. */
+  /**
+   * How long the request had already waited before this call. Nonzero if the Durable Object restarted during the wait.
+   */
   readonly waitedMs: number;
 }
 
@@ -40,7 +47,10 @@ export type CallRef = Pick<AcquireRequest, "lock" | "owner" | "request" | "call"
 
 export type Acquired =
   | Grant
-  /** `holder`: null when another Redlock client holds the lock. `lock`: which one, if several were wanted. */
+  /**
+   * `holder` is null if another Redlock client holds the lock. For a multi-lock request, `lock` names the unavailable
+   * lock.
+   */
   | {
       readonly kind: "held";
       readonly lock?: string;
@@ -56,7 +66,7 @@ export type Acquired =
   /** The caller has disconnected. */
   | { readonly kind: "left" };
 
-/** Why there is no room for a further lease. */
+/** The capacity limit that prevents another lease. */
 export type Lack = "too_many_locks" | "too_many_finished_requests";
 
 export function grantOf(lease: Lease, nowMs: number): Grant {
@@ -70,13 +80,13 @@ export function grantOf(lease: Lease, nowMs: number): Grant {
   };
 }
 
-/** What an answer cost. */
+/** The cost of producing a result. */
 export interface Effort {
   /** Round trips to the nodes. */
   readonly trips: number;
-  /** Time in the object. */
+  /** Time spent in the Durable Object. */
   readonly tookMs: number;
-  /** Whether the lock was not free at once. */
+  /** Whether the request had to wait for the lock. */
   readonly hasWaited?: boolean;
 }
 
@@ -94,20 +104,23 @@ export type OnTurn = (waiter: Waiter) => void;
 export class Waiter implements Wait {
   readonly asked: AcquireRequest;
   arrivedAtMs: number;
-  /** Orders waiters with the same time of arrival. It is kept when the waiter is put back. */
+  /** Breaks ties between waiters with the same arrival time. A requeued waiter keeps its number. */
   number: number | null = null;
-  /** When its `waitMs` ends. */
+  /** When the request's `waitMs` elapses. */
   waitsUntilMs = 0;
-  /** Its `waitMs` is over: it gets an answer as soon as possible. */
+  /** Whether `waitMs` has elapsed, so that the waiter must get a result as soon as possible. */
   isOver = false;
   timer: Timer = NO_TIMER;
-  /** Round trips to the nodes that were made for it. */
+  /** Round trips to the nodes made for this waiter. */
   trips = 0;
-  /** Its lock was not free at once. */
+  /** Whether the request had to wait for the lock. */
   hasWaited = false;
-  /** Its lock is reserved while it waits for others (`multi-lock.ts`). No node knows that, and it can be undone. */
+  /**
+   * Whether the lock is reserved while the request waits for its other locks (see `multi-lock.ts`). A reservation
+   * exists only in memory, and can be revoked.
+   */
   isReserved = false;
-  /** Called when it is next. The lock is then reserved and not taken. */
+  /** If set, this is called when the waiter's turn comes, and the lock is reserved instead of acquired. */
   readonly onTurn: OnTurn | null;
   readonly #calls = new Map<string, Call>();
 
@@ -134,7 +147,7 @@ export class Waiter implements Wait {
     return this.#calls.size === 0;
   }
 
-  /** The call that a grant will answer; null when there are several. */
+  /** The only call that would receive a grant, or null if there are several calls. */
   get onlyCall(): string | null {
     const [only, ...others] = this.#calls.keys();
     return others.length === 0 ? (only ?? this.asked.call) : null;
@@ -166,34 +179,40 @@ export class Waiter implements Wait {
 
 export type RequestName = Pick<AcquireRequest, "owner" | "request">;
 
-/** Unique, because a request's id contains no space character. */
+/** Builds a request's key, which is unambiguous because a request ID contains no spaces. */
 export const nameOf = ({ owner, request }: RequestName) => `${request} ${owner}`;
 
 /**
- * Why the first waiter did not get the lock although no lease of this space holds it. `foreign`: another Redlock
- * client does.
+ * Why the first waiter failed to acquire a lock that no lease of this space holds. `foreign` means that another Redlock
+ * client holds it.
  */
 interface Obstacle {
   readonly why: { readonly kind: "foreign" } | TooFewNodes;
-  /** How often in a row. */
+  /** The number of consecutive failures. */
   readonly times: number;
-  /** Too recent to try again. */
+  /** Whether the failure is too recent to retry. */
   isFresh: boolean;
 }
 
 export class LockQueue {
   readonly #waiters: Waiter[] = [];
   #numbers = 0;
-  /** The waiters whose owners also wait for another lock, in order. The search for deadlocks follows them. */
+  /**
+   * The waiters whose owners also wait for another lock, in queue order. The deadlock search follows only these
+   * waiters.
+   */
   readonly #crossing: Waiter[] = [];
-  /** For a fast look-up: after a restart, up to ten thousand waiters return at once. */
+  /** An index for fast lookup, because up to 10,000 waiters retry at once after a restart. */
   readonly #byRequest = new Map<string, Waiter>();
-  /** The waiter whose lease is being taken on the nodes, or for whom the lock is reserved. */
+  /** The waiter whose lease is being acquired on the nodes, or for which the lock is reserved. */
   taking: Waiter | null = null;
   obstacle: Obstacle | null = null;
-  /** The lock is free, and kept for somebody who was in line before the first waiter and may ask again at once. */
+  /**
+   * Whether the free lock is being held back for a timed-out request that was ahead of the first waiter and may be
+   * retried at any moment.
+   */
   isKept = false;
-  /** Before this time, the free lock is not kept for anybody. */
+  /** Before this time, the free lock is not held back for timed-out requests. */
   keepsFromMs = 0;
   readonly #after: After;
   #wake = NO_TIMER;
@@ -210,10 +229,10 @@ export class LockQueue {
     return this.#crossing;
   }
 
-  /** Adds a waiter at its place by arrival. One that was removed gets its former place back. */
+  /** Inserts a waiter in arrival order. A requeued waiter gets its former position back. */
   add(waiter: Waiter): void {
     this.#numbers += 1;
-    // It comes back: the nodes have not given it the lock.
+    // The waiter is being requeued, because the nodes did not grant the lock.
     if (waiter.number !== null) waiter.hasWaited = true;
     waiter.number ??= this.#numbers;
     insert(this.#waiters, waiter);
@@ -228,14 +247,14 @@ export class LockQueue {
     this.#crossing.splice(this.#crossing.indexOf(waiter), 1);
   }
 
-  /** Finds the waiter of a request, also while its lease is being taken. */
+  /** Finds the waiter of a request, even while its lease is being acquired. */
   find(asked: RequestName): Waiter | undefined {
     const { taking } = this;
     const name = nameOf(asked);
     return taking !== null && nameOf(taking.asked) === name ? taking : this.#byRequest.get(name);
   }
 
-  /** Removes a waiter, and returns its place, counted from 1; null when it is not in the queue. */
+  /** Removes a waiter, and returns its 1-based position, or null if it is not in the queue. */
   remove(waiter: Waiter): number | null {
     if (!this.#byRequest.delete(nameOf(waiter.asked))) return null;
     const at = this.#waiters.indexOf(waiter);
@@ -243,7 +262,9 @@ export class LockQueue {
     return at + 1;
   }
 
-  /** Notes an obstacle, and calls `tryAgain` after `msOf(times)`. Until then nobody tries to take the lock. */
+  /**
+   * Records an obstacle, and calls `tryAgain` after `delayMs(times)`. Until then, no waiter tries to acquire the lock.
+   */
   obstruct(why: Obstacle["why"], msOf: (times: number) => number, tryAgain: () => void): void {
     const times = (this.obstacle?.times ?? 0) + 1;
     const obstacle: Obstacle = { why, times, isFresh: true };
@@ -254,7 +275,7 @@ export class LockQueue {
     });
   }
 
-  /** Plans `work`, instead of what was planned before. */
+  /** Schedules `work`, replacing any previously scheduled work. */
   wakeIn(ms: number, work: () => void): void {
     this.sleep();
     this.#wake = this.#after(ms, work);

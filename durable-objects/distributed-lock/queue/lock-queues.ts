@@ -1,6 +1,6 @@
 /**
  * @module
- * All queues of a space, and who waits for whom in them.
+ * All queues of a space, and the wait-for graph that they form.
  */
 
 import type { After } from "../../../shared/kernel/time.ts";
@@ -14,14 +14,14 @@ export interface WaitEdge {
   readonly lock: string;
 }
 
-/** The owners of this space that hold a lock. */
+/** Returns the owners in this space that hold a lock. */
 type HoldersOf = (lock: string) => readonly string[];
 
-/** Whether a waiter can share its lock with all who hold it or are before it. */
+/** Whether a waiter can share its lock with all holders and all waiters ahead of it. */
 type HasRoom = (waiter: Waiter) => boolean;
 
 export class LockQueues {
-  /** Only locks that somebody waits for or is taking have a queue. */
+  /** A lock has a queue only while it has waiters or is being acquired. */
   readonly #queues = new Map<string, LockQueue>();
   readonly #waitsOf = new Map<string, Set<Waiter>>();
   readonly #after: After;
@@ -58,12 +58,12 @@ export class LockQueues {
     this.#queues.delete(lock);
   }
 
-  /** Adds a waiter to the queue of its lock, at its place by arrival. */
+  /** Inserts a waiter into its lock's queue, in arrival order. */
   add(waiter: Waiter): void {
     const { owner } = waiter;
     this.open(waiter.lock).add(waiter);
     this.#waiting += 1;
-    // A request without `waitMs` is answered in a moment, so it cannot be part of a deadlock.
+    // A request with a `waitMs` of 0 returns immediately, so it cannot be part of a deadlock.
     if (waiter.asked.waitMs === 0) return;
     const waits = this.#waitsOf.get(owner) ?? new Set();
     this.#waitsOf.set(owner, waits.add(waiter));
@@ -71,14 +71,16 @@ export class LockQueues {
     if (waits.size > 1) for (const wait of crossing) this.#queues.get(wait.lock)?.cross(wait);
   }
 
-  /** Moves a waiter to an earlier place: of several calls of one request, the first one decides. */
+  /**
+   * Moves a waiter to an earlier position. If a request has several calls, the earliest call determines its position.
+   */
   moveUp(waiter: Waiter, arrivedAtMs: number): void {
     if (arrivedAtMs >= waiter.arrivedAtMs || this.remove(waiter) === null) return;
     waiter.arrivedAtMs = arrivedAtMs;
     this.add(waiter);
   }
 
-  /** Removes a waiter, and returns its place, counted from 1; null when it is not in a queue. */
+  /** Removes a waiter, and returns its 1-based position, or null if it is not in a queue. */
   remove(waiter: Waiter): number | null {
     const place = this.#queues.get(waiter.lock)?.remove(waiter) ?? null;
     if (place === null) return null;
@@ -91,20 +93,20 @@ export class LockQueues {
     return place;
   }
 
-  /** The waiters for whom a lock is reserved. */
+  /** Returns the waiters that have a reservation on a lock. */
   reserved(): readonly Waiter[] {
     const taking = [...this.#queues.values()].flatMap((queue) => queue.taking ?? []);
     return taking.filter(({ isReserved }) => isReserved);
   }
 
-  /** The cycle that a waiter closes, which must be in its queue already; null when there is none. */
+  /** Returns the cycle that a waiter closes, or null if there is none. The waiter must already be in its queue. */
   cycleOf(waiter: Waiter): readonly CycleLink[] | null {
     const places = new Map<string, number>();
     const graph = {
       blockersOf: (wait: Waiter) => this.#blockersOf(wait, places),
       waitsOf: (owner: string) => [...(this.#waitsOf.get(owner) ?? [])],
     };
-    // Those behind the new waiter now depend on everything that its owner waits for.
+    // The waiters behind the new waiter now depend on everything that its owner waits for.
     for (const wait of [waiter, ...graph.waitsOf(waiter.owner)]) {
       const cycle = cycleClosedBy(wait, graph);
       if (cycle !== null) return cycle;
@@ -113,11 +115,11 @@ export class LockQueues {
   }
 
   /**
-   * The owners that a waiter waits for: the holders, and those before it in the queue. Owners that wait for nothing
-   * else are left out, as whatever blocks them blocks this waiter too. Of several holders each one counts, although the end
-   * of one lease may be enough: so no deadlock is missed, whichever ends.
+   * Returns the owners that block a waiter: the holders, and the owners ahead of it in the queue. Queued owners that
+   * wait for no other lock are omitted, because whatever blocks them also blocks this waiter. All holders of a shared
+   * lock count as blockers, although the end of one lease may suffice, so that no deadlock is missed.
    *
-   * @param places how far the search has come in each queue, so that it looks at each waiter only once
+   * @param positions how far the search has advanced in each queue, so that it visits each waiter only once
    */
   #blockersOf(wait: Waiter, places: Map<string, number>): readonly string[] {
     const { lock } = wait;

@@ -3,16 +3,16 @@
  * Queues the waiters for the locks of a space and decides who is next.
  *
  * Invariants:
- *
- * 1. At most one lease of a lock is being taken at a time, and only if it may share the lock (`semaphore-slots.ts`) with all
- *    leases that are held or whose delay lasts.
+ * 1. At most one lease of a lock is being acquired at a time, and only if it may share the lock (`semaphore-slots.ts`)
+ *    with all leases that are held or in their lock delay.
  * 2. Everything that may free a lock calls `advance`, so that every waiter is served in its turn or gets a response.
- * 3. Waiters are in memory only. After a restart the callers retry and report how long they have waited. Until they
- *    have, every lock stays closed, so that nobody who came later is served first. The rows say whether anybody was
- *    waiting, so a space without waiters opens at once.
+ * 3. Waiters exist only in memory. After a restart, the callers retry and report how long they have waited. No lock is
+ *    granted until they have had time to do so, so that later arrivals are not served first. The storage records
+ *    whether any request was waiting, so a space without waiters resumes immediately.
  * 4. Waiting costs no request to a node. The first waiter polls the nodes only when another Redlock client holds the
  *    lock.
- * 5. A request that is retried soon after its wait has ended gets its queue position back, which is persisted.
+ * 5. Queue positions are persisted when a wait ends, so a request that is retried soon afterwards gets its position
+ *    back.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
@@ -37,11 +37,11 @@ import { LockQueues, type WaitEdge } from "./lock-queues.ts";
 import { EXPECTED_MS, ReservedPositions } from "./reserved-positions.ts";
 import { RetryAfter } from "./retry-after.ts";
 
-/** Callers ask again within this time after a restart. */
+/** After a restart, waiting callers retry within this time. */
 const GATHER_MS = 250;
-/** How long all queues must be empty before the rows say so. Intermittent contention then costs few writes. */
+/** How long all queues must be empty before that is persisted. Intermittent contention then costs few writes. */
 const IDLE_MS = 1_000;
-/** Pauses between two questions to nodes that did not give a lock. */
+/** Bounds of the backoff between retries after the nodes did not grant a lock. */
 const PROBE_MS_MIN = 50;
 const PROBE_MS_MAX = 1_000;
 
@@ -56,7 +56,7 @@ export class LockScheduler {
   readonly #advice: RetryAfter;
   readonly #queues: LockQueues;
   readonly #expected = new ReservedPositions();
-  /** Shortly after a restart: callers that waited before may not have asked again yet. */
+  /** True shortly after a restart, while earlier waiters may not have retried yet. */
   #mayBeMissing: boolean;
   #idleTimer: Timer | null = null;
 
@@ -86,9 +86,9 @@ export class LockScheduler {
   }
 
   /**
-   * Answers when the lock is granted or the wait is over.
+   * Queues a request, and resolves when the lock is granted or the wait is over.
    *
-   * @param onTurn called instead when the request is next. The lock is then reserved for it
+   * @param onTurn if given, called when the request's turn comes. The lock is then reserved instead of granted
    */
   join(
     asked: AcquireRequest,
@@ -124,7 +124,7 @@ export class LockScheduler {
     return answer;
   }
 
-  /** The caller has disconnected. */
+  /** Removes a call whose caller has disconnected. */
   leave(ref: CallRef): void {
     const waiter = this.#queues.of(ref.lock)?.find(ref);
     waiter?.leave(ref.call);
@@ -142,7 +142,7 @@ export class LockScheduler {
     for (const one of slots) void this.#leases.clean(one, lease.fence);
   }
 
-  /** Reserves a free lock that nobody waits for. Null for any other: `join` the line. */
+  /** Reserves a lock that is free and has no waiters. Otherwise returns null, and the caller must `join` the queue. */
   reserve(asked: AcquireRequest): Waiter | null {
     const { lock, waitedMs } = asked;
     const nowMs = this.#parts.clock();
@@ -155,12 +155,16 @@ export class LockScheduler {
     return waiter;
   }
 
-  /** Whether the lock is still reserved. It is given back when its owner and others would wait for each other. */
+  /** Whether the waiter still has its reservation. A reservation is revoked if it would cause a deadlock. */
   hasReserved(waiter: Waiter): boolean {
     return this.#queues.of(waiter.lock)?.taking === waiter;
   }
 
-  /** Ends a reservation, if it still exists. `found`: what the nodes said when they were asked for the lock. */
+  /**
+   * Ends a reservation, if it still exists.
+   *
+   * @param outcome the nodes' vote, if the request tried to acquire the lock
+   */
   giveBack(waiter: Waiter, found: VoteOutcome | null = null): void {
     const { lock, owner } = waiter;
     const queue = this.#queues.of(lock);
@@ -171,14 +175,16 @@ export class LockScheduler {
     else this.advance(lock);
   }
 
-  /** Another Redlock client may no longer hold the lock. */
+  /** Retries immediately, because another Redlock client's lock may have been removed. */
   tryAgain(lock: string): void {
     const queue = this.#queues.of(lock);
     if (queue !== undefined) queue.obstacle = null;
     this.advance(lock);
   }
 
-  /** Serves the first waiter if the lock is free. Otherwise plans to look again when it may be. */
+  /**
+   * Serves the first waiter if the lock is free. Otherwise, schedules another check for when the lock may become free.
+   */
   advance(lock: string): void {
     const queue = this.#queues.of(lock);
     if (queue === undefined || queue.taking !== null) return;
@@ -218,7 +224,10 @@ export class LockScheduler {
     this.#parts.rows.noteWait(waitsUntilMs);
   }
 
-  /** Most waits end long before their limit. Records that, so that the next start does not hold locks back for them. */
+  /**
+   * Records that no request is waiting, once the space has been idle briefly. Most waits end long before their limit,
+   * and without this a restart would hold locks back for them.
+   */
   #noteIdleSoon(): void {
     const { rows, clock, after } = this.#parts;
     if (this.#queues.waiting > 0 || rows.waitsUntilMs <= clock()) return;
@@ -239,18 +248,21 @@ export class LockScheduler {
     return waiter;
   }
 
-  /** Puts a new waiter into its queue, unless it would close the cycle that is returned. */
+  /** Adds a new waiter to its queue. If that would cause a deadlock, returns the cycle instead. */
   #lineUp(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
     const cycle = this.#takePlace(waiter, nowMs);
     const reserved = cycle === null ? [] : this.#queues.reserved();
-    // A request that has reserved locks itself gives those back, and begins again.
+    // A request with reservations of its own releases them and starts over.
     const hasOwn = reserved.some(({ asked }) => asked.request === waiter.asked.request);
     if (hasOwn || reserved.length === 0) return cycle;
     for (const other of reserved) this.giveBack(other);
     return this.#takePlace(waiter, nowMs);
   }
 
-  /** Gives a waiter its former place, if it has one that closes no cycle. Otherwise that of its arrival. */
+  /**
+   * Queues a waiter at its former position, if it has one and that causes no deadlock. Otherwise, queues it by its
+   * arrival time.
+   */
   #takePlace(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
     const { asked, arrivedAtMs } = waiter;
     const { rows } = this.#parts;
@@ -258,8 +270,8 @@ export class LockScheduler {
     waiter.arrivedAtMs = Math.min(arrivedAtMs, formerMs ?? arrivedAtMs);
     const cycle = this.#addUnlessCycle(waiter);
     if (cycle === null || waiter.arrivedAtMs === arrivedAtMs) return cycle;
-    // While it was out of the queue, another caller joined that holds what its owner also waits for. It can still wait
-    // behind them.
+    // While the waiter was out of the queue, another owner joined that holds a lock which the waiter's owner also
+    // needs. The waiter can still queue behind that owner.
     waiter.arrivedAtMs = arrivedAtMs;
     waiter.number = null;
     return this.#addUnlessCycle(waiter);
@@ -273,8 +285,8 @@ export class LockScheduler {
   }
 
   /**
-   * The time of a waiter is over. It may still get the lock if that is free and only kept for somebody else, or if there is room
-   * and the leases of those before it are still being taken.
+   * Handles a waiter's timeout. The waiter gets a short extension if the lock is free and merely held back for another
+   * request, or if a shared lock has room and the leases ahead of it are still being acquired.
    */
   #endWait(waiter: Waiter): void {
     waiter.isOver = true;
@@ -286,7 +298,7 @@ export class LockScheduler {
     } else this.#turnAway(waiter);
   }
 
-  /** Answers a waiter whose time is over. Does nothing while its lease is being taken. */
+  /** Rejects a waiter that has timed out. Does nothing while the waiter's lease is being acquired. */
   #turnAway(waiter: Waiter): void {
     const position = this.#queues.remove(waiter);
     if (position === null) return;
@@ -332,7 +344,7 @@ export class LockScheduler {
     const isTriedOnceMore = hasTooFew && queue.obstacle?.times === 1;
     if (!first.isOver) this.#noteWait(first);
     else if (!isTriedOnceMore) this.#turnAway(first);
-    // Somebody with an earlier place may come back and be served instead.
+    // A request with an earlier position may be retried and served first, so this waiter needs a new timeout.
     else first.timer = this.#parts.after(NODE_MS_MAX, () => this.#endWait(first));
   }
 
@@ -342,8 +354,8 @@ export class LockScheduler {
   }
 
   /**
-   * Notes that the nodes did not give a lock, and when to ask them again: if another Redlock client holds it, at the latest
-   * when its key expires.
+   * Records that the nodes did not grant a lock, and schedules a retry. If another Redlock client holds the lock, the
+   * retry happens no later than when its key expires.
    */
   #obstruct(queue: LockQueue, lock: string, verdict: VoteOutcome): void {
     const why = verdict.kind === "too_few_nodes" ? verdict : ({ kind: "foreign" } as const);
@@ -359,14 +371,20 @@ export class LockScheduler {
     queue.obstruct(why, probeMs, () => this.advance(lock));
   }
 
-  /** Keeps the place of a waiter that has left the line. False when its caller cannot repeat the request, or did not wait. */
+  /**
+   * Saves the position of a waiter that has left the queue. Returns false if its caller cannot retry the request, or
+   * did not want to wait.
+   */
   #keepPlace({ asked, arrivedAtMs }: Waiter, nowMs: number): boolean {
     if (!asked.isRemembered || asked.waitMs === 0) return false;
     this.#parts.rows.keepPlace(asked, arrivedAtMs, nowMs);
     return true;
   }
 
-  /** 0 if the request may share the lock with the present leases. Otherwise the time until the first of them is out of the way. */
+  /**
+   * Returns 0 if the request may share the lock with the current leases, and otherwise the time until the first of them
+   * frees its slot.
+   */
   #closedForMs(asked: AcquireRequest, nowMs: number): number {
     const leases = this.#leases.closedSlots(asked.lock, nowMs).map(({ lease }) => lease);
     if (mayShare([...leases, asked])) return 0;

@@ -1,15 +1,16 @@
 /**
  * @module
- * Requests for several locks. They get all of them with one lease, or none.
+ * Handles requests for several locks, which acquire either all locks under one lease or none.
  *
- * A request waits in the line of one lock at a time, and never for a lock while the nodes have others for it. Locks that
- * are free for it meanwhile are reserved in memory only, and only when that is of use:
+ * A request waits in one lock's queue at a time, and never waits while it holds other locks on the nodes. Locks that
+ * become free in the meantime are reserved only in memory, according to these rules:
  *
- * 1. While one of its locks has never been free for it, it reserves none of the others. Somebody may hold that one for
- *    hours, and the others would be closed for as long.
- * 2. After that it reserves each one that it gets, until it has all. So it gets them however busy they are.
- * 3. Reservations never cause a deadlock. To the wait graph, the owner holds the lock. A request that would close a cycle
- *    gives its own reservations back and begins again. If it has none, all others are given back.
+ * 1. Until each of its locks has been available to it at least once, a request keeps no reservations. The missing lock
+ *    may be held for hours, and reservations would block the other locks for just as long.
+ * 2. After that, the request reserves each lock when its turn comes, until it has all of them. It therefore cannot
+ *    starve, however contended the locks are.
+ * 3. Reservations never cause a deadlock. The wait-for graph treats a reserved lock as held. A request that would close
+ *    a cycle releases its own reservations and starts over. If it has none, all other reservations are revoked.
  */
 
 import type { LeaseStore } from "../lease-store.ts";
@@ -24,7 +25,10 @@ import {
 } from "./lock-queue.ts";
 import type { LockScheduler, WaitingLineParts } from "./lock-scheduler.ts";
 
-/** How often a request may get a single lock. In 30 s it needs less than a tenth, also while it polls the nodes. */
+/**
+ * Limit on how often a request may queue for one of its locks. A 30 s wait needs less than a tenth of this, even while
+ * polling the nodes.
+ */
 const TURNS_MAX = 10_000;
 
 const LEFT = { kind: "left" } as const;
@@ -32,12 +36,12 @@ const LEFT = { kind: "left" } as const;
 interface PendingRequest {
   readonly asked: AcquireRequest;
   readonly startedAtMs: number;
-  /** Whoever waits for the answer. It is in no line itself. */
+  /** Holds the calls that await the result. This waiter is never in a queue itself. */
   readonly callers: Waiter;
   readonly reserved: Map<string, Waiter>;
-  /** The locks that were free for it at least once. */
+  /** The locks that have been available to this request at least once. */
   readonly seen: Set<string>;
-  /** The lock in whose line it waits. */
+  /** The lock in whose queue the request is currently waiting. */
   waitsFor: string | null;
   nodeMs: number;
 }
@@ -54,7 +58,7 @@ export class MultiLock {
     this.#line = line;
   }
 
-  /** Answers when all locks are granted, or the wait is over. */
+  /** Resolves when all locks are granted or the wait is over. */
   join(asked: AcquireRequest): Promise<CountedAnswer> {
     const present = this.#pending.get(nameOf(asked));
     if (present !== undefined) return present.callers.answerTo(asked.call);
@@ -66,7 +70,7 @@ export class MultiLock {
     return answer;
   }
 
-  /** The caller has disconnected. */
+  /** Removes a call whose caller has disconnected. */
   leave(ref: Pick<AcquireRequest, "owner" | "request" | "call">): void {
     const pending = this.#pending.get(nameOf(ref));
     pending?.callers.leave(ref.call);
@@ -124,7 +128,7 @@ export class MultiLock {
     );
   }
 
-  /** Whether the lock is reserved for the request: still, or from now on. */
+  /** Reserves the lock if possible, and returns whether the request now has a reservation for it. */
   #reserve(pending: PendingRequest, lock: string): boolean {
     const present = pending.reserved.get(lock);
     if (present !== undefined && this.#line.hasReserved(present)) return true;
@@ -141,7 +145,7 @@ export class MultiLock {
     }
   }
 
-  /** Waits in the line of one lock. Null when that is reserved. */
+  /** Waits in one lock's queue. Returns null once that lock is reserved. */
   async #wait(pending: PendingRequest, lock: string): Promise<Acquired | null> {
     pending.waitsFor = lock;
     pending.callers.hasWaited = true;
@@ -156,7 +160,7 @@ export class MultiLock {
     return answer?.kind === "held" ? { ...answer, lock } : answer;
   }
 
-  /** Takes all locks, which are reserved. Returns the one that the nodes did not give. */
+  /** Acquires all the reserved locks on the nodes. If the nodes do not grant one of them, returns that lock's name. */
   async #take(pending: PendingRequest): Promise<Acquired | string> {
     const { asked, callers, reserved, nodeMs, seen } = pending;
     for (const waiter of reserved.values()) waiter.isReserved = false;
@@ -183,7 +187,7 @@ export class MultiLock {
     reserved.clear();
   }
 
-  /** A repeat of the request has its place in the line of every lock, not only in the one where it waited last. */
+  /** Saves the request's position in the queue of every lock, so that a retry keeps its priority for all of them. */
   #keepPlaces({ asked, startedAtMs }: PendingRequest): void {
     const { rows, clock } = this.#parts;
     const { locks = [], owner, request } = asked;
@@ -195,7 +199,7 @@ export class MultiLock {
     }
   }
 
-  /** The request for one of the locks. */
+  /** Derives the request for one of the locks. */
   #askedFor({ asked, startedAtMs }: PendingRequest, lock: string): AcquireRequest {
     const { locks: _, ...rest } = asked;
     const waitedMs = Math.max(0, this.#parts.clock() - startedAtMs);

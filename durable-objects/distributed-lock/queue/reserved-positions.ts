@@ -1,17 +1,20 @@
 /**
  * @module
- * Reserves the positions of callers whose wait has just ended. Many resume waiting with their next call, which may be
- * in flight: a lock that becomes free is briefly reserved for them.
+ * Reserves the positions of callers whose wait has just timed out. Many such callers resume waiting with another call,
+ * which may already be in flight, so a lock that becomes free is briefly held back for them.
  *
- * They are not in the queue. They block nobody, are not part of any deadlock, and never get a lock before they have
- * called again.
+ * These callers are not in the queue. They are not part of any deadlock, and never get a lock before they have called
+ * again.
  */
 import { type LockQueue, nameOf, type RequestName, type Waiter } from "./lock-queue.ts";
 
-/** How long a free lock is kept for a caller after its wait has ended. */
+/** How long a free lock is held back for a caller after its wait has timed out. */
 export const EXPECTED_MS = 250;
 
-/** After a free lock was kept for somebody who did not come back, it is not kept again for so long: that costs time. */
+/**
+ * After a lock was held back for a caller that did not return, it is not held back again for this long, because doing
+ * so delays the other waiters.
+ */
 const KEPT_IN_VAIN_MS = 10_000;
 
 interface Ended {
@@ -24,7 +27,7 @@ type LockRequest = RequestName & { readonly lock: string };
 const keyOf = (asked: LockRequest) => `${asked.lock} ${nameOf(asked)}`;
 
 export class ReservedPositions {
-  /** In the order in which the waits ended. */
+  /** Ordered by the time at which the waits ended. */
   readonly #ended = new Map<string, Ended>();
 
   expect(waiter: Waiter, nowMs: number): void {
@@ -33,12 +36,16 @@ export class ReservedPositions {
     this.#ended.set(keyOf(waiter.asked), { waiter, endedAtMs: nowMs });
   }
 
-  /** Whether this caller was expected. From now on it is not. */
+  /** Removes a caller's reservation, and returns whether it had one. */
   isBack(asked: LockRequest): boolean {
     return this.#ended.delete(keyOf(asked));
   }
 
-  /** Keeps the free lock of a queue for callers that were in line before the first waiter. @returns for how long */
+  /**
+   * Holds a free lock back for callers that were ahead of the first waiter.
+   *
+   * @returns how long to hold the lock back
+   */
   keepFree(queue: LockQueue, first: Waiter, nowMs: number): number {
     const forMs = nowMs < queue.keepsFromMs ? 0 : this.keepForMs(first, nowMs);
     if (queue.isKept && forMs === 0) queue.keepsFromMs = nowMs + KEPT_IN_VAIN_MS;
@@ -46,7 +53,7 @@ export class ReservedPositions {
     return forMs;
   }
 
-  /** How long to keep a free lock, because others were in line before this waiter. */
+  /** Returns how long to hold a free lock back for callers that were ahead of this waiter. */
   keepForMs(first: Waiter, nowMs: number): number {
     this.#forget(nowMs);
     let forMs = 0;
@@ -60,7 +67,7 @@ export class ReservedPositions {
   #forget(nowMs: number): void {
     for (const [key, { endedAtMs }] of this.#ended) {
       const agoMs = nowMs - endedAtMs;
-      // After the clock was set back, nobody knows how long ago it was.
+      // A negative age means that the clock was set back, so the entry counts as expired.
       if (agoMs >= 0 && agoMs < EXPECTED_MS) return;
       this.#ended.delete(key);
     }

@@ -11,7 +11,7 @@ import type { AcquireRequest } from "./lock-queue.ts";
 
 const FIRST_MS = 100;
 const RETRY_MS_MAX = 10_000;
-/** After this time without a request, the backoff starts again. */
+/** The backoff resets after this long without a request. */
 const FORGOTTEN_MS = 60_000;
 const REFUSED_MAX = 10_000;
 
@@ -19,7 +19,7 @@ type Refused = Pick<AcquireRequest, "owner" | "lock" | "waitMs">;
 
 export class RetryAfter {
   readonly #random: Random;
-  /** How often in a row each owner was refused each lock. */
+  /** The number of consecutive rejections for each owner and lock. */
   readonly #refusals: BoundedCache<number>;
 
   constructor(random: Random) {
@@ -27,7 +27,7 @@ export class RetryAfter {
     this.#refusals = boundedCache({ entriesMax: REFUSED_MAX, ttlMs: FORGOTTEN_MS });
   }
 
-  /** @returns after how many milliseconds to ask again */
+  /** Records a rejection, and returns the retry delay in milliseconds. */
   refused({ owner, lock, waitMs }: Refused, nowMs: number): number {
     const key = `${lock} ${owner}`;
     const times = this.#refusals.get(key, nowMs) ?? 0;

@@ -15,14 +15,14 @@ const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
 export type SpaceCall = Call<{ readonly space: string }>;
 
 export interface RequestAccess extends LockAccess {
-  /** Ids of the nodes that vote; none if locks do not use Redis. */
+  /** IDs of the voting nodes. Empty if locks do not use Redis. */
   readonly redisNodes: readonly string[];
 }
 
 /**
- * What a request needs to use the locks.
+ * Creates the context through which a request uses the locks.
  *
- * @throws NotConfigured when a setting of Redis, LOCK_STORE or INSTANCE is there and cannot be used
+ * @throws NotConfigured if LOCK_STORE, INSTANCE or a Redis setting is present but unusable
  */
 export function accessOf(call: SpaceCall): RequestAccess {
   const { deps } = call;
@@ -53,21 +53,22 @@ export function accessOf(call: SpaceCall): RequestAccess {
   };
 }
 
-/** Found once for each isolate. */
+/** Caches the voters, so that they are computed once per isolate. */
 const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
 
 function votersOf(deps: Deps): readonly string[] {
   const known = VOTERS.get(deps.config);
   if (known !== undefined) return known;
   const { faults } = deps.config;
-  // INSTANCE is in the name of the object. With the default in its place, a held lock would look free.
+  // INSTANCE is part of the Durable Object's name. Falling back to the default would make a held lock look free.
   if (faults.instance !== null) throw new NotConfigured(faults.instance);
   const store = resolveLockStore(deps.config);
   if (store.kind === "malformed") throw new NotConfigured(store);
   const nodes = store.kind === "objects" ? [] : storeNodes(deps.config);
   if (nodes === null) throw new NotConfigured(faults.redisNodes ?? "");
   const voters = lockVoters(nodes);
-  // Throws when one is not configured. The object uses the same databases, but could not tell the caller which one.
+  // Throws if a database is not configured. The Durable Object uses the same databases, but could not report which one
+  // is missing.
   for (const { database } of voters) deps.redisNamed(database);
   const ids = voters.map(({ id }) => id);
   VOTERS.set(deps.config, ids);

@@ -1,6 +1,6 @@
 /**
  * @module
- * The HTTP routes of the locks. A route parses, makes one call and chooses a status.
+ * The HTTP routes of the locks. Each route makes one call and maps the result to a response.
  */
 import type { LockServer } from "../../../durable-objects/distributed-lock/lock-server.ts";
 import type { TooFewNodes } from "../../../durable-objects/distributed-lock/majority-vote.ts";
@@ -29,24 +29,24 @@ import { FORCED, GRAPH, LIST, SPACES, STATE } from "./status-schema.ts";
 
 const SPACE_LIST = objectBinding<Pick<LockServer, "spaces">>("LOCK_SERVER");
 
-/** Two heartbeats in a row may be lost. */
+/** Three heartbeats per lease, so that two consecutive heartbeats may be lost. */
 const HEARTBEATS_A_LEASE = 3;
 
-/** What is left of a lease, so long after its answer. */
+/** Computes a lease's remaining times, `passedMs` after its grant was received. */
 function timesOf(held: Held, ttlMs: number, passedMs: number) {
   const leftMs = (ms: number) => Math.max(0, ms - Math.max(0, passedMs));
   const expiresInMs = leftMs(held.expiresInMs);
-  // A repeated or late answer has less of its lease left.
+  // A replayed or delayed grant has less time left, so it needs an earlier heartbeat.
   const heartbeatMs = Math.floor(Math.min(ttlMs / HEARTBEATS_A_LEASE, expiresInMs / 2));
   return { expiresInMs, heartbeatMs, holdDeadlineInMs: leftMs(held.holdDeadlineInMs) };
 }
 
-/** Says it if a limit of the databases' plan is why too few nodes answer. */
+/** Returns the problem details if a limit of the databases' plan is the reason why too few nodes responded. */
 function limitOf({ refusal }: TooFewNodes): ProblemDetails {
   return STORE_LIMITS.get(refusal ?? null) ?? {};
 }
 
-/** For calls that are safe to repeat. */
+/** Calls the space's Durable Object with retries. Use this only for calls that are safe to retry. */
 function ask<Answer>(
   call: SpaceCall,
   send: (stub: LockServerStub) => Promise<Answer>,
@@ -59,7 +59,10 @@ type AcquireParams = Omit<AcquireOptions, "locks" | "requestId"> & {
   readonly requestId?: string | undefined;
 };
 
-/** Acquires locks and answers. `placesOf` says where other Redlock clients find them. */
+/**
+ * Acquires locks and builds the response. `toKeyFields` returns the response fields that list the locks' Redis keys,
+ * for other Redlock clients.
+ */
 async function acquireAndReply<Places extends object>(
   call: SpaceCall,
   locks: readonly string[],
@@ -96,7 +99,7 @@ async function acquireAndReply<Places extends object>(
     case "deadlock":
       return refuse("deadlock", { members: { cycle: answer.cycle } });
     case "left":
-      // The caller is gone: nobody reads this.
+      // The caller has disconnected, so this response is never read.
       return refuse("held", { members: { holder: null, position: 1 }, retryAfterMs: 1 });
     case "too_few_nodes":
       return refuse(answer.kind, limitOf(answer));
@@ -153,7 +156,7 @@ export const distributedLockRoutes = [
   endpoint("DELETE /{space}/locks/{name}", FORCE, async (call) => {
     const { name } = call.params;
     const access = accessOf(call);
-    // Sent once only: a repeat could end the lease of the next holder.
+    // Never retried, because a retry could end the next holder's lease.
     const { keyId } = call.principal;
     const forcing = await access.ask((stub) => stub.force(access.space, name, keyId));
     access.countTrips(forcing.trips);

@@ -1,7 +1,6 @@
 /**
  * @module
- * The requests and replies of the endpoints that acquire, keep and end leases. Those that show them are in
- * `status-schema.ts`.
+ * Schemas of the endpoints that acquire, extend and end leases. The read-only endpoints are in `status-schema.ts`.
  */
 import * as z from "zod";
 import {
@@ -78,7 +77,7 @@ const Waited = z.int().meta({
     "How long the service took to respond. The lease is valid for at least waitedMs + expiresInMs after you sent the request, however late the response arrives",
 });
 
-/** @param places where other Redlock clients find what was acquired */
+/** @param keyFields the fields that list the acquired locks' Redis keys, for other Redlock clients */
 function grantWith<Places extends z.ZodRawShape>(places: Places) {
   return z.object({
     lease: z.string(),

@@ -1,6 +1,6 @@
 /**
  * @module
- * The requests and replies of the endpoints that show who holds locks and who waits.
+ * Schemas of the endpoints that show who holds locks and who is waiting.
  */
 import * as z from "zod";
 import { NAME } from "../../../shared/kernel/name-rule.ts";

@@ -1,21 +1,21 @@
 /**
  * @module
- * The network of a simulation. Requests and answers may be lost, late, duplicated or overtaken; links may be cut, nodes may
- * be down, and callers may be paused.
+ * A simulated network. Requests and responses may be lost, delayed, duplicated or reordered. Links may be cut, nodes
+ * may be down, and callers may be paused.
  *
- * As with a store behind HTTP, a call ends with an answer, or with an `UpstreamError` at its timeout or if the node is down.
- * The callee does its work in one moment, like a script in Redis.
+ * As with a store behind HTTP, a call ends with a response, or with an `UpstreamError` if it times out or the node is
+ * down. The callee does its work atomically, like a script in Redis.
  */
 import { UpstreamError, type UpstreamFault } from "../../kernel/errors.ts";
 import type { Simulation } from "./simulation.ts";
 
-/** The probability of each fault for a message, and how long messages travel. */
+/** The probability of each fault per message, and the message latency. */
 export interface Weather {
   readonly lostRequest: number;
   readonly lostAnswer: number;
-  /** A second copy of the request arrives at some later time, up to `lateMs`. */
+  /** Probability that a duplicate of the request arrives up to `lateMs` later. */
   readonly doubled: number;
-  /** The request arrives up to `lateMs` late, perhaps long after its caller has given up. */
+  /** Probability that the request is delayed by up to `lateMs`, possibly until long after its caller has given up. */
   readonly late: number;
   readonly travelMs: readonly [min: number, max: number];
   readonly lateMs: number;
@@ -34,7 +34,7 @@ export interface Call<Reply> {
   readonly from: string;
   readonly to: string;
   readonly timeoutMs: number;
-  /** What the callee does when the request arrives. May run never, once or twice. */
+  /** The callee's request handler. It runs zero, one or two times. */
   readonly happen: () => Reply;
 }
 
@@ -50,7 +50,7 @@ export class Network {
     this.#world = world;
   }
 
-  /** Requests to this node are refused at once, until `start`. */
+  /** Makes requests to this node fail immediately, until `start` is called. */
   stop(node: string): void {
     this.#down.add(node);
   }
@@ -63,7 +63,7 @@ export class Network {
     return this.#down.has(node);
   }
 
-  /** No message passes between the two, in either direction, until `mend`. */
+  /** Drops all messages between `a` and `b`, in both directions, until `heal` is called. */
   cut(a: string, b: string): void {
     this.#cuts.add(linkOf(a, b));
   }
@@ -72,13 +72,13 @@ export class Network {
     this.#cuts.delete(linkOf(a, b));
   }
 
-  /** The party handles messages that arrive during its pause when the pause is over. */
+  /** Pauses a node or caller. It handles the messages that arrive in the meantime when the pause ends. */
   pause(party: string, ms: number): void {
     const until = this.#world.clock() + ms;
     this.#pausedUntilMs.set(party, Math.max(until, this.#pausedUntilMs.get(party) ?? 0));
   }
 
-  /** Every request to this node takes this much longer; 0 ends it. */
+  /** Delays every request to this node by `ms`. Pass 0 to remove the delay. */
   slow(node: string, ms: number): void {
     this.#slowMs.set(node, ms);
   }
@@ -119,7 +119,7 @@ export class Network {
     return min + this.#world.random() * (max - min);
   }
 
-  /** Runs `happen` at a party after `ms`, or when its pause is over. */
+  /** Runs `action` at a node or caller after `ms`, or when its pause ends if that is later. */
   #reach(party: string, ms: number, happen: () => void): void {
     this.#world.after(ms, () => {
       const pausedMs = (this.#pausedUntilMs.get(party) ?? 0) - this.#world.clock();

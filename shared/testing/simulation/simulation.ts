@@ -1,9 +1,10 @@
 /**
  * @module
- * Deterministic simulation: real asynchronous code runs on a simulated clock, and the same seed always gives the same run.
+ * Deterministic simulation: real asynchronous code runs on a simulated clock, and the same seed always gives the same
+ * run.
  *
- * The code under test gets `clock`, `sleep` and `random` from the simulation and calls others only through the simulated
- * network (`network.ts`). The next event begins only when no code can go on without it, and time passes only between events.
+ * The code under test gets `clock`, `sleep` and `random` from the simulation and makes calls only through the simulated
+ * network (`network.ts`). The next event runs only when all code is blocked, and time passes only between events.
  *
  * The code under test must not await anything that takes real time, and must not use another source of random numbers.
  */
@@ -13,18 +14,18 @@ import type { Clock, Random, Sleep } from "../../kernel/time.ts";
 
 interface Event {
   readonly atMs: number;
-  /** Events of the same moment happen in the order in which they were planned. */
+  /** Events with the same time run in the order in which they were scheduled. */
   readonly order: number;
   readonly happen: () => void;
 }
 
-/** Runs a callback when every promise that can settle has settled: Node's `setImmediate`. */
+/** Runs a callback once the microtask queue has drained, like Node's `setImmediate`. */
 export type AtRest = (callback: () => void) => unknown;
 
-/** Not 0, which code may use for "never". */
+/** Nonzero, because the code under test may use 0 to mean "never". */
 const START_MS = 1_000_000;
 
-/** After so many events the code under test counts as endless. */
+/** After this many events, the code under test is assumed to be in an infinite loop. */
 const EVENTS_MAX = 1_000_000;
 
 export class Simulation {
@@ -39,12 +40,12 @@ export class Simulation {
     this.#atRest = atRest;
   }
 
-  /** The true time of the simulation. */
+  /** The true simulated time, without clock skew. */
   readonly clock: Clock = () => this.#nowMs;
 
   readonly sleep: Sleep = (ms) => new Promise((resolve) => this.after(ms, resolve));
 
-  /** A random whole number from min to max, both included. */
+  /** Returns a random integer between `min` and `max`, inclusive. */
   between(min: number, max: number): number {
     return min + Math.floor(this.random() * (max - min + 1));
   }
@@ -62,7 +63,7 @@ export class Simulation {
     this.#push({ atMs: this.#nowMs + Math.max(0, ms), order: this.#planned++, happen });
   }
 
-  /** Lets time pass until `work` has settled, and returns its result. Later events do not happen. */
+  /** Advances time until `work` settles, and returns its result. Later events are not run. */
   async run<Result>(work: Promise<Result>): Promise<Result> {
     let isSettled = false;
     const settled = () => {
@@ -86,7 +87,7 @@ export class Simulation {
     }
   }
 
-  /** A binary heap by time, then order. */
+  /** `#events` is a binary min-heap, ordered by time and then by `order`. */
   #push(event: Event): void {
     const events = this.#events;
     let at = events.length;
