@@ -28,13 +28,13 @@ export function trustedNodes(
   const doubtedUntilMs = new Map<string, number>();
   const isDoubted = (id: string) => (doubtedUntilMs.get(id) ?? 0) > clock();
   const countDoubted = () => nodes.filter(({ id }) => isDoubted(id)).length;
-  return nodes.map(({ id, ask }) => {
+  return nodes.map(({ id, runStep }) => {
     let known = isNewSpace ? 0 : 1;
     return {
       id,
-      async ask(step, endsAtMs) {
+      async runStep(step, endsAtMs) {
         const expected = known;
-        const stepped = await ask(step, endsAtMs);
+        const stepped = await runStep(step, endsAtMs);
         if (stepped.highest < expected && !isDoubted(id)) {
           doubtedUntilMs.set(id, clock() + TTL_MS_MAX);
         }

@@ -47,7 +47,7 @@ export interface Taken extends LockVote {
 
 /** The nodes' combined vote on a step for all locks of a lease. */
 interface LockVote {
-  readonly verdict: VoteOutcome;
+  readonly decision: VoteOutcome;
   /** The lock that the decision applies to. */
   readonly lock: string;
 }
@@ -72,16 +72,16 @@ export class LeaseStore {
   }
 
   /** Returns the slots of a lock that have a lease, including leases that have ended. */
-  slotsOf(lock: string): readonly Slot[] {
-    return this.#parts.rows.slotsOf(lock).flatMap((slot) => {
-      const lease = this.leaseOf(slot);
+  listSlots(lock: string): readonly Slot[] {
+    return this.#parts.rows.listSlots(lock).flatMap((slot) => {
+      const lease = this.getLease(slot);
       return lease === null ? [] : [{ slot, lease }];
     });
   }
 
   /** Returns the slots that are unavailable, because their lease is held or their lock delay has not yet passed. */
   closedSlots(lock: string, nowMs: number = this.#parts.clock()): readonly Slot[] {
-    return this.slotsOf(lock).filter(({ lease }) => closedForMs(lease, nowMs) > 0);
+    return this.listSlots(lock).filter(({ lease }) => closedForMs(lease, nowMs) > 0);
   }
 
   /** Returns the first available slot, for the next lease. */
@@ -93,14 +93,14 @@ export class LeaseStore {
   }
 
   /** Returns the slot that holds this lease, or the first slot if none does. */
-  slotWith(lock: string, lease: string): string {
-    return this.slotsOf(lock).find((one) => one.lease.lease === lease)?.slot ?? lock;
+  findSlot(lock: string, lease: string): string {
+    return this.listSlots(lock).find((one) => one.lease.lease === lease)?.slot ?? lock;
   }
 
   /**
    * Returns the latest lease of a slot. If the clock was set back, the remaining time is capped at the lease's `ttlMs`.
    */
-  leaseOf(lock: string): Lease | null {
+  getLease(lock: string): Lease | null {
     const { rows, clock } = this.#parts;
     const lease = rows.lease(lock);
     const nowMs = clock();
@@ -111,11 +111,11 @@ export class LeaseStore {
   }
 
   /** Returns the result for a retried request, or null for a new request, which must join the queue. */
-  repeated(asked: AcquireRequest): Acquired | null {
+  findRetryResult(params: AcquireRequest): Acquired | null {
     const { rows, clock } = this.#parts;
-    const { lock, owner, request, call } = asked;
+    const { lock, owner, request, call } = params;
     const nowMs = clock();
-    for (const { slot, lease } of this.slotsOf(lock)) {
+    for (const { slot, lease } of this.listSlots(lock)) {
       if (lease.owner !== owner || lease.request !== request) continue;
       if (leftMs(lease, nowMs) > 0) {
         const isReplayed = lease.call !== call;
@@ -125,7 +125,7 @@ export class LeaseStore {
       const isLate = lease.endsAtMs + REMEMBERED_MS > nowMs;
       if (lease.isRemembered && isLate) return { kind: "request_finished" };
     }
-    const isFinished = asked.isRemembered && rows.isFinished(asked, nowMs);
+    const isFinished = params.isRemembered && rows.isFinished(params, nowMs);
     return isFinished ? { kind: "request_finished" } : null;
   }
 
@@ -133,20 +133,20 @@ export class LeaseStore {
    * Acquires the request's locks on the nodes, under one lease. The caller must ensure that no lease of this space
    * holds any of these locks, and that no other `take` is in progress for them.
    */
-  async take(asked: AcquireRequest, nodeMs: number, call: () => string | null): Promise<Taken> {
+  async take(params: AcquireRequest, nodeMs: number, call: () => string | null): Promise<Taken> {
     const { rows, clock } = this.#parts;
-    const { lock } = asked;
+    const { lock } = params;
     const isNewSpace = rows.fence === null;
     const lack = isNewSpace ? await this.#learnFence(lock) : null;
-    if (lack !== null) return { verdict: lack, lock, lease: null, trips: 1 };
+    if (lack !== null) return { decision: lack, lock, lease: null, trips: 1 };
     const trips = isNewSpace ? 2 : 1;
     const startedMs = clock();
-    const wanted = this.#newLease(asked, startedMs);
+    const wanted = this.#newLease(params, startedMs);
     const endsAtMs = startedMs + Math.min(nodeMs, wanted.ttlMs);
     const found = await this.#voteOn("take", lock, wanted, endsAtMs);
     const nowMs = clock();
     const isInTime = nowMs >= startedMs && nowMs < wanted.endsAtMs;
-    const isDone = found.verdict.kind === "done";
+    const isDone = found.decision.kind === "done";
     if (isDone && isInTime) {
       const lease = { ...wanted, call: call() };
       for (const one of locksOf(lock, lease)) {
@@ -156,7 +156,7 @@ export class LeaseStore {
       return { ...found, lease, trips };
     }
     for (const one of locksOf(lock, wanted)) void this.clean(one, wanted.fence);
-    return { ...found, ...(isDone ? { verdict: NO_NODES } : {}), lease: null, trips };
+    return { ...found, ...(isDone ? { decision: NO_NODES } : {}), lease: null, trips };
   }
 
   /** Extends a held lease to `requestedMs` from now, but not beyond its hold limit. */
@@ -166,16 +166,16 @@ export class LeaseStore {
     const ttlMs = Math.min(wantedMs, lease.holdEndsAtMs - startedMs);
     const endsAtMs = startedMs + validityMs(ttlMs);
     if (endsAtMs <= lease.endsAtMs) return { kind: "kept", trips: 0 };
-    const asked = { ...lease, ttlMs };
-    const { verdict } = await this.#voteOn("keep", lock, asked, startedMs + NODE_MS);
+    const params = { ...lease, ttlMs };
+    const { decision } = await this.#voteOn("keep", lock, params, startedMs + NODE_MS);
     const trips = 1;
-    const present = this.leaseOf(lock);
+    const present = this.getLease(lock);
     const nowMs = clock();
     if (present?.lease !== lease.lease || leftMs(present, nowMs) === 0) {
       return { kind: "lost", trips };
     }
-    if (verdict.kind === "too_few_nodes") return { ...verdict, trips };
-    if (verdict.kind === "refused") {
+    if (decision.kind === "too_few_nodes") return { ...decision, trips };
+    if (decision.kind === "refused") {
       this.#change(lock, present, { endsAtMs: nowMs });
       for (const one of lease.locks ?? []) void this.clean(one, lease.fence);
       return { kind: "lost", trips };
@@ -211,7 +211,7 @@ export class LeaseStore {
   async drop(lock: string): Promise<boolean> {
     const { nodes, clock } = this.#parts;
     const step: Step = { verb: "drop", lock, fence: 0, value: "", ttlMs: 0 };
-    return (await vote(nodes, step, clock() + NODE_MS).verdict).kind === "done";
+    return (await vote(nodes, step, clock() + NODE_MS).decision).kind === "done";
   }
 
   /** Queries the nodes for the state of a lock. */
@@ -252,13 +252,13 @@ export class LeaseStore {
   ): Promise<LockVote> {
     const all = await Promise.all(
       rounds.map(async (round): Promise<LockVote> => {
-        return { lock: round.lock, verdict: await round.verdict };
+        return { lock: round.lock, decision: await round.decision };
       }),
     );
-    const failed = all.find(({ verdict }) => verdict.kind !== "done");
+    const failed = all.find(({ decision }) => decision.kind !== "done");
     if (failed !== undefined) return failed;
     await this.#parts.turn?.();
-    return { lock, verdict: { kind: "done" } };
+    return { lock, decision: { kind: "done" } };
   }
 
   #noteSetting(lock: string, settled: Promise<unknown>): void {
@@ -279,7 +279,7 @@ export class LeaseStore {
       if ("kind" in found) return found;
       // Tokens start no lower than the current time, so they keep increasing even if the nodes have also lost the
       // highest token.
-      rows.beginAbove(Math.max(found.highest, clock()));
+      rows.initFence(Math.max(found.highest, clock()));
       return null;
     };
     this.#learning ??= learn().finally(() => {
@@ -288,10 +288,10 @@ export class LeaseStore {
     return this.#learning;
   }
 
-  #newLease(asked: AcquireRequest, nowMs: number): Lease {
+  #newLease(params: AcquireRequest, nowMs: number): Lease {
     const { rows, newId } = this.#parts;
-    const { owner, request, isRemembered, call, maxHoldMs, locks, holders = 1 } = asked;
-    const ttlMs = Math.min(asked.ttlMs, maxHoldMs);
+    const { owner, request, isRemembered, call, maxHoldMs, locks, holders = 1 } = params;
+    const ttlMs = Math.min(params.ttlMs, maxHoldMs);
     const fence = rows.nextFence();
     return {
       owner,

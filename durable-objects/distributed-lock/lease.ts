@@ -83,7 +83,7 @@ export function readLease(stored: string): Lease {
 }
 
 /** Returns why the lease with this ID has ended, based on the latest lease of its lock. */
-export function endingOf(last: Lease | null, lease: string): "hold_limit" | "not_held" {
+export function getEndReason(last: Lease | null, lease: string): "hold_limit" | "not_held" {
   if (last?.lease !== lease || last.state !== "held") return "not_held";
   const { ttlMs, endsAtMs, holdEndsAtMs } = last;
   return holdEndsAtMs - endsAtMs <= ttlMs - validityMs(ttlMs) ? "hold_limit" : "not_held";

@@ -51,7 +51,7 @@ export interface LockNode {
    *
    * @throws UpstreamError
    */
-  readonly ask: (step: Step, endsAtMs: number) => Promise<Stepped>;
+  readonly runStep: (step: Step, endsAtMs: number) => Promise<Stepped>;
 }
 
 /**
@@ -60,5 +60,5 @@ export interface LockNode {
  * while locks are held.
  */
 export const WITHOUT_REDIS: readonly LockNode[] = [
-  { id: "none", ask: async () => ({ isDone: true, leftMs: null, highest: 0 }) },
+  { id: "none", runStep: async () => ({ isDone: true, leftMs: null, highest: 0 }) },
 ];

@@ -21,11 +21,11 @@ describe("a space that remembers as many finished requests as it can", () => {
     const exec: typeof sql.exec = (query, ...bindings) =>
       sql.exec(query.endsWith("FROM requests") ? counted : query, ...bindings);
     const rows = new LockRows({ exec }, () => "object");
-    const lackFor = (isRemembered: boolean, nowMs: number) =>
-      rows.lackFor({ lock: "a", isRemembered }, nowMs);
-    expect(lackFor(true, 2_000)).toBe("too_many_finished_requests");
-    expect(lackFor(false, 2_000)).toBeNull();
-    expect(lackFor(true, 2_000 + REMEMBERED_MS)).toBeNull();
+    const checkCapacity = (isRemembered: boolean, nowMs: number) =>
+      rows.checkCapacity({ lock: "a", isRemembered }, nowMs);
+    expect(checkCapacity(true, 2_000)).toBe("too_many_finished_requests");
+    expect(checkCapacity(false, 2_000)).toBeNull();
+    expect(checkCapacity(true, 2_000 + REMEMBERED_MS)).toBeNull();
   });
 });
 
@@ -40,11 +40,11 @@ describe("a space that has as many locks as it can", () => {
     const exec: typeof sql.exec = (query, ...bindings) =>
       sql.exec(query.endsWith("FROM leases") ? `SELECT ${LOCKS_MAX} AS count` : query, ...bindings);
     const rows = new LockRows({ exec }, () => "object");
-    const lackFor = (lock: string, nowMs: number) =>
-      rows.lackFor({ lock, isRemembered: false }, nowMs);
-    expect(lackFor("b", 2_000)).toBe("too_many_locks");
-    expect(lackFor("a", 2_000)).toBeNull();
-    expect(lackFor("b", 2_000 + LEASE_KEPT_MS)).toBeNull();
+    const checkCapacity = (lock: string, nowMs: number) =>
+      rows.checkCapacity({ lock, isRemembered: false }, nowMs);
+    expect(checkCapacity("b", 2_000)).toBe("too_many_locks");
+    expect(checkCapacity("a", 2_000)).toBeNull();
+    expect(checkCapacity("b", 2_000 + LEASE_KEPT_MS)).toBeNull();
     expect(rows.lease("a")).toBeNull();
     const request = { lock: "a", owner: "ann", request: "r1" };
     expect(rows.isFinished(request, 3_000 + LEASE_KEPT_MS)).toBe(true);
@@ -102,9 +102,9 @@ describe("the rows of an object from before", () => {
     expect(rows.lease("a")).toEqual({ lease: "old.7.x", fence: 7 });
     expect(rows.isFinished(request, 5_000)).toBe(true);
     expect(rows.check("disk", 6, 5_000)).toEqual({ kind: "stale_fence", highest: 7 });
-    expect(rows.placeOf(request, 5_000)).toBeNull();
-    rows.keepPlace(request, 3_000, 5_000);
-    expect(new LockRows(sql, () => "new").placeOf(request, 5_000)).toBe(3_000);
+    expect(rows.findPosition(request, 5_000)).toBeNull();
+    rows.savePosition(request, 3_000, 5_000);
+    expect(new LockRows(sql, () => "new").findPosition(request, 5_000)).toBe(3_000);
   });
 });
 

@@ -15,7 +15,7 @@ import {
 } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
 import { type Checked, ResourceRows } from "./fencing-token-rows.ts";
-import { endingOf, type Lease, readLease, storedLease } from "./lease.ts";
+import { getEndReason, type Lease, readLease, storedLease } from "./lease.ts";
 import type { AcquireRequest, Lack } from "./queue/lock-queue.ts";
 import { lockOf, slotName } from "./semaphore-slots.ts";
 
@@ -135,7 +135,7 @@ export class LockRows {
   }
 
   /** Initializes the fencing token, so that new tokens exceed `highest`. Has no effect if it is already initialized. */
-  beginAbove(highest: number): void {
+  initFence(highest: number): void {
     this.#fence ??= highest;
   }
 
@@ -154,7 +154,7 @@ export class LockRows {
     return this.#waitsUntilMs;
   }
 
-  noteWait(untilMs: number): void {
+  recordWait(untilMs: number): void {
     if (untilMs <= this.#waitsUntilMs) return;
     this.#waitsUntilMs = untilMs + WAITS_NOTED_MS;
     this.#sql.exec("UPDATE server SET waitsUntilMs = ?", this.#waitsUntilMs);
@@ -167,7 +167,7 @@ export class LockRows {
   }
 
   /** Stores the queue position of a request whose wait has ended, so that the position also survives a restart. */
-  keepPlace({ lock, owner, request }: RequestRef, arrivedAtMs: number, nowMs: number): void {
+  savePosition({ lock, owner, request }: RequestRef, arrivedAtMs: number, nowMs: number): void {
     if (Math.abs(nowMs - this.#placesForgottenAtMs) > PLACES_FORGOTTEN_MS) {
       this.#placesForgottenAtMs = nowMs;
       this.#sql.exec("DELETE FROM places WHERE endedAtMs < ?", nowMs - PLACES_FORGOTTEN_MS);
@@ -180,7 +180,7 @@ export class LockRows {
   }
 
   /** Returns when a request that was sent at `sentAtMs` first joined the queue, or null if it has no saved position. */
-  placeOf({ lock, owner, request }: RequestRef, askedAtMs: number): number | null {
+  findPosition({ lock, owner, request }: RequestRef, askedAtMs: number): number | null {
     const query =
       "SELECT arrivedAtMs, endedAtMs FROM places WHERE lock = ? AND owner = ? AND request = ?";
     const [row] = readRows<PlaceRow>(this.#sql, query, lock, owner, request);
@@ -201,7 +201,7 @@ export class LockRows {
    * Returns the slots of a lock that may have a lease. The methods that read or save a lease take one of these slot
    * names as `lock`.
    */
-  slotsOf(lock: string): readonly string[] {
+  listSlots(lock: string): readonly string[] {
     const known = this.#slots.get(lock, 0);
     if (known !== undefined) return known;
     const query = "SELECT lock FROM leases WHERE lock BETWEEN ? AND ?";
@@ -240,9 +240,9 @@ export class LockRows {
   }
 
   /** Returns why a lease has ended. This still works after another owner has acquired the lock. */
-  endingOf(lock: string, lease: string, nowMs: number): "hold_limit" | "not_held" {
+  getEndReason(lock: string, lease: string, nowMs: number): "hold_limit" | "not_held" {
     const wasLimited = this.isFinished({ lock: lockOf(lock), ...limited(lease) }, nowMs);
-    return wasLimited ? "hold_limit" : endingOf(this.lease(lock), lease);
+    return wasLimited ? "hold_limit" : getEndReason(this.lease(lock), lease);
   }
 
   isFinished({ lock, owner, request }: RequestRef, nowMs: number): boolean {
@@ -255,7 +255,7 @@ export class LockRows {
    * Returns the limit that prevents storing a lease for this request, or null if there is room. Deletes old leases and
    * requests if necessary.
    */
-  lackFor({ lock, isRemembered, holders = 1 }: LeaseRef, nowMs: number): Lack | null {
+  checkCapacity({ lock, isRemembered, holders = 1 }: LeaseRef, nowMs: number): Lack | null {
     if (this.#requests >= REQUESTS_MAX) this.#forgetRequests(nowMs);
     if (this.#locks >= LOCKS_MAX && (holders > 1 || this.lease(lock) === null)) {
       this.#forgetLeases(nowMs);
@@ -284,7 +284,7 @@ export class LockRows {
   /** Before a lease's row is replaced or deleted, records the facts that its caller may still query. */
   #noteEnd(lock: string, lease: Lease, nowMs: number): void {
     if (lease.isRemembered) this.#finish(lock, lease, nowMs);
-    const isLimited = endingOf(lease, lease.lease) === "hold_limit";
+    const isLimited = getEndReason(lease, lease.lease) === "hold_limit";
     if (isLimited && this.#requests < REQUESTS_MAX) {
       this.#finish(lock, { ...lease, ...limited(lease.lease) }, nowMs);
     }

@@ -93,18 +93,18 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /** Returns when the lock is granted or the wait is over. Safe to retry (`AcquireRequest`). */
-  async acquire(of: SpaceRef, asked: AcquireRequest): Promise<Acquired & Effort> {
+  async acquire(of: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
     this.#list(of);
-    return await this.#of(of).acquire(asked);
+    return await this.#of(of).acquire(params);
   }
 
   /**
    * Like `acquire`, for several locks. It is a separate method so that an older version of the object fails the call
    * instead of acquiring only one of the locks.
    */
-  async acquireAll(of: SpaceRef, asked: AcquireRequest): Promise<Acquired & Effort> {
+  async acquireAll(of: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
     this.#list(of);
-    return await this.#of(of).acquire(asked);
+    return await this.#of(of).acquire(params);
   }
 
   /** Reports that the caller has disconnected. Safe to retry. */

@@ -50,13 +50,13 @@ export class LockSpace {
     this.#several = new MultiLock(parts, this.#leases, this.#line);
   }
 
-  async acquire(asked: AcquireRequest): Promise<Acquired & Effort> {
+  async acquire(params: AcquireRequest): Promise<Acquired & Effort> {
     const { clock } = this.#parts;
     const startedMs = clock();
-    const hasLeft = this.#left.get(asked.call, startedMs) === true;
-    const known = hasLeft ? ({ kind: "left" } as const) : this.#leases.repeated(asked);
-    const line = asked.locks === undefined ? this.#line : this.#several;
-    const answer = known === null ? await line.join(asked) : { ...known, trips: 0 };
+    const hasLeft = this.#left.get(params.call, startedMs) === true;
+    const known = hasLeft ? ({ kind: "left" } as const) : this.#leases.findRetryResult(params);
+    const line = params.locks === undefined ? this.#line : this.#several;
+    const answer = known === null ? await line.join(params) : { ...known, trips: 0 };
     return { ...answer, tookMs: clock() - startedMs };
   }
 
@@ -68,7 +68,7 @@ export class LockSpace {
     this.#left.set(call, true, this.#parts.clock());
     this.#line.leave(ref);
     this.#several.leave(ref);
-    for (const { slot, lease } of this.#leases.slotsOf(lock)) {
+    for (const { slot, lease } of this.#leases.listSlots(lock)) {
       const isItsOwn = lease.request === request && lease.call === call;
       if (lease.state === "held" && isItsOwn) this.#line.end(slot, lease, null);
     }
@@ -81,19 +81,19 @@ export class LockSpace {
   ): Promise<ExtendLeaseResult & Effort> {
     const { clock, rows } = this.#parts;
     const startedMs = clock();
-    const slot = this.#leases.slotWith(lock, lease);
-    const before = this.#leases.leaseOf(slot);
+    const slot = this.#leases.findSlot(lock, lease);
+    const before = this.#leases.getLease(slot);
     if (before?.lease !== lease || leftMs(before, startedMs) === 0) {
-      return { kind: rows.endingOf(slot, lease, startedMs), trips: 0, tookMs: 0 };
+      return { kind: rows.getEndReason(slot, lease, startedMs), trips: 0, tookMs: 0 };
     }
     const kept = await this.#leases.keep(slot, before, ttlMs ?? before.ttlMs);
     const nowMs = clock();
     const effort = { trips: kept.trips, tookMs: nowMs - startedMs };
     if (kept.kind === "too_few_nodes") return { ...kept, ...effort };
-    const present = this.#leases.leaseOf(slot);
+    const present = this.#leases.getLease(slot);
     if (kept.kind === "lost" || present === null) {
       for (const one of locksOf(lock, before)) this.#line.advance(one);
-      return { kind: rows.endingOf(slot, lease, nowMs), ...effort };
+      return { kind: rows.getEndReason(slot, lease, nowMs), ...effort };
     }
     const holdDeadlineInMs = Math.max(0, present.holdEndsAtMs - nowMs);
     return { kind: "kept", expiresInMs: leftMs(present, nowMs), holdDeadlineInMs, ...effort };
@@ -101,8 +101,8 @@ export class LockSpace {
 
   /** @param op the request's ID. A retry with the same ID gets the same result until the lock is acquired again */
   release(lock: string, lease: string, op: string): Released {
-    const slot = this.#leases.slotWith(lock, lease);
-    const present = this.#leases.leaseOf(slot);
+    const slot = this.#leases.findSlot(lock, lease);
+    const present = this.#leases.getLease(slot);
     if (present?.lease !== lease) return "not_held";
     if (present.state === "over") return present.endedBy === op ? "released" : "not_held";
     if (leftMs(present, this.#parts.clock()) === 0) return "not_held";
@@ -126,7 +126,7 @@ export class LockSpace {
     if (closed.length > 0) return { kind: "ended", trips: 0 };
     const taking = this.#line.of(lock)?.taking;
     if (taking?.isReserved) {
-      this.#line.giveBack(taking);
+      this.#line.endReservation(taking);
       return { kind: "ended", trips: 0 };
     }
     const found = await this.#leases.look(lock);
@@ -146,7 +146,7 @@ export class LockSpace {
    * of them respond.
    */
   async state(lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
-    const leases = this.#leases.slotsOf(lock).map(({ lease }) => lease);
+    const leases = this.#leases.listSlots(lock).map(({ lease }) => lease);
     const known = stateOf(leases, this.#line.of(lock), this.#parts.clock());
     if (known.state !== "free") return { ...known, trips: 0 };
     const found = await this.#leases.look(lock);

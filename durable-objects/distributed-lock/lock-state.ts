@@ -48,13 +48,13 @@ export function stateOf(
   const told = {
     fence: lease?.fence ?? 0,
     waiting: waiters.length,
-    waiters: waiters.slice(0, LISTED_MAX).map(({ asked: { owner }, arrivedAtMs }) => {
+    waiters: waiters.slice(0, LISTED_MAX).map(({ params: { owner }, arrivedAtMs }) => {
       return { owner, waitedMs: Math.max(0, Math.round(nowMs - arrivedAtMs)) };
     }),
   };
   const taking = queue?.taking ?? null;
   if (taking !== null) {
-    return { ...told, state: "held", holder: taking.asked.owner, expiresInMs: null };
+    return { ...told, state: "held", holder: taking.params.owner, expiresInMs: null };
   }
   const heldForMs = leftMs(lease, nowMs);
   if (lease !== null && heldForMs > 0) {

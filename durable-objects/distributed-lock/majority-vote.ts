@@ -20,7 +20,7 @@ export type VoteOutcome =
 
 export interface Vote {
   /** Resolves as soon as the remaining replies cannot change the outcome. */
-  readonly verdict: Promise<VoteOutcome>;
+  readonly decision: Promise<VoteOutcome>;
   /** Resolves when every node has replied or failed. */
   readonly settled: Promise<void>;
 }
@@ -34,7 +34,7 @@ export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): 
   let refused = 0;
   let leftMs: number | null = null;
   const errors: UpstreamError[] = [];
-  const verdict = new Promise<VoteOutcome>((resolve, reject) => {
+  const decision = new Promise<VoteOutcome>((resolve, reject) => {
     const count = async (answer: Promise<Stepped | UpstreamError>) => {
       const stepped = await answer;
       if (stepped instanceof UpstreamError) errors.push(stepped);
@@ -51,7 +51,7 @@ export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): 
       resolve(isAnswered ? { kind: "refused", leftMs } : tooFew(nodes, errors));
     }, reject);
   });
-  return { verdict, settled: Promise.allSettled(answers).then(() => undefined) };
+  return { decision, settled: Promise.allSettled(answers).then(() => undefined) };
 }
 
 export interface NodeResults {
@@ -94,7 +94,7 @@ async function answerOf(
   endsAtMs: number,
 ): Promise<Stepped | UpstreamError> {
   try {
-    return await node.ask(step, endsAtMs);
+    return await node.runStep(step, endsAtMs);
   } catch (error) {
     if (error instanceof UpstreamError) return error;
     throw error;

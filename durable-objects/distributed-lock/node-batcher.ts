@@ -52,7 +52,7 @@ export class NodeBatcher implements LockNode {
     gate?.join(() => this.#next());
   }
 
-  readonly ask = (step: Step, endsAtMs: number): Promise<Stepped> =>
+  readonly runStep = (step: Step, endsAtMs: number): Promise<Stepped> =>
     new Promise((resolve, reject) => {
       if (this.#waiting.length >= STEPS_WAITING_MAX) return reject(notSent());
       this.#waiting.push({ step, endsAtMs, resolve, reject });

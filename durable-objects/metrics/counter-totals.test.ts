@@ -38,8 +38,8 @@ describe("the ledger of all counts", () => {
       throw new Error("full");
     };
     expect(() => ledger.store(0, write)).toThrow("full");
-    expect(ledger.storedOf("a")).toBe(0);
+    expect(ledger.lastStoredSequence("a")).toBe(0);
     storedText(ledger, 0);
-    expect(ledger.storedOf("a")).toBe(1);
+    expect(ledger.lastStoredSequence("a")).toBe(1);
   });
 });

@@ -84,7 +84,7 @@ export class Ledger {
   }
 
   /** Merges the totals and sequence numbers that an earlier version stored. */
-  takeOver(
+  importLegacy(
     { totals, added }: { readonly totals: Totals; readonly added: ReadonlyMap<string, number> },
     nowMs: number,
   ): void {
@@ -93,7 +93,7 @@ export class Ledger {
   }
 
   /** Returns the sequence number of the isolate's last stored batch. */
-  storedOf(source: string): number {
+  lastStoredSequence(source: string): number {
     return this.#sources.get(source)?.stored ?? 0;
   }
 

@@ -37,7 +37,7 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     createLedgerRows(sql);
     this.#ledger = new Ledger(readLedger(sql));
     const earlier = earlierRows(sql);
-    if (earlier !== null) this.#ledger.takeOver(earlier, Date.now());
+    if (earlier !== null) this.#ledger.importLegacy(earlier, Date.now());
     this.#isStored = earlier === null;
   }
 
@@ -52,7 +52,7 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     if (this.#ledger.add(batch, nowMs)) this.#isStored = false;
     const isDue = batch.canWait !== true || nowMs - this.#storedAtMs >= STORE_EVERY_MS;
     if (isDue && !this.#isStored) this.#store(nowMs);
-    return this.#ledger.storedOf(batch.source);
+    return this.#ledger.lastStoredSequence(batch.source);
   }
 
   async read(): Promise<Totals> {

@@ -55,7 +55,7 @@ export type AskSpace = <Answer>(
 
 export interface LockAccess {
   readonly space: SpaceRef;
-  readonly ask: AskSpace;
+  readonly callSpace: AskSpace;
   readonly attempts: Attempts;
   readonly newId: () => string;
   /** Counts the round trips to the nodes that the object made for this request. */
@@ -103,12 +103,12 @@ function requestFor(access: LockAccess, { requestId, locks: wanted, ...params }:
   const ref: CallRef = { lock, owner: params.owner, request, call };
   return {
     send: (waitedMs: number) =>
-      access.ask((stub) =>
+      access.callSpace((stub) =>
         isSeveral
           ? stub.acquireAll(space, { ...asked, locks, waitedMs })
           : stub.acquire(space, { ...asked, waitedMs }),
       ),
-    leave: () => access.afterReply(({ ask }) => ask((stub) => stub.leave(space, ref))),
+    leave: () => access.afterReply(({ callSpace }) => callSpace((stub) => stub.leave(space, ref))),
   };
 }
 
@@ -162,7 +162,7 @@ export async function acquire(
  * shortens a lease.
  */
 export async function keep(
-  { space, ask, attempts, countTrips }: LockAccess,
+  { space, callSpace, attempts, countTrips }: LockAccess,
   lock: string,
   lease: string,
   ttlMs: number | null,
@@ -172,7 +172,7 @@ export async function keep(
     let calledMs = 0;
     const kept = await attemptRead(attempts, (timeoutMs) => {
       calledMs = clock();
-      return ask((stub) => stub.heartbeat(space, lock, lease, ttlMs), { timeoutMs });
+      return callSpace((stub) => stub.heartbeat(space, lock, lease, ttlMs), { timeoutMs });
     });
     countTrips(kept.trips);
     if (kept.kind === "kept") return onArrival(kept, clock() - calledMs);
@@ -204,7 +204,7 @@ export async function release(access: LockAccess, lock: string, lease: string): 
     "durable-object",
     access.attempts,
     async ({ timeoutMs }) => {
-      const kind = await access.ask((stub) => stub.release(access.space, lock, lease, op), {
+      const kind = await access.callSpace((stub) => stub.release(access.space, lock, lease, op), {
         timeoutMs,
       });
       return { kind };

@@ -201,7 +201,7 @@ async function append(
     [
       topic.text,
       expiresAtMs,
-      expiresAtMs + operation.answerMs,
+      expiresAtMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,
@@ -241,7 +241,7 @@ async function delay(
   maintain(topic);
   const groups = groupNames.get(topic) ?? "";
   // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.
-  const isOwn = operation.answerMs === CALLER_RESULT_TTL_MS;
+  const isOwn = operation.resultTtlMs === CALLER_RESULT_TTL_MS;
   const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
   const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
   const waitsMs = isOwn ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs)) : 0;
@@ -260,7 +260,7 @@ async function delay(
     [
       topic.text,
       expiresAtMs,
-      expiresAtMs + waitsMs + operation.answerMs,
+      expiresAtMs + waitsMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       // By this cancel.lua knows the answer: that for appended messages has the same form.

@@ -79,7 +79,7 @@ interface Call {
 function callOf(
   { space }: LimiterAccess,
   { policy, key, units, reservation }: Settlement,
-  { id, answerMs, fingerprint, nonce }: Operation,
+  { id, resultTtlMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
 ): Call {
   // A clock may have fractions of a millisecond, which Redis refuses.
@@ -88,7 +88,7 @@ function callOf(
   const once = {
     operation,
     expiresAtMs,
-    answerUntilMs: expiresAtMs + answerMs,
+    answerUntilMs: expiresAtMs + resultTtlMs,
     fingerprint,
     nonce,
   };

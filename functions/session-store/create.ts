@@ -89,7 +89,7 @@ export async function createSession(
   const operation =
     adopted === null
       ? createOperation(access.newId(), caller, () => fingerprint(options))
-      : { ...createOperation(access.newId(), caller, () => "-"), answerMs: ADOPTED_AGAIN_MS };
+      : { ...createOperation(access.newId(), caller, () => "-"), resultTtlMs: ADOPTED_AGAIN_MS };
   const publicId = access.newId();
   const randomToken = newToken(access);
   const tokenOf = (secret: string, nonce: string) =>

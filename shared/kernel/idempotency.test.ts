@@ -29,13 +29,13 @@ describe("operations", () => {
       id: "caller-scores-k",
       fingerprint: "print",
       nonce: "n",
-      answerMs: 86_400_000,
+      resultTtlMs: 86_400_000,
     });
   });
 
   it("are kept for a minute if their key says so", ({ expect }) => {
     const caller = { idempotencyKey: `${MINUTE_KEY_PREFIX}k`, scope: "scores" };
-    expect(createOperation("n", caller, () => "print")).toMatchObject({ answerMs: 60_000 });
+    expect(createOperation("n", caller, () => "print")).toMatchObject({ resultTtlMs: 60_000 });
   });
 
   it("without an idempotency key are kept for a moment, without a fingerprint", ({ expect }) => {
@@ -46,7 +46,7 @@ describe("operations", () => {
       id: "worker-n",
       fingerprint: "-",
       nonce: "n",
-      answerMs: 1_000,
+      resultTtlMs: 1_000,
     });
   });
 });

@@ -37,7 +37,7 @@ export interface Operation {
   /** Unique to this request, so that it can distinguish its own stored result from that of an earlier request. */
   readonly nonce: string;
   /** How long the result is retained after the write has expired. */
-  readonly answerMs: number;
+  readonly resultTtlMs: number;
 }
 
 /**
@@ -51,12 +51,12 @@ export function createOperation(
   fingerprint: () => string,
 ): Operation {
   if (caller === null) {
-    return { id: workerOperationId(nonce), fingerprint: "-", nonce, answerMs: RESULT_MARGIN_MS };
+    return { id: workerOperationId(nonce), fingerprint: "-", nonce, resultTtlMs: RESULT_MARGIN_MS };
   }
   const id = callerOperationId(caller.scope, caller.idempotencyKey);
   const isShortLived = caller.idempotencyKey.startsWith(MINUTE_KEY_PREFIX);
-  const answerMs = isShortLived ? MINUTE_MS : CALLER_RESULT_TTL_MS;
-  return { id, fingerprint: fingerprint(), nonce, answerMs };
+  const resultTtlMs = isShortLived ? MINUTE_MS : CALLER_RESULT_TTL_MS;
+  return { id, fingerprint: fingerprint(), nonce, resultTtlMs };
 }
 
 export function callerOperationId(scope: string, idempotencyKey: string): string {

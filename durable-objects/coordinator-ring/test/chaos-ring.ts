@@ -39,8 +39,8 @@ const COLLECT_AFTER_MS = 1_200;
 
 const STORM: Weather = {
   lostRequest: 0.04,
-  lostAnswer: 0.04,
-  doubled: 0.06,
+  lostResponse: 0.04,
+  duplicated: 0.06,
   late: 0.05,
   travelMs: [1, 6],
   lateMs: 400,
@@ -116,7 +116,7 @@ class ChaosRing {
   async run(): Promise<Ran> {
     const world = this.#world;
     await world.run(this.#coordinator.bootstrap());
-    this.#network.weather = STORM;
+    this.#network.conditions = STORM;
     const clients = Array.from({ length: CLIENTS }, (_, at) => this.#client(`client-${at}`));
     const trouble = this.#trouble();
     await world.run(Promise.all(clients).then(() => trouble));
@@ -138,10 +138,10 @@ class ChaosRing {
 
   #portOf(from: string): RingMaintenance {
     const address = this.#addresses.get(from);
-    return modelPort((to, happen) => {
+    return modelPort((to, action) => {
       const model = this.#modelOf(to, address);
       const timeoutMs = NODE_TIMEOUT_MS;
-      return this.#network.call({ from, to, timeoutMs, happen: () => happen(model) });
+      return this.#network.call({ from, to, timeoutMs, action: () => action(model) });
     });
   }
 
@@ -199,7 +199,7 @@ class ChaosRing {
         { kind: "write", value, ...condition },
         { kind: "delete", ...condition },
       ]);
-      const expires = this.#hasExpiry && world.isLucky(EXPIRING_SHARE);
+      const expires = this.#hasExpiry && world.chance(EXPIRING_SHARE);
       const ttlMs = expires ? world.between(...LIFE_MS) : undefined;
       const seen = await this.#call(
         name,
@@ -251,7 +251,7 @@ class ChaosRing {
     const { clockStepMs = CLOCK_STEP_MS } = this.#planted;
     for (let turn = 0; turn < 10; turn += 1) {
       await world.sleep(world.between(20, 250));
-      if (this.#hasMoves && world.isLucky(0.4)) this.#move();
+      if (this.#hasMoves && world.chance(0.4)) this.#move();
       const node = world.pick(NODES);
       const other = world.pick([...NODES, "client-0", "client-1", "coordinator"]);
       world.pick([
@@ -286,7 +286,7 @@ class ChaosRing {
   #cut(node: string, other: string): void {
     this.#network.cut(node, other);
     const forMs = this.#world.between(20, 400);
-    this.#world.after(forMs, () => this.#network.mend(node, other));
+    this.#world.after(forMs, () => this.#network.heal(node, other));
   }
 
   /** The client's writes reach only the leader, which may then fail. */
@@ -294,7 +294,7 @@ class ChaosRing {
     const world = this.#world;
     const leader = this.#coordinator.leader();
     for (const node of NODES) if (node !== leader) this.#cut(node, client);
-    if (leader !== null && world.isLucky(0.7)) {
+    if (leader !== null && world.chance(0.7)) {
       world.after(world.between(20, 200), () => this.#restart(leader, false));
     }
   }
@@ -310,10 +310,16 @@ class ChaosRing {
   }
 
   #mend(): void {
-    this.#network.weather = { ...STORM, lostRequest: 0, lostAnswer: 0, late: 0, doubled: 0 };
+    this.#network.conditions = {
+      ...STORM,
+      lostRequest: 0,
+      lostResponse: 0,
+      late: 0,
+      duplicated: 0,
+    };
     for (const node of NODES) {
       this.#network.start(node);
-      for (const other of NODES) this.#network.mend(node, other);
+      for (const other of NODES) this.#network.heal(node, other);
     }
   }
 }

@@ -26,7 +26,7 @@ export class Repeats {
     told: RingWritten["written"],
   ): Promise<void> {
     const world = this.#world;
-    if (told.kind === "ambiguous" || !world.isLucky(REPEATED_SHARE)) return;
+    if (told.kind === "ambiguous" || !world.chance(REPEATED_SHARE)) return;
     await world.sleep(world.between(0, PAUSE_MS_MAX));
     const op = { ...write.op, nonce: "again" };
     try {

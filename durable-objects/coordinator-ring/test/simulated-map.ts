@@ -64,8 +64,8 @@ export class SimulatedMap implements RingMap {
     this.#ask(() => this.#coordinator.reported(node, news, inMs)).catch(() => {});
   }
 
-  #ask<Reply>(happen: () => Reply): Promise<Reply> {
-    const call = { from: this.#name, to: "coordinator", timeoutMs: TIMEOUT_MS, happen };
+  #ask<Reply>(action: () => Reply): Promise<Reply> {
+    const call = { from: this.#name, to: "coordinator", timeoutMs: TIMEOUT_MS, action };
     return this.#network.call(call);
   }
 }

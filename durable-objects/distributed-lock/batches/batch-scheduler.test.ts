@@ -23,20 +23,20 @@ function threeNodes() {
       });
     return new NodeBatcher(id, () => 0, send, gate);
   });
-  const ask = (lock: string, verb: Step["verb"] = "take") => {
+  const runStep = (lock: string, verb: Step["verb"] = "take") => {
     const step: Step = { verb, lock, fence: 1, value: "", ttlMs: 1 };
-    for (const queue of queues) void queue.ask(step, 1_000);
+    for (const queue of queues) void queue.runStep(step, 1_000);
   };
   const rest = () => new Promise((resolve) => setImmediate(resolve));
-  const sentAfter = async (happen: () => void) => {
-    happen();
+  const sentAfter = async (action: () => void) => {
+    action();
     await rest();
     return sent.splice(0);
   };
   const expire = () => {
     for (const work of [...timers]) work();
   };
-  return { ask, answers, sentAfter, expire, timers };
+  return { runStep, answers, sentAfter, expire, timers };
 }
 
 const toAll = (locks: string) => NODES.map((id) => `${id}: ${locks}`);
@@ -45,11 +45,11 @@ describe("steps for three nodes", () => {
   it("are sent to all at the same moment, and those that arrive meanwhile together", async ({
     expect,
   }) => {
-    const { ask, answers, sentAfter, timers } = threeNodes();
-    expect(await sentAfter(() => ask("a"))).toEqual(toAll("a"));
+    const { runStep, answers, sentAfter, timers } = threeNodes();
+    expect(await sentAfter(() => runStep("a"))).toEqual(toAll("a"));
     const askMore = () => {
-      ask("b");
-      ask("c");
+      runStep("b");
+      runStep("c");
     };
     expect(await sentAfter(askMore)).toEqual([]);
     const [first, second, third] = answers;
@@ -60,15 +60,15 @@ describe("steps for three nodes", () => {
   });
 
   it("do not wait for long when a node is silent", async ({ expect }) => {
-    const { ask, sentAfter, expire } = threeNodes();
-    await sentAfter(() => ask("a"));
-    expect(await sentAfter(() => ask("b"))).toEqual([]);
+    const { runStep, sentAfter, expire } = threeNodes();
+    await sentAfter(() => runStep("a"));
+    expect(await sentAfter(() => runStep("b"))).toEqual([]);
     expect(await sentAfter(expire)).toEqual(toAll("b"));
   });
 
   it("wait for others when they only remove a lock", async ({ expect }) => {
-    const { ask, sentAfter } = threeNodes();
-    expect(await sentAfter(() => ask("a", "free"))).toEqual([]);
-    expect(await sentAfter(() => ask("b"))).toEqual(toAll("a b"));
+    const { runStep, sentAfter } = threeNodes();
+    expect(await sentAfter(() => runStep("a", "free"))).toEqual([]);
+    expect(await sentAfter(() => runStep("b"))).toEqual(toAll("a b"));
   });
 });

@@ -20,8 +20,8 @@ describe("a new wait", () => {
     fc.assert(
       fc.property(fc.array(wait, { maxLength: 8 }), wait, (waits, next) => {
         const cycle = cycleClosedBy(next, {
-          blockersOf: ({ lock }) => [lock],
-          waitsOf: (other) => waits.filter((known) => known.owner === other),
+          getBlockers: ({ lock }) => [lock],
+          getWaits: (other) => waits.filter((known) => known.owner === other),
         });
         const isCycle = next.lock === next.owner || isReached(next.lock, next.owner, waits);
         expect(cycle !== null).toBe(isCycle);

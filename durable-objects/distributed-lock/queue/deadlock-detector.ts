@@ -12,8 +12,8 @@ export interface Wait {
 
 export interface WaitGraph<Waiting extends Wait> {
   /** Returns the owners that must finish before this wait can end. */
-  readonly blockersOf: (wait: Waiting) => readonly string[];
-  readonly waitsOf: (owner: string) => readonly Waiting[];
+  readonly getBlockers: (wait: Waiting) => readonly string[];
+  readonly getWaits: (owner: string) => readonly Waiting[];
 }
 
 /**
@@ -39,11 +39,11 @@ export function cycleClosedBy<Waiting extends Wait>(
   const paths: Path<Waiting>[] = [{ wait, before: null }];
   const seen = new Set<string>();
   for (const path of paths) {
-    for (const owner of graph.blockersOf(path.wait)) {
+    for (const owner of graph.getBlockers(path.wait)) {
       if (owner === wait.owner) return linksOf(path);
       if (seen.has(owner)) continue;
       seen.add(owner);
-      for (const next of graph.waitsOf(owner)) paths.push({ wait: next, before: path });
+      for (const next of graph.getWaits(owner)) paths.push({ wait: next, before: path });
     }
   }
   return null;

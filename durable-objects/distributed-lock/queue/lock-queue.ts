@@ -102,7 +102,7 @@ const NO_TIMER: Timer = { cancel() {} };
 export type OnTurn = (waiter: Waiter) => void;
 
 export class Waiter implements Wait {
-  readonly asked: AcquireRequest;
+  readonly params: AcquireRequest;
   arrivedAtMs: number;
   /** Breaks ties between waiters with the same arrival time. A requeued waiter keeps its number. */
   number: number | null = null;
@@ -124,18 +124,18 @@ export class Waiter implements Wait {
   readonly onTurn: OnTurn | null;
   readonly #calls = new Map<string, Call>();
 
-  constructor(asked: AcquireRequest, arrivedAtMs: number, onTurn: OnTurn | null = null) {
-    this.asked = asked;
+  constructor(params: AcquireRequest, arrivedAtMs: number, onTurn: OnTurn | null = null) {
+    this.params = params;
     this.arrivedAtMs = arrivedAtMs;
     this.onTurn = onTurn;
   }
 
   get owner(): string {
-    return this.asked.owner;
+    return this.params.owner;
   }
 
   get lock(): string {
-    return this.asked.lock;
+    return this.params.lock;
   }
 
   isBefore({ arrivedAtMs, number }: Waiter): boolean {
@@ -150,10 +150,10 @@ export class Waiter implements Wait {
   /** The only call that would receive a grant, or null if there are several calls. */
   get onlyCall(): string | null {
     const [only, ...others] = this.#calls.keys();
-    return others.length === 0 ? (only ?? this.asked.call) : null;
+    return others.length === 0 ? (only ?? this.params.call) : null;
   }
 
-  answerTo(call: string): Promise<CountedAnswer> {
+  addCall(call: string): Promise<CountedAnswer> {
     this.leave(call);
     return new Promise((resolve, reject) => this.#calls.set(call, { resolve, reject }));
   }
@@ -236,27 +236,27 @@ export class LockQueue {
     if (waiter.number !== null) waiter.hasWaited = true;
     waiter.number ??= this.#numbers;
     insert(this.#waiters, waiter);
-    this.#byRequest.set(nameOf(waiter.asked), waiter);
+    this.#byRequest.set(nameOf(waiter.params), waiter);
   }
 
-  cross(waiter: Waiter): void {
+  markCrossing(waiter: Waiter): void {
     insert(this.#crossing, waiter);
   }
 
-  crossNoMore(waiter: Waiter): void {
+  unmarkCrossing(waiter: Waiter): void {
     this.#crossing.splice(this.#crossing.indexOf(waiter), 1);
   }
 
   /** Finds the waiter of a request, even while its lease is being acquired. */
-  find(asked: RequestName): Waiter | undefined {
+  find(params: RequestName): Waiter | undefined {
     const { taking } = this;
-    const name = nameOf(asked);
-    return taking !== null && nameOf(taking.asked) === name ? taking : this.#byRequest.get(name);
+    const name = nameOf(params);
+    return taking !== null && nameOf(taking.params) === name ? taking : this.#byRequest.get(name);
   }
 
   /** Removes a waiter, and returns its 1-based position, or null if it is not in the queue. */
   remove(waiter: Waiter): number | null {
-    if (!this.#byRequest.delete(nameOf(waiter.asked))) return null;
+    if (!this.#byRequest.delete(nameOf(waiter.params))) return null;
     const at = this.#waiters.indexOf(waiter);
     this.#waiters.splice(at, 1);
     return at + 1;

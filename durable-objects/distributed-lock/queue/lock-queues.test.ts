@@ -7,7 +7,7 @@ const OWNERS = ["a", "b", "c", "d", "e"] as const;
 const LOCKS = ["1", "2", "3"] as const;
 
 let requests = 0;
-function asked(lock: string, owner: string): AcquireRequest {
+function params(lock: string, owner: string): AcquireRequest {
   const request = `${++requests}`;
   const times = { ttlMs: 1_000, waitMs: 1_000, maxHoldMs: 1_000, waitedMs: 0 };
   return { lock, owner, request, call: request, isRemembered: false, ...times };
@@ -69,11 +69,11 @@ describe("a wait in the queues", () => {
           const queues = queuesOf((lock) => holders.get(lock));
           const waits: AcquireRequest[] = [];
           for (const [lock, owner] of wanted) {
-            const waiter = new Waiter(asked(lock, owner), waits.length);
+            const waiter = new Waiter(params(lock, owner), waits.length);
             queues.add(waiter);
-            waits.push(waiter.asked);
-            const cycle = queues.cycleOf(waiter);
-            expect(cycle !== null).toBe(isStuck(waiter.asked, waits, holders));
+            waits.push(waiter.params);
+            const cycle = queues.findCycle(waiter);
+            expect(cycle !== null).toBe(isStuck(waiter.params, waits, holders));
             if (cycle === null) continue;
             queues.remove(waiter);
             waits.pop();
@@ -95,12 +95,12 @@ describe("a wait in the queues", () => {
       looks += 1;
     };
     const waiters = Array.from({ length: 200 }, (_, at) =>
-      LOCKS.map((lock) => new Waiter(watched(asked(lock, `owner-${at}`), look), at)),
+      LOCKS.map((lock) => new Waiter(watched(params(lock, `owner-${at}`), look), at)),
     ).flat();
     for (const waiter of waiters) queues.add(waiter);
-    const last = waiters.at(-1) ?? new Waiter(asked("1", "nobody"), 0);
+    const last = waiters.at(-1) ?? new Waiter(params("1", "nobody"), 0);
     [looks, holdersAsked] = [0, 0];
-    expect(queues.cycleOf(last)).toBeNull();
+    expect(queues.findCycle(last)).toBeNull();
     expect(holdersAsked).toBe(LOCKS.length);
     expect(looks).toBeLessThan(5 * waiters.length);
   });
@@ -108,30 +108,30 @@ describe("a wait in the queues", () => {
   it("is checked without a look at owners that wait for nothing else", ({ expect }) => {
     let looks = 0;
     const queues = queuesOf(() => "holder");
-    for (const lock of LOCKS) queues.add(new Waiter(asked(lock, "a"), 0));
+    for (const lock of LOCKS) queues.add(new Waiter(params(lock, "a"), 0));
     const look = () => {
       looks += 1;
     };
     for (let at = 0; at < 1_000; at += 1) {
-      queues.add(new Waiter(watched(asked("1", `owner-${at}`), look), at));
+      queues.add(new Waiter(watched(params("1", `owner-${at}`), look), at));
     }
-    const last = new Waiter(asked("1", "last"), 1_000);
+    const last = new Waiter(params("1", "last"), 1_000);
     queues.add(last);
     looks = 0;
-    expect(queues.cycleOf(last)).toBeNull();
+    expect(queues.findCycle(last)).toBeNull();
     expect(looks).toBe(0);
   });
 
   it("gets the cycle also when a waiter behind it closes it", ({ expect }) => {
     const queues = queuesOf((lock) => (lock === "2" ? "b" : "c"));
     const cycles = [
-      new Waiter(asked("1", "b"), 2),
-      new Waiter(asked("2", "a"), 3),
+      new Waiter(params("1", "b"), 2),
+      new Waiter(params("2", "a"), 3),
       // It has waited longer than the others, as after a restart.
-      new Waiter(asked("1", "a"), 1),
+      new Waiter(params("1", "a"), 1),
     ].map((waiter) => {
       queues.add(waiter);
-      return queues.cycleOf(waiter);
+      return queues.findCycle(waiter);
     });
     expect(cycles).toEqual([
       null,
@@ -145,7 +145,7 @@ describe("a wait in the queues", () => {
 
   it("gets its place back when it is put back", ({ expect }) => {
     const queues = queuesOf(() => "holder");
-    const waiters = ["a", "b", "c"].map((owner) => new Waiter(asked("1", owner), 0));
+    const waiters = ["a", "b", "c"].map((owner) => new Waiter(params("1", owner), 0));
     for (const waiter of waiters) queues.add(waiter);
     for (const waiter of waiters.slice(0, 2)) {
       queues.remove(waiter);
@@ -156,14 +156,14 @@ describe("a wait in the queues", () => {
 
   it("blocks nobody after it has ended", ({ expect }) => {
     const queues = queuesOf((lock) => (lock === "3" ? "b" : "c"));
-    const over = ["1", "2"].map((lock) => new Waiter(asked(lock, "a"), 0));
+    const over = ["1", "2"].map((lock) => new Waiter(params(lock, "a"), 0));
     for (const waiter of over) queues.add(waiter);
     for (const waiter of over) queues.remove(waiter);
-    queues.add(new Waiter(asked("3", "a"), 1));
-    const next = ["1", "2"].map((lock) => new Waiter(asked(lock, "b"), 2));
+    queues.add(new Waiter(params("3", "a"), 1));
+    const next = ["1", "2"].map((lock) => new Waiter(params(lock, "b"), 2));
     for (const waiter of next) {
       queues.add(waiter);
-      expect(queues.cycleOf(waiter)).toBeNull();
+      expect(queues.findCycle(waiter)).toBeNull();
     }
   });
 });

@@ -64,11 +64,12 @@ export class LockQueues {
     this.open(waiter.lock).add(waiter);
     this.#waiting += 1;
     // A request with a `waitMs` of 0 returns immediately, so it cannot be part of a deadlock.
-    if (waiter.asked.waitMs === 0) return;
+    if (waiter.params.waitMs === 0) return;
     const waits = this.#waitsOf.get(owner) ?? new Set();
     this.#waitsOf.set(owner, waits.add(waiter));
     const crossing = waits.size === 2 ? waits : [waiter];
-    if (waits.size > 1) for (const wait of crossing) this.#queues.get(wait.lock)?.cross(wait);
+    if (waits.size > 1)
+      for (const wait of crossing) this.#queues.get(wait.lock)?.markCrossing(wait);
   }
 
   /**
@@ -88,7 +89,8 @@ export class LockQueues {
     const waits = this.#waitsOf.get(waiter.owner);
     if (!waits?.delete(waiter)) return place;
     const crossing = waits.size === 1 ? [waiter, ...waits] : [waiter];
-    if (waits.size > 0) for (const wait of crossing) this.#queues.get(wait.lock)?.crossNoMore(wait);
+    if (waits.size > 0)
+      for (const wait of crossing) this.#queues.get(wait.lock)?.unmarkCrossing(wait);
     else this.#waitsOf.delete(waiter.owner);
     return place;
   }
@@ -100,14 +102,14 @@ export class LockQueues {
   }
 
   /** Returns the cycle that a waiter closes, or null if there is none. The waiter must already be in its queue. */
-  cycleOf(waiter: Waiter): readonly CycleLink[] | null {
+  findCycle(waiter: Waiter): readonly CycleLink[] | null {
     const places = new Map<string, number>();
     const graph = {
-      blockersOf: (wait: Waiter) => this.#blockersOf(wait, places),
-      waitsOf: (owner: string) => [...(this.#waitsOf.get(owner) ?? [])],
+      getBlockers: (wait: Waiter) => this.#blockersOf(wait, places),
+      getWaits: (owner: string) => [...(this.#waitsOf.get(owner) ?? [])],
     };
     // The waiters behind the new waiter now depend on everything that its owner waits for.
-    for (const wait of [waiter, ...graph.waitsOf(waiter.owner)]) {
+    for (const wait of [waiter, ...graph.getWaits(waiter.owner)]) {
       const cycle = cycleClosedBy(wait, graph);
       if (cycle !== null) return cycle;
     }

@@ -91,30 +91,30 @@ export class LockScheduler {
    * @param onTurn if given, called when the request's turn comes. The lock is then reserved instead of granted
    */
   join(
-    asked: AcquireRequest,
+    params: AcquireRequest,
     onTurn: OnTurn | null = null,
   ): CountedAnswer | Promise<CountedAnswer> {
-    const { lock, call } = asked;
+    const { lock, call } = params;
     const nowMs = this.#parts.clock();
-    const present = this.#queues.of(lock)?.find(asked);
+    const present = this.#queues.of(lock)?.find(params);
     if (present !== undefined) {
-      this.#queues.moveUp(present, nowMs - asked.waitedMs);
-      return present.answerTo(call);
+      this.#queues.moveUp(present, nowMs - params.waitedMs);
+      return present.addCall(call);
     }
-    const lack = this.#parts.rows.lackFor(asked, nowMs);
+    const lack = this.#parts.rows.checkCapacity(params, nowMs);
     if (lack !== null) return { kind: lack, trips: 0 };
-    if (asked.waitMs > 0 && this.#queues.waiting >= WAITERS_MAX) {
+    if (params.waitMs > 0 && this.#queues.waiting >= WAITERS_MAX) {
       return { kind: "too_many_waiters", trips: 0 };
     }
-    const waiter = this.#waiterFor(asked, nowMs, onTurn);
+    const waiter = this.#waiterFor(params, nowMs, onTurn);
     const cycle = this.#lineUp(waiter, nowMs);
     if (cycle !== null) {
       waiter.timer.cancel();
       this.advance(lock);
       return { kind: "deadlock", cycle, trips: 0 };
     }
-    if (this.#expected.isBack(asked)) this.#queues.open(lock).isKept = false;
-    const answer = waiter.answerTo(call);
+    if (this.#expected.cancelReservation(params)) this.#queues.open(lock).isKept = false;
+    const answer = waiter.addCall(call);
     if (waiter.isOver) this.#endWait(waiter);
     else {
       this.advance(lock);
@@ -143,11 +143,11 @@ export class LockScheduler {
   }
 
   /** Reserves a lock that is free and has no waiters. Otherwise returns null, and the caller must `join` the queue. */
-  reserve(asked: AcquireRequest): Waiter | null {
-    const { lock, waitedMs } = asked;
+  reserve(params: AcquireRequest): Waiter | null {
+    const { lock, waitedMs } = params;
     const nowMs = this.#parts.clock();
-    const waiter = new Waiter(asked, nowMs - waitedMs);
-    const closedMs = this.#closedForMs(asked, nowMs);
+    const waiter = new Waiter(params, nowMs - waitedMs);
+    const closedMs = this.#closedForMs(params, nowMs);
     const isWaitedFor = this.#mayBeMissing || this.#queues.of(lock) !== undefined;
     if (isWaitedFor || closedMs + this.#expected.keepForMs(waiter, nowMs) > 0) return null;
     waiter.isReserved = true;
@@ -165,7 +165,7 @@ export class LockScheduler {
    *
    * @param outcome the nodes' vote, if the request tried to acquire the lock
    */
-  giveBack(waiter: Waiter, found: VoteOutcome | null = null): void {
+  endReservation(waiter: Waiter, found: VoteOutcome | null = null): void {
     const { lock, owner } = waiter;
     const queue = this.#queues.of(lock);
     if (queue?.taking !== waiter) return;
@@ -196,7 +196,7 @@ export class LockScheduler {
     }
     if (this.#mayBeMissing || queue.obstacle?.isFresh) return;
     const nowMs = this.#parts.clock();
-    const closedMs = this.#closedForMs(first.asked, nowMs);
+    const closedMs = this.#closedForMs(first.params, nowMs);
     const keptMs = closedMs > 0 ? 0 : this.#expected.keepFree(queue, first, nowMs);
     if (closedMs + keptMs > 0) {
       queue.wakeIn(closedMs + keptMs, () => this.advance(lock));
@@ -221,7 +221,7 @@ export class LockScheduler {
   #noteWait({ waitsUntilMs }: Waiter): void {
     this.#idleTimer?.cancel();
     this.#idleTimer = null;
-    this.#parts.rows.noteWait(waitsUntilMs);
+    this.#parts.rows.recordWait(waitsUntilMs);
   }
 
   /**
@@ -237,11 +237,11 @@ export class LockScheduler {
     });
   }
 
-  #waiterFor(asked: AcquireRequest, nowMs: number, onTurn: OnTurn | null): Waiter {
-    const newestMs = this.#queues.of(asked.lock)?.waiters.at(-1)?.arrivedAtMs ?? 0;
-    const waiter = new Waiter(asked, Math.max(newestMs, nowMs) - asked.waitedMs, onTurn);
+  #waiterFor(params: AcquireRequest, nowMs: number, onTurn: OnTurn | null): Waiter {
+    const newestMs = this.#queues.of(params.lock)?.waiters.at(-1)?.arrivedAtMs ?? 0;
+    const waiter = new Waiter(params, Math.max(newestMs, nowMs) - params.waitedMs, onTurn);
     const gatherMs = this.#mayBeMissing ? GATHER_MS : 0;
-    const waitMs = Math.max(gatherMs, asked.waitMs - asked.waitedMs);
+    const waitMs = Math.max(gatherMs, params.waitMs - params.waitedMs);
     waiter.isOver = waitMs <= 0;
     waiter.waitsUntilMs = nowMs + waitMs;
     if (!waiter.isOver) waiter.timer = this.#parts.after(waitMs, () => this.#endWait(waiter));
@@ -253,9 +253,9 @@ export class LockScheduler {
     const cycle = this.#takePlace(waiter, nowMs);
     const reserved = cycle === null ? [] : this.#queues.reserved();
     // A request with reservations of its own releases them and starts over.
-    const hasOwn = reserved.some(({ asked }) => asked.request === waiter.asked.request);
+    const hasOwn = reserved.some(({ params }) => params.request === waiter.params.request);
     if (hasOwn || reserved.length === 0) return cycle;
-    for (const other of reserved) this.giveBack(other);
+    for (const other of reserved) this.endReservation(other);
     return this.#takePlace(waiter, nowMs);
   }
 
@@ -264,9 +264,11 @@ export class LockScheduler {
    * arrival time.
    */
   #takePlace(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
-    const { asked, arrivedAtMs } = waiter;
+    const { params, arrivedAtMs } = waiter;
     const { rows } = this.#parts;
-    const formerMs = asked.isRemembered ? rows.placeOf(asked, nowMs - asked.waitedMs) : null;
+    const formerMs = params.isRemembered
+      ? rows.findPosition(params, nowMs - params.waitedMs)
+      : null;
     waiter.arrivedAtMs = Math.min(arrivedAtMs, formerMs ?? arrivedAtMs);
     const cycle = this.#addUnlessCycle(waiter);
     if (cycle === null || waiter.arrivedAtMs === arrivedAtMs) return cycle;
@@ -279,7 +281,7 @@ export class LockScheduler {
 
   #addUnlessCycle(waiter: Waiter): readonly CycleLink[] | null {
     this.#queues.add(waiter);
-    const cycle = waiter.asked.waitMs > 0 ? this.#queues.cycleOf(waiter) : null;
+    const cycle = waiter.params.waitMs > 0 ? this.#queues.findCycle(waiter) : null;
     if (cycle !== null) this.#queues.remove(waiter);
     return cycle;
   }
@@ -302,7 +304,7 @@ export class LockScheduler {
   #turnAway(waiter: Waiter): void {
     const position = this.#queues.remove(waiter);
     if (position === null) return;
-    const { lock, owner, waitMs } = waiter.asked;
+    const { lock, owner, waitMs } = waiter.params;
     const nowMs = this.#parts.clock();
     const [holder = null] = this.#holdersOf(lock);
     if (this.#keepPlace(waiter, nowMs)) this.#expected.expect(waiter, nowMs);
@@ -316,15 +318,15 @@ export class LockScheduler {
   }
 
   async #serve(queue: LockQueue, first: Waiter): Promise<void> {
-    const { lock, owner } = first.asked;
+    const { lock, owner } = first.params;
     const nodeMs = queue.obstacle?.why.kind === "too_few_nodes" ? NODE_MS_MAX : NODE_MS;
     const slot = this.#leases.freeSlot(lock);
     const taken = await this.#leases.take(
-      { ...first.asked, lock: slot },
+      { ...first.params, lock: slot },
       nodeMs,
       () => first.onlyCall,
     );
-    const { verdict, lease } = taken;
+    const { decision, lease } = taken;
     queue.taking = null;
     first.trips += taken.trips;
     if (lease !== null) {
@@ -333,11 +335,11 @@ export class LockScheduler {
       first.answer(grantOf(lease, this.#parts.clock()));
       return this.advance(lock);
     }
-    this.#obstruct(queue, lock, verdict);
+    this.#obstruct(queue, lock, decision);
     if (first.isAbandoned) return this.advance(lock);
     this.#queues.add(first);
-    const hasTooFew = verdict.kind === "too_few_nodes";
-    if (hasTooFew && verdict.refusal !== undefined) {
+    const hasTooFew = decision.kind === "too_few_nodes";
+    if (hasTooFew && decision.refusal !== undefined) {
       for (const waiter of [...queue.waiters]) this.#turnAway(waiter);
       return;
     }
@@ -357,9 +359,9 @@ export class LockScheduler {
    * Records that the nodes did not grant a lock, and schedules a retry. If another Redlock client holds the lock, the
    * retry happens no later than when its key expires.
    */
-  #obstruct(queue: LockQueue, lock: string, verdict: VoteOutcome): void {
-    const why = verdict.kind === "too_few_nodes" ? verdict : ({ kind: "foreign" } as const);
-    const knownMs = verdict.kind === "refused" ? verdict.leftMs : null;
+  #obstruct(queue: LockQueue, lock: string, decision: VoteOutcome): void {
+    const why = decision.kind === "too_few_nodes" ? decision : ({ kind: "foreign" } as const);
+    const knownMs = decision.kind === "refused" ? decision.leftMs : null;
     const probeMs = (times: number) => {
       const backoffMs = exponentialDelayMs(times - 1, {
         firstMs: PROBE_MS_MIN,
@@ -375,9 +377,9 @@ export class LockScheduler {
    * Saves the position of a waiter that has left the queue. Returns false if its caller cannot retry the request, or
    * did not want to wait.
    */
-  #keepPlace({ asked, arrivedAtMs }: Waiter, nowMs: number): boolean {
-    if (!asked.isRemembered || asked.waitMs === 0) return false;
-    this.#parts.rows.keepPlace(asked, arrivedAtMs, nowMs);
+  #keepPlace({ params, arrivedAtMs }: Waiter, nowMs: number): boolean {
+    if (!params.isRemembered || params.waitMs === 0) return false;
+    this.#parts.rows.savePosition(params, arrivedAtMs, nowMs);
     return true;
   }
 
@@ -385,25 +387,25 @@ export class LockScheduler {
    * Returns 0 if the request may share the lock with the current leases, and otherwise the time until the first of them
    * frees its slot.
    */
-  #closedForMs(asked: AcquireRequest, nowMs: number): number {
-    const leases = this.#leases.closedSlots(asked.lock, nowMs).map(({ lease }) => lease);
-    if (mayShare([...leases, asked])) return 0;
+  #closedForMs(params: AcquireRequest, nowMs: number): number {
+    const leases = this.#leases.closedSlots(params.lock, nowMs).map(({ lease }) => lease);
+    if (mayShare([...leases, params])) return 0;
     return Math.min(...leases.map((lease) => closedForMs(lease, nowMs)));
   }
 
   #hasRoom(waiter: Waiter): boolean {
-    const { lock, holders = 1 } = waiter.asked;
+    const { lock, holders = 1 } = waiter.params;
     const queue = this.#queues.of(lock);
     if (holders === 1 || queue === undefined) return false;
     const line = queue.waiters.slice(0, queue.waiters.slice(0, holders).indexOf(waiter) + 1);
-    const asked = [queue.taking ?? [], line].flat().map((one) => one.asked);
+    const params = [queue.taking ?? [], line].flat().map((one) => one.params);
     const leases = this.#leases.closedSlots(lock).map(({ lease }) => lease);
-    return line.length > 0 && mayShare([...leases, ...asked]);
+    return line.length > 0 && mayShare([...leases, ...params]);
   }
 
   #holdersOf(lock: string): readonly string[] {
     const nowMs = this.#parts.clock();
-    const held = this.#leases.slotsOf(lock).filter(({ lease }) => leftMs(lease, nowMs) > 0);
+    const held = this.#leases.listSlots(lock).filter(({ lease }) => leftMs(lease, nowMs) > 0);
     const taking = this.#queues.of(lock)?.taking ?? [];
     return [taking, held.map(({ lease }) => lease)].flat().map(({ owner }) => owner);
   }

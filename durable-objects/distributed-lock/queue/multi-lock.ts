@@ -34,7 +34,7 @@ const TURNS_MAX = 10_000;
 const LEFT = { kind: "left" } as const;
 
 interface PendingRequest {
-  readonly asked: AcquireRequest;
+  readonly params: AcquireRequest;
   readonly startedAtMs: number;
   /** Holds the calls that await the result. This waiter is never in a queue itself. */
   readonly callers: Waiter;
@@ -59,13 +59,13 @@ export class MultiLock {
   }
 
   /** Resolves when all locks are granted or the wait is over. */
-  join(asked: AcquireRequest): Promise<CountedAnswer> {
-    const present = this.#pending.get(nameOf(asked));
-    if (present !== undefined) return present.callers.answerTo(asked.call);
-    const startedAtMs = this.#parts.clock() - asked.waitedMs;
-    const callers = new Waiter(asked, startedAtMs);
-    const pending = { asked, startedAtMs, callers, waitsFor: null, nodeMs: NODE_MS };
-    const answer = callers.answerTo(asked.call);
+  join(params: AcquireRequest): Promise<CountedAnswer> {
+    const present = this.#pending.get(nameOf(params));
+    if (present !== undefined) return present.callers.addCall(params.call);
+    const startedAtMs = this.#parts.clock() - params.waitedMs;
+    const callers = new Waiter(params, startedAtMs);
+    const pending = { params, startedAtMs, callers, waitsFor: null, nodeMs: NODE_MS };
+    const answer = callers.addCall(params.call);
     void this.#fulfil({ ...pending, reserved: new Map(), seen: new Set() });
     return answer;
   }
@@ -80,10 +80,10 @@ export class MultiLock {
   }
 
   async #fulfil(pending: PendingRequest): Promise<void> {
-    const { asked, callers } = pending;
-    this.#pending.set(nameOf(asked), pending);
+    const { params, callers } = pending;
+    this.#pending.set(nameOf(params), pending);
     const end = () => {
-      this.#pending.delete(nameOf(asked));
+      this.#pending.delete(nameOf(params));
       this.#giveBack(pending);
     };
     try {
@@ -98,10 +98,10 @@ export class MultiLock {
 
   async #obtain(pending: PendingRequest): Promise<Acquired> {
     const { callers, seen, reserved } = pending;
-    const { locks = [], isRemembered } = pending.asked;
+    const { locks = [], isRemembered } = pending.params;
     const { rows, clock } = this.#parts;
     for (const lock of locks) {
-      const lack = rows.lackFor({ lock, isRemembered }, clock());
+      const lack = rows.checkCapacity({ lock, isRemembered }, clock());
       if (lack !== null) return { kind: lack };
     }
     for (let turns = 0; turns < TURNS_MAX; turns += 1) {
@@ -162,47 +162,47 @@ export class MultiLock {
 
   /** Acquires all the reserved locks on the nodes. If the nodes do not grant one of them, returns that lock's name. */
   async #take(pending: PendingRequest): Promise<Acquired | string> {
-    const { asked, callers, reserved, nodeMs, seen } = pending;
+    const { params, callers, reserved, nodeMs, seen } = pending;
     for (const waiter of reserved.values()) waiter.isReserved = false;
-    const taken = await this.#leases.take(asked, nodeMs, () => callers.onlyCall);
-    const { verdict, lease, lock } = taken;
+    const taken = await this.#leases.take(params, nodeMs, () => callers.onlyCall);
+    const { decision, lease, lock } = taken;
     callers.trips += taken.trips;
     if (lease === null) {
-      const isTooFew = verdict.kind === "too_few_nodes";
-      if (isTooFew && verdict.refusal !== undefined) return verdict;
+      const isTooFew = decision.kind === "too_few_nodes";
+      if (isTooFew && decision.refusal !== undefined) return decision;
       const missed = reserved.get(lock);
-      if (missed !== undefined) this.#line.giveBack(missed, verdict);
+      if (missed !== undefined) this.#line.endReservation(missed, decision);
       if (isTooFew) pending.nodeMs = NODE_MS_MAX;
       seen.delete(lock);
       return lock;
     }
-    for (const waiter of reserved.values()) this.#line.giveBack(waiter, verdict);
+    for (const waiter of reserved.values()) this.#line.endReservation(waiter, decision);
     if (!callers.isAbandoned) return grantOf(lease, this.#parts.clock());
     this.#line.end(lock, lease, null);
     return LEFT;
   }
 
   #giveBack({ reserved }: PendingRequest): void {
-    for (const waiter of reserved.values()) this.#line.giveBack(waiter);
+    for (const waiter of reserved.values()) this.#line.endReservation(waiter);
     reserved.clear();
   }
 
   /** Saves the request's position in the queue of every lock, so that a retry keeps its priority for all of them. */
-  #keepPlaces({ asked, startedAtMs }: PendingRequest): void {
+  #keepPlaces({ params, startedAtMs }: PendingRequest): void {
     const { rows, clock } = this.#parts;
-    const { locks = [], owner, request } = asked;
-    if (!asked.isRemembered || asked.waitMs === 0) return;
+    const { locks = [], owner, request } = params;
+    if (!params.isRemembered || params.waitMs === 0) return;
     for (const lock of locks) {
       const place = { lock, owner, request };
-      const formerMs = rows.placeOf(place, startedAtMs) ?? startedAtMs;
-      rows.keepPlace(place, Math.min(formerMs, startedAtMs), clock());
+      const formerMs = rows.findPosition(place, startedAtMs) ?? startedAtMs;
+      rows.savePosition(place, Math.min(formerMs, startedAtMs), clock());
     }
   }
 
   /** Derives the request for one of the locks. */
-  #askedFor({ asked, startedAtMs }: PendingRequest, lock: string): AcquireRequest {
-    const { locks: _, ...rest } = asked;
+  #askedFor({ params, startedAtMs }: PendingRequest, lock: string): AcquireRequest {
+    const { locks: _, ...rest } = params;
     const waitedMs = Math.max(0, this.#parts.clock() - startedAtMs);
-    return { ...rest, lock, call: asked.request, waitedMs };
+    return { ...rest, lock, call: params.request, waitedMs };
   }
 }

@@ -24,7 +24,7 @@ interface Ended {
 
 type LockRequest = RequestName & { readonly lock: string };
 
-const keyOf = (asked: LockRequest) => `${asked.lock} ${nameOf(asked)}`;
+const keyOf = (params: LockRequest) => `${params.lock} ${nameOf(params)}`;
 
 export class ReservedPositions {
   /** Ordered by the time at which the waits ended. */
@@ -32,13 +32,13 @@ export class ReservedPositions {
 
   expect(waiter: Waiter, nowMs: number): void {
     this.#forget(nowMs);
-    this.#ended.delete(keyOf(waiter.asked));
-    this.#ended.set(keyOf(waiter.asked), { waiter, endedAtMs: nowMs });
+    this.#ended.delete(keyOf(waiter.params));
+    this.#ended.set(keyOf(waiter.params), { waiter, endedAtMs: nowMs });
   }
 
   /** Removes a caller's reservation, and returns whether it had one. */
-  isBack(asked: LockRequest): boolean {
-    return this.#ended.delete(keyOf(asked));
+  cancelReservation(params: LockRequest): boolean {
+    return this.#ended.delete(keyOf(params));
   }
 
   /**

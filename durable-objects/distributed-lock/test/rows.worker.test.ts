@@ -86,7 +86,7 @@ describe("a space that is full", () => {
       storage.sql.exec(`INSERT INTO leases VALUES ('a', 1000, '{"fence":7,"endsAtMs":1000}')`);
       const rows = new LockRows({ exec } as Sql, () => "object");
       expect(rows.check("new", 7, 2_000)).toEqual({ kind: "accepted", highest: 7 });
-      expect(rows.lackFor({ lock: "b", isRemembered: false }, 100_000)).toBeNull();
+      expect(rows.checkCapacity({ lock: "b", isRemembered: false }, 100_000)).toBeNull();
       expect(rows.lease("a")).toBeNull();
     });
   });

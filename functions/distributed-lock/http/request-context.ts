@@ -46,10 +46,10 @@ export function accessOf(call: SpaceCall): RequestAccess {
     countTrips(trips) {
       if (redisNodes.length > 0) deps.traffic.add({ trips, requests: trips * redisNodes.length });
     },
-    ask: askWith(deps),
+    callSpace: askWith(deps),
     attempts: deps.attempts,
     newId: deps.newId,
-    afterReply: (work) => deps.afterReply((stores) => work({ ask: askWith(stores) })),
+    afterReply: (work) => deps.afterReply((stores) => work({ callSpace: askWith(stores) })),
   };
 }
 

@@ -47,12 +47,12 @@ function limitOf({ refusal }: TooFewNodes): ProblemDetails {
 }
 
 /** Calls the space's Durable Object with retries. Use this only for calls that are safe to retry. */
-function ask<Answer>(
+function callSpace<Answer>(
   call: SpaceCall,
   send: (stub: LockServerStub) => Promise<Answer>,
 ): Promise<Answer> {
   const access = accessOf(call);
-  return attemptRead(access.attempts, (timeoutMs) => access.ask(send, { timeoutMs }));
+  return attemptRead(access.attempts, (timeoutMs) => access.callSpace(send, { timeoutMs }));
 }
 
 type AcquireParams = Omit<AcquireOptions, "locks" | "requestId"> & {
@@ -129,13 +129,13 @@ export const distributedLockRoutes = [
   endpoint("GET /{space}/locks", LIST, async (call) => {
     const { cursor: after, ...page } = call.query;
     const { space } = accessOf(call);
-    const { locks, cursor } = await ask(call, (stub) => stub.held(space, { ...page, after }));
+    const { locks, cursor } = await callSpace(call, (stub) => stub.held(space, { ...page, after }));
     return json({ locks: [...locks], cursor }, 200);
   }),
   endpoint("GET /{space}/locks/{name}", STATE, async (call) => {
     const { name } = call.params;
     const { space, redisNodes, countTrips } = accessOf(call);
-    const found = await ask(call, (stub) => stub.state(space, name));
+    const found = await callSpace(call, (stub) => stub.state(space, name));
     countTrips(found?.trips ?? 1);
     if (found === null) return refuse("too_few_nodes");
     const { state, holder, fence, expiresInMs, waiting, waiters } = found;
@@ -158,14 +158,14 @@ export const distributedLockRoutes = [
     const access = accessOf(call);
     // Never retried, because a retry could end the next holder's lease.
     const { keyId } = call.principal;
-    const forcing = await access.ask((stub) => stub.force(access.space, name, keyId));
+    const forcing = await access.callSpace((stub) => stub.force(access.space, name, keyId));
     access.countTrips(forcing.trips);
     if (forcing.kind === "ended") return empty(204);
     return refuse(forcing.kind, { ...limitOf(forcing), outcome: forcing.outcome });
   }),
   endpoint("GET /{space}/forced", FORCED, async (call) => {
     const { after, limit } = call.query;
-    const found = await ask(call, (stub) => stub.forced(after, limit));
+    const found = await callSpace(call, (stub) => stub.forced(after, limit));
     const forced = found.map(({ atMs: at, holder, ...entry }) => {
       return { ...entry, at, ...(holder === null ? {} : { holder }) };
     });
@@ -185,12 +185,12 @@ export const distributedLockRoutes = [
   }),
   endpoint("GET /{space}/graph", GRAPH, async (call) => {
     const { space } = accessOf(call);
-    const edges = await ask(call, (stub) => stub.edges(space));
+    const edges = await callSpace(call, (stub) => stub.edges(space));
     return json({ edges: [...edges], cycles: [] }, 200);
   }),
   endpoint("POST /{space}/fences/{resource}/check", CHECK, async (call) => {
     const { resource } = call.params;
-    const checked = await ask(call, (stub) => stub.check(resource, call.body.fence));
+    const checked = await callSpace(call, (stub) => stub.check(resource, call.body.fence));
     switch (checked.kind) {
       case "accepted":
         return json({ accepted: true, highest: checked.highest }, 200);

@@ -9,7 +9,7 @@ const WAIT = { waitMs: 15_000 };
 const TRAVEL_MS = 100;
 
 async function holdersOf({ space }: Space): Promise<readonly string[]> {
-  const { locks } = await space.ask((stub) =>
+  const { locks } = await space.callSpace((stub) =>
     stub.held(SPACE, { prefix: "a", after: "", limit: 100 }),
   );
   return locks.map(({ holder }) => holder).toSorted();

@@ -19,7 +19,7 @@ describe.for(FORMS)("%s, a lock for a day", (form) => {
         await world.sleep(BEAT_MS);
         expect((await beat(job.lease, LONG_TTL_MS)).kind).toBe("kept");
         // The object is rarely in memory for so long.
-        if (world.isLucky(0.1)) space.restart();
+        if (world.chance(0.1)) space.restart();
       }
       await world.sleep(startedMs + DAY_MS - 10_000 - world.clock());
       const last = await beat(job.lease, LONG_TTL_MS);

@@ -8,7 +8,8 @@ const WAIT = { waitMs: 15_000 };
 /** Messages travel for some milliseconds. */
 const TRAVEL_MS = 40;
 
-const stateOf = ({ space }: Space, lock: string) => space.ask((stub) => stub.state(SPACE, lock));
+const stateOf = ({ space }: Space, lock: string) =>
+  space.callSpace((stub) => stub.state(SPACE, lock));
 
 describe.for(FORMS)("%s, several locks", (form) => {
   const tell = storiesIn(memorySql, form);
@@ -50,9 +51,9 @@ describe.for(FORMS)("%s, several locks", (form) => {
       const owners = Array.from({ length: 30 }, async (_, at) => {
         const owner = `w${at}`;
         for (let turn = 0; turn < 5; turn += 1) {
-          const wanted = locks.filter(() => world.isLucky(0.5));
+          const wanted = locks.filter(() => world.chance(0.5));
           if (wanted.length === 0) continue;
-          if (world.isLucky(0.5)) wanted.reverse();
+          if (world.chance(0.5)) wanted.reverse();
           const { lease } = await granted(take(owner, { locks: wanted, waitMs: 30_000 }));
           for (const lock of wanted) {
             expect(holders.get(lock)).toBeUndefined();
@@ -102,7 +103,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
   it("end together when an operator ends one", ({ expect }) =>
     tell(async ({ space, take, granted, beat }) => {
       const { lease } = await granted(take("ann", AB));
-      const forcing = await space.ask((stub) => stub.force(SPACE, "b", "operator"));
+      const forcing = await space.callSpace((stub) => stub.force(SPACE, "b", "operator"));
       expect(forcing.kind).toBe("ended");
       expect((await beat(lease)).kind).toBe("not_held");
       await granted(take("bob", AB));

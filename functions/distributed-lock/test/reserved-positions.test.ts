@@ -22,7 +22,7 @@ async function bobHasWaited({ world, take, granted }: Space, bob: object = BOB) 
 }
 
 async function waitersOf({ space }: Space): Promise<readonly string[]> {
-  const state = await space.ask((stub) => stub.state(SPACE, "a"));
+  const state = await space.callSpace((stub) => stub.state(SPACE, "a"));
   return (state?.waiters ?? []).map(({ owner }) => owner);
 }
 

@@ -79,8 +79,8 @@ class LockStory {
     const objectClock = () => world.clock() + this.#space.clockStepMs;
     this.#several = new MultiLockChecker(options.sql, objectClock, this.witness);
     this.#network = new Network(world);
-    const weather = { lostRequest: 0.02, lostAnswer: 0.03, doubled: 0.03, late: 0.03 };
-    this.#network.weather = { ...weather, travelMs: [1, 12], lateMs: 1_500 };
+    const conditions = { lostRequest: 0.02, lostResponse: 0.03, duplicated: 0.03, late: 0.03 };
+    this.#network.conditions = { ...conditions, travelMs: [1, 12], lateMs: 1_500 };
     const disguise = (stub: LockServerStub, ...rest: [never]) =>
       this.#witnessed(options.disguise?.(stub, ...rest) ?? stub);
     this.#space = new SimulatedSpace(world, this.#network, {
@@ -116,18 +116,18 @@ class LockStory {
 
   #access(deadlineMs: number): LockAccess {
     const { clock, random, sleep } = this.#world;
-    const { ask, newId } = this.#space;
+    const { callSpace, newId } = this.#space;
     const deadline = deadlineAfter(clock, deadlineMs);
     const afterReply: LockAccess["afterReply"] = (work) => {
-      work({ ask }).catch(() => {});
+      work({ callSpace }).catch(() => {});
     };
     const askInTime: AskSpace = (call) =>
       new Promise((resolve, reject) => {
         this.#world.after(deadline.remainingMs(), () => reject(tooLate()));
-        ask(call).then(resolve, reject);
+        callSpace(call).then(resolve, reject);
       });
     const attempts = { deadline, clock, random, sleep };
-    const access = { space: SPACE, ask: askInTime, newId, afterReply, attempts };
+    const access = { space: SPACE, callSpace: askInTime, newId, afterReply, attempts };
     return { ...access, countTrips: () => {} };
   }
 
@@ -135,11 +135,11 @@ class LockStory {
     const world = this.#world;
     for (let turn = 0; turn < TURNS; turn += 1) {
       await world.sleep(world.between(0, 800));
-      const [first = "a", second = "b"] = world.isLucky(0.5) ? LOCKS : [...LOCKS].reverse();
-      if (world.isLucky(0.3)) await this.#hold(owner, [first, second]);
+      const [first = "a", second = "b"] = world.chance(0.5) ? LOCKS : [...LOCKS].reverse();
+      if (world.chance(0.3)) await this.#hold(owner, [first, second]);
       else {
         await this.#hold(owner, [first], async () => {
-          if (world.isLucky(0.6)) await this.#hold(owner, [second]);
+          if (world.chance(0.6)) await this.#hold(owner, [second]);
         });
       }
     }
@@ -154,7 +154,7 @@ class LockStory {
     const maxHoldMs = world.pick([600, 60_000]);
     const holders = this.#isShared && !isSeveral ? world.pick(HOLDERS) : 1;
     const params = { locks, owner, ttlMs, waitMs, maxHoldMs, holders };
-    const requestId = world.isLucky(0.5) ? this.#space.newId() : null;
+    const requestId = world.chance(0.5) ? this.#space.newId() : null;
     const waited = waitMs > 0 ? locks : [];
     const waits = waited.map((lock) => this.witness.waits(owner, lock, waitMs, isSeveral, holders));
     let answer = await this.#acquire({ ...params, requestId });
@@ -179,19 +179,19 @@ class LockStory {
     const lock = world.pick(locks);
     await work();
     await world.sleep(world.between(0, 300));
-    if (world.isLucky(0.3)) {
+    if (world.chance(0.3)) {
       const kept = await keep(this.#access(1_000), lock, lease, null).catch(failure);
       if (kept.kind === "kept") this.witness.keeps(lease, kept.expiresInMs);
       this.answers.push(kept.kind);
     }
     // Sometimes the owner sleeps far beyond the end of its lease, and does not notice.
-    if (world.isLucky(0.15)) await world.sleep(world.between(500, 6_000));
+    if (world.chance(0.15)) await world.sleep(world.between(500, 6_000));
     const check = async (stub: LockServerStub) => {
       const answer = await stub.check(lock, fence);
       if (answer.kind === "accepted") this.witness.accepted(lock, fence, lease);
       return answer;
     };
-    const checked = await this.#space.ask(check).catch(failure);
+    const checked = await this.#space.callSpace(check).catch(failure);
     this.answers.push(checked.kind);
     this.witness.drops(lease);
     this.answers.push(await release(this.#access(2_000), lock, lease).catch(() => "failed"));
@@ -201,12 +201,12 @@ class LockStory {
   async #acquire(params: AcquireOptions) {
     const world = this.#world;
     const startedMs = world.clock();
-    const isTwice = params.requestId !== null && world.isLucky(0.2);
+    const isTwice = params.requestId !== null && world.chance(0.2);
     const calls = [new AbortController(), ...(isTwice ? [new AbortController()] : [])];
     const leave = () => {
       for (const call of calls) call.abort();
     };
-    if (world.isLucky(0.1)) world.after(world.between(1, 1_000), leave);
+    if (world.chance(0.1)) world.after(world.between(1, 1_000), leave);
     const asked = calls.map(async ({ signal }, at) => {
       await world.sleep(at * world.between(1, 300));
       const access = this.#access(params.waitMs + 2_000);
@@ -228,15 +228,15 @@ class LockStory {
       await world.sleep(world.between(50, 900));
       const [lock, lease, ttlMs] = [world.pick(LOCKS), `f${turn}`, 700];
       const startedMs = world.clock();
-      const ask = (happen: (id: string) => boolean) =>
+      const callSpace = (action: (id: string) => boolean) =>
         Promise.all(
           NODES.map((to) => {
-            const call = { from: "foreigner", to, timeoutMs: 50, happen: () => happen(to) };
+            const call = { from: "foreigner", to, timeoutMs: 50, action: () => action(to) };
             return this.#network.call(call).catch(() => false);
           }),
         );
       const node = (id: string) => this.#space.nodes.get(id);
-      const set = await ask((id) => node(id)?.setForeign(lock, lease, ttlMs) ?? false);
+      const set = await callSpace((id) => node(id)?.setForeign(lock, lease, ttlMs) ?? false);
       const leftMs = validityMs(ttlMs) - (world.clock() - startedMs);
       if (set.filter(Boolean).length >= 2 && leftMs > 0) {
         this.answers.push("foreign");
@@ -244,7 +244,7 @@ class LockStory {
         await world.sleep(world.between(0, 900));
         this.witness.drops(lease);
       }
-      await ask((id) => {
+      await callSpace((id) => {
         node(id)?.deleteForeign(lock, lease);
         return true;
       });

@@ -85,7 +85,7 @@ export class SimulatedSpace {
     for (const fail of life.open) fail();
   }
 
-  readonly ask: AskSpace = (call) =>
+  readonly callSpace: AskSpace = (call) =>
     new Promise((resolve, reject) => {
       const world = this.#world;
       const fail = () => {
@@ -99,7 +99,7 @@ export class SimulatedSpace {
         const end = (answer: () => void) => {
           if (life.isOver) return;
           life.open.delete(fail);
-          const isLost = world.isLucky(this.#options.lostAnswers ?? 0);
+          const isLost = world.chance(this.#options.lostAnswers ?? 0);
           world.after(world.between(1, 3) + this.answersTakeMs, isLost ? fail : answer);
         };
         call(life.stub).then(
@@ -150,9 +150,9 @@ export class SimulatedSpace {
   #sendTo(id: string, object: string, isOver: () => boolean): SendSteps {
     return async (steps, timeoutMs) => {
       this.requests += 1;
-      const happen = () => this.nodes.get(id)?.run(object, steps) ?? [];
+      const action = () => this.nodes.get(id)?.run(object, steps) ?? [];
       try {
-        const answer = await this.#network.call({ from: "object", to: id, timeoutMs, happen });
+        const answer = await this.#network.call({ from: "object", to: id, timeoutMs, action });
         if (this.refusal === null) return answer;
         const refused = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
         throw new UpstreamError({ ...refused, storeCode: this.refusal });

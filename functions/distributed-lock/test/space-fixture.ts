@@ -18,10 +18,10 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
   const { clock, random, sleep } = world;
   const access = (): LockAccess => ({
     space: SPACE,
-    ask: space.ask,
+    callSpace: space.callSpace,
     newId: space.newId,
     countTrips: () => {},
-    afterReply: (work) => void work({ ask: space.ask }),
+    afterReply: (work) => void work({ callSpace: space.callSpace }),
     attempts: { deadline: deadlineAfter(clock, 60_000), clock, random, sleep },
   });
   const take = (

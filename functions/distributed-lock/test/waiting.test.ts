@@ -10,7 +10,7 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
       await granted(take("ann"));
       for (let at = 0; at < 1_001; at += 1) void take(`w${at}`, { waitMs: 15_000 });
       await world.sleep(1_000);
-      const state = await space.ask((stub) => stub.state(SPACE, "a"));
+      const state = await space.callSpace((stub) => stub.state(SPACE, "a"));
       expect([state?.waiting, state?.waiters.length]).toEqual([1_001, 1_000]);
     };
     await world.run(story());
@@ -97,9 +97,9 @@ describe.for(FORMS)("%s, a lease", (form) => {
     const story = async () => {
       const ref = { lock: "a", owner: "ann", request: "r1", call: "c1" };
       const options = { ...ref, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: TTL_MS };
-      await space.ask((stub) => stub.leave(SPACE, ref));
+      await space.callSpace((stub) => stub.leave(SPACE, ref));
       const late = { ...options, isRemembered: false, waitedMs: 0 };
-      expect((await space.ask((stub) => stub.acquire(SPACE, late))).kind).toBe("left");
+      expect((await space.callSpace((stub) => stub.acquire(SPACE, late))).kind).toBe("left");
       await granted(take("bob"));
     };
     await world.run(story());

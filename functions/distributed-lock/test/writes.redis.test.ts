@@ -20,7 +20,7 @@ describeWrites("an acquisition of a lock", {
       memorySql(),
       [1, 2, 3].map(() => ({ port: redis, keys: keysOfNode() })),
     );
-    const ask: AskSpace = (call, options) =>
+    const callSpace: AskSpace = (call, options) =>
       link.carry("durable-object", () => call(stub), options);
     const next = async () => {
       const lock = crypto.randomUUID();
@@ -29,11 +29,11 @@ describeWrites("an acquisition of a lock", {
         async send(deadlineMs: number) {
           const access: LockAccess = {
             space: SPACE,
-            ask,
+            callSpace,
             attempts: link.attempts(deadlineMs),
             newId: () => crypto.randomUUID(),
             countTrips: () => {},
-            afterReply: (work) => void work({ ask }).catch(() => {}),
+            afterReply: (work) => void work({ callSpace }).catch(() => {}),
           };
           const answer = await acquire(
             access,

@@ -94,7 +94,8 @@ describe("delivering counts", () => {
           if (batch !== null && arrives) hub.add(batch, 0);
           if (batch !== null && arrivesAgainLater) late.push(batch);
           if (does === "stores") store();
-          if (batch !== null && arrives && isAnswered) deliver.stored(hub.storedOf(batch.source));
+          if (batch !== null && arrives && isAnswered)
+            deliver.stored(hub.lastStoredSequence(batch.source));
           if (does === "restarts") hub = new Ledger(text);
           const straggler = late.shift();
           if (straggler !== undefined) hub.add(straggler, 0);

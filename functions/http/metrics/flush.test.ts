@@ -23,7 +23,7 @@ function isolate({ storesAtOnce = false } = {}) {
             seen.writes += 1;
           });
         }
-        return ledger.storedOf(batch.source);
+        return ledger.lastStoredSequence(batch.source);
       },
     }),
     clock: () => nowMs,

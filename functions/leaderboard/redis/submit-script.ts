@@ -69,7 +69,7 @@ export async function sendSubmit(
     [
       board.text,
       expiresAtMs,
-      expiresAtMs + operation.answerMs,
+      expiresAtMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,

@@ -77,7 +77,7 @@ export function sendCreation(
     ],
     [
       expiresAtMs,
-      expiresAtMs + operation.answerMs,
+      expiresAtMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,

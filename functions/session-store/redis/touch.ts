@@ -34,7 +34,7 @@ export function touchIfDue(access: SessionAccess, cookie: SessionCookie, life: L
     attemptWrite("redis", stores.attempts, (attempt) =>
       sendUpdate({ ...access, ...stores }, cookie, {
         changes: [],
-        operation: { id: "touch", fingerprint: "-", nonce: access.newId(), answerMs: 0 },
+        operation: { id: "touch", fingerprint: "-", nonce: access.newId(), resultTtlMs: 0 },
         version: null,
         needsCart: false,
         attempt,

@@ -62,7 +62,7 @@ export function sendUpdate(
     [
       tokenHash(cookie.token),
       expiresAtMs,
-      expiresAtMs + operation.answerMs,
+      expiresAtMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
       operation.nonce,

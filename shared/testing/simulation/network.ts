@@ -12,9 +12,9 @@ import type { Simulation } from "./simulation.ts";
 /** The probability of each fault per message, and the message latency. */
 export interface Weather {
   readonly lostRequest: number;
-  readonly lostAnswer: number;
+  readonly lostResponse: number;
   /** Probability that a duplicate of the request arrives up to `lateMs` later. */
-  readonly doubled: number;
+  readonly duplicated: number;
   /** Probability that the request is delayed by up to `lateMs`, possibly until long after its caller has given up. */
   readonly late: number;
   readonly travelMs: readonly [min: number, max: number];
@@ -23,8 +23,8 @@ export interface Weather {
 
 export const FAIR_WEATHER: Weather = {
   lostRequest: 0,
-  lostAnswer: 0,
-  doubled: 0,
+  lostResponse: 0,
+  duplicated: 0,
   late: 0,
   travelMs: [1, 5],
   lateMs: 0,
@@ -35,11 +35,11 @@ export interface Call<Reply> {
   readonly to: string;
   readonly timeoutMs: number;
   /** The callee's request handler. It runs zero, one or two times. */
-  readonly happen: () => Reply;
+  readonly action: () => Reply;
 }
 
 export class Network {
-  weather: Weather = FAIR_WEATHER;
+  conditions: Weather = FAIR_WEATHER;
   readonly #world: Simulation;
   readonly #down = new Set<string>();
   readonly #cuts = new Set<string>();
@@ -68,7 +68,7 @@ export class Network {
     this.#cuts.add(linkOf(a, b));
   }
 
-  mend(a: string, b: string): void {
+  heal(a: string, b: string): void {
     this.#cuts.delete(linkOf(a, b));
   }
 
@@ -83,14 +83,14 @@ export class Network {
     this.#slowMs.set(node, ms);
   }
 
-  call<Reply>({ from, to, timeoutMs, happen }: Call<Reply>): Promise<Reply> {
+  call<Reply>({ from, to, timeoutMs, action }: Call<Reply>): Promise<Reply> {
     const world = this.#world;
-    const { weather } = this;
+    const { conditions } = this;
     return new Promise((resolve, reject) => {
       const fail = (fault: UpstreamFault, ms: number) =>
         this.#reach(from, ms, () => reject(failure(fault)));
       const answer = (reply: Reply) => {
-        if (!world.isLucky(weather.lostAnswer) && !this.#cuts.has(linkOf(from, to))) {
+        if (!world.chance(conditions.lostResponse) && !this.#cuts.has(linkOf(from, to))) {
           this.#reach(from, this.#travelMs(), () => resolve(reply));
         }
       };
@@ -100,31 +100,31 @@ export class Network {
           if (isFirst) fail("unreachable", this.#travelMs());
           return;
         }
-        const reply = happen();
+        const reply = action();
         if (isFirst) answer(reply);
       };
       fail("timeout", timeoutMs);
-      if (world.isLucky(weather.lostRequest)) return;
-      const isLate = world.isLucky(weather.late);
-      const ms = this.#travelMs() + (isLate ? world.random() * weather.lateMs : 0);
+      if (world.chance(conditions.lostRequest)) return;
+      const isLate = world.chance(conditions.late);
+      const ms = this.#travelMs() + (isLate ? world.random() * conditions.lateMs : 0);
       this.#reach(to, ms + (this.#slowMs.get(to) ?? 0), () => arrive(true));
-      if (world.isLucky(weather.doubled)) {
-        this.#reach(to, ms + world.random() * weather.lateMs, () => arrive(false));
+      if (world.chance(conditions.duplicated)) {
+        this.#reach(to, ms + world.random() * conditions.lateMs, () => arrive(false));
       }
     });
   }
 
   #travelMs(): number {
-    const [min, max] = this.weather.travelMs;
+    const [min, max] = this.conditions.travelMs;
     return min + this.#world.random() * (max - min);
   }
 
   /** Runs `action` at a node or caller after `ms`, or when its pause ends if that is later. */
-  #reach(party: string, ms: number, happen: () => void): void {
+  #reach(party: string, ms: number, action: () => void): void {
     this.#world.after(ms, () => {
       const pausedMs = (this.#pausedUntilMs.get(party) ?? 0) - this.#world.clock();
-      if (pausedMs > 0) this.#reach(party, pausedMs, happen);
-      else happen();
+      if (pausedMs > 0) this.#reach(party, pausedMs, action);
+      else action();
     });
   }
 }

@@ -5,8 +5,8 @@ import { Simulation } from "./simulation.ts";
 
 const STORM: Weather = {
   lostRequest: 0.1,
-  lostAnswer: 0.1,
-  doubled: 0.2,
+  lostResponse: 0.1,
+  duplicated: 0.2,
   late: 0.2,
   travelMs: [1, 20],
   lateMs: 500,
@@ -16,14 +16,14 @@ const STORM: Weather = {
 async function storm(seed: number): Promise<string[]> {
   const world = new Simulation(seed, setImmediate);
   const network = new Network(world);
-  network.weather = STORM;
+  network.conditions = STORM;
   const seen: string[] = [];
   let counter = 0;
   const caller = async (name: string) => {
     for (let call = 0; call < 5; call += 1) {
       await world.sleep(world.between(0, 50));
       const reply = await network
-        .call({ from: name, to: "node", timeoutMs: 100, happen: () => ++counter })
+        .call({ from: name, to: "node", timeoutMs: 100, action: () => ++counter })
         .catch((error: unknown) => (error instanceof UpstreamError ? error.fault : "bug"));
       seen.push(`${Math.round(world.clock())} ${name} ${reply}`);
     }
@@ -67,7 +67,7 @@ describe("a simulated network", () => {
     const network = new Network(world);
     let calls = 0;
     const call = (timeoutMs = 100) =>
-      network.call({ from: "worker", to: "node", timeoutMs, happen: () => ++calls });
+      network.call({ from: "worker", to: "node", timeoutMs, action: () => ++calls });
     return { world, network, call, calls: () => calls };
   };
 
@@ -81,7 +81,7 @@ describe("a simulated network", () => {
     network.cut("node", "worker");
     await expect(world.run(call())).rejects.toMatchObject({ fault: "timeout" });
     expect(calls()).toBe(0);
-    network.mend("worker", "node");
+    network.heal("worker", "node");
     expect(await world.run(call())).toBe(1);
   });
 
@@ -104,7 +104,7 @@ describe("a simulated network", () => {
 
   it("delivers a duplicated request twice and answers once", async ({ expect }) => {
     const { world, network, call, calls } = between();
-    network.weather = { ...FAIR_WEATHER, doubled: 1, lateMs: 100 };
+    network.conditions = { ...FAIR_WEATHER, duplicated: 1, lateMs: 100 };
     expect(await world.run(call(1_000))).toBe(1);
     await world.run(world.sleep(200));
     expect(calls()).toBe(2);
@@ -112,10 +112,10 @@ describe("a simulated network", () => {
 
   it("can lose requests and answers independently", async ({ expect }) => {
     const { world, network, call, calls } = between();
-    network.weather = { ...FAIR_WEATHER, lostRequest: 1 };
+    network.conditions = { ...FAIR_WEATHER, lostRequest: 1 };
     await expect(world.run(call())).rejects.toThrow();
     expect(calls()).toBe(0);
-    network.weather = { ...FAIR_WEATHER, lostAnswer: 1 };
+    network.conditions = { ...FAIR_WEATHER, lostResponse: 1 };
     await expect(world.run(call())).rejects.toThrow();
     expect(calls()).toBe(1);
   });

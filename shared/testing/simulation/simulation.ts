@@ -16,7 +16,7 @@ interface Event {
   readonly atMs: number;
   /** Events with the same time run in the order in which they were scheduled. */
   readonly order: number;
-  readonly happen: () => void;
+  readonly action: () => void;
 }
 
 /** Runs a callback once the microtask queue has drained, like Node's `setImmediate`. */
@@ -50,7 +50,7 @@ export class Simulation {
     return min + Math.floor(this.random() * (max - min + 1));
   }
 
-  isLucky(probability: number): boolean {
+  chance(probability: number): boolean {
     return this.random() < probability;
   }
 
@@ -59,8 +59,8 @@ export class Simulation {
     return items[Math.floor(this.random() * items.length)] as Item;
   }
 
-  after(ms: number, happen: () => void): void {
-    this.#push({ atMs: this.#nowMs + Math.max(0, ms), order: this.#planned++, happen });
+  after(ms: number, action: () => void): void {
+    this.#push({ atMs: this.#nowMs + Math.max(0, ms), order: this.#planned++, action });
   }
 
   /** Advances time until `work` settles, and returns its result. Later events are not run. */
@@ -83,7 +83,7 @@ export class Simulation {
         "The simulation did not finish within a million events. Look for an endless retry or polling loop.",
       );
       this.#nowMs = event.atMs;
-      event.happen();
+      event.action();
     }
   }
 

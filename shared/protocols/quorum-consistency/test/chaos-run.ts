@@ -43,13 +43,13 @@ export async function chaosRun(
   const world = new Simulation(seed, atRest);
   const cluster = new Cluster(world, makeNode);
   const history = new History<KeyValueCall, KeyValueAnswer>(world.clock);
-  const isRough = world.isLucky(0.8);
+  const isRough = world.chance(0.8);
   if (isRough) {
-    const some = (most: number) => (world.isLucky(0.5) ? world.random() * most : 0);
-    cluster.network.weather = {
+    const some = (most: number) => (world.chance(0.5) ? world.random() * most : 0);
+    cluster.network.conditions = {
       lostRequest: some(0.15),
-      lostAnswer: some(0.15),
-      doubled: some(0.2),
+      lostResponse: some(0.15),
+      duplicated: some(0.2),
       late: some(0.2),
       travelMs: [1, world.pick([5, 30])],
       lateMs: world.pick([100, 3_000]),
@@ -57,7 +57,7 @@ export async function chaosRun(
   }
   const clients = Array.from({ length: CLIENTS }, (_, at) => cluster.process(`c${at}`));
   const keys = world.between(1, 2);
-  const isTended = world.isLucky(0.3);
+  const isTended = world.chance(0.3);
   if (isTended) void tend(cluster);
   const thinkMs = world.pick([20, 100, 1_000]);
   const work = clients.map((client) =>
@@ -74,7 +74,7 @@ export async function chaosRun(
     ]),
   );
   if (isRough) trouble(cluster, clients);
-  else if (world.isLucky(0.7)) loseWhatCounted(cluster, world.pick(clients));
+  else if (world.chance(0.7)) loseWhatCounted(cluster, world.pick(clients));
   await world.run(Promise.all(work));
   const operations = history.operations();
   const late = outlived(operations, APART_MS);
@@ -88,7 +88,7 @@ async function tend(cluster: Cluster): Promise<void> {
   const { world } = cluster;
   for (let round = 0; ; round += 1) {
     const process = cluster.process(`tender-${round}`);
-    if (world.isLucky(0.2)) world.after(world.between(0, 50), () => process.die());
+    if (world.chance(0.2)) world.after(world.between(0, 50), () => process.die());
     const quorum = cluster.quorum(process, 5_000);
     const work = async () => {
       await collect(quorum, 0);
@@ -110,28 +110,28 @@ async function untilDead(world: Simulation, process: Process): Promise<void> {
 /** Plans faults for the first second or so, while the clients are busy. */
 function trouble(cluster: Cluster, clients: readonly Process[]): void {
   const { world, network, aheadMs } = cluster;
-  const sometime = (happen: () => void) => world.after(world.between(0, 800), happen);
+  const sometime = (action: () => void) => world.after(world.between(0, 800), action);
   const wrongMs = () => world.pick([300, 5_000]) * (2 * world.random() - 1);
   const victim = world.pick(NODES);
-  if (world.isLucky(0.3)) {
+  if (world.chance(0.3)) {
     sometime(() => {
       network.stop(victim);
       world.after(world.between(10, 600), () => network.start(victim));
     });
   }
-  if (world.isLucky(0.2)) sometime(() => network.pause(victim, world.between(10, 700)));
-  if (world.isLucky(0.2)) network.slow(world.pick(NODES), 200);
+  if (world.chance(0.2)) sometime(() => network.pause(victim, world.between(10, 700)));
+  if (world.chance(0.2)) network.slow(world.pick(NODES), 200);
   for (const client of clients) {
-    if (world.isLucky(0.3)) client.setClock(wrongMs());
-    if (world.isLucky(0.2)) sometime(() => client.setClock(wrongMs()));
-    if (world.isLucky(0.2)) sometime(() => client.pause(world.between(10, 1_000)));
-    if (world.isLucky(0.1)) sometime(() => client.die());
-    if (world.isLucky(0.1)) sometime(() => network.cut(client.name, world.pick(NODES)));
+    if (world.chance(0.3)) client.setClock(wrongMs());
+    if (world.chance(0.2)) sometime(() => client.setClock(wrongMs()));
+    if (world.chance(0.2)) sometime(() => client.pause(world.between(10, 1_000)));
+    if (world.chance(0.1)) sometime(() => client.die());
+    if (world.chance(0.1)) sometime(() => network.cut(client.name, world.pick(NODES)));
   }
-  if (world.isLucky(0.5)) loseWhatCounted(cluster, world.pick(clients));
+  if (world.chance(0.5)) loseWhatCounted(cluster, world.pick(clients));
   for (const id of NODES) {
-    if (world.isLucky(0.3)) aheadMs.set(id, world.between(-200, 200));
-    if (world.isLucky(0.2)) sometime(() => aheadMs.set(id, world.between(-200, 200)));
+    if (world.chance(0.3)) aheadMs.set(id, world.between(-200, 200));
+    if (world.chance(0.2)) sometime(() => aheadMs.set(id, world.between(-200, 200)));
   }
 }
 
@@ -143,8 +143,8 @@ function loseWhatCounted(cluster: Cluster, proposer: Process): void {
     ["b", "c"],
     ["c", "a"],
   ] as const);
-  if (world.isLucky(0.5)) proposer.setClock(world.between(0, 5_000));
-  if (world.isLucky(0.5)) network.cut(proposer.name, unasked);
+  if (world.chance(0.5)) proposer.setClock(world.between(0, 5_000));
+  if (world.chance(0.5)) network.cut(proposer.name, unasked);
   const fromMs = world.clock() + world.between(0, 200);
   cluster.onPrepared = (process, node) => {
     if (process !== proposer || node !== lost || world.clock() < fromMs) return;
@@ -152,7 +152,7 @@ function loseWhatCounted(cluster: Cluster, proposer: Process): void {
     proposer.pause(world.between(200, 1_800));
     world.after(0, () => {
       loseData(cluster, lost);
-      network.mend(proposer.name, unasked);
+      network.heal(proposer.name, unasked);
     });
   };
 }
@@ -163,7 +163,7 @@ function loseData(cluster: Cluster, id: string): void {
   if ([...nodes.values()].some(({ marks }) => marks.size === 0)) return;
   nodes.get(id)?.lose();
   void keep(cluster, id);
-  if (world.isLucky(0.5)) {
+  if (world.chance(0.5)) {
     world.after(world.between(10, 500), () => loseData(cluster, world.pick(NODES)));
   }
 }
@@ -174,8 +174,8 @@ async function keep(cluster: Cluster, id: string): Promise<void> {
   const notes: Notes = { recovery: null };
   for (let keeper = 0; nodes.get(id)?.marks.size === 0; keeper += 1) {
     const process = cluster.process(`keeper-${id}-${keeper}`);
-    if (world.isLucky(0.3)) world.after(world.between(0, 100), () => process.die());
-    if (world.isLucky(0.2))
+    if (world.chance(0.3)) world.after(world.between(0, 100), () => process.die());
+    if (world.chance(0.2))
       world.after(world.between(0, 50), () => process.pause(world.between(10, 1_000)));
     const quorum = cluster.quorum(process, 5_000);
     const lost = quorum.voters.find((node) => node.id === id);

@@ -56,10 +56,10 @@ export class Cluster {
 
   #node(process: Process, id: string, node: ModelNode): Node {
     const nowMs = () => this.world.clock() + (this.aheadMs.get(id) ?? 0);
-    const ask = <Answer>(happen: () => Answer): Promise<Answer> => {
+    const ask = <Answer>(action: () => Answer): Promise<Answer> => {
       if (this.requests >= this.requestsMax) return Promise.reject(subrequestLimitError("redis"));
       this.requests += 1;
-      return this.network.call({ from: process.name, to: id, timeoutMs: this.timeoutMs, happen });
+      return this.network.call({ from: process.name, to: id, timeoutMs: this.timeoutMs, action });
     };
     return {
       id,

@@ -11,7 +11,7 @@ describe("a key that was deleted with a fencing token", () => {
   it("refuses lower tokens for a day, and is then forgotten", async ({ expect }) => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
-    cluster.network.weather = FAIR_WEATHER;
+    cluster.network.conditions = FAIR_WEATHER;
     const process = cluster.process("p");
     let ids = 0;
     const put = async (text: string | null, number: number) => {

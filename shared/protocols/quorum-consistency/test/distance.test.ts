@@ -13,7 +13,7 @@ function clusterAt(roundTripMs: number, seed = 1) {
   const world = new Simulation(seed, setImmediate);
   const cluster = new Cluster(world);
   cluster.timeoutMs = 1_200;
-  cluster.network.weather = { ...FAIR_WEATHER, travelMs: [roundTripMs / 2, roundTripMs * 0.55] };
+  cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [roundTripMs / 2, roundTripMs * 0.55] };
   const fromColdIsolate = (name = "p") => cluster.quorum(cluster.process(name), DEADLINE_MS);
   const put = (id: string, condition: Precondition = { kind: "none" }, isBrief = true) => {
     const content = { valueBase64: id, contentType: "" };

@@ -13,7 +13,7 @@ const TTL_MS = 60_000;
 function newCluster() {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.weather = FAIR_WEATHER;
+  cluster.network.conditions = FAIR_WEATHER;
   const process = cluster.process("p");
   const quorum = () => cluster.quorum(process, 5_000);
   let ids = 0;

@@ -21,7 +21,7 @@ const quantile = (times: readonly number[], part: number) =>
 async function paceOf(seed: number, slowMs: number) {
   const world = new Simulation(seed, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.weather = { ...FAIR_WEATHER, travelMs: [1, 3] };
+  cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [1, 3] };
   cluster.network.slow("b", slowMs);
   const times: Record<"read" | "write", number[]> = { read: [], write: [] };
   const client = async (name: string) => {
@@ -30,7 +30,7 @@ async function paceOf(seed: number, slowMs: number) {
       const quorum = cluster.quorum(process, DEADLINE_MS);
       const key = `key-${world.between(1, 50)}`;
       const startedMs = world.clock();
-      const kind = world.isLucky(0.2) ? "write" : "read";
+      const kind = world.chance(0.2) ? "write" : "read";
       if (kind === "write") await write(quorum, key, asked(`${name}-${call}`));
       else await read(quorum, key);
       times[kind].push(world.clock() - startedMs);
@@ -59,11 +59,11 @@ describe("the speed", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const world = new Simulation(seed, setImmediate);
       const cluster = new Cluster(world);
-      cluster.network.weather = { ...FAIR_WEATHER, travelMs: [1, 3] };
+      cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [1, 3] };
       for (const node of NODES) cluster.network.cut("client", node);
       const startedMs = world.clock();
       const mended = world.sleep(1_000).then(() => {
-        for (const node of NODES) cluster.network.mend("client", node);
+        for (const node of NODES) cluster.network.heal("client", node);
       });
       const quorum = cluster.quorum(cluster.process("client"), DEADLINE_MS);
       await world.run(Promise.all([write(quorum, "key", asked("w")), mended]));

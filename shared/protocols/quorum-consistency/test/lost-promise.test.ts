@@ -21,7 +21,7 @@ async function twoCreations(
 ): Promise<readonly RecordWritten[]> {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world, makeNode);
-  cluster.network.weather = { ...FAIR_WEATHER, travelMs: [1, 3] };
+  cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [1, 3] };
   const [first, second, keeper] = ["first", "second", "keeper"].map((name) =>
     cluster.process(name),
   ) as [Process, Process, Process];

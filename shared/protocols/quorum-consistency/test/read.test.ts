@@ -11,7 +11,7 @@ const LONG_MS = 11_000;
 function newCluster() {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.weather = FAIR_WEATHER;
+  cluster.network.conditions = FAIR_WEATHER;
   const [writer, reader] = [cluster.process("writer"), cluster.process("reader")];
   /** Without the hint for a voter that misses it. */
   const put = async (id: string) => {
@@ -39,7 +39,7 @@ describe("a voter that has missed a record", () => {
       await put("1");
       cluster.network.cut("writer", "c");
       await put("2");
-      cluster.network.mend("writer", "c");
+      cluster.network.heal("writer", "c");
       const soon = await differing();
       await world.sleep(LONG_MS);
       return [soon, await differing()];
@@ -58,7 +58,7 @@ describe("a voter that answers after it was away", () => {
       await put("1");
       await world.sleep(LONG_MS);
       await put("2");
-      cluster.network.mend("writer", "c");
+      cluster.network.heal("writer", "c");
       expect(back).toEqual([]);
       await put("3");
       await put("4");

@@ -16,7 +16,7 @@ import { Cluster } from "./cluster.ts";
 async function whileRecovering<Result>(call: (quorum: Quorum) => Promise<Result>): Promise<Result> {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.weather = FAIR_WEATHER;
+  cluster.network.conditions = FAIR_WEATHER;
   const [writer, keeper, caller] = ["writer", "keeper", "caller"].map((name) =>
     cluster.quorum(cluster.process(name), 5_000),
   ) as [KeepingQuorum, KeepingQuorum, KeepingQuorum];

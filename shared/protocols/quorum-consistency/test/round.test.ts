@@ -10,7 +10,7 @@ describe("a round", () => {
   }) => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
-    cluster.network.weather = FAIR_WEATHER;
+    cluster.network.conditions = FAIR_WEATHER;
     cluster.network.stop("c");
     cluster.nodes.get("b")?.begin("a b c", "1");
     const quorum = cluster.quorum(cluster.process("p"), 5_000);

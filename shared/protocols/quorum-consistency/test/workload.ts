@@ -88,7 +88,7 @@ function callOf({ world }: Cluster, value: string, version: string | undefined):
 }
 
 function expiring({ world }: Cluster, call: KeyValueCall): KeyValueCall {
-  return call.kind === "write" && world.isLucky(0.4)
+  return call.kind === "write" && world.chance(0.4)
     ? { ...call, ttlMs: world.pick([20, 200, 1_000]) }
     : call;
 }

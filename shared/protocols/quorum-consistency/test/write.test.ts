@@ -9,7 +9,7 @@ describe("a write that requires the key to exist", () => {
   const newCluster = () => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
-    cluster.network.weather = FAIR_WEATHER;
+    cluster.network.conditions = FAIR_WEATHER;
     const process = cluster.process("p");
     const put = async (id: string, condition: Precondition, body = "") => {
       const content = { valueBase64: id, contentType: "" };
