@@ -1,10 +1,10 @@
 /**
  * @module
- * `<data>/stack.json`: the addresses and tokens of a running local stack. Other programs find the stack through it.
+ * `<data>/stack.json` holds the addresses and tokens of a running local stack, so that other programs can find it.
  *
- * 1. It exists, with mode 0600, from the moment everything serves until the stack stops.
- * 2. It is replaced as a whole, within 2 s after a process got a new pid.
- * 3. A killed stack leaves it behind, so a reader must check that `pid` runs. `readStack` does.
+ * 1. The file exists, with mode 0600, from the moment all processes are ready until the stack stops.
+ * 2. It is replaced atomically within 2 s of a process getting a new pid.
+ * 3. A killed stack leaves the file behind, so a reader must check that `pid` is alive. `readStack` does this.
  */
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ export interface StackRedis {
   readonly token: string;
   /** RESP port of the real redis-server on 127.0.0.1. */
   readonly port: number;
-  /** Process of the redis-server; the last known one while it is down. */
+  /** The pid of the redis-server, or its last known pid while it is down. */
   readonly pid: number;
 }
 
@@ -33,24 +33,27 @@ export interface StackFile {
   readonly url: string;
   /** API key with every scope; also the bearer token of `faults.url`. */
   readonly key: string;
-  /** Whose data the key can use. */
+  /** The tenant whose data the key can access. */
   readonly tenant: string;
-  /** The supervisor. */
+  /** The supervisor's pid. */
   readonly pid: number;
-  /** Base URLs of the Worker's isolates, `url` first: each has caches of its own, all have the same Durable Objects. */
+  /**
+   * Base URLs of the Worker's isolates, starting with `url`. Each has its own caches, and all share the same Durable
+   * Objects.
+   */
   readonly isolates: readonly string[];
-  /** The process of workerd, or with `npm run dev` the wrangler process that started it. */
+  /** The workerd process or, with `npm run dev`, the wrangler process that started it. */
   readonly worker: { readonly pid: number };
   readonly redis: {
     readonly main: StackRedis;
     /** Three voters, then a spare. Empty with `--single-database`. */
     readonly nodes: readonly StackRedis[];
-    /** Three pairs, then one for joins. Empty with `--single-database`. */
+    /** Three primary-replica pairs, then a spare shard that can join. Empty with `--single-database`. */
     readonly shards: readonly StackShard[];
   };
-  /** `url` is what DATABASE_URL holds; `sqlUrl` the Neon HTTP endpoint behind it. */
+  /** `url` is the value of DATABASE_URL, and `sqlUrl` is the Neon HTTP endpoint behind it. */
   readonly postgres: { readonly url: string; readonly sqlUrl: string };
-  /** Base URL of the fault and process control. */
+  /** Base URL of the control endpoint for faults and processes. */
   readonly faults: { readonly url: string };
 }
 
@@ -58,7 +61,7 @@ function stackFilePath(dataDir: string): string {
   return join(dataDir, "stack.json");
 }
 
-/** The stack that runs on this data folder, or `null` when none does. */
+/** Returns the stack that is running on this data folder, or `null` if there is none. */
 export function readStack(dataDir: string): StackFile | null {
   let text: string;
   try {
@@ -70,7 +73,7 @@ export function readStack(dataDir: string): StackFile | null {
   return isAlive(stack.pid) ? stack : null;
 }
 
-/** Replaces the file in one step. Mode 0600: it holds every secret of the stack. */
+/** Replaces the file atomically. Its mode is 0600 because it holds all of the stack's secrets. */
 export function writeStackFile(dataDir: string, stack: StackFile): void {
   mkdirSync(dataDir, { recursive: true });
   const path = stackFilePath(dataDir);

@@ -13,7 +13,7 @@ import { withArguments } from "./command/suggest-command.ts";
 import { HOST_OPTION } from "./supervisor/host-forwarding.ts";
 import { ISOLATES_MAX } from "./supervisor/ports.ts";
 
-/** Loaded only when needed. Each reads its own options. */
+/** The emulators, loaded on demand. Each parses its own options. */
 const PARTS: Readonly<Record<string, (argv: readonly string[]) => Promise<void>>> = {
   "redis-http": async (argv) => (await import("./redis-http/cli.ts")).runRedisHttpOnly(argv),
   "neon-http": async (argv) => (await import("./neon-http/cli.ts")).runNeonHttpOnly(argv),
@@ -69,7 +69,7 @@ const OPTIONS = {
   },
 } as const satisfies Readonly<Record<string, OptionSpec>>;
 
-// Holds for what is loaded from here on: the next start need not strip its types again.
+// Cache the modules loaded from here on, so that the next start need not strip their types again.
 enableCompileCache();
 const argv = process.argv.slice(2);
 const only = argv.findIndex((argument) => argument === "--only" || argument.startsWith("--only="));
@@ -105,7 +105,7 @@ With --host, the console's static pages, the latest lab report and the patterns'
   });
 }
 
-/** The arguments around `--only PART` are the part's own. */
+/** Runs one emulator, passing it all arguments except `--only PART`. */
 async function startPart(index: number): Promise<void> {
   const argument = argv[index] ?? "";
   const isInline = argument.includes("=");

@@ -1,8 +1,11 @@
-/** @module Keeps a stack from overwriting the user's files when `--data` names a folder that has some. */
+/**
+ * @module
+ * Keeps a stack from overwriting the user's files when `--data` names a folder that is already in use.
+ */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
-/** The files that a stack replaces or deletes, each with what any version has written into it. */
+/** The files that a stack replaces or deletes, each with a pattern that matches what any version has written to it. */
 const SIGNATURES: Readonly<Record<string, RegExp>> = {
   "secrets.json": /"postgresPassword"|^\{\s*"key"\s*:\s*"[^"]*"\s*\}$/,
   "stack.json": /"faults"/,
@@ -12,10 +15,13 @@ const SIGNATURES: Readonly<Record<string, RegExp>> = {
   tenant: /^[\w.-]+$/,
 };
 
-/** A stack creates one of these before `worker`, the storage that a wipe deletes. */
+/**
+ * A stack always creates one of these before `worker`, the folder that a wipe deletes. Without them, `worker` is the
+ * user's.
+ */
 const BEFORE_WORKER = ["secrets.json", "tenant", "redis"];
 
-/** Throws with a message for users if the folder has a file that is not the stack's under one of the stack's names. */
+/** Throws a user-facing error if the folder has a file with one of the stack's names that the stack did not create. */
 export function checkDataFolder(dataDir: string): void {
   const foreign = Object.entries(SIGNATURES)
     .filter(([name, signature]) => isForeign(join(dataDir, name), signature))

@@ -3,14 +3,14 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 
-/** Stacks of commit 60eb3bcd and earlier used it, and wrote it down nowhere. */
+/** The tenant of stacks from commit 60eb3bcd and earlier, which did not record it. */
 const FORMER_TENANT = "local";
 
 const DATA = ["redis", "postgres", "worker"];
 
 /**
- * The tenant is written down with the first data, so that they are found for as long as they exist. The folder must exist,
- * and nothing of the stack may run.
+ * Returns the folder's tenant. It is recorded before the first data is written, so that the data stays reachable for as
+ * long as it exists. The folder must exist, and the stack must not be running.
  */
 export function tenantOf(dataDir: string): string {
   const path = join(dataDir, "tenant");

@@ -1,7 +1,8 @@
 /**
  * @module
- * `--host`: lets other containers and machines reach a stack. Its processes listen on 127.0.0.1 as always, and reach each
- * other there. This module listens on the same ports of the other address, and passes every connection on.
+ * Implements `--host`, which lets other containers and machines reach a stack. The stack's processes still listen on
+ * 127.0.0.1 and reach each other there. This module listens on the same ports at the other address, and forwards every
+ * connection.
  */
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
@@ -21,18 +22,18 @@ export const HOST_OPTION = {
 } as const satisfies OptionSpec;
 
 export interface OpenHost {
-  /** For the addresses that users get. */
+  /** The host name to show in URLs. */
   readonly name: string;
-  /** What the user must know; `null` when only 127.0.0.1 is served. */
+  /** A warning for the user, or `null` if only 127.0.0.1 is served. */
   readonly notice: string | null;
-  /** Ends open connections at once. */
+  /** Stops listening, and closes open connections immediately. */
   close(): void;
 }
 
 /**
- * Rejects with a text for users, and with nothing left open.
+ * Forwards `ports` on the given host to loopback. On failure, rejects with a user-facing error and leaves nothing open.
  *
- * @param portOptions those that choose the ports
+ * @param portOptions the command-line options that select the ports, for error messages
  */
 export async function openHost(
   given: string | null,
@@ -68,7 +69,10 @@ export async function openHost(
   }
 }
 
-/** `addresses`: where to listen beside 127.0.0.1. For all of them users get 127.0.0.1, as a published port is reached. */
+/**
+ * Resolves `--host` to the addresses to listen on besides 127.0.0.1, and the name to show to users. For 0.0.0.0 that
+ * name is 127.0.0.1, where a container's published ports are reached.
+ */
 export async function resolveHost(
   host: string,
   interfaces = networkInterfaces,
@@ -76,7 +80,7 @@ export async function resolveHost(
   const { address } = await lookup(host, { family: 4 });
   if (address === LOOPBACK) return { name: host, addresses: [] };
   if (address !== EVERYWHERE) return { name: host, addresses: [address] };
-  // 0.0.0.0 itself cannot have a port that 127.0.0.1 has.
+  // Listen on each interface separately, because 0.0.0.0 cannot bind a port that is already bound on 127.0.0.1.
   const all = Object.values(interfaces()).flatMap((ofOne = []) => ofOne);
   const others = all.filter((one) => one.family === "IPv4" && one.address !== LOOPBACK);
   return { name: LOOPBACK, addresses: [...new Set(others.map((one) => one.address))] };
@@ -84,7 +88,10 @@ export async function resolveHost(
 
 const TCP = { allowHalfOpen: true, noDelay: true } as const;
 
-/** A reset is passed on, too: injected faults look the same from outside. */
+/**
+ * Forwards a connection to the same port on loopback. Resets are forwarded too, so that injected faults look the same
+ * from outside.
+ */
 function passOn(client: Socket, port: number, sockets: Set<Socket>): void {
   const server = connect({ ...TCP, port, host: LOOPBACK });
   for (const [from, to] of [

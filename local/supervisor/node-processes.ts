@@ -1,7 +1,7 @@
 /**
  * @module
- * How the Node processes of the stack are started: the gateway (redis-http of every Redis, and the replication
- * relays) and the host of the Worker.
+ * Launch plans for the stack's Node processes: the gateway (redis-http for every Redis, and the replication relays) and
+ * the Worker's host.
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -18,8 +18,9 @@ import type { WorkerHostConfig } from "./worker/worker-host.ts";
 const NODE_FLAGS = ["--max-semi-space-size=2", "--disable-warning=ExperimentalWarning"];
 
 /**
- * Makes glibc return freed memory to the system, because these processes need much more memory to start than to run.
- * Saves 70 MiB; has no effect on other systems. Not for the gateway, which allocates large values all the time.
+ * Makes glibc return freed memory to the system, because these processes need far more memory to start than to run.
+ * This saves 70 MiB, and has no effect without glibc. The gateway does not use it, because it constantly allocates
+ * large values.
  */
 export const LEAN_MALLOC = {
   MALLOC_ARENA_MAX: "1",
@@ -28,9 +29,9 @@ export const LEAN_MALLOC = {
 };
 
 /**
- * Full garbage collections free part of what past requests leave, and all requests wait meanwhile. With V8's own limits one
- * takes 0.1 s. With these it takes 0.04 to 0.06 s, and comes after 2,000 to 6,000 requests; if it came much more often, more than
- * 1 % of the requests would meet one. Deployed Workers have the platform's settings.
+ * V8 flags for workerd that shorten full garbage collections, during which all requests wait. With V8's defaults a
+ * collection takes 0.1 s. With these flags it takes 0.04 to 0.06 s and occurs every 2,000 to 6,000 requests. Collecting
+ * much more often would delay more than 1% of requests. Deployed Workers use the platform's settings.
  */
 const SHORT_PAUSES =
   "--sqrt-allocation-limits-factor=30 --initial-old-space-size=1 --min-semi-space-size=4 --max-semi-space-size=4";
@@ -38,7 +39,7 @@ const SHORT_PAUSES =
 export interface NodePlanSettings {
   readonly around: Surroundings;
   readonly dataDir: string;
-  /** Of the Worker; default: `local`. */
+  /** The Worker's `INSTANCE`. Default: `local`. */
   readonly instance?: string;
 }
 
@@ -67,7 +68,7 @@ export function gatewayPlan(settings: NodePlanSettings): ProcessPlan {
   };
 }
 
-/** `consoleDir`: default: no console. */
+/** If `consoleDir` is omitted, the Worker serves no console. */
 export function workerPlan(
   settings: NodePlanSettings,
   bundleDir: string,
@@ -118,7 +119,7 @@ export function nodeChild(
   return {
     command: process.execPath,
     args: [...NODE_FLAGS, programPath(program)],
-    // Keeps the compiled code, so that the next start is faster and need not strip types.
+    // The compile cache speeds up the next start, which then need not strip types.
     env: { ...process.env, NODE_COMPILE_CACHE, ...env },
   };
 }

@@ -1,8 +1,9 @@
 /**
  * @module
- * Which port serves what. Everything listens on 127.0.0.1; `host-forwarding.ts` adds other addresses. Two options decide all ports,
- * so that several stacks can run side by side.
- * The Worker has `--port`, `wrangler dev` the port after it, further isolates the next two.
+ * The stack's port layout. Everything listens on 127.0.0.1, and `host-forwarding.ts` adds other addresses. Two options
+ * determine all ports, so that several stacks can run side by side.
+ *
+ * The Worker listens on `--port`, `wrangler dev` on the next port, and additional isolates on the two after that.
  *
  * | from `--redis-port` | serves |
  * |---|---|
@@ -10,14 +11,14 @@
  * | + 13 … 25 | redis-http of the same nodes |
  * | + 26 | neon-http |
  * | + 27 | faults and process control |
- * | + 28 … 31 | replication relays, one a replica |
+ * | + 28 … 31 | replication relays, one per replica |
  */
 import { createServer } from "node:net";
 import { suggestCommand, type TypedCommand } from "../command/suggest-command.ts";
 
 export const REDIS_PORTS = 32;
 export const WORKER_PORTS = 4;
-/** The first one has the base port, `wrangler dev` the one after it. */
+/** One of the Worker's ports is reserved for `wrangler dev`. */
 export const ISOLATES_MAX = WORKER_PORTS - 1;
 const NODES_MAX = 13;
 const PORT_MIN = 1024;
@@ -39,12 +40,12 @@ export const redisHttpPort = (base: number, index: number): number => base + NOD
 export const sqlPort = (base: number): number => base + 2 * NODES_MAX;
 export const controlPort = (base: number): number => base + 2 * NODES_MAX + 1;
 export const relayPort = (base: number, index: number): number => base + 2 * NODES_MAX + 2 + index;
-/** Of the Worker's isolates after the first one, which has the base port. */
+/** The port of an additional isolate. The first isolate uses the base port. */
 export const isolatePort = (base: number, index: number): number => base + 2 + index;
-/** `wrangler dev` beside a stack whose Worker has the base port. */
+/** The port of `wrangler dev`, next to the stack's own Worker on the base port. */
 export const devPort = (base: number): number => base + 1;
 
-/** What is wrong with `--port` and `--redis-port` themselves, or `null`. */
+/** Checks that `--port` and `--redis-port` are in range and do not overlap. Returns the problem, or `null`. */
 export function basesProblem({ port, redisPort }: PortBases): string | null {
   for (const [option, base, count] of [
     ["--port", port, WORKER_PORTS],
@@ -60,16 +61,18 @@ export function basesProblem({ port, redisPort }: PortBases): string | null {
   return null;
 }
 
-/** Those whose port is already in use, in the order given. */
+/** Returns the entries whose port is already in use, in their original order. */
 export async function takenPorts(uses: readonly PortUse[]): Promise<readonly PortUse[]> {
   const taken = await Promise.all(uses.map(({ port }) => isTaken(port)));
   return uses.filter((_, index) => taken[index]);
 }
 
-/** More lines would say nothing new: most likely another stack is running. */
+/** Listing more ports would not help, since most likely another stack is running. */
 const NAMED_MAX = 4;
 
-/** Names the ports, and a command that works: with all options of `typed`, and with ports that are free. */
+/**
+ * Describes the ports that are in use, and suggests a working command: `typed` with all its options, but on free ports.
+ */
 export async function takenPortsAdvice(
   taken: readonly PortUse[],
   bases: PortBases,
@@ -100,7 +103,7 @@ export async function takenPortsAdvice(
   return { lines, example: suggestCommand(typed, changes) };
 }
 
-/** The same advice as one text. */
+/** Formats `takenPortsAdvice` as a single message. */
 export async function takenPortsMessage(
   ...args: Parameters<typeof takenPortsAdvice>
 ): Promise<string> {
@@ -112,8 +115,8 @@ const STEP = 100;
 const STEPS_MAX = 100;
 
 /**
- * The first of `count` free ports in a row, at `from` or some hundreds above; `null` if there are none. `basesOf` tells
- * which stack would use them.
+ * Finds `count` consecutive free ports, searching upwards from `from` in steps of 100. Returns the first of them, or
+ * `null`. `toBases` builds the stack's port options for a candidate, so that they can be validated.
  */
 export async function freePorts(
   count: number,
@@ -132,7 +135,7 @@ export async function areFree(first: number, count: number): Promise<boolean> {
   return !(await Promise.all(ports.map(isTaken))).includes(true);
 }
 
-/** Whether the port cannot be used: something listens on it, or the system refuses it. */
+/** Whether the port is unusable, because something is listening on it or the system denies access. */
 export function isTaken(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -1,4 +1,7 @@
-/** @module How Postgres and neon-http are started. Importing this module needs the Postgres packages. */
+/**
+ * @module
+ * Launch plans for Postgres and neon-http. Importing this module requires the Postgres packages.
+ */
 import { join } from "node:path";
 import { builtInServer } from "../neon-http/built-in/server.ts";
 import type { NeonHttpConfig } from "../neon-http/main.ts";
@@ -11,7 +14,7 @@ export interface PostgresPlans {
   readonly neonHttp: ProcessPlan;
 }
 
-/** The built-in server, unless `LOCAL_POSTGRES_URL` names another one, and neon-http. */
+/** Returns the plans for neon-http and, unless `LOCAL_POSTGRES_URL` names an external server, for the built-in one. */
 export function postgresPlans(settings: NodePlanSettings): PostgresPlans {
   const { bases, secrets } = settings.around;
   const { LOCAL_POSTGRES_URL = "" } = process.env;

@@ -1,19 +1,19 @@
 /**
  * @module
- * The list of the stack's active faults. Two processes carry them out: the gateway for every Redis, neon-http for
+ * The list of the stack's active faults. Two processes apply them: the gateway for all Redis nodes, and neon-http for
  * Postgres.
  *
- * 1. A fault is active when `add` resolves. If its process is down, it is active as soon as that process is back.
- * 2. The list survives a restart of either process, which then counts the hits of each fault from zero.
- * 3. A fault that has hit `count` times is removed when the list is read or full, and before a process is restarted on
- *    request, so that it does not start to hit again.
+ * 1. A fault is active when `add` resolves or, if its process is down, as soon as that process is back.
+ * 2. The list survives a restart of either process, which then counts each fault's hits from zero.
+ * 3. A fault that has hit `count` times is removed when the list is read or full, and before a requested restart of a
+ *    process, so that it does not start hitting again.
  * 4. A fault with the target `*` goes to both processes, and each counts its own hits.
  */
 import type { FaultEngine, FaultTarget } from "../../faults/engine.ts";
 import { FAULTS_MAX, type Fault } from "../../faults/fault.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";
 
-/** A process that carries faults out. */
+/** A process that applies faults. */
 export type FaultCarrier = Pick<ManagedProcess, "ask">;
 
 const EVERY_TARGET = "*";
@@ -44,7 +44,7 @@ export class ActiveFaults {
     return fault;
   }
 
-  /** With the hits so far. */
+  /** Lists the active faults with their current hit counts. */
   async list(): Promise<readonly Fault[]> {
     const told = await Promise.all(
       [this.#gateway, this.#postgres].map((process) =>
@@ -64,12 +64,15 @@ export class ActiveFaults {
     return listed.filter(({ isExhausted }) => !isExhausted).map(({ fault }) => fault);
   }
 
-  /** The faults of a process that is down or does not answer stay on the list. */
+  /**
+   * Removes the faults that have reached their `count`. Those of a process that is down or unresponsive stay on the
+   * list.
+   */
   async forgetExhausted(): Promise<void> {
     await this.list();
   }
 
-  /** Returns whether there was a fault with this id. */
+  /** Removes a fault, and returns whether it existed. */
   async remove(id: string): Promise<boolean> {
     if (!this.#faults.some((fault) => fault.id === id)) return false;
     this.#forget(id);
@@ -77,7 +80,7 @@ export class ActiveFaults {
     return true;
   }
 
-  /** Returns how many ended. */
+  /** Removes all faults, and returns how many there were. */
   async clear(): Promise<number> {
     const ended = this.#faults.length;
     for (const { id } of this.#faults) this.#forget(id);
@@ -85,7 +88,7 @@ export class ActiveFaults {
     return ended;
   }
 
-  /** Sends the faults to a process that has just started. Does nothing for a process that carries out none. */
+  /** Sends the faults to a process that has just started. Does nothing for a process that does not apply faults. */
   async push(process: FaultCarrier): Promise<void> {
     if (process !== this.#gateway && process !== this.#postgres) return;
     const faults = this.#faults.filter((fault) =>
@@ -95,7 +98,7 @@ export class ActiveFaults {
   }
 
   async #pushAll(): Promise<void> {
-    // One that is down is brought up to date when it is back.
+    // A process that is down gets the list when it is back.
     await Promise.allSettled([
       this.push(this.#gateway),
       this.#postgres && this.push(this.#postgres),
@@ -111,7 +114,7 @@ export class ActiveFaults {
     this.#faults = this.#faults.filter((fault) => fault.id !== id);
   }
 
-  /** Loaded with the first fault: a stack without faults need not hold the schema in memory. */
+  /** Loads the engine on the first fault, so that a stack without faults does not hold the schema in memory. */
   async #engine(): Promise<FaultEngine> {
     const { FaultEngine } = await import("../../faults/engine.ts");
     this.#rules ??= new FaultEngine({ targets: this.#targets });

@@ -2,7 +2,7 @@
  * @module
  * The routes of the control endpoint. "Inject faults" in `docs/local-development.md` describes them for users.
  *
- * | call | answer |
+ * | request | response |
  * |---|---|
  * | `POST /faults` FaultSpec | 201 Fault |
  * | `GET /faults` | 200 `{faults}` |
@@ -10,12 +10,12 @@
  * | `GET /processes` | 200 `{processes}` |
  * | `POST /processes/{id}/{action}` | 200 the process |
  * | `POST /move` `{node, to, isolates?}`, `DELETE /move` | 200 the restarted Worker |
- * | `GET /counters` | 200 `{counters}`; without those of processes that are down |
+ * | `GET /counters` | 200 `{counters}`, omitting processes that are down |
  * | `POST /counters/reset` | 200 `{}` |
  *
- * An error is `{status, detail}`. A wiped replica copies its primary again. A wiped `postgres` has empty tables, a wiped
- * `worker` empty Durable Objects. An action on `postgres` is done to `postgres-server`, too. No replica follows a wiped
- * primary until it is wiped as well.
+ * Errors are `{status, detail}`. After a wipe, a replica resyncs from its primary, `postgres` has empty tables, and
+ * `worker` has empty Durable Objects. A replica does not follow a wiped primary until it is wiped too. An action on
+ * `postgres` also applies to `postgres-server`.
  *
  * Up to 100 faults can be active.
  */
@@ -33,14 +33,14 @@ import {
 
 const ACTIONS = ["kill", "pause", "resume", "restart", "start", "wipe"] as const;
 type Action = (typeof ACTIONS)[number];
-/** After these actions a process no longer knows which faults have hit as often as their `count` allows. */
+/** These actions make a process lose track of which faults have reached their `count`. */
 const FORGETFUL: readonly Action[] = ["kill", "restart", "wipe"];
 
 export interface Controlled {
   readonly processes: ReadonlyMap<string, ManagedProcess>;
   readonly faults: ActiveFaults;
   readonly topology: Topology;
-  /** After a process came back empty. */
+  /** Called after a wiped process has restarted. */
   readonly afterWipe: (process: ManagedProcess) => Promise<void>;
 }
 
@@ -141,7 +141,7 @@ async function processRoutes(
   return refusal ?? { status: 200, body: process.snapshot() };
 }
 
-/** Resolves with the refusal, or with `null` when the action is done. */
+/** Performs the action. Resolves with `null` on success, or with an error response if the action is rejected. */
 async function act(
   { processes, faults, afterWipe }: Controlled,
   process: ManagedProcess,
@@ -190,7 +190,7 @@ async function act(
   }
 }
 
-/** `null` when the body is not what the action takes. */
+/** Reads the `hold` option of `kill`. Returns `null` if the body is invalid for the action. */
 function readHold(action: Action, body: unknown): boolean | null {
   if (body === undefined) return false;
   if (typeof body !== "object" || body === null || Array.isArray(body)) return null;

@@ -1,11 +1,12 @@
 /**
  * @module
- * The control endpoint of a stack: faults, processes and counters over HTTP, for tests, the lab and the console.
+ * The stack's control endpoint, which exposes faults, processes and counters over HTTP to tests, the lab and the
+ * console.
  *
- * 1. It listens on loopback and requires `Authorization: Bearer <key of the stack>`: a web page in a browser on this
- *    machine can reach loopback, but does not know the key. `cors.ts` says which pages may call with it.
- * 2. It answers when the action is complete: a killed process is gone, a started one serves.
- * 3. Only the report of the lab and the pages that it links to need no key: see `lab-report.ts`.
+ * 1. It listens on loopback and requires `Authorization: Bearer <the stack's key>`, because any web page in a local
+ *    browser can reach loopback. `cors.ts` decides which origins may call it.
+ * 2. It responds once the action is complete: a killed process has exited, and a started one is ready.
+ * 3. Only the lab report and the pages it links to need no key (see `lab-report.ts`).
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
@@ -37,11 +38,11 @@ export function problem(status: number, detail: string, allow?: readonly string[
   return { status, body: { status, detail }, ...(allow === undefined ? {} : { allow }) };
 }
 
-/** Serves on 127.0.0.1. The promise resolves once it listens. */
+/** Starts the server on 127.0.0.1, and resolves once it is listening. */
 export async function startControlServer(options: {
   readonly port: number;
   readonly key: string;
-  /** Whose pages may call: `shared/config/origins.ts`. */
+  /** The origins whose pages may call the endpoint (see `shared/config/origins.ts`). */
   readonly origins: readonly string[];
   /** Where the lab writes its reports. */
   readonly resultsDir: string;
@@ -100,7 +101,7 @@ function segments(url: string): readonly string[] {
     .map(decodeURIComponent);
 }
 
-/** `null` when it is too large. */
+/** Returns `null` if the body is too large. */
 async function readBody(request: IncomingMessage): Promise<string | null> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
@@ -111,7 +112,7 @@ async function readBody(request: IncomingMessage): Promise<string | null> {
       chunks.push(chunk);
     }
   } catch {
-    // The client has gone: nobody reads the answer.
+    // The client has disconnected, so the response does not matter.
   }
   return Buffer.concat(chunks).toString();
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Which web pages may use the control endpoint (Fetch standard, "CORS protocol"): those that may call the Worker, and the
- * Worker's own. They need the key of the stack like any other caller.
+ * CORS for the control endpoint. It allows the origins that may call the Worker, and the Worker's own. Their pages need
+ * the stack's key like any other caller.
  */
 import type { IncomingMessage } from "node:http";
 import { isListed } from "../../../shared/config/origins.ts";
@@ -10,7 +10,7 @@ import type { Surroundings } from "../worker/worker-bindings.ts";
 
 const MAX_AGE_S = 600;
 
-/** The origins that `startControlServer` admits. */
+/** Lists the allowed origins for `startControlServer`. */
 export function controlOrigins({ origins, bases }: Surroundings): readonly string[] {
   const ports = Array.from({ length: WORKER_PORTS }, (_, index) => bases.port + index);
   const ofWorker = ports.flatMap((port) => [
@@ -20,7 +20,7 @@ export function controlOrigins({ origins, bases }: Surroundings): readonly strin
   return [...origins, ...ofWorker];
 }
 
-/** What a browser asks before it sends a request with a key. It asks without the key. */
+/** Whether this is a CORS preflight request, which a browser sends without the key. */
 export function isPreflight({ method, headers }: IncomingMessage): boolean {
   return method === "OPTIONS" && headers["access-control-request-method"] !== undefined;
 }
@@ -31,7 +31,7 @@ const PREFLIGHT_HEADERS = {
   "access-control-max-age": String(MAX_AGE_S),
 } as const;
 
-/** The reply headers that let an admitted page call and read the answer. */
+/** Returns the CORS response headers. They grant access only to an allowed origin. */
 export function accessHeaders(
   request: IncomingMessage,
   origins: readonly string[],

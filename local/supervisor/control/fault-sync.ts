@@ -1,13 +1,13 @@
 /**
  * @module
- * Copies the supervisor's list of faults into the fault engine of a child process, and translates between their ids.
+ * Copies the supervisor's list of faults into the fault engine of a child process, and translates between their IDs.
  *
- * 1. A fault that stays on the list keeps its hits, skips and random numbers.
- * 2. A fault that has hit `count` times is not added again by the next sync; `exhausted` names it.
+ * 1. A fault that stays on the list keeps its hit count, skip count and random state.
+ * 2. A fault that has hit `count` times is not added again by the next sync, and is reported by `exhausted`.
  */
 import type { Fault, FaultSpec } from "../../faults/fault.ts";
 
-/** The part of the fault engine that the mirror needs. */
+/** The part of the fault engine that `FaultSync` needs. */
 export interface FaultStore {
   add(spec: FaultSpec): Fault;
   remove(id: string): boolean;
@@ -16,7 +16,7 @@ export interface FaultStore {
 
 export class FaultSync {
   readonly #store: FaultStore;
-  /** Supervisor's id -> engine's id. */
+  /** Maps the supervisor's fault IDs to the engine's. */
   readonly #engineIds = new Map<string, string>();
 
   constructor(store: FaultStore) {
@@ -35,7 +35,7 @@ export class FaultSync {
     }
   }
 
-  /** The faults still in force, with their hits, under the supervisor's ids. */
+  /** Lists the faults that are still active, with their hit counts and the supervisor's IDs. */
   list(): readonly Fault[] {
     const live = new Map(this.#store.list().map((fault) => [fault.id, fault]));
     const faults: Fault[] = [];

@@ -1,7 +1,7 @@
 /**
  * @module
- * The report of the latest lab run as a page, for the console to frame, and the pages of the patterns that it links to. They
- * need no key: a frame cannot send one, and other pages can neither frame nor read them.
+ * Serves the latest lab report, which the console shows in a frame, and the pattern pages that it links to. They need
+ * no key, because a frame cannot send one, and other origins can neither frame nor read them.
  */
 import { readdir, readFile, stat } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -10,21 +10,21 @@ import { isListed, isOrigin, LOCALHOST } from "../../../shared/config/origins.ts
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { commandText, ROOT } from "../../command/install-location.ts";
 
-/** Where the links of a report expect the console. */
+/** The console URL that the links in a report point to. */
 export const REPORT_CONSOLE = "http://127.0.0.1:8787";
 
 const EXAMPLE = "loadtest/results/example/report.html";
 const PAGES = PATTERNS.map(({ id }) => `functions/${id}/README.md`);
-/** What the package needs for this module. */
+/** The files that the package must include for this module. */
 export const REPORT_FILES = [EXAMPLE, ...PAGES];
 
-/** `LOCALHOST`, as a security policy says it. */
+/** `LOCALHOST` in Content Security Policy syntax. */
 const ALL_PORTS = "http://localhost:* http://127.0.0.1:*";
 
 export interface ReportPage {
-  /** The folder in which each run has one. */
+  /** The folder with one subfolder per lab run. */
   readonly resultsDir: string;
-  /** Whose pages may frame it. */
+  /** The origins that may frame the report. */
   readonly origins: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export async function sendReport(
 ): Promise<void> {
   const page = pageOf(url);
   const text = await (page ? readFile(join(ROOT, page), "utf8") : latestReport(resultsDir));
-  // The console that frames the report may have any port.
+  // The console that frames the report may be on any port, so the links are rewritten to match.
   const origin = referer.replace(/\/$/, "");
   const isConsole = isOrigin(origin) && isListed(origins, { origin, url: REPORT_CONSOLE });
   const ancestors = origins.map((one) => (one === LOCALHOST ? ALL_PORTS : one));
@@ -52,7 +52,7 @@ export async function sendReport(
   response.end(isConsole ? text.replaceAll(`${REPORT_CONSOLE}/#`, `${origin}/#`) : text);
 }
 
-/** The example, labelled as such, until the user has a run. */
+/** Returns the latest report, or the example, labelled as such, if the user has not run the lab yet. */
 export async function latestReport(resultsDir: string): Promise<string> {
   const runs = await readdir(resultsDir).catch(() => []);
   const paths = runs

@@ -1,20 +1,25 @@
 /**
  * @module
- * No process outlives the one that started it, however that ends.
+ * Ensures that no child process outlives its parent, however the parent ends.
  *
- * Redis and Postgres do not watch their parent, and a process that was killed with SIGKILL cannot tell anybody. So a process
- * that starts others keeps one shell beside it, the guard, and writes their pids into a pipe. The system closes the pipe when
- * the process ends. The guard then stops all that are on the last line.
+ * Redis and Postgres do not watch their parent, and a parent killed with SIGKILL cannot stop them. The parent therefore
+ * spawns one guard shell, and writes the current pids of its children to the guard's stdin. The system closes that pipe
+ * when the parent ends, and the guard then stops every process on the last line.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import { parentOf, procFile } from "./process-identity.ts";
 
-/** Redis, Postgres and Node all take it as: save your data and exit. After SIGTERM, Postgres would wait for its clients. */
+/**
+ * On SIGINT, Redis, Postgres and Node all save their data and exit. On SIGTERM, Postgres would wait for its clients.
+ */
 export const STOP_SIGNAL = "SIGINT";
 
-/** Wakes a paused process, asks it to stop, and waits up to 5 s. Then it kills what is left of its process group. */
+/**
+ * The guard's script. It resumes each process in case it is paused, signals it to stop, and waits up to 5 s. Then it
+ * kills the rest of its process group.
+ */
 const GUARD = `
 while read -r line; do pids=$line; done
 for pid in $pids; do (
@@ -29,7 +34,7 @@ const LOOK_EVERY_MS = 300;
 const guarded = new Set<number>();
 let toGuard: Writable | null = null;
 
-/** Call it right after `spawn`. */
+/** Makes the child exit when this process ends. Call this right after `spawn`. */
 export function exitWithThisProcess(child: ChildProcess): void {
   const { pid } = child;
   if (pid === undefined) return;
@@ -47,7 +52,7 @@ function tellGuard(): void {
 }
 
 function startGuard(): Writable {
-  // Detached: Ctrl-C, or a kill of our process group, must not reach it.
+  // Detach the guard, so that neither Ctrl-C nor a kill of this process group reaches it.
   const guard = spawn("/bin/sh", ["-c", GUARD], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
@@ -62,14 +67,15 @@ function startGuard(): Writable {
 }
 
 /**
- * npm keeps no guard, and a signal to npm alone does not reach its script. So a script looks for itself: `gone` is called
- * once, when npm or its shell is gone. A process that npm did not start may outlive the shell that started it.
+ * Calls `gone` once when the npm process that launched this script, or its shell, has exited. This has to poll, because
+ * npm has no guard and a signal sent only to npm does not reach its script. It does nothing unless npm started the
+ * process, which may then outlive its shell.
  */
 export function whenLauncherGone(gone: () => void): void {
   const { npm_lifecycle_event: script } = process.env;
   if (script === undefined) return;
   const launcher = process.ppid;
-  // npm runs a script through `sh -c`. Outside of Linux that shell is not recognized.
+  // npm runs a script through `sh -c`. That shell is detected only on Linux.
   const isShell = procFile(`${launcher}/cmdline`).split("\0")[1] === "-c";
   const above = isShell ? parentOf(launcher) : null;
   const timer = setInterval(() => {

@@ -2,13 +2,14 @@
  * @module
  * Lets only one process at a time use a folder.
  *
- * The lock is a socket that its holder listens on. The system closes it when the process ends, however that happens,
- * so the lock of a killed process is free at once.
+ * The lock is a socket that its holder listens on. The system closes the socket however the process ends, so a killed
+ * process releases its lock immediately.
  *
- * Two processes never both get it: each first listens on a socket with a name of its own, and then looks for others
- * on the same folder. Of two that start together at least one sees the other. Whoever sees another one withdraws.
+ * Two processes can never both acquire it. Each first listens on a uniquely named socket, then looks for other sockets
+ * for the same folder, and backs off if it finds one. Of two processes that start together, at least one sees the
+ * other.
  *
- * A stack also writes its name into `<data>/lock.json`, so that a second start can say which one runs.
+ * A stack also records itself in `<data>/lock.json`, so that a second start can report which stack is running.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -19,10 +20,10 @@ import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { identify, isRunning, type ProcessIdentity } from "./process-identity.ts";
 
-/** A process that was asked to stop takes a moment to release its lock. */
+/** A process that is shutting down takes a moment to release its lock. */
 const WAIT_MAX_MS = 3_000;
 const RETRY_MS = 50;
-/** If two processes withdraw because of each other, they try again after unequal pauses. */
+/** If two processes see each other and both back off, they retry after random pauses. */
 const ATTEMPTS = 4;
 const PAUSE_MAX_MS = 25;
 
@@ -31,14 +32,17 @@ export interface FolderLock {
 }
 
 interface Stack extends ProcessIdentity {
-  /** Base URL of its Worker. */
+  /** Base URL of the stack's Worker. */
   readonly url: string;
 }
 
-/** For the stack whose Worker has this URL. Does not wait: rejects with a text for users when another stack has the folder. */
+/**
+ * Locks the data folder for the stack whose Worker has this URL. If another stack holds it, rejects immediately with a
+ * user-facing error.
+ */
 export async function lockDataFolder(dataDir: string, url: string): Promise<FolderLock> {
   const path = join(dataDir, "lock.json");
-  // Stacks of commit 543c6cd have no socket, only this file.
+  // Stacks from commit 543c6cd have no socket, only this file.
   const lock = runningStackIn(path) === null ? await tryLockFolder(dataDir) : null;
   if (lock === null) {
     const other = runningStackIn(path);
@@ -57,7 +61,10 @@ export async function lockDataFolder(dataDir: string, url: string): Promise<Fold
   };
 }
 
-/** The file of a killed stack names nobody: its pid may belong to another process by then. */
+/**
+ * Returns the stack recorded in the lock file if it is still running. The pid of a killed stack may have been reused,
+ * so its start time is checked too.
+ */
 function runningStackIn(path: string): Stack | null {
   try {
     const stack = JSON.parse(readFileSync(path, "utf8")) as Stack;
@@ -67,7 +74,10 @@ function runningStackIn(path: string): Stack | null {
   }
 }
 
-/** Waits for the lock. The folder's parent must exist. Rejects with a text for users when another process keeps it. */
+/**
+ * Waits for the lock. The folder's parent must exist. Rejects with a user-facing error if another process still holds
+ * it after `waitMs`.
+ */
 export async function lockFolder(
   folder: string,
   waitMs: number = WAIT_MAX_MS,
@@ -85,10 +95,11 @@ export async function lockFolder(
   }
 }
 
-/** `null` when another process has the lock. The folder's parent must exist. */
+/** Returns `null` if another process holds the lock. The folder's parent must exist. */
 export async function tryLockFolder(folder: string): Promise<FolderLock | null> {
   const path = join(await realpath(dirname(folder)), basename(folder));
-  // Short, because the path of a socket has room for about 100 bytes. Released versions look for the same name.
+  // The name is short because a socket path is limited to about 100 bytes. Do not change it: released versions look for
+  // the same name.
   const name = `neon-http-${createHash("sha256").update(path).digest("hex").slice(0, 24)}`;
   if (process.platform === "win32") return listenOnPipe(name);
   for (let attempt = 1; ; attempt += 1) {
@@ -105,7 +116,7 @@ async function listenAs(name: string): Promise<FolderLock> {
   const path = join(tmpdir(), name);
   const draft = join(tmpdir(), `draft-${name.slice(-13)}`);
   const server = await listen(draft);
-  // Others may see it only once it accepts connections: until then it looks like that of a dead process.
+  // Publish the socket only once it accepts connections. Before that, it would look like a dead process's.
   await rename(draft, path);
   return {
     release: async () => {
@@ -115,7 +126,10 @@ async function listenAs(name: string): Promise<FolderLock> {
   };
 }
 
-/** Removes the sockets of dead processes: no name is ever used again, so none can belong to a new holder. */
+/**
+ * Whether another process holds a socket for this folder. Also removes the sockets of dead processes, which is safe
+ * because names are never reused.
+ */
 async function hasOthers(name: string, own: string): Promise<boolean> {
   const others = (await readdir(tmpdir())).filter((one) => one.startsWith(name) && one !== own);
   for (const other of others) {
@@ -139,7 +153,7 @@ function isHeld(path: string): Promise<boolean> {
   });
 }
 
-/** Windows gives the name of a pipe to one process only, and frees it with the process. */
+/** On Windows, only one process can own a named pipe, and the name is released when that process exits. */
 async function listenOnPipe(name: string): Promise<FolderLock | null> {
   try {
     const server = await listen(`\\\\.\\pipe\\${name}`);

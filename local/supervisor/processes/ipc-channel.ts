@@ -1,17 +1,18 @@
 /**
  * @module
- * The messages between the supervisor and its Node child processes (gateway, neon-http, worker-host), and the supervisor's
- * end of their IPC channel. `ipc-child.ts` is the other end.
+ * The messages between the supervisor and its Node child processes (gateway, neon-http, worker-host), and the
+ * supervisor's end of their IPC channel. `ipc-child.ts` is the other end.
  *
- * 1. A child sends `ready` when it serves, or `failed` with a text for users, and then exits.
- * 2. Every request is sent with an `id`. It gets one answer, with the same `type` and `id`.
- * 3. `faults` carries the whole list. A fault that the child already has keeps its hits; a fault that is not on the
- *    list is removed. So the message can be sent again at any time, for instance after a restart of the child.
+ * 1. A child sends `ready` once it is serving. If it cannot start, it sends `failed` with a user-facing message and
+ *    exits.
+ * 2. Every request has an `id`, and gets one reply with the same `type` and `id`.
+ * 3. `faults` carries the whole list. A fault that the child already has keeps its hit count, and one that is not on
+ *    the list is removed. The message can therefore be resent at any time, such as after the child restarts.
  */
 import type { ChildProcess } from "node:child_process";
 import type { Fault } from "../../faults/fault.ts";
 
-/** Requests served per target since the start of the process or the last reset. Units are in the names. */
+/** A target's counters, by name, since the process started or was last reset. */
 export type TargetCounters = Readonly<Record<string, number>>;
 
 export type SupervisorRequest =
@@ -23,7 +24,7 @@ export type ChildAnswer =
   | {
       readonly type: "list-faults";
       readonly faults: readonly Fault[];
-      /** Ids of faults whose `count` ran out here. */
+      /** IDs of the faults that have reached their `count` in this process. */
       readonly exhausted: readonly string[];
     }
   | { readonly type: "counters"; readonly counters: Readonly<Record<string, TargetCounters>> }
@@ -36,12 +37,15 @@ export type AnswerTo<Request extends SupervisorRequest> = Extract<
 
 export type ChildMessage =
   | (ChildAnswer & { readonly id: number })
-  /** `workerPid`: the process that does the work, where it is not the child itself (workerd). Sent again for a new one. */
+  /**
+   * `workerPid` is the process that does the work (workerd), if it is not the child itself. The message is sent again
+   * when that process is replaced.
+   */
   | { readonly type: "ready"; readonly workerPid?: number }
   | { readonly type: "failed"; readonly message: string };
 
 const ANSWER_TIMEOUT_MS = 2000;
-/** More than the control endpoint could ever have under way. */
+/** Far more pending requests than the control endpoint should ever have. */
 const WAITING_MAX = 1000;
 
 export class Channel {
@@ -59,7 +63,7 @@ export class Channel {
     });
   }
 
-  /** Rejects after a timeout, or when the child dies. */
+  /** Sends a request and waits for the reply. Rejects on a timeout, or if the child dies. */
   ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
     if (this.#waiting.size >= WAITING_MAX)
       return Promise.reject(

@@ -1,7 +1,7 @@
 /**
  * @module
- * The child's end of the IPC channel (`ipc-channel.ts`): answers the supervisor's requests, and ends the process within 1 s
- * after a signal.
+ * The child's end of the IPC channel (`ipc-channel.ts`). It replies to the supervisor's requests, and exits within 1 s
+ * of a stop signal.
  */
 import { onStopSignal } from "../../command/stop-signals.ts";
 import { type FaultStore, FaultSync } from "../control/fault-sync.ts";
@@ -35,7 +35,7 @@ export function failStart(error: unknown): void {
   process.send(failed, () => process.exit(1));
 }
 
-/** Answers requests, and closes the service when a signal arrives. Call it once, early. */
+/** Handles the supervisor's requests, and closes the service on a stop signal. Call it once, early in startup. */
 export function attachToSupervisor(service: ChildService): void {
   const mirror = service.faults ? new FaultSync(service.faults) : null;
   process.on("message", (request: SupervisorRequest & { readonly id: number }) => {

@@ -1,13 +1,14 @@
 /**
  * @module
- * One process of the stack: starts, stops, pauses and kills it, and restarts it when it dies.
+ * Manages one process of the stack: starts, stops, pauses and kills it, and restarts it when it dies.
  *
- * 1. A process that dies is restarted: at once the first time, then with a delay that grows to at most
- *    `RESTART_DELAY_MAX_MS` while it keeps dying soon after its start. Only `kill` with `isHeld` or `stop` ends that.
- * 2. The very first start is not repeated: a stack that cannot start says why and stops.
- * 3. Operations on one process run one after the other. None waits for a start to succeed, so that a process that
- *    never gets ready can be stopped.
- * 4. `stop` is final: nothing starts the process after it.
+ * 1. A process that dies is restarted: immediately the first time, then with a delay that grows to
+ *    `RESTART_DELAY_MAX_MS` while it keeps dying soon after starting. Only `stop`, or `kill` with `isHeld`, ends the
+ *    restarts.
+ * 2. The very first start is not retried: a stack that cannot start reports the reason and stops.
+ * 3. Operations on a process run one at a time. None blocks the others while waiting for a start to succeed, so a
+ *    process that never becomes ready can still be stopped.
+ * 4. `stop` is final: nothing starts the process afterwards.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
@@ -17,9 +18,9 @@ import { type Launch, RunningProcess } from "./running-process.ts";
 
 const RESTART_DELAY_MIN_MS = 50;
 const RESTART_DELAY_MAX_MS = 1000;
-/** A process that lived longer has recovered: its next restart is immediate again. */
+/** A process that ran for longer than this has recovered, so its next restart is immediate again. */
 const YOUNG_MS = 10_000;
-/** A Node child closes within 1 s (`ipc-child.ts`); the rest is reserve. */
+/** A Node child exits within 1 s (`ipc-child.ts`). The rest is a safety margin. */
 const STOP_GRACE_MS = 1500;
 
 export type ProcessKind = "redis" | "gateway" | "postgres" | "postgres-server" | "worker";
@@ -28,33 +29,38 @@ export type ProcessState = "starting" | "up" | "paused" | "restarting" | "held" 
 export interface ProcessPlan {
   readonly id: string;
   readonly kind: ProcessKind;
-  /** The id of another process. What the control endpoint does to that one, it does to this one first. */
+  /** The ID of the process that this one belongs to. Control actions on that process are applied to this one first. */
   readonly partOf?: string;
-  /** Asked before each start, and may prepare it. `stopped` fires when nobody waits for that any more. */
+  /**
+   * Called before each start to prepare it and describe the command. `stopped` is aborted when the start is no longer
+   * needed.
+   */
   readonly launch: (stopped: AbortSignal) => Launch | Promise<Launch>;
-  /** How long it may take to stop by itself before it is killed. Default: 1.5 s. */
+  /** How long the process may take to stop gracefully before it is killed. Default: 1.5 s. */
   readonly stopGraceMs?: number;
-  /** Removes its data while it is down. Absent: it has none that may be removed. */
+  /** Removes the process's data while it is down. Absent if it has no data that can be wiped. */
   readonly wipe?: () => Promise<void>;
-  /** Changes a node's address from the next start on; `null` restores it. Absent: its bindings are fixed. */
+  /**
+   * Changes a node's address from the next start on; `null` restores it. Absent if the process's bindings are fixed.
+   */
   readonly moveNode?: (move: NodeMove | null) => void;
 }
 
 export type ProcessEvent =
   | { readonly kind: "spawned" }
-  /** `afterMs` counts from its death where this is a restart. */
+  /** For a restart, `afterMs` is measured from when the process died. */
   | { readonly kind: "ready"; readonly afterMs: number; readonly isRestart: boolean }
   | { readonly kind: "died"; readonly cause: string }
-  /** The process still runs, but its workerd is a new one. */
+  /** The process is still running, but its workerd has been replaced. */
   | { readonly kind: "worker-replaced" };
 
 export interface ProcessSnapshot {
   readonly id: string;
   readonly kind: ProcessKind;
   readonly state: ProcessState;
-  /** The last known one while it is down; 0 before the first start. */
+  /** The last known pid while the process is down, and 0 before the first start. */
   readonly pid: number;
-  /** Of the process that does the work: a child of `pid` (workerd), or `pid` itself. */
+  /** The pid of the process that does the work: a child of `pid` (workerd), or `pid` itself. */
   readonly workerPid: number;
   readonly restarts: number;
 }
@@ -94,13 +100,15 @@ export class ManagedProcess {
     return this.#state === "up";
   }
 
-  /** Starts it unless it runs. Resolves when it is ready; rejects with the reason when it died before. */
+  /**
+   * Starts the process unless it is running. Resolves when it is ready, and rejects with the cause if it dies first.
+   */
   async start(): Promise<void> {
     await this.#inTurn(() => this.#begin());
     await this.#ready;
   }
 
-  /** Asks it to stop, kills it if it takes too long, and does not restart it. */
+  /** Stops the process for good: gracefully at first, and by force if that takes too long. */
   stop(): Promise<void> {
     this.#stopped.abort(new Error(`${this.plan.id} was stopped`));
     return this.#inTurn(async () => {
@@ -109,7 +117,7 @@ export class ManagedProcess {
     });
   }
 
-  /** SIGKILL. It is restarted unless `isHeld`. Resolves when it is gone. */
+  /** Sends SIGKILL, and resolves once the process has exited. It is restarted unless `isHeld`. */
   kill({ isHeld }: { readonly isHeld: boolean }): Promise<void> {
     return this.#inTurn(async () => {
       if (isHeld) this.#isWanted = false;
@@ -118,17 +126,17 @@ export class ManagedProcess {
     });
   }
 
-  /** Returns false when it is not up. */
+  /** Returns false if the process is not up. */
   pause(): boolean {
     return this.#switchTo("paused", "SIGSTOP", "up");
   }
 
-  /** Returns false when it is not paused. */
+  /** Returns false if the process is not paused. */
   resume(): boolean {
     return this.#switchTo("up", "SIGCONT", "paused");
   }
 
-  /** Stops it gracefully and starts it again. Resolves when it is ready. */
+  /** Stops the process gracefully and starts it again. Resolves when it is ready. */
   async restart(): Promise<void> {
     await this.#inTurn(async () => {
       await this.#end();
@@ -137,7 +145,7 @@ export class ManagedProcess {
     await this.#ready;
   }
 
-  /** Kills it, removes its data, starts it empty. Resolves when it is ready. */
+  /** Kills the process, removes its data and starts it again. Resolves when it is ready. */
   async wipe(): Promise<void> {
     await this.#inTurn(async () => {
       this.#isWanted = false;
@@ -148,7 +156,7 @@ export class ManagedProcess {
     await this.#ready;
   }
 
-  /** One request over its IPC channel. Rejects when it is not running or does not answer in time. */
+  /** Sends a request over the IPC channel. Rejects if the process is not running or does not reply in time. */
   ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
     const answer = this.#run?.channel?.ask(request);
     return answer ?? Promise.reject(new Error(`${this.plan.id} is not running. Start it first.`));
@@ -228,7 +236,7 @@ export class ManagedProcess {
     const restart = async () => {
       if (this.#isWanted && this.#run === null) await this.#spawn();
     };
-    // A restart that fails is a death like any other.
+    // A failed restart is handled like any other crash.
     setTimeout(
       () => this.#inTurn(restart).catch(() => undefined),
       restartDelayMs(this.#youngDeaths),
@@ -242,7 +250,11 @@ export class ManagedProcess {
   }
 }
 
-/** How long to wait before the next start. `youngDeaths`: how often in a row it died within 10 s of its start. */
+/**
+ * Returns the delay before the next start.
+ *
+ * @param earlyDeaths how many times in a row the process died within 10 s of starting
+ */
 export function restartDelayMs(youngDeaths: number): number {
   if (youngDeaths <= 1) return 0;
   return exponentialDelayMs(youngDeaths - 2, {

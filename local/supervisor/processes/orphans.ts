@@ -1,13 +1,13 @@
 /**
  * @module
- * Stops the processes that a dead run left on a folder: processes that are still stopping, or whose guard (`exit-with-parent.ts`) was
- * killed, too.
+ * Stops the processes that a dead run left behind on a folder: those that are still shutting down, and those whose
+ * guard (`exit-with-parent.ts`) was also killed.
  *
- * 1. `<folder>/processes.json` lists every process of a stack from the moment it was spawned. Only a process with the
- *    recorded start time gets a signal, because pids are reused.
- * 2. The sessions of Postgres can be on no list: they come and go, and each leaves the process group of its server. One that
- *    computes does not notice that its server is dead, and keeps the next server out. They have the folder's title in their
- *    command line.
+ * 1. `<folder>/processes.json` lists every process of a stack from the moment it is spawned. A process is signaled only
+ *    if it has the recorded start time, because pids are reused.
+ * 2. Postgres backends cannot be listed: they come and go, and each leaves its server's process group. A busy backend
+ *    does not notice that its server is dead, and blocks the next server from starting. Backends are found by the
+ *    folder's title in their command line.
  */
 import { createHash } from "node:crypto";
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -28,18 +28,21 @@ export interface RecordedProcess extends ProcessIdentity {
 
 export const TITLE_PREFIX = "local-postgres-";
 
-/** How long such a process may take to save its data before it is killed. */
+/** How long a leftover process may take to save its data before it is killed. */
 const GRACE_MS = 1500;
 const GIVE_UP_MS = GRACE_MS + 5000;
 const POLL_MS = 20;
-/** The path of the server may have spaces; a session has no path. */
+/** Matches the server, whose path may contain spaces, and its backends, which have no path. */
 const POSTGRES = /^(.*\/bin\/)?postgres\b/;
 
-/** The caller must have the folder's lock. Returns the ids of those that still ran. Rejects with a text for users. */
+/**
+ * Stops the folder's leftover processes and returns their IDs. The caller must hold the folder's lock. Rejects with a
+ * user-facing error if they cannot be stopped.
+ */
 export async function endLeftovers(folder: string): Promise<readonly string[]> {
   const startMs = performance.now();
   const found = leftoversOf(folder);
-  // Only those that lead a process group are asked. workerd is stopped by its host, which would otherwise replace it.
+  // Signal only process group leaders. workerd is stopped by its host, which would otherwise replace it.
   for (const { pid } of recordedIn(folder)) if (signal(-pid, "SIGCONT")) signal(pid, STOP_SIGNAL);
   for (let left = found; left.length > 0; left = leftoversOf(folder)) {
     if (recordedIn(folder).length === 0) killPostgres(folder);
@@ -58,7 +61,10 @@ export async function endLeftovers(folder: string): Promise<readonly string[]> {
   return found.map(({ id }) => id);
 }
 
-/** The `cluster_name` of a Postgres on this folder, which must be a real path. Released versions have the same. */
+/**
+ * Returns the `cluster_name` for a Postgres on this folder, which must be a real path. Released versions use the same
+ * name.
+ */
 export function titleOf(folder: string): string {
   return `${TITLE_PREFIX}${createHash("sha256").update(folder).digest("hex").slice(0, 16)}`;
 }
@@ -73,7 +79,10 @@ export function removeRecord(folder: string): void {
   rmSync(recordPath(folder), { force: true });
 }
 
-/** Only SIGKILL is safe for a part of Postgres: on SIGINT one of them marks the data as shut down, while others still write. */
+/**
+ * Kills all Postgres processes of the folder. Only SIGKILL is safe for individual processes: on SIGINT, one of them
+ * marks the data as shut down while others are still writing.
+ */
 export function killPostgres(folder: string): void {
   for (const { pid } of titledWith(folder)) signal(pid, "SIGKILL");
 }

@@ -4,11 +4,11 @@ import { readdirSync, readFileSync } from "node:fs";
 
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Opaque: equal for the same process, different for a later one with the same pid. */
+  /** An opaque value that is stable for one process, and differs for a later process with the same pid. */
   readonly startedAt: string;
 }
 
-/** `null` when no such process runs. A zombie does not run. */
+/** Returns `null` if no such process is running. A zombie counts as not running. */
 export function identify(pid: number): ProcessIdentity | null {
   const startedAt = process.platform === "linux" ? linuxStart(pid) : psStart(pid);
   return startedAt === null ? null : { pid, startedAt };
@@ -18,7 +18,7 @@ export function isRunning({ pid, startedAt }: ProcessIdentity): boolean {
   return identify(pid)?.startedAt === startedAt;
 }
 
-/** Sends a signal to a process, or with a negative pid to its group. Returns false when there was none. */
+/** Sends a signal to a process, or to its group if `pid` is negative. Returns false if there is no such process. */
 export function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     process.kill(pid, name);
@@ -28,7 +28,7 @@ export function signal(pid: number, name: NodeJS.Signals): boolean {
   }
 }
 
-/** The pids whose parent is this process. */
+/** Lists the child processes of `pid`. */
 export function childrenOf(pid: number): readonly number[] {
   if (process.platform === "linux") return numbers(procFile(`${pid}/task/${pid}/children`));
   try {
@@ -38,7 +38,7 @@ export function childrenOf(pid: number): readonly number[] {
   }
 }
 
-/** Of all processes of the machine. */
+/** Lists the command lines of all processes on the machine. */
 export function commandLines(): readonly { readonly pid: number; readonly line: string }[] {
   if (process.platform !== "linux") {
     const rows = execFileSync("ps", ["-axww", "-o", "pid=,command="], { encoding: "utf8" });
@@ -64,19 +64,21 @@ function linuxPids(): readonly number[] {
     .map(Number);
 }
 
-/** `null` when there is no such process, and where the system has no /proc. */
+/** Returns the parent's pid, or `null` if there is no such process or the system has no /proc. */
 export function parentOf(pid: number): number | null {
   const parent = statFields(pid)?.[PARENT_FIELD];
   return parent === undefined ? null : Number(parent);
 }
 
-/** Its process group; `null` as for `parentOf`. */
+/** Returns the process group, or `null` if there is no such process or the system has no /proc. */
 export function groupOf(pid: number): number | null {
   const group = statFields(pid)?.[GROUP_FIELD];
   return group === undefined ? null : Number(group);
 }
 
-/** proc(5), /proc/pid/stat: the name in parentheses may hold anything, the fields after it are fixed. */
+/**
+ * Field positions in /proc/pid/stat (see proc(5)), counted after the parenthesized name, which may contain anything.
+ */
 const STATE_FIELD = 0;
 const PARENT_FIELD = 1;
 const GROUP_FIELD = 2;
@@ -86,7 +88,7 @@ const START_TIME_FIELD = 19;
 function linuxStart(pid: number): string | null {
   const fields = statFields(pid);
   if (fields === null) return null;
-  // The state is that of its first thread. Its ports and files stay open until the last one has ended.
+  // The state is that of the main thread. The process's ports and files stay open until its last thread has exited.
   const hasExited = fields[STATE_FIELD] === "Z" || fields[STATE_FIELD] === "X";
   if (hasExited && Number(fields[THREADS_FIELD]) <= 1) return null;
   return `${procFile("sys/kernel/random/boot_id").trim()}/${fields[START_TIME_FIELD]}`;
@@ -97,7 +99,7 @@ function statFields(pid: number): readonly string[] | null {
   return stat === "" ? null : stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
-/** Empty when the process is gone, and where the system has no /proc. */
+/** Reads a file under /proc. Returns "" if the process is gone or the system has no /proc. */
 export function procFile(path: string): string {
   try {
     return readFileSync(`/proc/${path}`, "utf8");
