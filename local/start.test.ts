@@ -35,7 +35,7 @@ const SCRIPTS = [
 
 describe("every command", () => {
   it.for(SCRIPTS)(
-    "%s answers --help, and an unknown option with code 2",
+    "%s prints its usage for --help, and exits with code 2 for an unknown option",
     async (script, { expect }) => {
       const [help, wrong] = await Promise.all([run(script, "--help"), run(script, "--hepl")]);
       expect(help).toMatchObject({ code: 0, stderr: "" });
@@ -47,13 +47,13 @@ describe("every command", () => {
 });
 
 describe("npx node local/make-secret.ts", () => {
-  it("refuses a scope that does not exist, and prints no value", async ({ expect }) => {
+  it("rejects an unknown scope, and prints no value", async ({ expect }) => {
     const { code, stdout, stderr } = await run("make-secret.ts", "API_KEYS", "--scopes", "raed");
     expect([code, stdout]).toEqual([2, ""]);
     expect(stderr).toContain('There is no scope "raed"');
   });
 
-  it("says that an option does not apply to SESSION_SECRETS", async ({ expect }) => {
+  it("warns that an option does not apply to SESSION_SECRETS", async ({ expect }) => {
     const { code, stderr } = await run("make-secret.ts", "SESSION_SECRETS", "--tenant", "acme");
     expect([code, stderr]).toEqual([0, "--tenant only applies to API_KEYS.\n"]);
   });
@@ -70,7 +70,7 @@ describe("npx node local/make-secret.ts", () => {
     ["--patterns=", "--patterns"],
     ["--patterns=leaderboard --scopes=read,operator", "choose the scopes from read, write, admin"],
     ["--scopes=read,leaderboard:read", "Either all of a key's scopes name a pattern"],
-  ] as const)("makes no key with %s", async ([options, message], { expect }) => {
+  ] as const)("generates no key with %s", async ([options, message], { expect }) => {
     const { code, stdout, stderr } = await run("make-secret.ts", "API_KEYS", ...options.split(" "));
     expect([code, stdout]).toEqual([2, ""]);
     expect(stderr).toContain(message);
@@ -78,7 +78,7 @@ describe("npx node local/make-secret.ts", () => {
 });
 
 describe("npm run local -- --only", () => {
-  it.for(["redis-http", "neon-http"])("%s explains itself", async (part, { expect }) => {
+  it.for(["redis-http", "neon-http"])("%s prints its own help", async (part, { expect }) => {
     for (const argv of [
       ["--only", part, "--help"],
       [`--only=${part}`, "--help"],
@@ -89,7 +89,7 @@ describe("npm run local -- --only", () => {
     }
   });
 
-  it("names the parts there are, and the one that was meant", async ({ expect }) => {
+  it("lists the valid parts, and suggests the closest one", async ({ expect }) => {
     const { code, stderr } = await run("start.ts", "--only", "redis-htp");
     expect(code).toBe(2);
     expect(stderr).toContain('redis-http or neon-http, not "redis-htp". Did you mean redis-http?');
@@ -97,7 +97,7 @@ describe("npm run local -- --only", () => {
 });
 
 describe("make-secret", () => {
-  it("makes an API key whose hash goes to the Worker and whose text to the person", async ({
+  it("generates an API key, with its hash on stdout and the key itself on stderr", async ({
     expect,
   }) => {
     const { stdout, stderr } = await run("make-secret.ts", "API_KEYS", "--tenant", "acme");
