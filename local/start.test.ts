@@ -3,13 +3,13 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { describe, it } from "vitest";
 
-interface Said {
+interface RunResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-function run(script: string, ...argv: readonly string[]): Promise<Said> {
+function run(script: string, ...argv: readonly string[]): Promise<RunResult> {
   return new Promise((resolve) => {
     execFile(
       process.execPath,

@@ -18,7 +18,7 @@ import {
   takenPortsMessage,
 } from "../supervisor/ports.ts";
 import { lockDataFolder } from "../supervisor/processes/folder-lock.ts";
-import { endLeftovers } from "../supervisor/processes/orphans.ts";
+import { stopLeftovers } from "../supervisor/processes/orphans.ts";
 import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
 import { applyLocalSchema } from "../supervisor/schema.ts";
 import { planStack, type StackPlan } from "../supervisor/stack-plan.ts";
@@ -64,7 +64,7 @@ export async function startStores(options: StoresOptions): Promise<StartedStores
     );
   const lock = await lockDataFolder(dataDir, "started by dev");
   try {
-    const leftovers = await endLeftovers(dataDir);
+    const leftovers = await stopLeftovers(dataDir);
     if (leftovers.length > 0)
       say(`Stopped processes left over from a killed run: ${leftovers.join(", ")}`);
     const plan = planStack(dataDir, await chooseBases(options), shape);

@@ -13,7 +13,7 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { exitWithThisProcess } from "../supervisor/processes/exit-with-parent.ts";
-import { groupOf, signal, startedWith } from "../supervisor/processes/process-identity.ts";
+import { processGroup, signal, startedWith } from "../supervisor/processes/process-identity.ts";
 
 const RUN_VARIABLE = "EDGE_KV_PATTERNS_RUN";
 const GRACE_MS = 5000;
@@ -82,7 +82,7 @@ async function terminateChildren(
   const remaining = () =>
     process.platform === "linux" ? startedWith(mark) : signal(-group, "SIGCONT") ? [-group] : [];
   // A second signal would interrupt the group members that are already cleaning up.
-  const isSignaled = (pid: number) => wereSignaled && (groupOf(pid) ?? group) === group;
+  const isSignaled = (pid: number) => wereSignaled && (processGroup(pid) ?? group) === group;
   for (const pid of remaining()) if (!isSignaled(pid)) signal(pid, "SIGTERM");
   const untilMs = performance.now() + GRACE_MS;
   while (remaining().length > 0 && performance.now() < untilMs) await sleep(POLL_MS);

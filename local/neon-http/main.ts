@@ -3,7 +3,7 @@ import { FaultEngine } from "../faults/engine.ts";
 import {
   attachToSupervisor,
   failStart,
-  tellSupervisor,
+  notifySupervisor,
 } from "../supervisor/processes/ipc-child.ts";
 import { type BuiltInAddress, createBuiltInClient } from "./built-in/database.ts";
 import type { SqlDatabase } from "./database.ts";
@@ -44,7 +44,7 @@ try {
       : createBuiltInClient(server);
   database = postgres.database;
   http = await startNeonHttp({ ...postgres, port, password, faults });
-  tellSupervisor({ type: "ready" });
+  notifySupervisor({ type: "ready" });
 } catch (error) {
   failStart(error);
 }

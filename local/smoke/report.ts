@@ -139,12 +139,12 @@ function failures(outcomes: readonly Outcome[], redact: Redact): readonly string
   for (const { probe, failures } of outcomes) {
     for (const { step, code, detail } of failures) {
       const isCheck = probe.checks.some(({ name }) => name === step);
-      const said = `  ${redact(detail)}\n  To fix it: ${suggestFix(code, isCheck)}`;
+      const paragraph = `  ${redact(detail)}\n  To fix it: ${suggestFix(code, isCheck)}`;
       const name = isCheck ? `${probe.pattern} (${step})` : probe.pattern;
-      patterns.set(said, [...(patterns.get(said) ?? []), name]);
+      patterns.set(paragraph, [...(patterns.get(paragraph) ?? []), name]);
     }
   }
-  return [...patterns].map(([said, names]) => `${names.join(", ")}:\n${said}`);
+  return [...patterns].map(([paragraph, names]) => `${names.join(", ")}:\n${paragraph}`);
 }
 
 function suggestFix(code: string, isCheck: boolean): string {

@@ -11,6 +11,6 @@ export const PAGE_KEY_SCOPES: readonly KeyScope[] = ["leaderboard:read"];
  * Derives the page key from the stack's main key, so that it survives restarts. The result does not reveal the main
  * key.
  */
-export function pageKeyOf(key: string): string {
+export function derivePageKey(key: string): string {
   return `page_${createHmac("sha256", key).update("page").digest("hex")}`;
 }

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { ROOT } from "../command/install-location.ts";
 import { checkDataFolder } from "./data-folder.ts";
-import { tenantOf } from "./data-tenant.ts";
+import { resolveTenant } from "./data-tenant.ts";
 import { loadSecrets } from "./secrets.ts";
 import { serveStack } from "./stack.ts";
 
@@ -42,7 +42,7 @@ describe("a data folder", () => {
   it("may have other files of the user beside those of a stack", ({ expect }) => {
     const dir = folder({ "notes.txt": "mine", "lock.json": "" });
     loadSecrets(dir, ["main"]);
-    tenantOf(dir);
+    resolveTenant(dir);
     mkdirSync(join(dir, "worker"));
     expect(() => checkDataFolder(dir)).not.toThrow();
   });

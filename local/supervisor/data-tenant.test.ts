@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { tenantOf } from "./data-tenant.ts";
+import { resolveTenant } from "./data-tenant.ts";
 
 function folderWith(...names: readonly string[]): string {
   const dir = mkdtempSync(join(tmpdir(), "data-tenant-"));
@@ -14,17 +14,17 @@ function folderWith(...names: readonly string[]): string {
 describe("the tenant of a data folder", () => {
   it("is that of a deployment, and stays the same when there are data", ({ expect }) => {
     const dir = folderWith("bundle");
-    expect(tenantOf(dir)).toBe("main");
+    expect(resolveTenant(dir)).toBe("main");
     mkdirSync(join(dir, "redis"));
-    expect(tenantOf(dir)).toBe("main");
+    expect(resolveTenant(dir)).toBe("main");
   });
 
   it("is the former one as long as data of an earlier version are there", ({ expect }) => {
     const dir = folderWith("redis", "postgres", "worker");
     writeFileSync(join(dir, "secrets.json"), "{}");
-    expect([tenantOf(dir), tenantOf(dir)]).toEqual(["local", "local"]);
+    expect([resolveTenant(dir), resolveTenant(dir)]).toEqual(["local", "local"]);
     for (const name of ["redis", "postgres", "worker"])
       rmSync(join(dir, name), { recursive: true });
-    expect(tenantOf(dir)).toBe("main");
+    expect(resolveTenant(dir)).toBe("main");
   });
 });

@@ -12,7 +12,7 @@ const DATA = ["redis", "postgres", "worker"];
  * Returns the folder's tenant. It is recorded before the first data is written, so that the data stays reachable for as
  * long as it exists. The folder must exist, and the stack must not be running.
  */
-export function tenantOf(dataDir: string): string {
+export function resolveTenant(dataDir: string): string {
   const path = join(dataDir, "tenant");
   const isEmpty = !DATA.some((folder) => existsSync(join(dataDir, folder)));
   if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : FORMER_TENANT;

@@ -11,12 +11,12 @@ import { networkInterfaces } from "node:os";
 import type { OptionSpec } from "../command/command-line.ts";
 import { LOOPBACK } from "./worker/worker-bindings.ts";
 
-const EVERYWHERE = "0.0.0.0";
+const ALL_INTERFACES = "0.0.0.0";
 
 export const HOST_OPTION = {
   kind: "text",
   value: "HOST",
-  help: `also listen on this host name or address, for other containers; ${EVERYWHERE} means all interfaces`,
+  help: `also listen on this host name or address, for other containers; ${ALL_INTERFACES} means all interfaces`,
   problem: (value) =>
     /^[\w.-]+$/.test(value) ? null : `takes only a host name or an IPv4 address, not "${value}".`,
 } as const satisfies OptionSpec;
@@ -51,7 +51,7 @@ export async function openHost(
     const { name, addresses } = await resolveHost(host);
     for (const address of addresses) {
       for (const port of ports) {
-        const server = createServer(TCP, (client) => passOn(client, port, sockets));
+        const server = createServer(TCP, (client) => forwardConnection(client, port, sockets));
         servers.push(server);
         await once(server.listen(port, address), "listening");
       }
@@ -64,7 +64,7 @@ export async function openHost(
     throw new Error(
       code === "EADDRINUSE"
         ? `Port ${port} on ${host} is in use. Choose another with ${portOptions}.`
-        : `--host ${host} cannot be used (${code ?? message}). Pass a host name or an IPv4 address of this machine, or ${EVERYWHERE}.`,
+        : `--host ${host} cannot be used (${code ?? message}). Pass a host name or an IPv4 address of this machine, or ${ALL_INTERFACES}.`,
     );
   }
 }
@@ -79,7 +79,7 @@ export async function resolveHost(
 ): Promise<{ readonly name: string; readonly addresses: readonly string[] }> {
   const { address } = await lookup(host, { family: 4 });
   if (address === LOOPBACK) return { name: host, addresses: [] };
-  if (address !== EVERYWHERE) return { name: host, addresses: [address] };
+  if (address !== ALL_INTERFACES) return { name: host, addresses: [address] };
   // Listen on each interface separately, because 0.0.0.0 cannot bind a port that is already bound on 127.0.0.1.
   const all = Object.values(interfaces()).flatMap((ofOne = []) => ofOne);
   const others = all.filter((one) => one.family === "IPv4" && one.address !== LOOPBACK);
@@ -92,7 +92,7 @@ const TCP = { allowHalfOpen: true, noDelay: true } as const;
  * Forwards a connection to the same port on loopback. Resets are forwarded too, so that injected faults look the same
  * from outside.
  */
-function passOn(client: Socket, port: number, sockets: Set<Socket>): void {
+function forwardConnection(client: Socket, port: number, sockets: Set<Socket>): void {
   const server = connect({ ...TCP, port, host: LOOPBACK });
   for (const [from, to] of [
     [client, server],

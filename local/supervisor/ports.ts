@@ -121,10 +121,10 @@ const STEPS_MAX = 100;
 export async function freePorts(
   count: number,
   from: number,
-  basesOf: (first: number) => PortBases,
+  toBases: (first: number) => PortBases,
 ): Promise<number | null> {
   for (let first = from; first < from + STEPS_MAX * STEP; first += STEP) {
-    if (basesProblem(basesOf(first)) !== null) continue;
+    if (basesProblem(toBases(first)) !== null) continue;
     if (await areFree(first, count)) return first;
   }
   return null;

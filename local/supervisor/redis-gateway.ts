@@ -6,7 +6,7 @@
 import { FaultEngine } from "../faults/engine.ts";
 import { startReplicationRelay } from "../redis-http/replication-relay.ts";
 import { type RedisHttp, type RedisHttpNode, startRedisHttp } from "../redis-http/server.ts";
-import { attachToSupervisor, failStart, tellSupervisor } from "./processes/ipc-child.ts";
+import { attachToSupervisor, failStart, notifySupervisor } from "./processes/ipc-child.ts";
 
 /** What the supervisor puts into `GATEWAY`. */
 export interface GatewayConfig {
@@ -50,7 +50,7 @@ try {
   }
   redisHttp = await startRedisHttp({ nodes: config.nodes, faults });
   closing.push(redisHttp.close);
-  tellSupervisor({ type: "ready" });
+  notifySupervisor({ type: "ready" });
 } catch (error) {
   failStart(error);
 }

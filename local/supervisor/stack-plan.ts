@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { StackFile, StackRedis } from "../stack-file.ts";
-import { tenantOf } from "./data-tenant.ts";
+import { resolveTenant } from "./data-tenant.ts";
 import { gatewayPlan, type NodePlanSettings } from "./node-processes.ts";
 import { isolatePort, type PortBases } from "./ports.ts";
 import type { ProcessPlan, ProcessSnapshot } from "./processes/managed-process.ts";
@@ -50,7 +50,7 @@ export function planStack(
     port: isolatePort(bases.port, index),
     aheadMs,
   }));
-  const tenant = tenantOf(dataDir);
+  const tenant = resolveTenant(dataDir);
   const around = { topology: shape, secrets, tenant, bases, isolates, origins };
   const settings: NodePlanSettings = { around, dataDir };
   return {

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { StackFile } from "../stack-file.ts";
-import { pageKeyOf } from "./browser-api-key.ts";
+import { derivePageKey } from "./browser-api-key.ts";
 import { ownWorkerVariables, stackSummary } from "./stack-summary.ts";
 
 const FILE: StackFile = {
@@ -24,7 +24,7 @@ describe("stackSummary", () => {
 
   it("has a line of its own that sets URL, KEY and CONTROL in another shell", ({ expect }) => {
     expect(text.split("\n")).toContain(
-      `export URL=http://127.0.0.1:8787 KEY=ekv_key CONTROL=http://127.0.0.1:7427 PAGE_KEY=${pageKeyOf("ekv_key")}`,
+      `export URL=http://127.0.0.1:8787 KEY=ekv_key CONTROL=http://127.0.0.1:7427 PAGE_KEY=${derivePageKey("ekv_key")}`,
     );
   });
 

@@ -2,7 +2,7 @@
 import { relative } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
-import { pageKeyOf } from "./browser-api-key.ts";
+import { derivePageKey } from "./browser-api-key.ts";
 import { devVarsOf, LOOPBACK } from "./worker/worker-bindings.ts";
 
 export function stackSummary(told: {
@@ -36,7 +36,7 @@ export function stackSummary(told: {
 ${lines.join("\n")}
 
 To call this service as in the manual's examples, paste this line into another shell:
-export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${pageKeyOf(file.key)}
+export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${derivePageKey(file.key)}
 `;
 }
 

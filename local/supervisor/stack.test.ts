@@ -25,7 +25,7 @@ import {
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
 import type { PortBases } from "./ports.ts";
 import type { ProcessSnapshot } from "./processes/managed-process.ts";
-import { childrenOf, identify } from "./processes/process-identity.ts";
+import { childPids, identify } from "./processes/process-identity.ts";
 import { type StartArguments, spawnStack } from "./spawned-stack.ts";
 
 /** The contract says 2 s. A machine that runs every test at once may take longer: no test measures it. */
@@ -111,7 +111,7 @@ describe("a running stack", () => {
       expect(await redis(one, "PING")).toBe("PONG");
     }
     expect(await workerStatus()).toBe(200);
-    expect(childrenOf(stack().pid)).not.toContain(stack().worker.pid);
+    expect(childPids(stack().pid)).not.toContain(stack().worker.pid);
     expect(isAlive(stack().worker.pid)).toBe(true);
     expect(await sql("SELECT 1")).toEqual([["1"]]);
   });
@@ -377,7 +377,7 @@ describe("the end of a stack", () => {
     const pids = await everyPid();
     await redis(redisBefore.main, "SET", "survives", "yes");
     await sql("CREATE TABLE survivors AS SELECT 7 AS n");
-    for (const guard of childrenOf(stack().pid).filter((pid) => !pids.includes(pid)))
+    for (const guard of childPids(stack().pid).filter((pid) => !pids.includes(pid)))
       process.kill(guard, "SIGKILL");
     running.process.kill("SIGKILL");
     await once(running.process, "exit");

@@ -26,7 +26,7 @@ import {
 import { postgresPlans } from "./postgres-plans.ts";
 import { lockDataFolder } from "./processes/folder-lock.ts";
 import type { ProcessPlan } from "./processes/managed-process.ts";
-import { endLeftovers } from "./processes/orphans.ts";
+import { stopLeftovers } from "./processes/orphans.ts";
 import { isLinked } from "./redis-process.ts";
 import { applyLocalSchema } from "./schema.ts";
 import { describeStack, planStack, type StackPlan } from "./stack-plan.ts";
@@ -85,7 +85,7 @@ export async function serveStack(options: StackOptions): Promise<void> {
   let host: OpenHost | null = null;
   try {
     removeStackFile(dataDir);
-    const leftovers = await endLeftovers(dataDir);
+    const leftovers = await stopLeftovers(dataDir);
     if (leftovers.length > 0)
       say(`Stopped processes left over from a killed stack: ${leftovers.join(", ")}`);
     const uses = portUses(bases, isSingleDatabase, isolatesAheadMs.length);

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { cp, mkdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { copyPostgresTemplate } from "../neon-http/test/temporary-postgres.ts";
-import { tenantOf } from "../supervisor/data-tenant.ts";
+import { resolveTenant } from "../supervisor/data-tenant.ts";
 import { lockFolder } from "../supervisor/processes/folder-lock.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 
@@ -33,6 +33,6 @@ export async function copyBundle(dataDir: string, entry?: string): Promise<strin
 export async function prepareDataDir(dataDir: string, entry?: string): Promise<void> {
   if (existsSync(join(dataDir, "postgres"))) return;
   await mkdir(dataDir, { recursive: true });
-  tenantOf(dataDir);
+  resolveTenant(dataDir);
   await Promise.all([copyBundle(dataDir, entry), copyPostgresTemplate(join(dataDir, "postgres"))]);
 }

@@ -19,7 +19,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessPlan } from "../../supervisor/processes/managed-process.ts";
-import { endLeftovers, killPostgres, titleOf } from "../../supervisor/processes/orphans.ts";
+import { clusterName, killPostgres, stopLeftovers } from "../../supervisor/processes/orphans.ts";
 import type { Launch } from "../../supervisor/processes/running-process.ts";
 import type { DatabaseNames } from "../database.ts";
 import { MIGRATION_MAX_MS, migrateFromPglite, setAside } from "../pglite/migrate.ts";
@@ -77,13 +77,13 @@ export interface BuiltInServer {
 export function builtInServer(options: ServerOptions): BuiltInServer {
   const folder = usableFolder(options.folder);
   // Use the temporary folder, because a socket path is limited to about 100 bytes.
-  const socketFolder = join(tmpdir(), titleOf(folder));
+  const socketFolder = join(tmpdir(), clusterName(folder));
   const plan: ProcessPlan = {
     id: "postgres-server",
     kind: "postgres-server",
     launch: (stopped) => prepare({ ...options, folder }, socketFolder, stopped),
     wipe: async () => {
-      await endLeftovers(folder);
+      await stopLeftovers(folder);
       for (const data of ["cluster", "pglite"])
         await rm(join(folder, data), { recursive: true, force: true });
     },
@@ -109,7 +109,7 @@ async function prepare(
   stopped: AbortSignal,
 ): Promise<Launch> {
   const { folder, main, say = (line) => process.stdout.write(`${line}\n`) } = options;
-  await endLeftovers(folder);
+  await stopLeftovers(folder);
   const pgliteFolder = await setAside(folder);
   const cluster = join(folder, "cluster");
   const binaries = findBinaries(join(folder, "libraries"));
@@ -126,7 +126,7 @@ async function prepare(
   mkdirSync(socketFolder, { mode: 0o700 });
   const settings = {
     ...SETTINGS,
-    cluster_name: titleOf(folder),
+    cluster_name: clusterName(folder),
     unix_socket_directories: socketFolder,
     ...options.settings,
   };

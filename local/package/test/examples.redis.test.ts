@@ -13,7 +13,7 @@ import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/suggest-command.ts";
 import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts";
-import { pageKeyOf } from "../../supervisor/browser-api-key.ts";
+import { derivePageKey } from "../../supervisor/browser-api-key.ts";
 import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
@@ -136,7 +136,7 @@ describe("the examples, with the installed package", () => {
     const { url, key } = running.stack;
     await expectLinesWork(expect, "examples/browser/README.md", { url, key, times: 1 });
     const { port } = await freeBases();
-    const env = { VITE_URL: url, VITE_KEY: pageKeyOf(key) };
+    const env = { VITE_URL: url, VITE_KEY: derivePageKey(key) };
     const { said } = start("browser", "npm run dev", env, `--port ${port} --strictPort`);
     await expect.poll(said, WITHIN).toContain("ready in");
     const page = await openPage(`http://localhost:${port}`);

@@ -14,7 +14,7 @@ import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { readApp } from "../../dev/app-file.ts";
 import { appInstance } from "../../dev/app-instance.ts";
 import { readProject, setting } from "../../project/project.ts";
-import { childrenOf, commandLines } from "../../supervisor/processes/process-identity.ts";
+import { childPids, commandLines } from "../../supervisor/processes/process-identity.ts";
 import { freeBases } from "../../testing/started-stack.ts";
 import { TSCONFIG } from "../init/project-files.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -78,7 +78,7 @@ async function dev(project: string, passedOn = ["--inspector-port", "0"]) {
 }
 
 function descendantsOf(pid: number): number[] {
-  return childrenOf(pid).flatMap((child) => [child, ...descendantsOf(child)]);
+  return childPids(pid).flatMap((child) => [child, ...descendantsOf(child)]);
 }
 
 describe("the project that init writes", () => {

@@ -46,16 +46,16 @@ export class ActiveFaults {
 
   /** Lists the active faults with their current hit counts. */
   async list(): Promise<readonly Fault[]> {
-    const told = await Promise.all(
+    const replies = await Promise.all(
       [this.#gateway, this.#postgres].map((process) =>
         process?.ask({ type: "list-faults" }).catch(() => null),
       ),
     );
     const listed = this.#faults.map((fault) => {
-      const carriers = told.filter((_, index) => this.#isCarriedBy(fault, index === 1));
-      const isExhausted = carriers.every((answer) => answer?.exhausted.includes(fault.id));
+      const carriers = replies.filter((_, index) => this.#isCarriedBy(fault, index === 1));
+      const isExhausted = carriers.every((reply) => reply?.exhausted.includes(fault.id));
       const hits = carriers
-        .flatMap((answer) => answer?.faults ?? [])
+        .flatMap((reply) => reply?.faults ?? [])
         .filter(({ id }) => id === fault.id)
         .reduce((sum, live) => sum + live.hits, 0);
       return { fault: { ...fault, hits }, isExhausted };

@@ -34,9 +34,9 @@ import {
 const ACTIONS = ["kill", "pause", "resume", "restart", "start", "wipe"] as const;
 type Action = (typeof ACTIONS)[number];
 /** These actions make a process lose track of which faults have reached their `count`. */
-const FORGETFUL: readonly Action[] = ["kill", "restart", "wipe"];
+const RESETS_HIT_COUNTS: readonly Action[] = ["kill", "restart", "wipe"];
 
-export interface Controlled {
+export interface ControlContext {
   readonly processes: ReadonlyMap<string, ManagedProcess>;
   readonly faults: ActiveFaults;
   readonly topology: Topology;
@@ -44,18 +44,18 @@ export interface Controlled {
   readonly afterWipe: (process: ManagedProcess) => Promise<void>;
 }
 
-export function controlRoutes(controlled: Controlled): ControlHandler {
+export function controlRoutes(context: ControlContext): ControlHandler {
   return async (request) => {
     const [resource, ...rest] = request.path;
     switch (resource) {
       case "faults":
-        return faultRoutes(controlled.faults, request, rest);
+        return faultRoutes(context.faults, request, rest);
       case "processes":
-        return processRoutes(controlled, request, rest);
+        return processRoutes(context, request, rest);
       case "move":
-        return moveRoute(controlled, request);
+        return moveRoute(context, request);
       case "counters":
-        return counterRoutes(controlled, request, rest);
+        return counterRoutes(context, request, rest);
       default:
         return problem(404, "Unknown path. Use /faults, /processes, /move or /counters.");
     }
@@ -103,17 +103,17 @@ async function addFault(faults: ActiveFaults, spec: unknown): Promise<ControlRep
 }
 
 async function processRoutes(
-  controlled: Controlled,
+  context: ControlContext,
   { method, body }: ControlRequest,
   [id, action, ...more]: readonly string[],
 ): Promise<ControlReply> {
-  const { processes } = controlled;
+  const { processes } = context;
   if (id === undefined) {
     if (method !== "GET")
       return problem(405, "The list of processes can only be read: use GET.", ["GET"]);
     return {
       status: 200,
-      body: { processes: [...processes.values()].map((one) => one.snapshot()) },
+      body: { processes: [...processes.values()].map((managed) => managed.snapshot()) },
     };
   }
   const process = processes.get(id);
@@ -132,18 +132,18 @@ async function processRoutes(
       );
     return { status: 200, body: process.snapshot() };
   }
-  const known = ACTIONS.find((one) => one === action);
+  const known = ACTIONS.find((managed) => managed === action);
   if (known === undefined || more.length > 0) {
     return problem(404, `There is no action ${action}. The actions are ${ACTIONS.join(", ")}.`);
   }
   if (method !== "POST") return problem(405, "Use POST for an action.", ["POST"]);
-  const refusal = await act(controlled, process, known, body);
-  return refusal ?? { status: 200, body: process.snapshot() };
+  const rejection = await performAction(context, process, known, body);
+  return rejection ?? { status: 200, body: process.snapshot() };
 }
 
 /** Performs the action. Resolves with `null` on success, or with an error response if the action is rejected. */
-async function act(
-  { processes, faults, afterWipe }: Controlled,
+async function performAction(
+  { processes, faults, afterWipe }: ControlContext,
   process: ManagedProcess,
   action: Action,
   body: unknown,
@@ -158,33 +158,33 @@ async function act(
         : `${action} takes no body.`,
     );
   }
-  if (process.isUp && FORGETFUL.includes(action)) await faults.forgetExhausted();
+  if (process.isUp && RESETS_HIT_COUNTS.includes(action)) await faults.forgetExhausted();
   const parts = [...processes.values()].filter(({ plan }) => plan.partOf === id);
   const all = [...parts, process];
   switch (action) {
     case "kill":
-      for (const one of all) await one.kill({ isHeld: hold });
+      for (const managed of all) await managed.kill({ isHeld: hold });
       return null;
     case "pause":
       if (state !== "up")
         return problem(409, `${id} is ${state}. Only a process that is up can be paused.`);
-      for (const one of all) one.pause();
+      for (const managed of all) managed.pause();
       return null;
     case "resume":
       if (state !== "paused")
         return problem(409, `${id} is ${state}. Only a paused process can be resumed.`);
-      for (const one of all) one.resume();
+      for (const managed of all) managed.resume();
       return null;
     case "start":
-      for (const one of all) await one.start();
+      for (const managed of all) await managed.start();
       return null;
     case "restart":
-      for (const one of all) await one.restart();
+      for (const managed of all) await managed.restart();
       return null;
     case "wipe":
       if (all.every(({ plan }) => plan.wipe === undefined))
         return problem(409, `${id} has no data to wipe.`);
-      for (const one of all) await one.wipe();
+      for (const managed of all) await managed.wipe();
       await afterWipe(process);
       return null;
   }
@@ -200,7 +200,7 @@ function readHold(action: Action, body: unknown): boolean | null {
 }
 
 async function moveRoute(
-  { processes, topology }: Controlled,
+  { processes, topology }: ControlContext,
   { method, body }: ControlRequest,
 ): Promise<ControlReply> {
   if (method !== "POST" && method !== "DELETE")
@@ -216,7 +216,7 @@ async function moveRoute(
 }
 
 async function counterRoutes(
-  { processes }: Controlled,
+  { processes }: ControlContext,
   { method }: ControlRequest,
   [reset, ...more]: readonly string[],
 ): Promise<ControlReply> {
@@ -232,8 +232,8 @@ async function counterRoutes(
       );
     const counters: Record<string, TargetCounters> = {};
     for (const process of counting) {
-      const answer = await process.ask({ type: "counters" }).catch(() => null);
-      Object.assign(counters, answer?.counters);
+      const reply = await process.ask({ type: "counters" }).catch(() => null);
+      Object.assign(counters, reply?.counters);
     }
     return { status: 200, body: { counters } };
   }

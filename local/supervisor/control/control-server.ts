@@ -11,7 +11,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { parseJson } from "../../../shared/kernel/json/parse-json.ts";
 import { keyHash } from "../secrets.ts";
-import { accessHeaders, isPreflight } from "./cors.ts";
+import { corsHeaders, isPreflight } from "./cors.ts";
 import { isForReport, sendReport } from "./lab-report.ts";
 
 const HOST = "127.0.0.1";
@@ -56,15 +56,18 @@ export async function startControlServer(options: {
       );
       return;
     }
-    response.setHeaders(new Map(Object.entries(accessHeaders(request, options.origins))));
+    response.setHeaders(new Map(Object.entries(corsHeaders(request, options.origins))));
     if (isPreflight(request)) response.writeHead(204).end();
-    else void reply(request, options.handle, expected).then((answer) => send(response, answer));
+    else
+      void handleRequest(request, options.handle, expected).then((result) =>
+        send(response, result),
+      );
   });
   await listen(server, options.port);
   return { close: () => close(server) };
 }
 
-async function reply(
+async function handleRequest(
   request: IncomingMessage,
   handle: ControlHandler,
   expectedHash: string,

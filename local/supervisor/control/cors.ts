@@ -13,11 +13,11 @@ const MAX_AGE_S = 600;
 /** Lists the allowed origins for `startControlServer`. */
 export function controlOrigins({ origins, bases }: Surroundings): readonly string[] {
   const ports = Array.from({ length: WORKER_PORTS }, (_, index) => bases.port + index);
-  const ofWorker = ports.flatMap((port) => [
+  const workerOrigins = ports.flatMap((port) => [
     `http://127.0.0.1:${port}`,
     `http://localhost:${port}`,
   ]);
-  return [...origins, ...ofWorker];
+  return [...origins, ...workerOrigins];
 }
 
 /** Whether this is a CORS preflight request, which a browser sends without the key. */
@@ -32,7 +32,7 @@ const PREFLIGHT_HEADERS = {
 } as const;
 
 /** Returns the CORS response headers. They grant access only to an allowed origin. */
-export function accessHeaders(
+export function corsHeaders(
   request: IncomingMessage,
   origins: readonly string[],
 ): Readonly<Record<string, string>> {

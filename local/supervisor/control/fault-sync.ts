@@ -23,14 +23,14 @@ export class FaultSync {
     this.#store = store;
   }
 
-  sync(wanted: readonly Fault[]): void {
-    const wantedIds = new Set(wanted.map((fault) => fault.id));
+  sync(desired: readonly Fault[]): void {
+    const desiredIds = new Set(desired.map((fault) => fault.id));
     for (const [id, engineId] of this.#engineIds) {
-      if (wantedIds.has(id)) continue;
+      if (desiredIds.has(id)) continue;
       this.#store.remove(engineId);
       this.#engineIds.delete(id);
     }
-    for (const { id, hits: _hits, ...spec } of wanted) {
+    for (const { id, hits: _hits, ...spec } of desired) {
       if (!this.#engineIds.has(id)) this.#engineIds.set(id, this.#store.add(spec).id);
     }
   }

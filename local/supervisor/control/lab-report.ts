@@ -28,17 +28,17 @@ export interface ReportPage {
   readonly origins: readonly string[];
 }
 
-const pageOf = (url: string) => PAGES.find((page) => url.endsWith(`/${page}`));
+const findPage = (url: string) => PAGES.find((page) => url.endsWith(`/${page}`));
 
 export const isForReport = ({ method, url = "" }: IncomingMessage): boolean =>
-  method === "GET" && (url === "/report" || pageOf(url) !== undefined);
+  method === "GET" && (url === "/report" || findPage(url) !== undefined);
 
 export async function sendReport(
   { url = "", headers: { referer = "" } }: IncomingMessage,
   response: ServerResponse,
   { resultsDir, origins }: ReportPage,
 ): Promise<void> {
-  const page = pageOf(url);
+  const page = findPage(url);
   const text = await (page ? readFile(join(ROOT, page), "utf8") : latestReport(resultsDir));
   // The console that frames the report may be on any port, so the links are rewritten to match.
   const origin = referer.replace(/\/$/, "");

@@ -9,7 +9,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
-import { parentOf, procFile } from "./process-identity.ts";
+import { parentPid, procFile } from "./process-identity.ts";
 
 /**
  * On SIGINT, Redis, Postgres and Node all save their data and exit. On SIGTERM, Postgres would wait for its clients.
@@ -29,26 +29,26 @@ for pid in $pids; do (
   kill -KILL -$pid $pid
 ) & done`;
 
-const LOOK_EVERY_MS = 300;
+const POLL_MS = 300;
 
 const guarded = new Set<number>();
-let toGuard: Writable | null = null;
+let guardInput: Writable | null = null;
 
 /** Makes the child exit when this process ends. Call this right after `spawn`. */
 export function exitWithThisProcess(child: ChildProcess): void {
   const { pid } = child;
   if (pid === undefined) return;
   guarded.add(pid);
-  tellGuard();
+  updateGuard();
   child.once("exit", () => {
     guarded.delete(pid);
-    tellGuard();
+    updateGuard();
   });
 }
 
-function tellGuard(): void {
-  toGuard ??= startGuard();
-  toGuard.write(`${[...guarded].join(" ")}\n`);
+function updateGuard(): void {
+  guardInput ??= startGuard();
+  guardInput.write(`${[...guarded].join(" ")}\n`);
 }
 
 function startGuard(): Writable {
@@ -58,7 +58,7 @@ function startGuard(): Writable {
     stdio: ["pipe", "ignore", "ignore"],
   });
   const forget = () => {
-    toGuard = null;
+    guardInput = null;
   };
   guard.once("error", forget).once("exit", forget).unref();
   guard.stdin.on("error", () => undefined);
@@ -77,11 +77,12 @@ export function whenLauncherGone(gone: () => void): void {
   const launcher = process.ppid;
   // npm runs a script through `sh -c`. That shell is detected only on Linux.
   const isShell = procFile(`${launcher}/cmdline`).split("\0")[1] === "-c";
-  const above = isShell ? parentOf(launcher) : null;
+  const grandparent = isShell ? parentPid(launcher) : null;
   const timer = setInterval(() => {
-    if (process.ppid === launcher && (above === null || parentOf(launcher) === above)) return;
+    if (process.ppid === launcher && (grandparent === null || parentPid(launcher) === grandparent))
+      return;
     clearInterval(timer);
     gone();
-  }, LOOK_EVERY_MS);
+  }, POLL_MS);
   timer.unref();
 }

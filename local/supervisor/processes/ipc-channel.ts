@@ -19,7 +19,7 @@ export type SupervisorRequest =
   | { readonly type: "faults"; readonly faults: readonly Fault[] }
   | { readonly type: "list-faults" | "counters" | "reset-counters" };
 
-export type ChildAnswer =
+export type ChildReply =
   | { readonly type: "faults" }
   | {
       readonly type: "list-faults";
@@ -30,13 +30,13 @@ export type ChildAnswer =
   | { readonly type: "counters"; readonly counters: Readonly<Record<string, TargetCounters>> }
   | { readonly type: "reset-counters" };
 
-export type AnswerTo<Request extends SupervisorRequest> = Extract<
-  ChildAnswer,
+export type ReplyTo<Request extends SupervisorRequest> = Extract<
+  ChildReply,
   { readonly type: Request["type"] }
 >;
 
 export type ChildMessage =
-  | (ChildAnswer & { readonly id: number })
+  | (ChildReply & { readonly id: number })
   /**
    * `workerPid` is the process that does the work (workerd), if it is not the child itself. The message is sent again
    * when that process is replaced.
@@ -44,13 +44,13 @@ export type ChildMessage =
   | { readonly type: "ready"; readonly workerPid?: number }
   | { readonly type: "failed"; readonly message: string };
 
-const ANSWER_TIMEOUT_MS = 2000;
+const REPLY_TIMEOUT_MS = 2000;
 /** Far more pending requests than the control endpoint should ever have. */
 const WAITING_MAX = 1000;
 
 export class Channel {
   readonly #child: ChildProcess;
-  readonly #waiting = new Map<number, (outcome: ChildAnswer | Error) => void>();
+  readonly #waiting = new Map<number, (outcome: ChildReply | Error) => void>();
   #lastId = 0;
 
   constructor(child: ChildProcess) {
@@ -64,22 +64,22 @@ export class Channel {
   }
 
   /** Sends a request and waits for the reply. Rejects on a timeout, or if the child dies. */
-  ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
+  ask<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
     if (this.#waiting.size >= WAITING_MAX)
       return Promise.reject(
         new Error(`more than ${WAITING_MAX} requests are waiting for a response`),
       );
     const id = ++this.#lastId;
     return new Promise((resolve, reject) => {
-      const settle = (outcome: ChildAnswer | Error) => {
+      const settle = (outcome: ChildReply | Error) => {
         this.#waiting.delete(id);
         clearTimeout(timer);
         if (outcome instanceof Error) reject(outcome);
-        else resolve(outcome as AnswerTo<Request>);
+        else resolve(outcome as ReplyTo<Request>);
       };
       const timer = setTimeout(
-        () => settle(new Error(`no response within ${ANSWER_TIMEOUT_MS} ms`)),
-        ANSWER_TIMEOUT_MS,
+        () => settle(new Error(`no response within ${REPLY_TIMEOUT_MS} ms`)),
+        REPLY_TIMEOUT_MS,
       );
       this.#waiting.set(id, settle);
       this.#child.send({ ...request, id }, (error) => error !== null && settle(error));

@@ -5,12 +5,7 @@
  */
 import { onStopSignal } from "../../command/stop-signals.ts";
 import { type FaultStore, FaultSync } from "../control/fault-sync.ts";
-import type {
-  ChildAnswer,
-  ChildMessage,
-  SupervisorRequest,
-  TargetCounters,
-} from "./ipc-channel.ts";
+import type { ChildMessage, ChildReply, SupervisorRequest, TargetCounters } from "./ipc-channel.ts";
 
 /** After this time the process exits even if its store is not closed. */
 const CLOSE_TIMEOUT_MS = 800;
@@ -23,7 +18,7 @@ export interface ChildService {
   close(): Promise<void>;
 }
 
-export function tellSupervisor(message: ChildMessage): void {
+export function notifySupervisor(message: ChildMessage): void {
   if (process.connected) process.send?.(message);
 }
 
@@ -37,9 +32,9 @@ export function failStart(error: unknown): void {
 
 /** Handles the supervisor's requests, and closes the service on a stop signal. Call it once, early in startup. */
 export function attachToSupervisor(service: ChildService): void {
-  const mirror = service.faults ? new FaultSync(service.faults) : null;
+  const faultSync = service.faults ? new FaultSync(service.faults) : null;
   process.on("message", (request: SupervisorRequest & { readonly id: number }) => {
-    tellSupervisor({ ...answer(request, service, mirror), id: request.id });
+    notifySupervisor({ ...handleRequest(request, service, faultSync), id: request.id });
   });
   onStopSignal(() => {
     setTimeout(() => process.exit(1), CLOSE_TIMEOUT_MS).unref();
@@ -50,20 +45,20 @@ export function attachToSupervisor(service: ChildService): void {
   });
 }
 
-function answer(
+function handleRequest(
   request: SupervisorRequest,
   service: ChildService,
-  mirror: FaultSync | null,
-): ChildAnswer {
+  faultSync: FaultSync | null,
+): ChildReply {
   switch (request.type) {
     case "faults":
-      mirror?.sync(request.faults);
+      faultSync?.sync(request.faults);
       return { type: "faults" };
     case "list-faults":
       return {
         type: "list-faults",
-        faults: mirror?.list() ?? [],
-        exhausted: mirror?.exhausted() ?? [],
+        faults: faultSync?.list() ?? [],
+        exhausted: faultSync?.exhausted() ?? [],
       };
     case "counters":
       return { type: "counters", counters: service.counters() };

@@ -9,7 +9,7 @@ import {
   type ProcessPlan,
   restartDelayMs,
 } from "./managed-process.ts";
-import { childrenOf, identify } from "./process-identity.ts";
+import { childPids, identify } from "./process-identity.ts";
 
 /** Says `ready` and goes on, unless told otherwise. */
 const SERVE = 'process.send({type:"ready"});setInterval(()=>{},1e9);';
@@ -61,7 +61,7 @@ describe("a managed process", () => {
     );
     await one.start();
     const { pid, workerPid } = one.snapshot();
-    expect(childrenOf(pid)).toEqual([workerPid]);
+    expect(childPids(pid)).toEqual([workerPid]);
     globalThis.process.kill(pid, "SIGKILL");
     await expect.poll(() => isAlive(workerPid)).toBe(false);
   });

@@ -13,13 +13,13 @@
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { NodeMove } from "../worker/node-move.ts";
-import type { AnswerTo, SupervisorRequest } from "./ipc-channel.ts";
+import type { ReplyTo, SupervisorRequest } from "./ipc-channel.ts";
 import { type Launch, RunningProcess } from "./running-process.ts";
 
 const RESTART_DELAY_MIN_MS = 50;
 const RESTART_DELAY_MAX_MS = 1000;
 /** A process that ran for longer than this has recovered, so its next restart is immediate again. */
-const YOUNG_MS = 10_000;
+const STABLE_AFTER_MS = 10_000;
 /** A Node child exits within 1 s (`ipc-child.ts`). The rest is a safety margin. */
 const STOP_GRACE_MS = 1500;
 
@@ -70,12 +70,12 @@ export class ManagedProcess {
   readonly #onEvent: (process: ManagedProcess, event: ProcessEvent) => void;
   readonly #stopped = new AbortController();
   #state: ProcessState = "stopped";
-  #isWanted = false;
+  #shouldRun = false;
   #run: RunningProcess | null = null;
   #pid = 0;
   #workerPid = 0;
   #starts = 0;
-  #youngDeaths = 0;
+  #earlyDeaths = 0;
   #diedAtMs: number | null = null;
   #ready: Promise<void> = Promise.resolve();
   #last: Promise<unknown> = Promise.resolve();
@@ -104,14 +104,14 @@ export class ManagedProcess {
    * Starts the process unless it is running. Resolves when it is ready, and rejects with the cause if it dies first.
    */
   async start(): Promise<void> {
-    await this.#inTurn(() => this.#begin());
+    await this.#enqueue(() => this.#begin());
     await this.#ready;
   }
 
   /** Stops the process for good: gracefully at first, and by force if that takes too long. */
   stop(): Promise<void> {
     this.#stopped.abort(new Error(`${this.plan.id} was stopped`));
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       await this.#end();
       this.#state = "stopped";
     });
@@ -119,8 +119,8 @@ export class ManagedProcess {
 
   /** Sends SIGKILL, and resolves once the process has exited. It is restarted unless `isHeld`. */
   kill({ isHeld }: { readonly isHeld: boolean }): Promise<void> {
-    return this.#inTurn(async () => {
-      if (isHeld) this.#isWanted = false;
+    return this.#enqueue(async () => {
+      if (isHeld) this.#shouldRun = false;
       await this.#run?.kill();
       if (isHeld) this.#state = "held";
     });
@@ -138,7 +138,7 @@ export class ManagedProcess {
 
   /** Stops the process gracefully and starts it again. Resolves when it is ready. */
   async restart(): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       await this.#end();
       await this.#begin();
     });
@@ -147,8 +147,8 @@ export class ManagedProcess {
 
   /** Kills the process, removes its data and starts it again. Resolves when it is ready. */
   async wipe(): Promise<void> {
-    await this.#inTurn(async () => {
-      this.#isWanted = false;
+    await this.#enqueue(async () => {
+      this.#shouldRun = false;
       await this.#run?.kill();
       await this.plan.wipe?.();
       await this.#begin();
@@ -157,21 +157,21 @@ export class ManagedProcess {
   }
 
   /** Sends a request over the IPC channel. Rejects if the process is not running or does not reply in time. */
-  ask<Request extends SupervisorRequest>(request: Request): Promise<AnswerTo<Request>> {
-    const answer = this.#run?.channel?.ask(request);
-    return answer ?? Promise.reject(new Error(`${this.plan.id} is not running. Start it first.`));
+  ask<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
+    const reply = this.#run?.channel?.ask(request);
+    return reply ?? Promise.reject(new Error(`${this.plan.id} is not running. Start it first.`));
   }
 
   async #begin(): Promise<void> {
     this.#stopped.signal.throwIfAborted();
-    this.#isWanted = true;
+    this.#shouldRun = true;
     if (this.#run !== null) return;
     this.#diedAtMs = null;
     await this.#spawn();
   }
 
   async #end(): Promise<void> {
-    this.#isWanted = false;
+    this.#shouldRun = false;
     await this.#run?.stop(this.plan.stopGraceMs ?? STOP_GRACE_MS);
   }
 
@@ -188,7 +188,7 @@ export class ManagedProcess {
     try {
       this.#watch(await this.plan.launch(this.#stopped.signal));
     } catch (error) {
-      this.#died(error instanceof Error ? error.message : String(error), 0);
+      this.#onExit(error instanceof Error ? error.message : String(error), 0);
       throw error;
     }
   }
@@ -203,47 +203,47 @@ export class ManagedProcess {
     if (run.pid !== 0) this.#pid = run.pid;
     this.#workerPid = 0;
     this.#ready = run.ready.then(
-      () => this.#serves(run),
+      () => this.#onReady(run),
       (error: Error) => {
         throw new Error(`${this.plan.id} did not start: ${error.message}`);
       },
     );
     this.#ready.catch(() => undefined);
-    void run.exited.then((cause) => this.#died(cause, performance.now() - run.startedAtMs));
+    void run.exited.then((cause) => this.#onExit(cause, performance.now() - run.startedAtMs));
     this.#onEvent(this, { kind: "spawned" });
   }
 
-  #serves(run: RunningProcess): void {
+  #onReady(run: RunningProcess): void {
     this.#state = "up";
     const isRestart = this.#starts > 1;
     const afterMs = performance.now() - (this.#diedAtMs ?? run.startedAtMs);
     this.#onEvent(this, { kind: "ready", afterMs, isRestart });
   }
 
-  #died(cause: string, livedMs: number): void {
+  #onExit(cause: string, livedMs: number): void {
     const hasServed = this.#state === "up" || this.#state === "paused";
     this.#run = null;
     this.#diedAtMs = performance.now();
-    if (!this.#isWanted || this.#stopped.signal.aborted) return;
+    if (!this.#shouldRun || this.#stopped.signal.aborted) return;
     this.#onEvent(this, { kind: "died", cause });
     if (this.#starts === 1 && !hasServed) {
-      this.#isWanted = false;
+      this.#shouldRun = false;
       this.#state = "stopped";
       return;
     }
     this.#state = "restarting";
-    this.#youngDeaths = livedMs < YOUNG_MS ? this.#youngDeaths + 1 : 0;
+    this.#earlyDeaths = livedMs < STABLE_AFTER_MS ? this.#earlyDeaths + 1 : 0;
     const restart = async () => {
-      if (this.#isWanted && this.#run === null) await this.#spawn();
+      if (this.#shouldRun && this.#run === null) await this.#spawn();
     };
     // A failed restart is handled like any other crash.
     setTimeout(
-      () => this.#inTurn(restart).catch(() => undefined),
-      restartDelayMs(this.#youngDeaths),
+      () => this.#enqueue(restart).catch(() => undefined),
+      restartDelayMs(this.#earlyDeaths),
     );
   }
 
-  #inTurn<Result>(operation: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(operation: () => Promise<Result>): Promise<Result> {
     const turn = this.#last.then(operation, operation);
     this.#last = turn.catch(() => undefined);
     return turn;
@@ -255,9 +255,9 @@ export class ManagedProcess {
  *
  * @param earlyDeaths how many times in a row the process died within 10 s of starting
  */
-export function restartDelayMs(youngDeaths: number): number {
-  if (youngDeaths <= 1) return 0;
-  return exponentialDelayMs(youngDeaths - 2, {
+export function restartDelayMs(earlyDeaths: number): number {
+  if (earlyDeaths <= 1) return 0;
+  return exponentialDelayMs(earlyDeaths - 2, {
     firstMs: RESTART_DELAY_MIN_MS,
     maxMs: RESTART_DELAY_MAX_MS,
   });

@@ -3,8 +3,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { endLeftovers, titleOf, writeRecord } from "./orphans.ts";
-import { childrenOf, identify, isRunning } from "./process-identity.ts";
+import { clusterName, stopLeftovers, writeRecord } from "./orphans.ts";
+import { childPids, identify, isRunning } from "./process-identity.ts";
 
 function folder(): string {
   const dir = mkdtempSync(join(tmpdir(), "process-record-"));
@@ -29,7 +29,7 @@ describe("a process's identity", () => {
     const pid = await running();
     const identity = identify(pid);
     expect(identify(pid)).toEqual(identity);
-    expect(childrenOf(process.pid)).toContain(pid);
+    expect(childPids(process.pid)).toContain(pid);
     process.kill(pid, "SIGKILL");
     await expect.poll(() => identify(pid)).toBeNull();
   });
@@ -43,7 +43,7 @@ describe("a process's identity", () => {
     parent.kill("SIGSTOP"); // a paused parent reaps nobody
     process.kill(pid, "SIGKILL");
     await expect.poll(() => identify(pid)).toBeNull();
-    expect(childrenOf(parent.pid ?? 0)).toContain(pid);
+    expect(childPids(parent.pid ?? 0)).toContain(pid);
   });
 
   it("differs from that of any other process", async ({ expect }) => {
@@ -66,7 +66,7 @@ describe("endLeftovers", () => {
     const paused = await running();
     process.kill(paused, "SIGSTOP");
     writeRecord(dir, recorded({ polite, deaf, paused }));
-    expect(await endLeftovers(dir)).toEqual(["polite", "deaf", "paused"]);
+    expect(await stopLeftovers(dir)).toEqual(["polite", "deaf", "paused"]);
     expect([polite, deaf, paused].map(identify)).toEqual([null, null, null]);
     expect(readdirSync(dir)).toEqual([]);
   });
@@ -75,7 +75,7 @@ describe("endLeftovers", () => {
     const dir = folder();
     const pid = await running();
     writeRecord(dir, [{ id: "main", pid, startedAt: "earlier" }]);
-    expect(await endLeftovers(dir)).toEqual([]);
+    expect(await stopLeftovers(dir)).toEqual([]);
     expect(identify(pid)).not.toBeNull();
   });
 
@@ -86,17 +86,17 @@ describe("endLeftovers", () => {
     const argv0 = "/home/ada/My Projects/native/bin/postgres";
     const asked = `process.on("SIGINT",()=>fs.writeFileSync(${JSON.stringify(join(dir, "asked"))},""))`;
     const pids = await Promise.all([
-      running(asked, { argv0, title: titleOf(dir) }),
-      running("", { argv0, title: titleOf(folder()) }),
-      running("", { argv0: "grep", title: titleOf(dir) }),
+      running(asked, { argv0, title: clusterName(dir) }),
+      running("", { argv0, title: clusterName(folder()) }),
+      running("", { argv0: "grep", title: clusterName(dir) }),
     ]);
-    await endLeftovers(dir);
+    await stopLeftovers(dir);
     expect(pids.map((pid) => identify(pid) !== null)).toEqual([false, true, true]);
     // It may be a part of Postgres, to which SIGINT means something else.
     expect(readdirSync(dir)).toEqual([]);
   });
 
   it("has nothing to do where nothing was recorded", async ({ expect }) => {
-    expect(await endLeftovers(folder())).toEqual([]);
+    expect(await stopLeftovers(folder())).toEqual([]);
   });
 });

@@ -39,13 +39,13 @@ const POSTGRES = /^(.*\/bin\/)?postgres\b/;
  * Stops the folder's leftover processes and returns their IDs. The caller must hold the folder's lock. Rejects with a
  * user-facing error if they cannot be stopped.
  */
-export async function endLeftovers(folder: string): Promise<readonly string[]> {
+export async function stopLeftovers(folder: string): Promise<readonly string[]> {
   const startMs = performance.now();
-  const found = leftoversOf(folder);
+  const found = findLeftovers(folder);
   // Signal only process group leaders. workerd is stopped by its host, which would otherwise replace it.
-  for (const { pid } of recordedIn(folder)) if (signal(-pid, "SIGCONT")) signal(pid, STOP_SIGNAL);
-  for (let left = found; left.length > 0; left = leftoversOf(folder)) {
-    if (recordedIn(folder).length === 0) killPostgres(folder);
+  for (const { pid } of findRecorded(folder)) if (signal(-pid, "SIGCONT")) signal(pid, STOP_SIGNAL);
+  for (let left = found; left.length > 0; left = findLeftovers(folder)) {
+    if (findRecorded(folder).length === 0) killPostgres(folder);
     const pids = left.map(({ pid }) => pid);
     const waitedMs = performance.now() - startMs;
     if (waitedMs > GIVE_UP_MS) {
@@ -65,7 +65,7 @@ export async function endLeftovers(folder: string): Promise<readonly string[]> {
  * Returns the `cluster_name` for a Postgres on this folder, which must be a real path. Released versions use the same
  * name.
  */
-export function titleOf(folder: string): string {
+export function clusterName(folder: string): string {
   return `${TITLE_PREFIX}${createHash("sha256").update(folder).digest("hex").slice(0, 16)}`;
 }
 
@@ -84,19 +84,19 @@ export function removeRecord(folder: string): void {
  * marks the data as shut down while others are still writing.
  */
 export function killPostgres(folder: string): void {
-  for (const { pid } of titledWith(folder)) signal(pid, "SIGKILL");
+  for (const { pid } of findPostgresProcesses(folder)) signal(pid, "SIGKILL");
 }
 
-function leftoversOf(folder: string): readonly RecordedProcess[] {
-  return [...recordedIn(folder), ...titledWith(folder)];
+function findLeftovers(folder: string): readonly RecordedProcess[] {
+  return [...findRecorded(folder), ...findPostgresProcesses(folder)];
 }
 
-function recordedIn(folder: string): readonly RecordedProcess[] {
+function findRecorded(folder: string): readonly RecordedProcess[] {
   return readRecord(folder).filter(isRunning);
 }
 
-function titledWith(folder: string): readonly RecordedProcess[] {
-  const title = titleOf(folder);
+function findPostgresProcesses(folder: string): readonly RecordedProcess[] {
+  const title = clusterName(folder);
   return commandLines()
     .filter(({ line }) => POSTGRES.test(line) && line.includes(title))
     .flatMap(({ pid }) => identify(pid) ?? [])

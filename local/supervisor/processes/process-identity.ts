@@ -29,7 +29,7 @@ export function signal(pid: number, name: NodeJS.Signals): boolean {
 }
 
 /** Lists the child processes of `pid`. */
-export function childrenOf(pid: number): readonly number[] {
+export function childPids(pid: number): readonly number[] {
   if (process.platform === "linux") return numbers(procFile(`${pid}/task/${pid}/children`));
   try {
     return numbers(execFileSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }));
@@ -65,13 +65,13 @@ function linuxPids(): readonly number[] {
 }
 
 /** Returns the parent's pid, or `null` if there is no such process or the system has no /proc. */
-export function parentOf(pid: number): number | null {
+export function parentPid(pid: number): number | null {
   const parent = statFields(pid)?.[PARENT_FIELD];
   return parent === undefined ? null : Number(parent);
 }
 
 /** Returns the process group, or `null` if there is no such process or the system has no /proc. */
-export function groupOf(pid: number): number | null {
+export function processGroup(pid: number): number | null {
   const group = statFields(pid)?.[GROUP_FIELD];
   return group === undefined ? null : Number(group);
 }

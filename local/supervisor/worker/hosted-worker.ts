@@ -5,7 +5,7 @@
  */
 import { programPath } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
-import { childrenOf, signal } from "../processes/process-identity.ts";
+import { childPids, signal } from "../processes/process-identity.ts";
 import { RunningProcess } from "../processes/running-process.ts";
 import { reservePort } from "../reserved-ports.ts";
 import type { WorkerHostConfig } from "./worker-host.ts";
@@ -40,9 +40,9 @@ export async function hostWorker(
   });
   return {
     url: `http://127.0.0.1:${port}`,
-    workerPid: childrenOf(host.pid)[0] ?? host.pid,
+    workerPid: childPids(host.pid)[0] ?? host.pid,
     kill: () => {
-      for (const pid of childrenOf(host.pid)) signal(pid, "SIGKILL");
+      for (const pid of childPids(host.pid)) signal(pid, "SIGKILL");
     },
     stop: () => host.stop(STOP_GRACE_MS),
   };

@@ -3,7 +3,7 @@
  * The bindings of the Worker in a local stack: those of a deployment, with local URLs and tokens.
  */
 import { join } from "node:path";
-import { PAGE_KEY_SCOPES, pageKeyOf } from "../browser-api-key.ts";
+import { derivePageKey, PAGE_KEY_SCOPES } from "../browser-api-key.ts";
 import { controlPort, type PortBases, sqlPort } from "../ports.ts";
 import { keyHash, type Secrets } from "../secrets.ts";
 import type { RedisNode, Topology } from "../topology.ts";
@@ -92,7 +92,7 @@ export function workerBindings(
       },
       {
         id: "page",
-        sha256: keyHash(pageKeyOf(secrets.key)),
+        sha256: keyHash(derivePageKey(secrets.key)),
         tenant: around.tenant,
         scopes: PAGE_KEY_SCOPES,
       },

@@ -8,8 +8,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadMiniflare } from "../../package/on-demand-dependencies.ts";
-import { attachToSupervisor, failStart, tellSupervisor } from "../processes/ipc-child.ts";
-import { childrenOf } from "../processes/process-identity.ts";
+import { attachToSupervisor, failStart, notifySupervisor } from "../processes/ipc-child.ts";
+import { childPids } from "../processes/process-identity.ts";
 
 /** What the supervisor puts into `WORKER_HOST`. */
 export interface WorkerHostConfig {
@@ -168,7 +168,7 @@ function read(dir: string, name: string): string {
 }
 
 async function sayReady(): Promise<void> {
-  const [workerPid] = childrenOf(process.pid);
+  const [workerPid] = childPids(process.pid);
   await miniflare.ready;
-  tellSupervisor({ type: "ready", ...(workerPid === undefined ? {} : { workerPid }) });
+  notifySupervisor({ type: "ready", ...(workerPid === undefined ? {} : { workerPid }) });
 }
