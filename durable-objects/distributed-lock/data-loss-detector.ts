@@ -14,35 +14,35 @@ import type { Clock } from "../../shared/kernel/time.ts";
 import { TTL_MS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import type { LockNode } from "./lock-node.ts";
 
-export interface TrustParts {
+export interface DataLossOptions {
   readonly clock: Clock;
   /** Whether the space has never granted a lease, in which case the nodes are not expected to have a fencing token. */
   readonly isNewSpace: boolean;
 }
 
-export function trustedNodes(
+export function withDataLossDetection(
   nodes: readonly LockNode[],
-  { clock, isNewSpace }: TrustParts,
+  { clock, isNewSpace }: DataLossOptions,
 ): readonly LockNode[] {
   /** When each node's quarantine ends. */
-  const doubtedUntilMs = new Map<string, number>();
-  const isDoubted = (id: string) => (doubtedUntilMs.get(id) ?? 0) > clock();
-  const countDoubted = () => nodes.filter(({ id }) => isDoubted(id)).length;
+  const quarantinedUntilMs = new Map<string, number>();
+  const isQuarantined = (id: string) => (quarantinedUntilMs.get(id) ?? 0) > clock();
+  const countQuarantined = () => nodes.filter(({ id }) => isQuarantined(id)).length;
   return nodes.map(({ id, runStep }) => {
-    let known = isNewSpace ? 0 : 1;
+    let highestSet = isNewSpace ? 0 : 1;
     return {
       id,
       async runStep(step, endsAtMs) {
-        const expected = known;
-        const stepped = await runStep(step, endsAtMs);
-        if (stepped.highest < expected && !isDoubted(id)) {
-          doubtedUntilMs.set(id, clock() + TTL_MS_MAX);
+        const expected = highestSet;
+        const result = await runStep(step, endsAtMs);
+        if (result.highest < expected && !isQuarantined(id)) {
+          quarantinedUntilMs.set(id, clock() + TTL_MS_MAX);
         }
-        const isSet = stepped.isDone && (step.verb === "take" || step.verb === "keep");
-        if (isSet) known = Math.max(known, step.fence);
-        const isVote = stepped.isDone && step.verb === "take";
-        if (isVote && isDoubted(id) && countDoubted() <= nodes.length / 2) throw dataLost();
-        return stepped;
+        const isSet = result.isDone && (step.verb === "take" || step.verb === "keep");
+        if (isSet) highestSet = Math.max(highestSet, step.fence);
+        const isVote = result.isDone && step.verb === "take";
+        if (isVote && isQuarantined(id) && countQuarantined() <= nodes.length / 2) throw dataLost();
+        return result;
       },
     };
   });

@@ -9,15 +9,15 @@
 import { RESOURCES_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
 
-export type Checked =
+export type FenceCheckResult =
   | { readonly kind: "accepted"; readonly highest: number }
   | { readonly kind: "stale_fence"; readonly highest: number }
   | { readonly kind: "too_many_resources" };
 
 /** Resources are evicted in batches of this size, because each eviction scans the whole table. */
-const FORGOTTEN_MAX = RESOURCES_MAX / 10;
+const EVICTION_BATCH_SIZE = RESOURCES_MAX / 10;
 /** The name of the row that holds the highest evicted token. No real resource has an empty name. */
-const FORGOTTEN = "";
+const EVICTED_ROW = "";
 
 export class ResourceRows {
   readonly #sql: Sql;
@@ -37,16 +37,16 @@ export class ResourceRows {
    *
    * @param lowest returns the lowest token that may still be held. Called only when the table is full
    */
-  check(resource: string, fence: number, lowest: () => number): Checked {
-    const known = this.#highest(resource);
-    const highest = known ?? this.#highest(FORGOTTEN) ?? 0;
+  check(resource: string, fence: number, lowest: () => number): FenceCheckResult {
+    const stored = this.#highest(resource);
+    const highest = stored ?? this.#highest(EVICTED_ROW) ?? 0;
     if (highest > fence) return { kind: "stale_fence", highest };
-    if (known === null) {
-      if (this.#count >= RESOURCES_MAX) this.#forgetBelow(lowest());
+    if (stored === null) {
+      if (this.#count >= RESOURCES_MAX) this.#evictBelow(lowest());
       if (this.#count >= RESOURCES_MAX) return { kind: "too_many_resources" };
       this.#count += 1;
     }
-    if (known !== fence) this.#save(resource, fence);
+    if (stored !== fence) this.#save(resource, fence);
     return { kind: "accepted", highest: fence };
   }
 
@@ -59,14 +59,14 @@ export class ResourceRows {
     this.#sql.exec("INSERT OR REPLACE INTO resources VALUES (?, ?)", name, highest);
   }
 
-  #forgetBelow(fence: number): void {
+  #evictBelow(fence: number): void {
     const old =
       "SELECT name FROM resources WHERE name > '' AND highest < ? ORDER BY highest LIMIT ?";
     const query = `DELETE FROM resources WHERE name IN (${old}) RETURNING highest`;
-    const forgotten = readRows<{ highest: number }>(this.#sql, query, fence, FORGOTTEN_MAX);
-    if (forgotten.length === 0) return;
-    const highest = forgotten.reduce((most, row) => Math.max(most, row.highest), 0);
-    this.#save(FORGOTTEN, highest);
-    this.#count += 1 - forgotten.length;
+    const evicted = readRows<{ highest: number }>(this.#sql, query, fence, EVICTION_BATCH_SIZE);
+    if (evicted.length === 0) return;
+    const highest = evicted.reduce((max, row) => Math.max(max, row.highest), 0);
+    this.#save(EVICTED_ROW, highest);
+    this.#count += 1 - evicted.length;
   }
 }

@@ -12,7 +12,7 @@ const SCHEMA = `
   );
 `;
 
-export interface Forced {
+export interface ForcedRelease {
   readonly seq: number;
   readonly atMs: number;
   readonly lock: string;
@@ -32,16 +32,16 @@ export class ForcedReleaseLog {
     sql.exec(SCHEMA);
   }
 
-  add({ atMs, lock, holder, fence, byKey }: Omit<Forced, "seq">): void {
+  add({ atMs, lock, holder, fence, byKey }: Omit<ForcedRelease, "seq">): void {
     const insert = "INSERT INTO forced (atMs, lock, holder, fence, byKey) VALUES (?, ?, ?, ?, ?)";
     this.#sql.exec(insert, atMs, lock, holder ?? "", fence, byKey);
     this.#sql.exec("DELETE FROM forced WHERE seq <= (SELECT MAX(seq) FROM forced) - ?", FORCED_MAX);
   }
 
   /** Returns the entries after `seq`, oldest first. */
-  after(seq: number, limit: number): readonly Forced[] {
+  after(seq: number, limit: number): readonly ForcedRelease[] {
     const query = "SELECT * FROM forced WHERE seq > ? ORDER BY seq LIMIT ?";
-    const rows = readRows<Forced>(this.#sql, query, seq, limit);
+    const rows = readRows<ForcedRelease>(this.#sql, query, seq, limit);
     return rows.map((row) => ({ ...row, holder: row.holder || null }));
   }
 }

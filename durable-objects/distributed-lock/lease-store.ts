@@ -11,9 +11,9 @@
  */
 import type { Clock } from "../../shared/kernel/time.ts";
 import { REMEMBERED_MS } from "../../shared/protocols/distributed-lock/limits.ts";
-import { trustedNodes } from "./data-loss-detector.ts";
-import { closedForMs, type Lease, leftMs, locksOf, validityMs } from "./lease.ts";
-import { type LockNode, NODE_MS, type Step } from "./lock-node.ts";
+import { withDataLossDetection } from "./data-loss-detector.ts";
+import { closedForMs, type Lease, leaseLocks, leftMs, validityMs } from "./lease.ts";
+import { type LockNode, NODE_TIMEOUT_MS, type Step } from "./lock-node.ts";
 import type { LockRows } from "./lock-rows.ts";
 import {
   type NodeResults,
@@ -23,10 +23,10 @@ import {
   type VoteOutcome,
   vote,
 } from "./majority-vote.ts";
-import { type Acquired, type AcquireRequest, grantOf } from "./queue/lock-queue.ts";
+import { type Acquired, type AcquireRequest, toGrant } from "./queue/lock-queue.ts";
 import { type Slot, slotName } from "./semaphore-slots.ts";
 
-export interface LeaseKeeperParts {
+export interface LeaseStoreParts {
   readonly rows: LockRows;
   readonly nodes: readonly LockNode[];
   readonly clock: Clock;
@@ -38,7 +38,7 @@ export interface LeaseKeeperParts {
   readonly turn?: () => Promise<void>;
 }
 
-export interface Taken extends LockVote {
+export interface TakeResult extends LockVote {
   /** The new lease if the decision is `done`, and otherwise null. */
   readonly lease: Lease | null;
   /** Round trips to the nodes. */
@@ -60,14 +60,14 @@ export type LeaseRenewal = { readonly trips: number } & (
 const NO_NODES: VoteOutcome = { kind: "too_few_nodes" };
 
 export class LeaseStore {
-  readonly #parts: LeaseKeeperParts;
+  readonly #parts: LeaseStoreParts;
   /** For each lock, the in-flight node requests that may still set it. */
-  readonly #setting = new Map<string, Promise<unknown>>();
-  #learning: Promise<TooFewNodes | null> | null = null;
+  readonly #inFlight = new Map<string, Promise<unknown>>();
+  #loadingFence: Promise<TooFewNodes | null> | null = null;
 
-  constructor(parts: LeaseKeeperParts) {
+  constructor(parts: LeaseStoreParts) {
     const { clock, rows } = parts;
-    const nodes = trustedNodes(parts.nodes, { clock, isNewSpace: rows.fence === null });
+    const nodes = withDataLossDetection(parts.nodes, { clock, isNewSpace: rows.fence === null });
     this.#parts = { ...parts, nodes };
   }
 
@@ -94,7 +94,7 @@ export class LeaseStore {
 
   /** Returns the slot that holds this lease, or the first slot if none does. */
   findSlot(lock: string, lease: string): string {
-    return this.listSlots(lock).find((one) => one.lease.lease === lease)?.slot ?? lock;
+    return this.listSlots(lock).find((name) => name.lease.lease === lease)?.slot ?? lock;
   }
 
   /**
@@ -120,7 +120,7 @@ export class LeaseStore {
       if (leftMs(lease, nowMs) > 0) {
         const isReplayed = lease.call !== call;
         if (isReplayed) rows.save(slot, { ...lease, call: null }, nowMs);
-        return { ...grantOf(lease, nowMs), isReplayed };
+        return { ...toGrant(lease, nowMs), isReplayed };
       }
       const isLate = lease.endsAtMs + REMEMBERED_MS > nowMs;
       if (lease.isRemembered && isLate) return { kind: "request_finished" };
@@ -133,55 +133,59 @@ export class LeaseStore {
    * Acquires the request's locks on the nodes, under one lease. The caller must ensure that no lease of this space
    * holds any of these locks, and that no other `take` is in progress for them.
    */
-  async take(params: AcquireRequest, nodeMs: number, call: () => string | null): Promise<Taken> {
+  async take(
+    params: AcquireRequest,
+    nodeMs: number,
+    call: () => string | null,
+  ): Promise<TakeResult> {
     const { rows, clock } = this.#parts;
     const { lock } = params;
     const isNewSpace = rows.fence === null;
-    const lack = isNewSpace ? await this.#learnFence(lock) : null;
-    if (lack !== null) return { decision: lack, lock, lease: null, trips: 1 };
+    const failure = isNewSpace ? await this.#loadFence(lock) : null;
+    if (failure !== null) return { decision: failure, lock, lease: null, trips: 1 };
     const trips = isNewSpace ? 2 : 1;
     const startedMs = clock();
-    const wanted = this.#newLease(params, startedMs);
-    const endsAtMs = startedMs + Math.min(nodeMs, wanted.ttlMs);
-    const found = await this.#voteOn("take", lock, wanted, endsAtMs);
+    const candidate = this.#newLease(params, startedMs);
+    const endsAtMs = startedMs + Math.min(nodeMs, candidate.ttlMs);
+    const result = await this.#voteOn("take", lock, candidate, endsAtMs);
     const nowMs = clock();
-    const isInTime = nowMs >= startedMs && nowMs < wanted.endsAtMs;
-    const isDone = found.decision.kind === "done";
+    const isInTime = nowMs >= startedMs && nowMs < candidate.endsAtMs;
+    const isDone = result.decision.kind === "done";
     if (isDone && isInTime) {
-      const lease = { ...wanted, call: call() };
-      for (const one of locksOf(lock, lease)) {
+      const lease = { ...candidate, call: call() };
+      for (const name of leaseLocks(lock, lease)) {
         // A retried request is identified by its first lock.
-        rows.save(one, one === lock ? lease : { ...lease, isRemembered: false }, nowMs);
+        rows.save(name, name === lock ? lease : { ...lease, isRemembered: false }, nowMs);
       }
-      return { ...found, lease, trips };
+      return { ...result, lease, trips };
     }
-    for (const one of locksOf(lock, wanted)) void this.clean(one, wanted.fence);
-    return { ...found, ...(isDone ? { decision: NO_NODES } : {}), lease: null, trips };
+    for (const name of leaseLocks(lock, candidate)) void this.clean(name, candidate.fence);
+    return { ...result, ...(isDone ? { decision: NO_NODES } : {}), lease: null, trips };
   }
 
   /** Extends a held lease to `requestedMs` from now, but not beyond its hold limit. */
-  async keep(lock: string, lease: Lease, wantedMs: number): Promise<LeaseRenewal> {
+  async keep(lock: string, lease: Lease, requestedMs: number): Promise<LeaseRenewal> {
     const { clock } = this.#parts;
     const startedMs = clock();
-    const ttlMs = Math.min(wantedMs, lease.holdEndsAtMs - startedMs);
+    const ttlMs = Math.min(requestedMs, lease.holdEndsAtMs - startedMs);
     const endsAtMs = startedMs + validityMs(ttlMs);
     if (endsAtMs <= lease.endsAtMs) return { kind: "kept", trips: 0 };
     const params = { ...lease, ttlMs };
-    const { decision } = await this.#voteOn("keep", lock, params, startedMs + NODE_MS);
+    const { decision } = await this.#voteOn("keep", lock, params, startedMs + NODE_TIMEOUT_MS);
     const trips = 1;
-    const present = this.getLease(lock);
+    const current = this.getLease(lock);
     const nowMs = clock();
-    if (present?.lease !== lease.lease || leftMs(present, nowMs) === 0) {
+    if (current?.lease !== lease.lease || leftMs(current, nowMs) === 0) {
       return { kind: "lost", trips };
     }
     if (decision.kind === "too_few_nodes") return { ...decision, trips };
     if (decision.kind === "refused") {
-      this.#change(lock, present, { endsAtMs: nowMs });
-      for (const one of lease.locks ?? []) void this.clean(one, lease.fence);
+      this.#change(lock, current, { endsAtMs: nowMs });
+      for (const name of lease.locks ?? []) void this.clean(name, lease.fence);
       return { kind: "lost", trips };
     }
-    if (endsAtMs > present.endsAtMs) {
-      this.#change(lock, present, { endsAtMs, ttlMs: Math.max(ttlMs, lease.ttlMs) });
+    if (endsAtMs > current.endsAtMs) {
+      this.#change(lock, current, { endsAtMs, ttlMs: Math.max(ttlMs, lease.ttlMs) });
     }
     return { kind: "kept", trips };
   }
@@ -199,34 +203,34 @@ export class LeaseStore {
   /** Removes leases up to this fencing token from the nodes. Newer leases are unaffected. */
   async clean(lock: string, fence: number): Promise<void> {
     // Wait for in-flight requests, which could otherwise set the lock again after it is freed.
-    await this.#setting.get(lock);
+    await this.#inFlight.get(lock);
     const { rows, nodes, clock } = this.#parts;
     const last = rows.lease(lock);
     if (last?.state === "held" && last.fence > fence) return;
     const step: Step = { verb: "free", lock, fence, value: "", ttlMs: 0 };
-    await vote(nodes, step, clock() + NODE_MS).settled;
+    await vote(nodes, step, clock() + NODE_TIMEOUT_MS).settled;
   }
 
   /** Removes another Redlock client's lock from the nodes. Returns false if too few nodes respond. */
   async drop(lock: string): Promise<boolean> {
     const { nodes, clock } = this.#parts;
     const step: Step = { verb: "drop", lock, fence: 0, value: "", ttlMs: 0 };
-    return (await vote(nodes, step, clock() + NODE_MS).decision).kind === "done";
+    return (await vote(nodes, step, clock() + NODE_TIMEOUT_MS).decision).kind === "done";
   }
 
   /** Queries the nodes for the state of a lock. */
   look(lock: string): Promise<NodeResults | TooFewNodes> {
     const { nodes, clock } = this.#parts;
     const step: Step = { verb: "look", lock, fence: 0, value: "", ttlMs: 0 };
-    return queryAll(nodes, step, clock() + NODE_MS);
+    return queryAll(nodes, step, clock() + NODE_TIMEOUT_MS);
   }
 
   /** Updates a lease in the rows of all its locks. */
   #change(lock: string, lease: Lease, change: Partial<Lease>): void {
     const { rows, clock } = this.#parts;
-    for (const one of locksOf(lock, lease)) {
-      const row = one === lock ? lease : rows.lease(one);
-      if (row?.lease === lease.lease) rows.save(one, { ...row, ...change }, clock());
+    for (const name of leaseLocks(lock, lease)) {
+      const row = name === lock ? lease : rows.lease(name);
+      if (row?.lease === lease.lease) rows.save(name, { ...row, ...change }, clock());
     }
   }
 
@@ -236,17 +240,17 @@ export class LeaseStore {
    * exists.
    */
   #voteOn(verb: "take" | "keep", lock: string, lease: Lease, endsAtMs: number): Promise<LockVote> {
-    const rounds = locksOf(lock, lease).map((one) => {
-      return { lock: one, ...vote(this.#parts.nodes, stepOf(verb, one, lease), endsAtMs) };
+    const rounds = leaseLocks(lock, lease).map((name) => {
+      return { lock: name, ...vote(this.#parts.nodes, buildStep(verb, name, lease), endsAtMs) };
     });
-    const found = this.#foundInTurn(lock, rounds);
-    for (const { lock: one, settled } of rounds) {
-      this.#noteSetting(one, Promise.allSettled([settled, found]));
+    const result = this.#combineVotes(lock, rounds);
+    for (const { lock: name, settled } of rounds) {
+      this.#trackInFlight(name, Promise.allSettled([settled, result]));
     }
-    return found;
+    return result;
   }
 
-  async #foundInTurn(
+  async #combineVotes(
     lock: string,
     rounds: readonly (Vote & Pick<LockVote, "lock">)[],
   ): Promise<LockVote> {
@@ -261,31 +265,31 @@ export class LeaseStore {
     return { lock, decision: { kind: "done" } };
   }
 
-  #noteSetting(lock: string, settled: Promise<unknown>): void {
-    const all = Promise.all([this.#setting.get(lock), settled]).then(() => {
-      if (this.#setting.get(lock) === all) this.#setting.delete(lock);
+  #trackInFlight(lock: string, settled: Promise<unknown>): void {
+    const all = Promise.all([this.#inFlight.get(lock), settled]).then(() => {
+      if (this.#inFlight.get(lock) === all) this.#inFlight.delete(lock);
     });
-    this.#setting.set(lock, all);
+    this.#inFlight.set(lock, all);
   }
 
   /**
    * Loads the space's highest fencing token from the nodes, and returns null on success. Concurrent calls share one
    * request.
    */
-  #learnFence(lock: string): Promise<TooFewNodes | null> {
-    const learn = async () => {
+  #loadFence(lock: string): Promise<TooFewNodes | null> {
+    const load = async () => {
       const { rows, clock } = this.#parts;
-      const found = await this.look(lock);
-      if ("kind" in found) return found;
+      const result = await this.look(lock);
+      if ("kind" in result) return result;
       // Tokens start no lower than the current time, so they keep increasing even if the nodes have also lost the
       // highest token.
-      rows.initFence(Math.max(found.highest, clock()));
+      rows.initFence(Math.max(result.highest, clock()));
       return null;
     };
-    this.#learning ??= learn().finally(() => {
-      this.#learning = null;
+    this.#loadingFence ??= load().finally(() => {
+      this.#loadingFence = null;
     });
-    return this.#learning;
+    return this.#loadingFence;
   }
 
   #newLease(params: AcquireRequest, nowMs: number): Lease {
@@ -311,6 +315,6 @@ export class LeaseStore {
   }
 }
 
-function stepOf(verb: Step["verb"], lock: string, { fence, lease, ttlMs }: Lease): Step {
+function buildStep(verb: Step["verb"], lock: string, { fence, lease, ttlMs }: Lease): Step {
   return { verb, lock, fence, value: lease, ttlMs };
 }

@@ -63,7 +63,7 @@ export function leftMs(lease: Lease | null, nowMs: number): number {
 }
 
 /** Returns all locks of a lease, given one of them. */
-export function locksOf(lock: string, { locks }: Pick<Lease, "locks">): readonly string[] {
+export function leaseLocks(lock: string, { locks }: Pick<Lease, "locks">): readonly string[] {
   return locks ?? [lock];
 }
 
@@ -71,13 +71,13 @@ export function locksOf(lock: string, { locks }: Pick<Lease, "locks">): readonly
  * Serializes a lease. Earlier versions, which may run again after a rollback, would extend just one lock of a
  * multi-lock lease. To prevent that, such a lease is stored so that it appears to them to have reached its hold limit.
  */
-export function storedLease(lease: Lease): string {
+export function serializeLease(lease: Lease): string {
   const { locks, endsAtMs, holdEndsAtMs } = lease;
   if (locks === undefined) return JSON.stringify(lease);
   return JSON.stringify({ ...lease, holdEndsAtMs: endsAtMs, allHoldUntilMs: holdEndsAtMs });
 }
 
-export function readLease(stored: string): Lease {
+export function parseLease(stored: string): Lease {
   const { allHoldUntilMs, ...lease } = JSON.parse(stored);
   return allHoldUntilMs === undefined ? lease : { ...lease, holdEndsAtMs: allHoldUntilMs };
 }

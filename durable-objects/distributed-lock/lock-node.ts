@@ -4,9 +4,9 @@
  */
 
 /** Timeout of a request to a node. */
-export const NODE_MS = 300;
+export const NODE_TIMEOUT_MS = 300;
 /** The timeout after a node has timed out. It is longer because retrying too early adds to a busy node's load. */
-export const NODE_MS_MAX = 600;
+export const NODE_TIMEOUT_MS_MAX = 600;
 
 /**
  * An operation that a node performs on a lock. An "own" lock was set by this lock server, and a "foreign" lock by
@@ -26,7 +26,7 @@ export interface Step {
   readonly ttlMs: number;
 }
 
-export interface Stepped {
+export interface StepResult {
   readonly isDone: boolean;
   /** The remaining TTL of a conflicting lock. Null if that lock has no expiry, or if the step succeeded. */
   readonly leftMs: number | null;
@@ -42,7 +42,7 @@ export interface Stepped {
 export type SendSteps = (
   steps: readonly Step[],
   timeoutMs: number,
-) => Promise<readonly (Stepped | null)[]>;
+) => Promise<readonly (StepResult | null)[]>;
 
 export interface LockNode {
   readonly id: string;
@@ -51,7 +51,7 @@ export interface LockNode {
    *
    * @throws UpstreamError
    */
-  readonly runStep: (step: Step, endsAtMs: number) => Promise<Stepped>;
+  readonly runStep: (step: Step, endsAtMs: number) => Promise<StepResult>;
 }
 
 /**

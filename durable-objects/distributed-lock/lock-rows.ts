@@ -14,10 +14,10 @@ import {
   REQUESTS_MAX,
 } from "../../shared/protocols/distributed-lock/limits.ts";
 import { readRows, type Sql } from "../sql.ts";
-import { type Checked, ResourceRows } from "./fencing-token-rows.ts";
-import { getEndReason, type Lease, readLease, storedLease } from "./lease.ts";
-import type { AcquireRequest, Lack } from "./queue/lock-queue.ts";
-import { lockOf, slotName } from "./semaphore-slots.ts";
+import { type FenceCheckResult, ResourceRows } from "./fencing-token-rows.ts";
+import { getEndReason, type Lease, parseLease, serializeLease } from "./lease.ts";
+import type { AcquireRequest, CapacityLimit } from "./queue/lock-queue.ts";
+import { slotName, slotToLock } from "./semaphore-slots.ts";
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS server (
@@ -39,27 +39,27 @@ const SCHEMA = `
 `;
 
 /** Maximum number of leases to delete at once, so that no request has to wait for a huge cleanup. */
-const FORGOTTEN_AT_ONCE_MAX = 1_000;
+const CLEANUP_BATCH_SIZE = 1_000;
 /**
  * Minimum interval between cleanups of old leases and requests. A cleanup scans all leases, because an index would add
  * a billed row to every write.
  */
-const FORGETS_EVERY_MS = 1_000;
+const CLEANUP_INTERVAL_MS = 1_000;
 /** Maximum number of leases cached in memory. */
 const RECENT_MAX = 2_000;
 /** Fencing tokens are reserved in blocks of this size, so that most leases need no extra write. */
-const FENCES_AT_ONCE = 1_000;
+const FENCE_BLOCK_SIZE = 1_000;
 /** Upper bound on the number of leases in progress, which have a fencing token but no row yet. */
 const TAKING_MAX = 1_000;
 /**
  * The retention of stored queue positions, and the interval between their cleanups. A request may wait for 30 s, and
  * needs its position after a restart.
  */
-const PLACES_FORGOTTEN_MS = 60_000;
+const POSITION_RETENTION_MS = 60_000;
 /** Margin added to the stored `waitsUntilMs`, so that it is written at most once per this interval. */
-const WAITS_NOTED_MS = 1_000;
+const WAIT_MARGIN_MS = 1_000;
 
-interface PlaceRow {
+interface PositionRow {
   readonly arrivedAtMs: number;
   readonly endedAtMs: number;
 }
@@ -92,7 +92,7 @@ type LeaseRef = Pick<AcquireRequest, "lock" | "isRemembered" | "holders">;
  * The key under which a lease that reached its hold limit is recorded among the finished requests. No real owner has an
  * empty name.
  */
-const limited = (lease: string) => ({ owner: "", request: lease });
+const holdLimitKey = (lease: string) => ({ owner: "", request: lease });
 
 export class LockRows {
   /** A random ID of this storage, which identifies its locks on the nodes. New storage gets a new ID. */
@@ -106,11 +106,11 @@ export class LockRows {
   #requests: number;
   readonly #resources: ResourceRows;
   /** An upper bound on the number of stored queue positions. */
-  #places = 0;
-  #placesForgottenAtMs = 0;
-  #requestsForgottenAtMs = 0;
+  #positions = 0;
+  #positionsPrunedAtMs = 0;
+  #requestsPrunedAtMs = 0;
   /** When a cleanup last deleted all old leases. */
-  #leasesForgottenAtMs = 0;
+  #leasesPrunedAtMs = 0;
   readonly #recent = new Map<string, Lease | null>();
   readonly #slots = boundedCache<readonly string[]>({ entriesMax: RECENT_MAX, ttlMs: Infinity });
 
@@ -143,7 +143,7 @@ export class LockRows {
     assert(this.#fence !== null, "the highest fencing token is known");
     this.#fence += 1;
     if (this.#fence > this.#reserved) {
-      this.#reserved = this.#fence + FENCES_AT_ONCE;
+      this.#reserved = this.#fence + FENCE_BLOCK_SIZE;
       this.#sql.exec("UPDATE server SET fence = ?", this.#reserved);
     }
     return this.#fence;
@@ -156,7 +156,7 @@ export class LockRows {
 
   recordWait(untilMs: number): void {
     if (untilMs <= this.#waitsUntilMs) return;
-    this.#waitsUntilMs = untilMs + WAITS_NOTED_MS;
+    this.#waitsUntilMs = untilMs + WAIT_MARGIN_MS;
     this.#sql.exec("UPDATE server SET waitsUntilMs = ?", this.#waitsUntilMs);
   }
 
@@ -168,23 +168,23 @@ export class LockRows {
 
   /** Stores the queue position of a request whose wait has ended, so that the position also survives a restart. */
   savePosition({ lock, owner, request }: RequestRef, arrivedAtMs: number, nowMs: number): void {
-    if (Math.abs(nowMs - this.#placesForgottenAtMs) > PLACES_FORGOTTEN_MS) {
-      this.#placesForgottenAtMs = nowMs;
-      this.#sql.exec("DELETE FROM places WHERE endedAtMs < ?", nowMs - PLACES_FORGOTTEN_MS);
-      this.#places = this.#count("places");
+    if (Math.abs(nowMs - this.#positionsPrunedAtMs) > POSITION_RETENTION_MS) {
+      this.#positionsPrunedAtMs = nowMs;
+      this.#sql.exec("DELETE FROM places WHERE endedAtMs < ?", nowMs - POSITION_RETENTION_MS);
+      this.#positions = this.#count("places");
     }
-    if (this.#places >= PLACES_MAX) return;
+    if (this.#positions >= PLACES_MAX) return;
     const upsert = "INSERT OR REPLACE INTO places VALUES (?, ?, ?, ?, ?)";
     this.#sql.exec(upsert, lock, owner, request, arrivedAtMs, nowMs);
-    this.#places += 1;
+    this.#positions += 1;
   }
 
   /** Returns when a request that was sent at `sentAtMs` first joined the queue, or null if it has no saved position. */
-  findPosition({ lock, owner, request }: RequestRef, askedAtMs: number): number | null {
+  findPosition({ lock, owner, request }: RequestRef, sentAtMs: number): number | null {
     const query =
       "SELECT arrivedAtMs, endedAtMs FROM places WHERE lock = ? AND owner = ? AND request = ?";
-    const [row] = readRows<PlaceRow>(this.#sql, query, lock, owner, request);
-    return row !== undefined && askedAtMs < row.endedAtMs + PLACE_KEPT_MS ? row.arrivedAtMs : null;
+    const [row] = readRows<PositionRow>(this.#sql, query, lock, owner, request);
+    return row !== undefined && sentAtMs < row.endedAtMs + PLACE_KEPT_MS ? row.arrivedAtMs : null;
   }
 
   lease(lock: string): Lease | null {
@@ -192,7 +192,7 @@ export class LockRows {
     if (recent !== undefined) return recent;
     const query = "SELECT json FROM leases WHERE lock = ?";
     const [row] = readRows<{ json: string }>(this.#sql, query, lock);
-    const lease = row === undefined ? null : readLease(row.json);
+    const lease = row === undefined ? null : parseLease(row.json);
     this.#remember(lock, lease);
     return lease;
   }
@@ -202,12 +202,12 @@ export class LockRows {
    * names as `lock`.
    */
   listSlots(lock: string): readonly string[] {
-    const known = this.#slots.get(lock, 0);
-    if (known !== undefined) return known;
+    const cached = this.#slots.get(lock, 0);
+    if (cached !== undefined) return cached;
     const query = "SELECT lock FROM leases WHERE lock BETWEEN ? AND ?";
     const range = [slotName(lock, 1), `${slotName(lock, 9)}${AFTER_NAMES}`] as const;
-    const further = readRows<{ lock: string }>(this.#sql, query, ...range);
-    const slots = [lock, ...further.map((row) => row.lock)];
+    const extraSlots = readRows<{ lock: string }>(this.#sql, query, ...range);
+    const slots = [lock, ...extraSlots.map((row) => row.lock)];
     this.#slots.set(lock, slots, 0);
     return slots;
   }
@@ -224,24 +224,24 @@ export class LockRows {
       "SELECT lock, json FROM leases WHERE lock > ? AND lock >= ? AND lock < ? AND endsAtMs > ? ORDER BY lock LIMIT ?";
     const bounds = [after, prefix, `${prefix}${AFTER_NAMES}`, nowMs, limit] as const;
     const rows = readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds);
-    return rows.map(({ lock, json }) => [lock, readLease(json)]);
+    return rows.map(({ lock, json }) => [lock, parseLease(json)]);
   }
 
   /** Stores the latest lease of a lock. The previous lease's request is remembered if its caller can retry it. */
   save(lock: string, lease: Lease, nowMs: number): void {
     const before = this.lease(lock);
-    if (before === null && lock !== lockOf(lock)) this.#slots.delete(lockOf(lock));
+    if (before === null && lock !== slotToLock(lock)) this.#slots.delete(slotToLock(lock));
     if (before === null) this.#locks += 1;
-    else if (before.lease !== lease.lease) this.#noteEnd(lock, before, nowMs);
+    else if (before.lease !== lease.lease) this.#recordEnd(lock, before, nowMs);
     const upsert =
       "INSERT INTO leases VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET endsAtMs = excluded.endsAtMs, json = excluded.json";
-    this.#sql.exec(upsert, lock, lease.endsAtMs, storedLease(lease));
+    this.#sql.exec(upsert, lock, lease.endsAtMs, serializeLease(lease));
     this.#remember(lock, lease);
   }
 
   /** Returns why a lease has ended. This still works after another owner has acquired the lock. */
   getEndReason(lock: string, lease: string, nowMs: number): "hold_limit" | "not_held" {
-    const wasLimited = this.isFinished({ lock: lockOf(lock), ...limited(lease) }, nowMs);
+    const wasLimited = this.isFinished({ lock: slotToLock(lock), ...holdLimitKey(lease) }, nowMs);
     return wasLimited ? "hold_limit" : getEndReason(this.lease(lock), lease);
   }
 
@@ -255,17 +255,20 @@ export class LockRows {
    * Returns the limit that prevents storing a lease for this request, or null if there is room. Deletes old leases and
    * requests if necessary.
    */
-  checkCapacity({ lock, isRemembered, holders = 1 }: LeaseRef, nowMs: number): Lack | null {
-    if (this.#requests >= REQUESTS_MAX) this.#forgetRequests(nowMs);
+  checkCapacity(
+    { lock, isRemembered, holders = 1 }: LeaseRef,
+    nowMs: number,
+  ): CapacityLimit | null {
+    if (this.#requests >= REQUESTS_MAX) this.#pruneRequests(nowMs);
     if (this.#locks >= LOCKS_MAX && (holders > 1 || this.lease(lock) === null)) {
-      this.#forgetLeases(nowMs);
+      this.#pruneLeases(nowMs);
       if (this.#locks >= LOCKS_MAX) return "too_many_locks";
     }
     return isRemembered && this.#requests >= REQUESTS_MAX ? "too_many_finished_requests" : null;
   }
 
   /** Accepts a fencing token, unless the resource has seen a higher one. */
-  check(resource: string, fence: number, nowMs: number): Checked {
+  check(resource: string, fence: number, nowMs: number): FenceCheckResult {
     return this.#resources.check(resource, fence, () => {
       const query =
         "SELECT MIN(json_extract(json, '$.fence')) AS lowest FROM leases WHERE endsAtMs > ?";
@@ -282,43 +285,43 @@ export class LockRows {
   }
 
   /** Before a lease's row is replaced or deleted, records the facts that its caller may still query. */
-  #noteEnd(lock: string, lease: Lease, nowMs: number): void {
+  #recordEnd(lock: string, lease: Lease, nowMs: number): void {
     if (lease.isRemembered) this.#finish(lock, lease, nowMs);
     const isLimited = getEndReason(lease, lease.lease) === "hold_limit";
     if (isLimited && this.#requests < REQUESTS_MAX) {
-      this.#finish(lock, { ...lease, ...limited(lease.lease) }, nowMs);
+      this.#finish(lock, { ...lease, ...holdLimitKey(lease.lease) }, nowMs);
     }
   }
 
   #finish(lock: string, { owner, request, endsAtMs }: Lease, nowMs: number): void {
     const endedAtMs = Math.min(endsAtMs, nowMs);
     if (endedAtMs + REMEMBERED_MS <= nowMs) return;
-    if (Math.abs(nowMs - this.#requestsForgottenAtMs) >= FORGETS_EVERY_MS) {
-      this.#requestsForgottenAtMs = nowMs;
-      this.#forgetRequests(nowMs);
+    if (Math.abs(nowMs - this.#requestsPrunedAtMs) >= CLEANUP_INTERVAL_MS) {
+      this.#requestsPrunedAtMs = nowMs;
+      this.#pruneRequests(nowMs);
     }
     const insert = "INSERT OR REPLACE INTO requests VALUES (?, ?, ?, ?)";
-    this.#sql.exec(insert, lockOf(lock), owner, request, endedAtMs);
+    this.#sql.exec(insert, slotToLock(lock), owner, request, endedAtMs);
     this.#requests += 1;
   }
 
-  #forgetRequests(nowMs: number): void {
+  #pruneRequests(nowMs: number): void {
     const query = "DELETE FROM requests WHERE endedAtMs < ? RETURNING 1";
     this.#requests -= readRows(this.#sql, query, nowMs - REMEMBERED_MS).length;
   }
 
-  #forgetLeases(nowMs: number): void {
-    if (Math.abs(nowMs - this.#leasesForgottenAtMs) < FORGETS_EVERY_MS) return;
+  #pruneLeases(nowMs: number): void {
+    if (Math.abs(nowMs - this.#leasesPrunedAtMs) < CLEANUP_INTERVAL_MS) return;
     const old = "SELECT lock FROM leases WHERE endsAtMs < ? LIMIT ?";
     const query = `DELETE FROM leases WHERE lock IN (${old}) RETURNING lock, json`;
-    const bounds = [nowMs - LEASE_KEPT_MS, FORGOTTEN_AT_ONCE_MAX] as const;
-    const forgotten = readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds);
-    for (const { lock, json } of forgotten) {
+    const bounds = [nowMs - LEASE_KEPT_MS, CLEANUP_BATCH_SIZE] as const;
+    const deleted = readRows<{ lock: string; json: string }>(this.#sql, query, ...bounds);
+    for (const { lock, json } of deleted) {
       this.#recent.delete(lock);
-      this.#noteEnd(lock, readLease(json), nowMs);
+      this.#recordEnd(lock, parseLease(json), nowMs);
     }
-    this.#locks -= forgotten.length;
-    if (forgotten.length < FORGOTTEN_AT_ONCE_MAX) this.#leasesForgottenAtMs = nowMs;
+    this.#locks -= deleted.length;
+    if (deleted.length < CLEANUP_BATCH_SIZE) this.#leasesPrunedAtMs = nowMs;
   }
 
   #count(table: "leases" | "requests" | "places"): number {

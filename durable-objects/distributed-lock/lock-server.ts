@@ -56,16 +56,21 @@ import { GroupCommitWindow } from "../group-commit-window.ts";
 import { objectStores } from "../redis-stores.ts";
 import { BatchScheduler } from "./batches/batch-scheduler.ts";
 import { GroupCommit } from "./batches/group-commit.ts";
-import type { Checked } from "./fencing-token-rows.ts";
-import { type Forced, ForcedReleaseLog } from "./forced-release-log.ts";
+import type { FenceCheckResult } from "./fencing-token-rows.ts";
+import { type ForcedRelease, ForcedReleaseLog } from "./forced-release-log.ts";
 import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
-import { type ExtendLeaseResult, type Forcing, LockSpace, type Released } from "./lock-space.ts";
+import {
+  type ExtendLeaseResult,
+  type ForceResult,
+  LockSpace,
+  type Released,
+} from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
 import { NodeBatcher } from "./node-batcher.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
-import { askRedis } from "./redis-node.ts";
+import { runStepsOnRedis } from "./redis-node.ts";
 
 const clock = () => Date.now();
 const newId = () => crypto.randomUUID().replaceAll("-", "");
@@ -81,8 +86,8 @@ registerExportedClass("LockServer");
 export class LockServer extends DurableObject<WorkerEnv> {
   readonly #rows: LockRows;
   readonly #forceLog: ForcedReleaseLog;
-  readonly #gatherTime = new GroupCommitWindow(() => this.ctx.storage.sync());
-  readonly #turn = new GroupCommit(after, this.#gatherTime);
+  readonly #commitWindow = new GroupCommitWindow(() => this.ctx.storage.sync());
+  readonly #groupCommit = new GroupCommit(after, this.#commitWindow);
   #space: LockSpace | null = null;
   #isListed = false;
 
@@ -93,40 +98,40 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /** Returns when the lock is granted or the wait is over. Safe to retry (`AcquireRequest`). */
-  async acquire(of: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
-    this.#list(of);
-    return await this.#of(of).acquire(params);
+  async acquire(ref: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
+    this.#registerSpace(ref);
+    return await this.#getSpace(ref).acquire(params);
   }
 
   /**
    * Like `acquire`, for several locks. It is a separate method so that an older version of the object fails the call
    * instead of acquiring only one of the locks.
    */
-  async acquireAll(of: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
-    this.#list(of);
-    return await this.#of(of).acquire(params);
+  async acquireAll(ref: SpaceRef, params: AcquireRequest): Promise<Acquired & Effort> {
+    this.#registerSpace(ref);
+    return await this.#getSpace(ref).acquire(params);
   }
 
   /** Reports that the caller has disconnected. Safe to retry. */
-  async leave(of: SpaceRef, call: CallRef): Promise<void> {
-    this.#of(of).leave(call);
+  async leave(ref: SpaceRef, call: CallRef): Promise<void> {
+    this.#getSpace(ref).leave(call);
   }
 
   /** Extends a lease, and never shortens it. For a multi-lock lease, `lock` may be any of its locks. Safe to retry. */
   async heartbeat(
-    of: SpaceRef,
+    ref: SpaceRef,
     lock: string,
     lease: string,
     ttlMs: number | null,
   ): Promise<ExtendLeaseResult & Effort> {
-    return await this.#of(of).heartbeat(lock, lease, ttlMs);
+    return await this.#getSpace(ref).heartbeat(lock, lease, ttlMs);
   }
 
   /** Releases a lease with all its locks. A retry with the same `op` gets the same result until the lock is taken again. */
-  async release(of: SpaceRef, lock: string, lease: string, op: string): Promise<Released> {
-    await this.#turn.next();
-    const released = this.#of(of).release(lock, lease, op);
-    if (released === "released") this.#gatherTime.stored();
+  async release(ref: SpaceRef, lock: string, lease: string, op: string): Promise<Released> {
+    await this.#groupCommit.next();
+    const released = this.#getSpace(ref).release(lock, lease, op);
+    if (released === "released") this.#commitWindow.stored();
     return released;
   }
 
@@ -134,28 +139,28 @@ export class LockServer extends DurableObject<WorkerEnv> {
    * Ends the current lease. Not safe to retry, because a retry could end the next holder's lease. `byKey` is the name
    * of the caller's API key.
    */
-  async force(of: SpaceRef, lock: string, byKey: string): Promise<Forcing> {
-    return await this.#of(of).force(lock, byKey);
+  async force(ref: SpaceRef, lock: string, byKey: string): Promise<ForceResult> {
+    return await this.#getSpace(ref).force(lock, byKey);
   }
 
   /** Lists force-released leases, oldest first. */
-  async forced(after: number, limit: number): Promise<readonly Forced[]> {
+  async forced(after: number, limit: number): Promise<readonly ForcedRelease[]> {
     return this.#forceLog.after(after, limit);
   }
 
-  async state(of: SpaceRef, lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
-    return await this.#of(of).state(lock);
+  async state(ref: SpaceRef, lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
+    return await this.#getSpace(ref).state(lock);
   }
 
-  async held(of: SpaceRef, page: LockPage): Promise<HeldLocks> {
-    return this.#of(of).held(page);
+  async held(ref: SpaceRef, page: LockPage): Promise<HeldLocks> {
+    return this.#getSpace(ref).held(page);
   }
 
-  async edges(of: SpaceRef): Promise<readonly WaitEdge[]> {
-    return this.#of(of).edges();
+  async edges(ref: SpaceRef): Promise<readonly WaitEdge[]> {
+    return this.#getSpace(ref).edges();
   }
 
-  async check(resource: string, fence: number): Promise<Checked> {
+  async check(resource: string, fence: number): Promise<FenceCheckResult> {
     return this.#rows.check(resource, fence, clock());
   }
 
@@ -174,7 +179,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
    * Adds the space to its tenant's list of spaces, once. This runs in the background, and the next request retries
    * after a failure.
    */
-  #list({ instance, tenant, space }: SpaceRef): void {
+  #registerSpace({ instance, tenant, space }: SpaceRef): void {
     if (this.#isListed) return;
     this.#isListed = true;
     const { kv } = this.ctx.storage;
@@ -192,31 +197,31 @@ export class LockServer extends DurableObject<WorkerEnv> {
   }
 
   /** A Durable Object cannot reliably read its own name, so each call identifies the space. */
-  #of(of: SpaceRef): LockSpace {
+  #getSpace(ref: SpaceRef): LockSpace {
     this.#space ??= new LockSpace({
       rows: this.#rows,
       forceLog: this.#forceLog,
-      nodes: nodesOf(this.env, of, this.#rows.object),
+      nodes: createNodes(this.env, ref, this.#rows.object),
       clock,
       random: Math.random,
       newId,
       after,
-      turn: this.#turn.next,
+      turn: this.#groupCommit.next,
     });
     return this.#space;
   }
 }
 
-function nodesOf(env: WorkerEnv, of: SpaceRef, object: string): readonly LockNode[] {
+function createNodes(env: WorkerEnv, ref: SpaceRef, object: string): readonly LockNode[] {
   const { config, redisNamed } = objectStores(env, clock);
   if (resolveLockStore(config).kind === "objects") return WITHOUT_REDIS;
-  const keys = spaceKeys(of);
-  const gate = new BatchScheduler(after);
+  const keys = spaceKeys(ref);
+  const scheduler = new BatchScheduler(after);
   return lockVoters(storeNodes(config) ?? []).map(({ id, database }) => {
     const send: SendSteps = (steps, timeoutMs) => {
       const redis = redisNamed(database, deadlineAfter(clock, 2 * timeoutMs));
-      return askRedis(redis, { keys, object }, steps, timeoutMs);
+      return runStepsOnRedis(redis, { keys, object }, steps, timeoutMs);
     };
-    return new NodeBatcher(id, clock, send, gate);
+    return new NodeBatcher(id, clock, send, scheduler);
   });
 }

@@ -5,20 +5,20 @@
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { WAITERS_MAX } from "../../shared/protocols/distributed-lock/limits.ts";
 import type { ForcedReleaseLog } from "./forced-release-log.ts";
-import { leftMs, locksOf } from "./lease.ts";
+import { leaseLocks, leftMs } from "./lease.ts";
 import { LeaseStore } from "./lease-store.ts";
 import type { LockPage } from "./lock-rows.ts";
-import { type HeldLocks, type LockState, stateOf } from "./lock-state.ts";
+import { computeLockState, type HeldLocks, type LockState } from "./lock-state.ts";
 import type { TooFewNodes } from "./majority-vote.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
-import { LockScheduler, type WaitingLineParts } from "./queue/lock-scheduler.ts";
+import { LockScheduler, type LockSchedulerParts } from "./queue/lock-scheduler.ts";
 import { MultiLock } from "./queue/multi-lock.ts";
-import { lockOf } from "./semaphore-slots.ts";
+import { slotToLock } from "./semaphore-slots.ts";
 
 const LEFT_MS = 30_000;
 
-export interface LockSpaceParts extends WaitingLineParts {
+export interface LockSpaceParts extends LockSchedulerParts {
   readonly forceLog: ForcedReleaseLog;
 }
 
@@ -27,7 +27,7 @@ export type ExtendLeaseResult =
   | { readonly kind: "not_held" | "hold_limit" }
   | TooFewNodes;
 
-export type Forcing = { readonly trips: number } & (
+export type ForceResult = { readonly trips: number } & (
   | { readonly kind: "ended" }
   /** `unknown` means that some nodes may have removed another Redlock client's lock. */
   | (TooFewNodes & { readonly outcome: "not_applied" | "unknown" })
@@ -38,26 +38,26 @@ export type Released = "released" | "not_held";
 export class LockSpace {
   readonly #parts: LockSpaceParts;
   readonly #leases: LeaseStore;
-  readonly #line: LockScheduler;
-  readonly #several: MultiLock;
+  readonly #scheduler: LockScheduler;
+  readonly #multiLock: MultiLock;
   /** Calls whose callers recently disconnected. They are remembered because `acquire` may arrive after `leave`. */
   readonly #left: BoundedCache<true> = boundedCache({ entriesMax: WAITERS_MAX, ttlMs: LEFT_MS });
 
   constructor(parts: LockSpaceParts) {
     this.#parts = parts;
     this.#leases = new LeaseStore(parts);
-    this.#line = new LockScheduler(parts, this.#leases);
-    this.#several = new MultiLock(parts, this.#leases, this.#line);
+    this.#scheduler = new LockScheduler(parts, this.#leases);
+    this.#multiLock = new MultiLock(parts, this.#leases, this.#scheduler);
   }
 
   async acquire(params: AcquireRequest): Promise<Acquired & Effort> {
     const { clock } = this.#parts;
     const startedMs = clock();
     const hasLeft = this.#left.get(params.call, startedMs) === true;
-    const known = hasLeft ? ({ kind: "left" } as const) : this.#leases.findRetryResult(params);
-    const line = params.locks === undefined ? this.#line : this.#several;
-    const answer = known === null ? await line.join(params) : { ...known, trips: 0 };
-    return { ...answer, tookMs: clock() - startedMs };
+    const existing = hasLeft ? ({ kind: "left" } as const) : this.#leases.findRetryResult(params);
+    const handler = params.locks === undefined ? this.#scheduler : this.#multiLock;
+    const result = existing === null ? await handler.join(params) : { ...existing, trips: 0 };
+    return { ...result, tookMs: clock() - startedMs };
   }
 
   /**
@@ -66,11 +66,11 @@ export class LockSpace {
   leave(ref: CallRef): void {
     const { lock, request, call } = ref;
     this.#left.set(call, true, this.#parts.clock());
-    this.#line.leave(ref);
-    this.#several.leave(ref);
+    this.#scheduler.leave(ref);
+    this.#multiLock.leave(ref);
     for (const { slot, lease } of this.#leases.listSlots(lock)) {
-      const isItsOwn = lease.request === request && lease.call === call;
-      if (lease.state === "held" && isItsOwn) this.#line.end(slot, lease, null);
+      const belongsToCall = lease.request === request && lease.call === call;
+      if (lease.state === "held" && belongsToCall) this.#scheduler.end(slot, lease, null);
     }
   }
 
@@ -86,47 +86,47 @@ export class LockSpace {
     if (before?.lease !== lease || leftMs(before, startedMs) === 0) {
       return { kind: rows.getEndReason(slot, lease, startedMs), trips: 0, tookMs: 0 };
     }
-    const kept = await this.#leases.keep(slot, before, ttlMs ?? before.ttlMs);
+    const renewal = await this.#leases.keep(slot, before, ttlMs ?? before.ttlMs);
     const nowMs = clock();
-    const effort = { trips: kept.trips, tookMs: nowMs - startedMs };
-    if (kept.kind === "too_few_nodes") return { ...kept, ...effort };
-    const present = this.#leases.getLease(slot);
-    if (kept.kind === "lost" || present === null) {
-      for (const one of locksOf(lock, before)) this.#line.advance(one);
+    const effort = { trips: renewal.trips, tookMs: nowMs - startedMs };
+    if (renewal.kind === "too_few_nodes") return { ...renewal, ...effort };
+    const current = this.#leases.getLease(slot);
+    if (renewal.kind === "lost" || current === null) {
+      for (const name of leaseLocks(lock, before)) this.#scheduler.advance(name);
       return { kind: rows.getEndReason(slot, lease, nowMs), ...effort };
     }
-    const holdDeadlineInMs = Math.max(0, present.holdEndsAtMs - nowMs);
-    return { kind: "kept", expiresInMs: leftMs(present, nowMs), holdDeadlineInMs, ...effort };
+    const holdDeadlineInMs = Math.max(0, current.holdEndsAtMs - nowMs);
+    return { kind: "kept", expiresInMs: leftMs(current, nowMs), holdDeadlineInMs, ...effort };
   }
 
   /** @param op the request's ID. A retry with the same ID gets the same result until the lock is acquired again */
   release(lock: string, lease: string, op: string): Released {
     const slot = this.#leases.findSlot(lock, lease);
-    const present = this.#leases.getLease(slot);
-    if (present?.lease !== lease) return "not_held";
-    if (present.state === "over") return present.endedBy === op ? "released" : "not_held";
-    if (leftMs(present, this.#parts.clock()) === 0) return "not_held";
-    this.#line.end(slot, present, op);
+    const current = this.#leases.getLease(slot);
+    if (current?.lease !== lease) return "not_held";
+    if (current.state === "over") return current.endedBy === op ? "released" : "not_held";
+    if (leftMs(current, this.#parts.clock()) === 0) return "not_held";
+    this.#scheduler.end(slot, current, op);
     return "released";
   }
 
   /**
    * Ends the lock's current leases, including one of another Redlock client, and logs the API key that requested this.
    */
-  async force(lock: string, byKey: string): Promise<Forcing> {
+  async force(lock: string, byKey: string): Promise<ForceResult> {
     const { clock, forceLog } = this.#parts;
     const closed = this.#leases.closedSlots(lock);
     for (const { slot, lease } of closed) {
       const { owner: holder, fence } = lease;
-      for (const one of locksOf(lock, lease)) {
-        forceLog.add({ atMs: clock(), lock: one, holder, fence, byKey });
+      for (const name of leaseLocks(lock, lease)) {
+        forceLog.add({ atMs: clock(), lock: name, holder, fence, byKey });
       }
-      this.#line.end(slot, lease, "forced");
+      this.#scheduler.end(slot, lease, "forced");
     }
     if (closed.length > 0) return { kind: "ended", trips: 0 };
-    const taking = this.#line.of(lock)?.taking;
+    const taking = this.#scheduler.of(lock)?.taking;
     if (taking?.isReserved) {
-      this.#line.endReservation(taking);
+      this.#scheduler.endReservation(taking);
       return { kind: "ended", trips: 0 };
     }
     const found = await this.#leases.look(lock);
@@ -134,7 +134,7 @@ export class LockSpace {
     if (found.heldForMs === null) return { kind: "ended", trips: 1 };
     forceLog.add({ atMs: clock(), lock, holder: null, fence: 0, byKey });
     const isDropped = await this.#leases.drop(lock);
-    this.#line.tryAgain(lock);
+    this.#scheduler.tryAgain(lock);
     const trips = 2;
     return isDropped
       ? { kind: "ended", trips }
@@ -147,13 +147,13 @@ export class LockSpace {
    */
   async state(lock: string): Promise<(LockState & Pick<Effort, "trips">) | null> {
     const leases = this.#leases.listSlots(lock).map(({ lease }) => lease);
-    const known = stateOf(leases, this.#line.of(lock), this.#parts.clock());
-    if (known.state !== "free") return { ...known, trips: 0 };
+    const existing = computeLockState(leases, this.#scheduler.of(lock), this.#parts.clock());
+    if (existing.state !== "free") return { ...existing, trips: 0 };
     const found = await this.#leases.look(lock);
     if ("kind" in found) return null;
     const expiresInMs = found.heldForMs;
     const held = expiresInMs === null ? {} : ({ state: "held", expiresInMs } as const);
-    return { ...known, ...held, trips: 1 };
+    return { ...existing, ...held, trips: 1 };
   }
 
   /** Lists the locks that this space's leases hold, once for each holder. Does not query the nodes. */
@@ -163,8 +163,8 @@ export class LockSpace {
     const found = rows.heldLeases({ ...page, limit: page.limit + 1 }, nowMs);
     const listed = found.slice(0, page.limit);
     const locks = listed.map(([slot, lease]) => {
-      const lock = lockOf(slot);
-      const waiting = this.#line.of(lock)?.waiters.length ?? 0;
+      const lock = slotToLock(slot);
+      const waiting = this.#scheduler.of(lock)?.waiters.length ?? 0;
       const { owner: holder, fence } = lease;
       return { lock, holder, fence, expiresInMs: leftMs(lease, nowMs), waiting };
     });
@@ -173,6 +173,6 @@ export class LockSpace {
   }
 
   edges(): readonly WaitEdge[] {
-    return this.#line.edges();
+    return this.#scheduler.edges();
   }
 }

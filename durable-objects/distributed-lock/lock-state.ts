@@ -34,7 +34,7 @@ export interface HeldLocks {
  * Computes a lock's state from the space's own data. If the state is `free`, another Redlock client may still hold the
  * lock. With several leases, it describes the lease that ends last.
  */
-export function stateOf(
+export function computeLockState(
   leases: readonly Lease[],
   queue: LockQueue | undefined,
   nowMs: number,
@@ -45,7 +45,7 @@ export function stateOf(
     b.fence - a.fence;
   const [lease = null] = leases.toSorted(lastFirst);
   const waiters = queue?.waiters ?? [];
-  const told = {
+  const common = {
     fence: lease?.fence ?? 0,
     waiting: waiters.length,
     waiters: waiters.slice(0, LISTED_MAX).map(({ params: { owner }, arrivedAtMs }) => {
@@ -54,13 +54,13 @@ export function stateOf(
   };
   const taking = queue?.taking ?? null;
   if (taking !== null) {
-    return { ...told, state: "held", holder: taking.params.owner, expiresInMs: null };
+    return { ...common, state: "held", holder: taking.params.owner, expiresInMs: null };
   }
   const heldForMs = leftMs(lease, nowMs);
   if (lease !== null && heldForMs > 0) {
-    return { ...told, state: "held", holder: lease.owner, expiresInMs: heldForMs };
+    return { ...common, state: "held", holder: lease.owner, expiresInMs: heldForMs };
   }
   const closedMs = closedForMs(lease, nowMs);
   const state = closedMs > 0 ? "delayed" : "free";
-  return { ...told, state, holder: null, expiresInMs: closedMs > 0 ? closedMs : null };
+  return { ...common, state, holder: null, expiresInMs: closedMs > 0 ? closedMs : null };
 }

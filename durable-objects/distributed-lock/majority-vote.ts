@@ -4,7 +4,7 @@
  */
 import { isFinal } from "../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import type { LockNode, Step, Stepped } from "./lock-node.ts";
+import type { LockNode, Step, StepResult } from "./lock-node.ts";
 
 export interface TooFewNodes {
   readonly kind: "too_few_nodes";
@@ -25,33 +25,33 @@ export interface Vote {
   readonly settled: Promise<void>;
 }
 
-const majorityOf = (nodes: readonly LockNode[]) => Math.floor(nodes.length / 2) + 1;
+const majoritySize = (nodes: readonly LockNode[]) => Math.floor(nodes.length / 2) + 1;
 
 export function vote(nodes: readonly LockNode[], step: Step, endsAtMs: number): Vote {
-  const majority = majorityOf(nodes);
-  const answers = nodes.map((node) => answerOf(node, step, endsAtMs));
+  const majority = majoritySize(nodes);
+  const replies = nodes.map((node) => tryStep(node, step, endsAtMs));
   let done = 0;
-  let refused = 0;
+  let rejected = 0;
   let leftMs: number | null = null;
   const errors: UpstreamError[] = [];
   const decision = new Promise<VoteOutcome>((resolve, reject) => {
-    const count = async (answer: Promise<Stepped | UpstreamError>) => {
-      const stepped = await answer;
-      if (stepped instanceof UpstreamError) errors.push(stepped);
-      else if (stepped.isDone) done += 1;
+    const count = async (reply: Promise<StepResult | UpstreamError>) => {
+      const result = await reply;
+      if (result instanceof UpstreamError) errors.push(result);
+      else if (result.isDone) done += 1;
       else {
-        refused += 1;
-        if (stepped.leftMs !== null) leftMs = Math.min(stepped.leftMs, leftMs ?? stepped.leftMs);
+        rejected += 1;
+        if (result.leftMs !== null) leftMs = Math.min(result.leftMs, leftMs ?? result.leftMs);
       }
       if (done >= majority) resolve({ kind: "done" });
-      else if (refused >= majority) resolve({ kind: "refused", leftMs });
+      else if (rejected >= majority) resolve({ kind: "refused", leftMs });
     };
-    Promise.all(answers.map(count)).then(() => {
-      const isAnswered = done + refused === nodes.length && nodes.length > 0;
-      resolve(isAnswered ? { kind: "refused", leftMs } : tooFew(nodes, errors));
+    Promise.all(replies.map(count)).then(() => {
+      const hasAllReplies = done + rejected === nodes.length && nodes.length > 0;
+      resolve(hasAllReplies ? { kind: "refused", leftMs } : tooFew(nodes, errors));
     }, reject);
   });
-  return { decision, settled: Promise.allSettled(answers).then(() => undefined) };
+  return { decision, settled: Promise.allSettled(replies).then(() => undefined) };
 }
 
 export interface NodeResults {
@@ -67,32 +67,32 @@ export async function queryAll(
   step: Step,
   endsAtMs: number,
 ): Promise<NodeResults | TooFewNodes> {
-  const majority = majorityOf(nodes);
-  const all = await Promise.all(nodes.map((node) => answerOf(node, step, endsAtMs)));
-  const errors = all.filter((answer) => answer instanceof UpstreamError);
-  const answers = all.filter((answer): answer is Stepped => !(answer instanceof UpstreamError));
-  if (answers.length < majority) return tooFew(nodes, errors);
-  const held = answers.filter(({ isDone }) => !isDone);
-  const leftMs = held.map((answer) => answer.leftMs ?? 0).sort((a, b) => b - a);
+  const majority = majoritySize(nodes);
+  const all = await Promise.all(nodes.map((node) => tryStep(node, step, endsAtMs)));
+  const errors = all.filter((reply) => reply instanceof UpstreamError);
+  const replies = all.filter((reply): reply is StepResult => !(reply instanceof UpstreamError));
+  if (replies.length < majority) return tooFew(nodes, errors);
+  const held = replies.filter(({ isDone }) => !isDone);
+  const leftMs = held.map((reply) => reply.leftMs ?? 0).sort((a, b) => b - a);
   return {
-    highest: Math.max(...answers.map(({ highest }) => highest)),
+    highest: Math.max(...replies.map(({ highest }) => highest)),
     heldForMs: leftMs[majority - 1] ?? null,
   };
 }
 
 /** Reports a permanent error only if too few other nodes remain to form a majority. */
 function tooFew(nodes: readonly LockNode[], errors: readonly UpstreamError[]): TooFewNodes {
-  const refusals = errors.flatMap((error) => (isFinal(error) ? (error.storeCode ?? []) : []));
-  const [refusal] = refusals;
-  const mayHelp = nodes.length - refusals.length >= majorityOf(nodes);
-  return { kind: "too_few_nodes", ...(refusal === undefined || mayHelp ? {} : { refusal }) };
+  const permanentCodes = errors.flatMap((error) => (isFinal(error) ? (error.storeCode ?? []) : []));
+  const [refusal] = permanentCodes;
+  const canRetry = nodes.length - permanentCodes.length >= majoritySize(nodes);
+  return { kind: "too_few_nodes", ...(refusal === undefined || canRetry ? {} : { refusal }) };
 }
 
-async function answerOf(
+async function tryStep(
   node: LockNode,
   step: Step,
   endsAtMs: number,
-): Promise<Stepped | UpstreamError> {
+): Promise<StepResult | UpstreamError> {
   try {
     return await node.runStep(step, endsAtMs);
   } catch (error) {

@@ -11,10 +11,10 @@ import { fullError } from "../../shared/redis/even-if-full.ts";
 import type { BatchScheduler } from "./batches/batch-scheduler.ts";
 import {
   type LockNode,
-  NODE_MS_MAX,
+  NODE_TIMEOUT_MS_MAX,
   type SendSteps,
   type Step,
-  type Stepped,
+  type StepResult,
 } from "./lock-node.ts";
 
 /**
@@ -22,14 +22,14 @@ import {
  * are three nodes.
  */
 const REQUESTS_MAX = 2;
-const STEPS_A_REQUEST_MAX = 100;
+const STEPS_PER_REQUEST_MAX = 100;
 /** When this many steps are queued, new steps fail without being sent. */
 const STEPS_WAITING_MAX = 20_000;
 
-interface Waiting {
+interface PendingStep {
   readonly step: Step;
   readonly endsAtMs: number;
-  readonly resolve: (stepped: Stepped) => void;
+  readonly resolve: (stepped: StepResult) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -37,33 +37,33 @@ export class NodeBatcher implements LockNode {
   readonly id: string;
   readonly #clock: Clock;
   readonly #send: SendSteps;
-  readonly #gate: BatchScheduler | null;
-  #waiting: Waiting[] = [];
+  readonly #scheduler: BatchScheduler | null;
+  #waiting: PendingStep[] = [];
   #requests = 0;
   /** Whether steps are overdue because too many requests were in flight when their batch was due. */
   #isBehind = false;
 
   /** @param scheduler shared by all nodes of a space. If null, steps are sent immediately */
-  constructor(id: string, clock: Clock, send: SendSteps, gate: BatchScheduler | null = null) {
+  constructor(id: string, clock: Clock, send: SendSteps, scheduler: BatchScheduler | null = null) {
     this.id = id;
     this.#clock = clock;
     this.#send = send;
-    this.#gate = gate;
-    gate?.join(() => this.#next());
+    this.#scheduler = scheduler;
+    scheduler?.join(() => this.#next());
   }
 
-  readonly runStep = (step: Step, endsAtMs: number): Promise<Stepped> =>
+  readonly runStep = (step: Step, endsAtMs: number): Promise<StepResult> =>
     new Promise((resolve, reject) => {
       if (this.#waiting.length >= STEPS_WAITING_MAX) return reject(notSent());
       this.#waiting.push({ step, endsAtMs, resolve, reject });
-      if (this.#gate === null) this.#next();
-      else this.#gate.wait(step.verb !== "free");
+      if (this.#scheduler === null) this.#next();
+      else this.#scheduler.wait(step.verb !== "free");
     });
 
   #next(): void {
     while (this.#requests < REQUESTS_MAX && this.#waiting.length > 0) {
-      const batch = this.#waiting.slice(0, STEPS_A_REQUEST_MAX);
-      this.#waiting = this.#waiting.slice(STEPS_A_REQUEST_MAX);
+      const batch = this.#waiting.slice(0, STEPS_PER_REQUEST_MAX);
+      this.#waiting = this.#waiting.slice(STEPS_PER_REQUEST_MAX);
       const nowMs = this.#clock();
       const timely = batch.filter(({ endsAtMs }) => endsAtMs > nowMs);
       for (const late of batch) if (late.endsAtMs <= nowMs) late.reject(notSent());
@@ -72,25 +72,25 @@ export class NodeBatcher implements LockNode {
     this.#isBehind = this.#waiting.length > 0;
   }
 
-  async #request(batch: readonly Waiting[], nowMs: number): Promise<void> {
+  async #request(batch: readonly PendingStep[], nowMs: number): Promise<void> {
     this.#requests += 1;
-    this.#gate?.began();
+    this.#scheduler?.began();
     const leftMs = Math.max(...batch.map(({ endsAtMs }) => endsAtMs)) - nowMs;
-    const timeoutMs = Math.min(NODE_MS_MAX, leftMs);
+    const timeoutMs = Math.min(NODE_TIMEOUT_MS_MAX, leftMs);
     try {
       const steps = batch.map(({ step }) => step);
       const stepped = await this.#send(steps, timeoutMs);
       batch.forEach(({ resolve, reject }, at) => {
-        const answer = stepped[at];
-        if (answer) resolve(answer);
+        const result = stepped[at];
+        if (result) resolve(result);
         else reject(fullError("unknown"));
       });
     } catch (error) {
       for (const { reject } of batch) reject(error);
     } finally {
       this.#requests -= 1;
-      if (this.#gate === null || this.#isBehind) this.#next();
-      this.#gate?.ended();
+      if (this.#scheduler === null || this.#isBehind) this.#next();
+      this.#scheduler?.ended();
     }
   }
 }

@@ -3,13 +3,14 @@ import { evenIfFull, isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import type { Step, Stepped } from "./lock-node.ts";
+import type { Step, StepResult } from "./lock-node.ts";
 import source from "./lock-steps.lua";
 
-const runSteps = defineScript<readonly string[], readonly (string | number)[], (Stepped | null)[]>(
-  source,
-  readStepped,
-);
+const runSteps = defineScript<
+  readonly string[],
+  readonly (string | number)[],
+  (StepResult | null)[]
+>(source, decodeStepResults);
 
 interface Space {
   readonly keys: SpaceKeys;
@@ -21,12 +22,12 @@ interface Space {
  *
  * @throws UpstreamError
  */
-export async function askRedis(
+export async function runStepsOnRedis(
   redis: RedisPort,
   space: Space,
   steps: readonly Step[],
   timeoutMs: number,
-): Promise<readonly (Stepped | null)[]> {
+): Promise<readonly (StepResult | null)[]> {
   const others = steps.filter(({ verb }) => verb !== "take");
   if (others.length < steps.length) {
     try {
@@ -36,8 +37,8 @@ export async function askRedis(
     }
   }
   // A full database grants no lease, but still renews and releases the existing ones.
-  const stepped = await send(evenIfFull(redis), space, others, timeoutMs);
-  return steps.map((step) => stepped[others.indexOf(step)] ?? null);
+  const results = await send(evenIfFull(redis), space, others, timeoutMs);
+  return steps.map((step) => results[others.indexOf(step)] ?? null);
 }
 
 function send(
@@ -45,13 +46,13 @@ function send(
   { keys, object }: Space,
   steps: readonly Step[],
   timeoutMs: number,
-): Promise<readonly (Stepped | null)[]> {
+): Promise<readonly (StepResult | null)[]> {
   const locks = steps.map(({ lock }) => keys.lock(lock));
   const args = steps.flatMap(({ verb, fence, value, ttlMs }) => [verb, fence, value, ttlMs]);
   return runSteps(redis, [keys.highest, ...locks], [object, ...args], { timeoutMs });
 }
 
-function readStepped(reply: RedisReply): (Stepped | null)[] {
+function decodeStepResults(reply: RedisReply): (StepResult | null)[] {
   const [highest, ...rest] = list(reply).map(integer);
   if (highest === undefined || rest.length % 2 !== 0) throw new MalformedReply();
   return Array.from({ length: rest.length / 2 }, (_, at) => {

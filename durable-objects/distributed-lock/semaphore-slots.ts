@@ -10,7 +10,7 @@
 import type { Lease } from "./lease.ts";
 
 /** Lock names never contain this character, and it sorts before all characters that they can contain. */
-const MARK = "!";
+const SEPARATOR = "!";
 
 export interface Slot {
   readonly slot: string;
@@ -19,9 +19,9 @@ export interface Slot {
 }
 
 export const slotName = (lock: string, at: number): string =>
-  at === 0 ? lock : `${lock}${MARK}${at}`;
+  at === 0 ? lock : `${lock}${SEPARATOR}${at}`;
 
-export const lockOf = (slot: string): string => slot.split(MARK, 1)[0] ?? slot;
+export const slotToLock = (slot: string): string => slot.split(SEPARATOR, 1)[0] ?? slot;
 
 /** Whether these leases and requests may all hold one lock at the same time. An owner never holds a lock twice. */
 export function mayShare(all: readonly Pick<Lease, "owner" | "holders">[]): boolean {

@@ -38,14 +38,14 @@ export function writeLedger(sql: Sql, text: string): void {
   sql.exec("DROP TABLE IF EXISTS totals; DROP TABLE IF EXISTS sources");
 }
 
-export interface EarlierRows {
+export interface LegacyRows {
   readonly totals: Totals;
   /** The sequence number of each isolate's last batch. */
   readonly added: ReadonlyMap<string, number>;
 }
 
 /** Reads the rows of an earlier version, or returns null if there are none. */
-export function earlierRows(sql: Sql): EarlierRows | null {
+export function readLegacyRows(sql: Sql): LegacyRows | null {
   const tables = readRows(sql, "SELECT 1 FROM sqlite_master WHERE name = 'totals'");
   if (tables.length === 0) return null;
   const totals = readRows<{ subject: string; counters: string }>(sql, "SELECT * FROM totals");

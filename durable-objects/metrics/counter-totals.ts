@@ -26,7 +26,7 @@ export const METRICS_HUB_NAME = "metrics";
  * How long the hub retains the sequence numbers of an inactive isolate. An isolate drops a batch much earlier
  * (`BATCH_KEPT_MS`), so a batch is never resent after its number has been evicted.
  */
-const SOURCE_KEPT_MS = 60 * 60_000;
+const SOURCE_RETENTION_MS = 60 * 60_000;
 
 /** Maximum number of isolates to track. Beyond this, the least recently active isolates are evicted. */
 export const SOURCES_MAX = 20_000;
@@ -73,14 +73,14 @@ export class Ledger {
   /** Adds the batches that the ledger does not include yet, and returns whether there were any. */
   add({ source, earlier = [], ...last }: Omit<Batch, "canWait">, nowMs: number): boolean {
     const { added = 0, stored = 0 } = this.#sources.get(source) ?? {};
-    const news = [...earlier, last].filter((batch) => batch.sequence > added);
-    for (const batch of news) {
-      this.#raise(batch.delta);
+    const newBatches = [...earlier, last].filter((batch) => batch.sequence > added);
+    for (const batch of newBatches) {
+      this.#addToTotals(batch.delta);
       this.watch.add(batch, nowMs);
     }
     this.#sources.delete(source);
     this.#sources.set(source, { added: Math.max(added, last.sequence), stored, seenAtMs: nowMs });
-    return news.length > 0;
+    return newBatches.length > 0;
   }
 
   /** Merges the totals and sequence numbers that an earlier version stored. */
@@ -88,7 +88,7 @@ export class Ledger {
     { totals, added }: { readonly totals: Totals; readonly added: ReadonlyMap<string, number> },
     nowMs: number,
   ): void {
-    this.#raise(totals);
+    this.#addToTotals(totals);
     for (const [source, sequence] of added) this.add({ source, sequence, delta: {} }, nowMs);
   }
 
@@ -100,8 +100,8 @@ export class Ledger {
   /** Serializes the ledger and passes it to `write`. The ledger counts as stored unless `write` throws. */
   store(nowMs: number, write: (text: string) => void): void {
     for (const [source, { seenAtMs }] of this.#sources) {
-      const isForgotten = seenAtMs <= nowMs - SOURCE_KEPT_MS || this.#sources.size > SOURCES_MAX;
-      if (isForgotten) this.#sources.delete(source);
+      const isEvicted = seenAtMs <= nowMs - SOURCE_RETENTION_MS || this.#sources.size > SOURCES_MAX;
+      if (isEvicted) this.#sources.delete(source);
     }
     const sources = [...this.#sources].map(
       ([source, { added, seenAtMs }]) => [source, added, seenAtMs] as const,
@@ -114,7 +114,7 @@ export class Ledger {
     }
   }
 
-  #raise(delta: Totals): void {
+  #addToTotals(delta: Totals): void {
     for (const [subject, counters] of Object.entries(delta)) {
       const isKnown = this.#totals.has(subject) || this.#totals.size < SUBJECTS_MAX;
       const counted = isKnown ? subject : OTHER;

@@ -14,9 +14,9 @@ const WINDOW_MS = 15_000;
 const BAD_WINDOWS_MIN = 3;
 const BAD_SHARE = 0.01;
 /** An alert ends this long after its last failure, so a health check that runs every minute cannot miss it. */
-const ALARM_MS = 2 * 60_000;
+const ALERT_MS = 2 * 60_000;
 /** Failures that are further apart than this are treated as unrelated. */
-const KEPT_MS = 5 * 60_000;
+const STREAK_TTL_MS = 5 * 60_000;
 
 interface Streak {
   readonly cause: string;
@@ -53,7 +53,7 @@ export function addFailures(
     } else [failed, cause] = [failed + count, label];
   }
   if (requests === 0) return;
-  const open = continued(streaks.get(operation), nowMs);
+  const open = advanceStreak(streaks.get(operation), nowMs);
   if (open === null && failed === 0) {
     streaks.delete(operation);
     return;
@@ -68,8 +68,8 @@ export function addFailures(
 }
 
 /** Advances a streak to the current window, or returns null if the streak has ended. */
-function continued(streak: Streak | undefined, nowMs: number): Streak | null {
-  if (streak === undefined || nowMs - streak.lastAtMs >= KEPT_MS) return null;
+function advanceStreak(streak: Streak | undefined, nowMs: number): Streak | null {
+  if (streak === undefined || nowMs - streak.lastAtMs >= STREAK_TTL_MS) return null;
   if (nowMs - streak.openedAtMs < WINDOW_MS) return streak;
   if (!isBad(streak)) return null;
   const badWindows = streak.badWindows + 1;
@@ -81,15 +81,15 @@ function isBad({ failed, requests }: Streak): boolean {
 }
 
 /** Deletes expired streaks, and returns the remaining ones. */
-export function failingOf(streaks: Streaks, nowMs: number): Failing[] {
+export function listFailing(streaks: Streaks, nowMs: number): Failing[] {
   return [...streaks].flatMap(([name, streak]) => {
     const { cause, firstAtMs, lastAtMs, badWindows } = streak;
-    if (nowMs - lastAtMs >= KEPT_MS) {
+    if (nowMs - lastAtMs >= STREAK_TTL_MS) {
       streaks.delete(name);
       return [];
     }
-    const goesOn = badWindows + Number(isBad(streak)) >= BAD_WINDOWS_MIN;
-    const isAlarm = nowMs - lastAtMs < ALARM_MS && (goesOn || LASTING.has(cause));
+    const isSustained = badWindows + Number(isBad(streak)) >= BAD_WINDOWS_MIN;
+    const isAlarm = nowMs - lastAtMs < ALERT_MS && (isSustained || LASTING.has(cause));
     return [{ pattern: name.split(/[. ]/)[0] ?? "", cause, forMs: nowMs - firstAtMs, isAlarm }];
   });
 }

@@ -14,18 +14,18 @@ function hub() {
     text = JSON.stringify(watch.stored);
     return reply;
   };
-  const ask = (seconds: number, showsGauges = true) =>
-    at(seconds, (watch, nowMs) => watch.ask({ marker: "key", showsGauges }, nowMs));
+  const evaluate = (seconds: number, showsGauges = true) =>
+    at(seconds, (watch, nowMs) => watch.evaluate({ marker: "key", showsGauges }, nowMs));
   return {
     at,
-    ask,
+    evaluate,
     count: (seconds: number, counters: Counters, subject = "leaderboard.top") =>
       at(seconds, (watch, nowMs) => watch.add({ delta: { [subject]: counters } }, nowMs)),
     note: (seconds: number, ...signs: Sign[]) =>
       at(seconds, (watch, nowMs) => watch.add({ delta: {}, signs }, nowMs)),
     alarms: (seconds: number) =>
-      ask(seconds).failing.flatMap(({ isAlarm, cause }) => (isAlarm ? [cause] : [])),
-    stopped: (seconds: number) => ask(seconds).stopped.map(({ group }) => group),
+      evaluate(seconds).failing.flatMap(({ isAlarm, cause }) => (isAlarm ? [cause] : [])),
+    stopped: (seconds: number) => evaluate(seconds).stopped.map(({ group }) => group),
   };
 }
 
@@ -75,9 +75,9 @@ describe("failures", () => {
   });
 
   it("of health checks themselves do not count", ({ expect }) => {
-    const { count, ask } = hub();
+    const { count, evaluate } = hub();
     count(0, { ...failed(1, { of: 1 }, "not_configured"), requests: 5 }, "service.ready");
-    expect(ask(1)).toMatchObject({ failing: [], marker: null, survey: null });
+    expect(evaluate(1)).toMatchObject({ failing: [], marker: null, survey: null });
   });
 });
 
@@ -115,7 +115,7 @@ describe("a group", () => {
   });
 
   it("that falls silent after a full poll gets one survey, which decides at once", ({ expect }) => {
-    const { note, stopped, at, ask } = hub();
+    const { note, stopped, at, evaluate } = hub();
     note(0, {
       kind: "read",
       of,
@@ -125,7 +125,9 @@ describe("a group", () => {
       isBusy: true,
       hasMore: true,
     });
-    const collectStoreStats = [1, 59, 60, 61].map((seconds) => ask(seconds).survey?.topics.length);
+    const collectStoreStats = [1, 59, 60, 61].map(
+      (seconds) => evaluate(seconds).survey?.topics.length,
+    );
     expect([collectStoreStats, stopped(61)]).toEqual([[1, undefined, 1, undefined], []]);
     const signs: Sign[] = [{ kind: "sent", of, group: "mails", atMs: 2 }];
     at(62, (watch, nowMs) => watch.report({ signs }, nowMs));
@@ -138,10 +140,10 @@ describe("a group", () => {
       { kind: "received", of, group: "mails", atMs: 3 },
     ];
     for (const sign of signs) {
-      const { note, stopped, at, ask } = hub();
+      const { note, stopped, at, evaluate } = hub();
       note(0, read(1), sent(2));
-      expect(ask(59, false).survey).toBeNull();
-      expect(ask(60, false).survey?.topics).toEqual([{ of, groups: ["mails"] }]);
+      expect(evaluate(59, false).survey).toBeNull();
+      expect(evaluate(60, false).survey?.topics).toEqual([{ of, groups: ["mails"] }]);
       at(61, (watch, nowMs) => watch.report({ signs: [sign] }, nowMs));
       expect(stopped(62)).toEqual([]);
     }
@@ -150,11 +152,11 @@ describe("a group", () => {
 
 describe("looks at the stores", () => {
   it("are bounded however often the hub is asked, and end with the use", ({ expect }) => {
-    const { count, ask } = hub();
+    const { count, evaluate } = hub();
     const looks = { surveys: 0, markers: 0 };
     for (let at = 0; at < 3_600; at += 5) {
       if (at < 600) count(at, FINE);
-      const { survey, marker } = ask(at);
+      const { survey, marker } = evaluate(at);
       looks.surveys += Number(survey !== null);
       looks.markers += Number(marker !== null);
     }
@@ -162,10 +164,10 @@ describe("looks at the stores", () => {
   });
 
   it("take ten topics at a time, the others next", ({ expect }) => {
-    const { note, ask } = hub();
+    const { note, evaluate } = hub();
     const topics = Array.from({ length: 12 }, (_, which) => `main/${which}`);
     note(0, ...topics.map((of): Sign => ({ kind: "sent", of, atMs: 1 })));
-    const collectStoreStats = [0, 300].map((at) => ask(at).survey?.topics.map(({ of }) => of));
+    const collectStoreStats = [0, 300].map((at) => evaluate(at).survey?.topics.map(({ of }) => of));
     expect(collectStoreStats).toEqual([topics.slice(0, 10), topics.slice(10)]);
   });
 });

@@ -19,8 +19,8 @@ import type {
   Watched,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counted } from "../../shared/protocols/metrics/totals.ts";
-import { addFailures, failingOf, type Streaks } from "./failing-operations.ts";
-import { addSign, type Groups, stoppedOf, takeDoubted } from "./stalled-groups.ts";
+import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
+import { addSign, type Groups, listStalled, takeSuspects } from "./stalled-groups.ts";
 
 const STATS_EVERY_MS = 5 * 60_000;
 /** Less than a minute, so that a health check that runs every minute reads the marker each time. */
@@ -34,10 +34,10 @@ const STATS_TARGETS_MAX = 10;
  * Maximum number of topics, and of stores, that await a stats request. Also limits the number of resources whose gauges
  * are retained.
  */
-const PLACES_MAX = 200;
+const RESOURCES_MAX = 200;
 
 /** Prefix of health checks and scrapes, which count neither as usage nor as failing requests. */
-const OWN = "service.";
+const SERVICE_PREFIX = "service.";
 
 interface State {
   readonly streaks: Streaks;
@@ -55,7 +55,7 @@ interface State {
   isEmptied: boolean;
 }
 
-type InJson<Value> = Value extends Iterable<infer Entry> & object ? readonly Entry[] : Value;
+type InJson<Value> = Value extends Iterable<infer Item> & object ? readonly Item[] : Value;
 
 export type StoredWatch = { readonly [Name in keyof State]?: InJson<State[Name]> };
 
@@ -89,7 +89,7 @@ export class HealthState {
   add({ delta, signs = [] }: Omit<Counted, "sequence">, nowMs: number): void {
     const state = this.#state;
     for (const [subject, counters] of Object.entries(delta)) {
-      if (subject.startsWith(OWN)) continue;
+      if (subject.startsWith(SERVICE_PREFIX)) continue;
       addFailures(state.streaks, subject, counters, nowMs);
       const { requests = 0 }: { readonly requests?: number } = counters;
       if (requests === 0) continue;
@@ -100,23 +100,23 @@ export class HealthState {
       addSign(state.groups, sign, nowMs);
       const used = sign.kind === "store" ? state.stores : state.topics;
       const isUse = sign.kind !== "read" || sign.isBusy;
-      if (isUse && used.size < PLACES_MAX) used.add(sign.of);
+      if (isUse && used.size < RESOURCES_MAX) used.add(sign.of);
     }
   }
 
-  ask({ marker, showsGauges }: Question, nowMs: number): Watched {
+  evaluate({ marker, showsGauges }: Question, nowMs: number): Watched {
     const state = this.#state;
-    const stopped = stoppedOf(state.groups, nowMs);
+    const stopped = listStalled(state.groups, nowMs);
     const isEmptied = state.isEmptied && marker === state.marker;
     const suspects = stopped.map(({ of }) => of);
     const due = showsGauges || suspects.length > 0 ? this.#survey(suspects, nowMs) : null;
     return {
-      failing: failingOf(state.streaks, nowMs),
+      failing: listFailing(state.streaks, nowMs),
       stopped,
       isEmptied,
       gauges: showsGauges ? [...state.gauges.values()].flat() : [],
       marker: marker === null ? null : this.#markerWork(marker, isEmptied, nowMs),
-      survey: due ?? this.#statsRequestForDoubted(nowMs),
+      survey: due ?? this.#statsRequestForSuspects(nowMs),
     };
   }
 
@@ -124,11 +124,11 @@ export class HealthState {
     const state = this.#state;
     if (marker !== undefined) [state.marker, state.isEmptied] = [marker.key, !marker.isThere];
     for (const sign of signs) addSign(state.groups, sign, nowMs);
-    for (const [asked, found] of Object.entries(gauges)) {
-      state.gauges.delete(asked);
-      if (found.length > 0) state.gauges.set(asked, found);
+    for (const [resource, values] of Object.entries(gauges)) {
+      state.gauges.delete(resource);
+      if (values.length > 0) state.gauges.set(resource, values);
       const [oldest = ""] = state.gauges.keys();
-      if (state.gauges.size > PLACES_MAX) state.gauges.delete(oldest);
+      if (state.gauges.size > RESOURCES_MAX) state.gauges.delete(oldest);
     }
   }
 
@@ -158,15 +158,15 @@ export class HealthState {
     return { patterns, topics: this.#withGroups(topics), stores };
   }
 
-  #statsRequestForDoubted(nowMs: number): StatsRequest | null {
-    const topics = this.#withGroups(takeDoubted(this.#state.groups, STATS_TARGETS_MAX, nowMs));
+  #statsRequestForSuspects(nowMs: number): StatsRequest | null {
+    const topics = this.#withGroups(takeSuspects(this.#state.groups, STATS_TARGETS_MAX, nowMs));
     return topics.length === 0 ? null : { patterns: [], topics, stores: [] };
   }
 
   #withGroups(topics: readonly ResourceName[]): StatsRequest["topics"] {
     const known = [...this.#state.groups.values()];
-    const groupsOf = (topic: ResourceName) =>
+    const listGroups = (topic: ResourceName) =>
       known.flatMap(({ of, group }) => (of === topic ? [group] : []));
-    return topics.map((of) => ({ of, groups: groupsOf(of) }));
+    return topics.map((of) => ({ of, groups: listGroups(of) }));
   }
 }

@@ -20,7 +20,7 @@ import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Question, Report, Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Batch, Totals } from "../../shared/protocols/metrics/totals.ts";
-import { createLedgerRows, earlierRows, readLedger, writeLedger } from "./counter-rows.ts";
+import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./counter-rows.ts";
 import { Ledger } from "./counter-totals.ts";
 
 /** How long batches may remain only in memory while isolates keep delivering. */
@@ -36,9 +36,9 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
     const { sql } = ctx.storage;
     createLedgerRows(sql);
     this.#ledger = new Ledger(readLedger(sql));
-    const earlier = earlierRows(sql);
-    if (earlier !== null) this.#ledger.importLegacy(earlier, Date.now());
-    this.#isStored = earlier === null;
+    const legacy = readLegacyRows(sql);
+    if (legacy !== null) this.#ledger.importLegacy(legacy, Date.now());
+    this.#isStored = legacy === null;
   }
 
   /**
@@ -66,16 +66,16 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
   async check(question: Question): Promise<Watched & { readonly totals: Totals }> {
     await this.ping();
     const nowMs = Date.now();
-    const watched = this.#ledger.watch.ask(question, nowMs);
+    const watched = this.#ledger.watch.evaluate(question, nowMs);
     // Persist the assignment, or the same probe would be assigned again after a restart.
     if (watched.marker !== null || watched.survey !== null) this.#store(nowMs);
     return { ...watched, totals: question.showsGauges ? this.#ledger.totals : {} };
   }
 
   /** Records the results of a probe that `check` assigned. */
-  async report(found: Report): Promise<void> {
+  async report(report: Report): Promise<void> {
     const nowMs = Date.now();
-    this.#ledger.watch.report(found, nowMs);
+    this.#ledger.watch.report(report, nowMs);
     this.#store(nowMs);
   }
 

@@ -42,8 +42,8 @@ export function addSign(groups: Groups, sign: Sign, nowMs: number): void {
   if (sign.kind === "read") {
     const { of, group, atMs, silentMs } = sign;
     const name = `${of}/${group}`;
-    const known = groups.get(name);
-    const [readAtMs, sentAtMs] = [Math.max(atMs, known?.readAtMs ?? 0), known?.sentAtMs ?? 0];
+    const existing = groups.get(name);
+    const [readAtMs, sentAtMs] = [Math.max(atMs, existing?.readAtMs ?? 0), existing?.sentAtMs ?? 0];
     const backlog = sign.hasMore ? "likely" : undefined;
     groups.delete(name);
     groups.set(name, { of, group, readAtMs, sentAtMs, silentMs, sinceMs: nowMs, backlog });
@@ -51,35 +51,39 @@ export function addSign(groups: Groups, sign: Sign, nowMs: number): void {
     if (groups.size > GROUPS_MAX) groups.delete(oldest);
     return;
   }
-  for (const [name, known] of groups) {
-    if (known.of !== sign.of || (sign.group ?? known.group) !== known.group) continue;
+  for (const [name, existing] of groups) {
+    if (existing.of !== sign.of || (sign.group ?? existing.group) !== existing.group) continue;
     if (sign.kind === "gone") groups.delete(name);
     else if (sign.kind === "settled") {
-      const silentMs = Math.max(sign.silentMs, known.silentMs);
-      groups.set(name, { ...known, silentMs, sinceMs: nowMs });
+      const silentMs = Math.max(sign.silentMs, existing.silentMs);
+      groups.set(name, { ...existing, silentMs, sinceMs: nowMs });
     } else if (sign.kind === "received") {
-      const readAtMs = Math.max(sign.atMs, known.readAtMs);
-      groups.set(name, { ...known, readAtMs, backlog: undefined });
-    } else if (sign.atMs > known.sentAtMs) {
-      const sinceMs = hasUnread(known) || known.backlog === "asked" ? known.sinceMs : nowMs;
-      groups.set(name, { ...known, sentAtMs: sign.atMs, sinceMs });
+      const readAtMs = Math.max(sign.atMs, existing.readAtMs);
+      groups.set(name, { ...existing, readAtMs, backlog: undefined });
+    } else if (sign.atMs > existing.sentAtMs) {
+      const sinceMs =
+        hasUnread(existing) || existing.backlog === "asked" ? existing.sinceMs : nowMs;
+      groups.set(name, { ...existing, sentAtMs: sign.atMs, sinceMs });
     }
   }
 }
 
-export function stoppedOf(groups: Groups, nowMs: number): StoppedGroup[] {
+export function listStalled(groups: Groups, nowMs: number): StoppedGroup[] {
   return [...groups.values()]
-    .filter((one) => hasUnread(one) && isSilent(one, nowMs))
+    .filter((tracked) => hasUnread(tracked) && isSilent(tracked, nowMs))
     .map(({ of, group }) => ({ of, group }));
 }
 
 /** Returns the topics of up to `max` suspect groups. Each group is returned only once per period of silence. */
-export function takeDoubted(groups: Groups, max: number, nowMs: number): ResourceName[] {
-  const doubted = [...groups]
-    .filter(([, one]) => one.backlog === "likely" && !hasUnread(one) && isSilent(one, nowMs))
+export function takeSuspects(groups: Groups, max: number, nowMs: number): ResourceName[] {
+  const suspects = [...groups]
+    .filter(
+      ([, tracked]) =>
+        tracked.backlog === "likely" && !hasUnread(tracked) && isSilent(tracked, nowMs),
+    )
     .slice(0, max);
-  for (const [name, one] of doubted) groups.set(name, { ...one, backlog: "asked" });
-  return [...new Set(doubted.map(([, { of }]) => of))];
+  for (const [name, tracked] of suspects) groups.set(name, { ...tracked, backlog: "asked" });
+  return [...new Set(suspects.map(([, { of }]) => of))];
 }
 
 function isSilent({ sinceMs, silentMs }: Group, nowMs: number): boolean {

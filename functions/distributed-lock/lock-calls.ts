@@ -48,20 +48,20 @@ export type LockServerStub = Pick<
  *
  * @throws UpstreamError
  */
-export type AskSpace = <Answer>(
-  call: (stub: LockServerStub) => Promise<Answer>,
+export type CallSpace = <Result>(
+  call: (stub: LockServerStub) => Promise<Result>,
   options?: { readonly timeoutMs?: number },
-) => Promise<Answer>;
+) => Promise<Result>;
 
-export interface LockAccess {
+export interface LockContext {
   readonly space: SpaceRef;
-  readonly callSpace: AskSpace;
+  readonly callSpace: CallSpace;
   readonly attempts: Attempts;
   readonly newId: () => string;
   /** Counts the round trips to the nodes that the object made for this request. */
   readonly countTrips: (trips: number) => void;
   /** Runs `work` after the response has been sent, with its own deadline. */
-  readonly afterReply: (work: (access: Pick<LockAccess, "ask">) => Promise<unknown>) => void;
+  readonly afterReply: (work: (context: Pick<LockContext, "ask">) => Promise<unknown>) => void;
 }
 
 export interface AcquireOptions
@@ -90,25 +90,28 @@ const pauseMs = (calls: number, random: Random): number =>
   random() * exponentialDelayMs(calls - 1, { firstMs: PAUSE_MS_FIRST, maxMs: PAUSE_MS_MAX });
 
 /** Returns functions that send an acquire request and withdraw it. */
-function requestFor(access: LockAccess, { requestId, locks: wanted, ...params }: AcquireOptions) {
-  const { space } = access;
-  const locks = [...new Set(wanted)].sort();
+function prepareRequest(
+  context: LockContext,
+  { requestId, locks: requested, ...params }: AcquireOptions,
+) {
+  const { space } = context;
+  const locks = [...new Set(requested)].sort();
   const [lock = ""] = locks;
-  const [call, id] = [access.newId(), requestId ?? access.newId()];
+  const [call, id] = [context.newId(), requestId ?? context.newId()];
   const isSeveral = locks.length > 1;
   // Scopes the request ID to this set of locks, just as a single-lock ID is scoped to its lock. Lock names contain no
   // commas.
   const request = isSeveral ? [...locks, id].join() : id;
-  const asked = { ...params, lock, request, call, isRemembered: requestId !== null };
+  const args = { ...params, lock, request, call, isRemembered: requestId !== null };
   const ref: CallRef = { lock, owner: params.owner, request, call };
   return {
     send: (waitedMs: number) =>
-      access.callSpace((stub) =>
+      context.callSpace((stub) =>
         isSeveral
-          ? stub.acquireAll(space, { ...asked, locks, waitedMs })
-          : stub.acquire(space, { ...asked, waitedMs }),
+          ? stub.acquireAll(space, { ...args, locks, waitedMs })
+          : stub.acquire(space, { ...args, waitedMs }),
       ),
-    leave: () => access.afterReply(({ callSpace }) => callSpace((stub) => stub.leave(space, ref))),
+    leave: () => context.afterReply(({ callSpace }) => callSpace((stub) => stub.leave(space, ref))),
   };
 }
 
@@ -118,31 +121,31 @@ function requestFor(access: LockAccess, { requestId, locks: wanted, ...params }:
  * @param signal aborted when the caller disconnects. The result is then `left`
  */
 export async function acquire(
-  access: LockAccess,
+  context: LockContext,
   params: AcquireOptions,
   signal: AbortSignal,
 ): Promise<AcquireOutcome> {
   if (signal.aborted) return { kind: "left" };
-  const { clock, sleep, random, deadline } = access.attempts;
-  const { send, leave } = requestFor(access, params);
+  const { clock, sleep, random, deadline } = context.attempts;
+  const { send, leave } = prepareRequest(context, params);
   const startedMs = clock();
   for (let calls = 1; ; calls += 1) {
     const calledMs = clock();
     try {
-      const answer = await orGone(signal, send(Math.max(0, calledMs - startedMs)));
-      if (answer === null || answer.kind === "left" || signal.aborted) {
+      const result = await raceDisconnect(signal, send(Math.max(0, calledMs - startedMs)));
+      if (result === null || result.kind === "left" || signal.aborted) {
         leave();
         return { kind: "left" };
       }
-      access.countTrips(answer.trips);
+      context.countTrips(result.trips);
       // Busy nodes may recover before the deadline, so retry. A request with a `waitMs` has already used up its time.
       const hasTime = calls < CALLS_MAX && deadline.remainingMs() > RETRY_TIME_MIN_MS;
-      const mayAskAgain = hasTime && params.waitMs === 0;
-      if (answer.kind === "granted") {
-        return { ...onArrival(answer, clock() - calledMs), giveBack: leave };
+      const canRetry = hasTime && params.waitMs === 0;
+      if (result.kind === "granted") {
+        return { ...subtractTravelTime(result, clock() - calledMs), giveBack: leave };
       }
-      const mayHelp = answer.kind === "too_few_nodes" && answer.refusal === undefined;
-      if (!mayHelp || !mayAskAgain) return answer;
+      const isTransient = result.kind === "too_few_nodes" && result.refusal === undefined;
+      if (!isTransient || !canRetry) return result;
       await sleep(pauseMs(calls, random));
     } catch (error) {
       const ms = pauseMs(calls, random);
@@ -162,7 +165,7 @@ export async function acquire(
  * shortens a lease.
  */
 export async function keep(
-  { space, callSpace, attempts, countTrips }: LockAccess,
+  { space, callSpace, attempts, countTrips }: LockContext,
   lock: string,
   lease: string,
   ttlMs: number | null,
@@ -170,26 +173,26 @@ export async function keep(
   const { clock, deadline, random, sleep } = attempts;
   for (let calls = 1; ; calls += 1) {
     let calledMs = 0;
-    const kept = await attemptRead(attempts, (timeoutMs) => {
+    const renewal = await attemptRead(attempts, (timeoutMs) => {
       calledMs = clock();
       return callSpace((stub) => stub.heartbeat(space, lock, lease, ttlMs), { timeoutMs });
     });
-    countTrips(kept.trips);
-    if (kept.kind === "kept") return onArrival(kept, clock() - calledMs);
+    countTrips(renewal.trips);
+    if (renewal.kind === "kept") return subtractTravelTime(renewal, clock() - calledMs);
     const hasTime = deadline.remainingMs() > RETRY_TIME_MIN_MS;
-    const mayHelp = kept.kind === "too_few_nodes" && kept.refusal === undefined;
-    if (!mayHelp || !hasTime) return kept;
+    const isTransient = renewal.kind === "too_few_nodes" && renewal.refusal === undefined;
+    if (!isTransient || !hasTime) return renewal;
     await sleep(pauseMs(calls, random));
   }
 }
 
 /** Subtracts the network time from the lease's remaining time. `callMs` is the total duration of the call. */
-function onArrival<Answer extends Effort & { readonly expiresInMs: number }>(
-  answer: Answer,
+function subtractTravelTime<Result extends Effort & { readonly expiresInMs: number }>(
+  result: Result,
   callMs: number,
-): Answer {
-  const travelMs = Math.max(0, callMs - Math.max(0, answer.tookMs));
-  return { ...answer, expiresInMs: Math.max(0, answer.expiresInMs - travelMs) };
+): Result {
+  const travelMs = Math.max(0, callMs - Math.max(0, result.tookMs));
+  return { ...result, expiresInMs: Math.max(0, result.expiresInMs - travelMs) };
 }
 
 export type Released = "released" | "not_held" | "ambiguous";
@@ -198,13 +201,17 @@ export type Released = "released" | "not_held" | "ambiguous";
  * Releases a lease with all its locks, given any one of them. `ambiguous` means that the lease is not held, possibly
  * because an attempt whose response was lost released it.
  */
-export async function release(access: LockAccess, lock: string, lease: string): Promise<Released> {
-  const op = access.newId();
+export async function release(
+  context: LockContext,
+  lock: string,
+  lease: string,
+): Promise<Released> {
+  const op = context.newId();
   const { reply, wasAmbiguous } = await attemptWrite(
     "durable-object",
-    access.attempts,
+    context.attempts,
     async ({ timeoutMs }) => {
-      const kind = await access.callSpace((stub) => stub.release(access.space, lock, lease, op), {
+      const kind = await context.callSpace((stub) => stub.release(context.space, lock, lease, op), {
         timeoutMs,
       });
       return { kind };
@@ -214,10 +221,10 @@ export async function release(access: LockAccess, lock: string, lease: string): 
 }
 
 /** Resolves with the result, or with null as soon as the caller disconnects. */
-async function orGone<Answer>(
+async function raceDisconnect<Result>(
   signal: AbortSignal,
-  answer: Promise<Answer>,
-): Promise<Answer | null> {
+  result: Promise<Result>,
+): Promise<Result | null> {
   let stop = () => {};
   const gone = new Promise<null>((resolve) => {
     stop = () => resolve(null);
@@ -225,7 +232,7 @@ async function orGone<Answer>(
     if (signal.aborted) stop();
   });
   try {
-    return await Promise.race([answer, gone]);
+    return await Promise.race([result, gone]);
   } finally {
     signal.removeEventListener("abort", stop);
   }

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { build, type Plugin } from "esbuild";
 import { Redis } from "ioredis";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
-import { readingTimeFrom } from "../../shared/testing/program-edits.ts";
+import { replaceClockReads } from "../../shared/testing/program-edits.ts";
 import { startTestPostgres, startTestRedis } from "./stores.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -29,7 +29,7 @@ const shiftedScripts: Plugin = {
   setup({ onLoad }) {
     onLoad({ filter: /\.lua$/ }, async ({ path }) => {
       const source = await readFile(path, "utf8");
-      return { loader: "text", contents: readingTimeFrom(source, SHIFTED_TIME) };
+      return { loader: "text", contents: replaceClockReads(source, SHIFTED_TIME) };
     });
   },
 };

@@ -6,7 +6,7 @@
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import type { RedisPort, Script } from "../../shared/redis/port.ts";
-import { readingTimeFrom } from "../../shared/testing/program-edits.ts";
+import { replaceClockReads } from "../../shared/testing/program-edits.ts";
 
 /** @param aheadMs whole seconds, few different ones: each value makes new scripts for the store to load */
 export function withStoreClock(port: RedisPort, aheadMs: () => number): RedisPort {
@@ -40,6 +40,6 @@ function shifted(script: Script, aheadS: number): Script {
 }
 
 function withTime(script: Script, time: string): Script {
-  const source = readingTimeFrom(script.source, time);
+  const source = replaceClockReads(script.source, time);
   return { ...script, source, sha1: bytesToHex(sha1(utf8ToBytes(source))) };
 }

@@ -37,9 +37,9 @@ export function defineRule<Value>(
 ): Rule<Value> {
   return {
     safeParse(value) {
-      const found = read(value);
-      if ("data" in found) return { success: true, data: found.data };
-      const { path = [], message = "" } = found;
+      const parsedValue = read(value);
+      if ("data" in parsedValue) return { success: true, data: parsedValue.data };
+      const { path = [], message = "" } = parsedValue;
       return { success: false, error: { issues: [{ path, message }] } };
     },
   };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { readingTimeFrom, replaceOrThrow } from "./program-edits.ts";
+import { replaceClockReads, replaceOrThrow } from "./program-edits.ts";
 
 it("replaces a part, also by itself, and takes a dollar sign as it is", () => {
   expect(replaceOrThrow("costs 1", /\d/, "$&2")).toBe("costs $&2");
@@ -12,8 +12,8 @@ it("throws if the part is not there", () => {
 
 it("changes every reading of the clock, and refuses a script that spells one in another way", () => {
   const twice = "return { redis.call('TIME'), redis.call('TIME') }";
-  expect(readingTimeFrom(twice, "now")).toBe("return { now, now }");
-  expect(() => readingTimeFrom(`${twice}, redis.call("time")`, "now")).toThrow(
+  expect(replaceClockReads(twice, "now")).toBe("return { now, now }");
+  expect(() => replaceClockReads(`${twice}, redis.call("time")`, "now")).toThrow(
     "must read the clock",
   );
 });

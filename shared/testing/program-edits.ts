@@ -7,11 +7,11 @@
 const TIME = "redis.call('TIME')";
 
 /** Like `String.replace`, but inserts `replacement` literally, and throws if there is no match. */
-export function replaceOrThrow(text: string, part: string | RegExp, by: string): string {
+export function replaceOrThrow(text: string, part: string | RegExp, replacement: string): string {
   let isFound = false;
   const edited = text.replace(part, () => {
     isFound = true;
-    return by;
+    return replacement;
   });
   if (!isFound) throw new Error(`There is no ${part} to replace in: ${text.slice(0, 80)} …`);
   return edited;
@@ -21,7 +21,7 @@ export function replaceOrThrow(text: string, part: string | RegExp, by: string):
  * Replaces every read of the clock in a Lua script with the expression `time`. A script may have no such reads. Throws
  * if the script spells the call differently, because that call would still read the real clock.
  */
-export function readingTimeFrom(source: string, time: string): string {
+export function replaceClockReads(source: string, time: string): string {
   const parts = source.split(TIME);
   if (parts.some((part) => /['"]time['"]/i.test(part))) {
     throw new Error(`A script must read the clock as ${TIME}:\n${source}`);

@@ -15,7 +15,7 @@ import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
 import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
-import { Network, type Weather } from "../../../shared/testing/simulation/network.ts";
+import { Network, type NetworkConditions } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import type { Planted } from "./injected-bugs.ts";
 import { Repeats } from "./retried-writes.ts";
@@ -37,7 +37,7 @@ const LIFE_MS = [20, 400] as const;
 /** Longer than a deadline, the clock differences and the late messages together. */
 const COLLECT_AFTER_MS = 1_200;
 
-const STORM: Weather = {
+const STORM: NetworkConditions = {
   lostRequest: 0.04,
   lostResponse: 0.04,
   duplicated: 0.06,

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
-import type { Step, Stepped } from "../lock-node.ts";
+import type { Step, StepResult } from "../lock-node.ts";
 import { NodeBatcher } from "../node-batcher.ts";
 import { BatchScheduler } from "./batch-scheduler.ts";
 
-const DONE: Stepped = { isDone: true, leftMs: null, highest: 0 };
+const DONE: StepResult = { isDone: true, leftMs: null, highest: 0 };
 const NODES = ["n1", "n2", "n3"];
 
 /** Three nodes that answer when the test says so. */
@@ -17,7 +17,7 @@ function threeNodes() {
   });
   const queues = NODES.map((id) => {
     const send = (steps: readonly Step[]) =>
-      new Promise<readonly Stepped[]>((resolve) => {
+      new Promise<readonly StepResult[]>((resolve) => {
         sent.push(`${id}: ${steps.map(({ lock }) => lock).join(" ")}`);
         answers.push(() => resolve(steps.map(() => DONE)));
       });

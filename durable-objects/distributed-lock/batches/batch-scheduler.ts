@@ -16,7 +16,7 @@ export class BatchScheduler {
   readonly #senders: (() => void)[] = [];
   #open = 0;
   #hasUrgent = false;
-  #planned: ReturnType<After> | null = null;
+  #timer: ReturnType<After> | null = null;
 
   constructor(after: After) {
     this.#after = after;
@@ -34,7 +34,7 @@ export class BatchScheduler {
     this.#hasUrgent ||= isUrgent;
     // Deferred by a microtask, so that the same step is first queued for the other nodes.
     if (isUrgent && this.#open === 0) queueMicrotask(() => this.#send());
-    else this.#planned ??= this.#after(GATHER_MS_MAX, () => this.#send());
+    else this.#timer ??= this.#after(GATHER_MS_MAX, () => this.#send());
   }
 
   began(): void {
@@ -47,8 +47,8 @@ export class BatchScheduler {
   }
 
   #send(): void {
-    this.#planned?.cancel();
-    this.#planned = null;
+    this.#timer?.cancel();
+    this.#timer = null;
     this.#hasUrgent = false;
     for (const send of this.#senders) send();
   }

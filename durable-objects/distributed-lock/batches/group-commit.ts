@@ -7,14 +7,14 @@ import type { GroupCommitWindow } from "../../group-commit-window.ts";
 
 export class GroupCommit {
   readonly #after: After;
-  readonly #gatherTime: GroupCommitWindow;
+  readonly #commitWindow: GroupCommitWindow;
   #waiting: (() => void)[] = [];
   /** The size of the previous group, minus one. */
   #others = 0;
 
-  constructor(after: After, gatherTime: GroupCommitWindow) {
+  constructor(after: After, commitWindow: GroupCommitWindow) {
     this.#after = after;
-    this.#gatherTime = gatherTime;
+    this.#commitWindow = commitWindow;
   }
 
   /** Joins the current group, and resolves when the whole group should write. */
@@ -22,7 +22,7 @@ export class GroupCommit {
     new Promise((resolve) => {
       this.#waiting.push(resolve);
       if (this.#waiting.length > 1) return;
-      this.#after(this.#gatherTime.msFor(this.#others), () => {
+      this.#after(this.#commitWindow.msFor(this.#others), () => {
         const waiting = this.#waiting;
         this.#waiting = [];
         this.#others = waiting.length - 1;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { cycleClosedBy, type Wait } from "./deadlock-detector.ts";
+import { findCycleClosedBy, type Wait } from "./deadlock-detector.ts";
 
 const OWNERS = ["a", "b", "c", "d", "e"] as const;
 const owner = fc.constantFrom(...OWNERS);
@@ -19,7 +19,7 @@ describe("a new wait", () => {
     const wait = fc.record({ owner, lock: owner });
     fc.assert(
       fc.property(fc.array(wait, { maxLength: 8 }), wait, (waits, next) => {
-        const cycle = cycleClosedBy(next, {
+        const cycle = findCycleClosedBy(next, {
           getBlockers: ({ lock }) => [lock],
           getWaits: (other) => waits.filter((known) => known.owner === other),
         });

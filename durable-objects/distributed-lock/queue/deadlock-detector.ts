@@ -32,7 +32,7 @@ interface Path<Waiting extends Wait> {
 }
 
 /** Returns the shortest cycle, starting with the owner of the new wait, or null if there is no cycle. */
-export function cycleClosedBy<Waiting extends Wait>(
+export function findCycleClosedBy<Waiting extends Wait>(
   wait: Waiting,
   graph: WaitGraph<Waiting>,
 ): readonly CycleLink[] | null {
@@ -40,7 +40,7 @@ export function cycleClosedBy<Waiting extends Wait>(
   const seen = new Set<string>();
   for (const path of paths) {
     for (const owner of graph.getBlockers(path.wait)) {
-      if (owner === wait.owner) return linksOf(path);
+      if (owner === wait.owner) return toCycleLinks(path);
       if (seen.has(owner)) continue;
       seen.add(owner);
       for (const next of graph.getWaits(owner)) paths.push({ wait: next, before: path });
@@ -49,7 +49,7 @@ export function cycleClosedBy<Waiting extends Wait>(
   return null;
 }
 
-function linksOf(last: Path<Wait>): CycleLink[] {
+function toCycleLinks(last: Path<Wait>): CycleLink[] {
   const waits: Wait[] = [];
   for (let path: Path<Wait> | null = last; path !== null; path = path.before)
     waits.unshift(path.wait);

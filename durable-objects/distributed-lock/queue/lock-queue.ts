@@ -62,14 +62,14 @@ export type Acquired =
   | { readonly kind: "request_finished" }
   | TooFewNodes
   | { readonly kind: "too_many_waiters" }
-  | { readonly kind: Lack }
+  | { readonly kind: CapacityLimit }
   /** The caller has disconnected. */
   | { readonly kind: "left" };
 
 /** The capacity limit that prevents another lease. */
-export type Lack = "too_many_locks" | "too_many_finished_requests";
+export type CapacityLimit = "too_many_locks" | "too_many_finished_requests";
 
-export function grantOf(lease: Lease, nowMs: number): Grant {
+export function toGrant(lease: Lease, nowMs: number): Grant {
   return {
     kind: "granted",
     lease: lease.lease,
@@ -90,10 +90,10 @@ export interface Effort {
   readonly hasWaited?: boolean;
 }
 
-export type CountedAnswer = Acquired & Omit<Effort, "tookMs">;
+export type CountedResult = Acquired & Omit<Effort, "tookMs">;
 
 interface Call {
-  readonly resolve: (answer: CountedAnswer) => void;
+  readonly resolve: (result: CountedResult) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -153,7 +153,7 @@ export class Waiter implements Wait {
     return others.length === 0 ? (only ?? this.params.call) : null;
   }
 
-  addCall(call: string): Promise<CountedAnswer> {
+  addCall(call: string): Promise<CountedResult> {
     this.leave(call);
     return new Promise((resolve, reject) => this.#calls.set(call, { resolve, reject }));
   }
@@ -163,10 +163,10 @@ export class Waiter implements Wait {
     this.#calls.delete(call);
   }
 
-  answer(answer: Acquired): void {
+  answer(result: Acquired): void {
     this.timer.cancel();
     const { trips, hasWaited } = this;
-    for (const { resolve } of this.#calls.values()) resolve({ ...answer, trips, hasWaited });
+    for (const { resolve } of this.#calls.values()) resolve({ ...result, trips, hasWaited });
     this.#calls.clear();
   }
 
@@ -180,7 +180,7 @@ export class Waiter implements Wait {
 export type RequestName = Pick<AcquireRequest, "owner" | "request">;
 
 /** Builds a request's key, which is unambiguous because a request ID contains no spaces. */
-export const nameOf = ({ owner, request }: RequestName) => `${request} ${owner}`;
+export const requestKey = ({ owner, request }: RequestName) => `${request} ${owner}`;
 
 /**
  * Why the first waiter failed to acquire a lock that no lease of this space holds. `foreign` means that another Redlock
@@ -236,7 +236,7 @@ export class LockQueue {
     if (waiter.number !== null) waiter.hasWaited = true;
     waiter.number ??= this.#numbers;
     insert(this.#waiters, waiter);
-    this.#byRequest.set(nameOf(waiter.params), waiter);
+    this.#byRequest.set(requestKey(waiter.params), waiter);
   }
 
   markCrossing(waiter: Waiter): void {
@@ -250,13 +250,15 @@ export class LockQueue {
   /** Finds the waiter of a request, even while its lease is being acquired. */
   find(params: RequestName): Waiter | undefined {
     const { taking } = this;
-    const name = nameOf(params);
-    return taking !== null && nameOf(taking.params) === name ? taking : this.#byRequest.get(name);
+    const name = requestKey(params);
+    return taking !== null && requestKey(taking.params) === name
+      ? taking
+      : this.#byRequest.get(name);
   }
 
   /** Removes a waiter, and returns its 1-based position, or null if it is not in the queue. */
   remove(waiter: Waiter): number | null {
-    if (!this.#byRequest.delete(nameOf(waiter.params))) return null;
+    if (!this.#byRequest.delete(requestKey(waiter.params))) return null;
     const at = this.#waiters.indexOf(waiter);
     this.#waiters.splice(at, 1);
     return at + 1;
@@ -265,11 +267,11 @@ export class LockQueue {
   /**
    * Records an obstacle, and calls `tryAgain` after `delayMs(times)`. Until then, no waiter tries to acquire the lock.
    */
-  obstruct(why: Obstacle["why"], msOf: (times: number) => number, tryAgain: () => void): void {
+  obstruct(why: Obstacle["why"], delayMs: (times: number) => number, tryAgain: () => void): void {
     const times = (this.obstacle?.times ?? 0) + 1;
     const obstacle: Obstacle = { why, times, isFresh: true };
     this.obstacle = obstacle;
-    this.wakeIn(msOf(times), () => {
+    this.wakeIn(delayMs(times), () => {
       obstacle.isFresh = false;
       tryAgain();
     });
@@ -287,8 +289,8 @@ export class LockQueue {
   }
 }
 
-function insert(line: Waiter[], waiter: Waiter): void {
-  let at = line.length;
-  while (at > 0 && line[at - 1]?.isBefore(waiter) === false) at -= 1;
-  line.splice(at, 0, waiter);
+function insert(waiters: Waiter[], waiter: Waiter): void {
+  let at = waiters.length;
+  while (at > 0 && waiters[at - 1]?.isBefore(waiter) === false) at -= 1;
+  waiters.splice(at, 0, waiter);
 }

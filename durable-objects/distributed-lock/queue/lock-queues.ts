@@ -5,7 +5,7 @@
 
 import type { After } from "../../../shared/kernel/time.ts";
 import { LISTED_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
-import { type CycleLink, cycleClosedBy } from "./deadlock-detector.ts";
+import { type CycleLink, findCycleClosedBy } from "./deadlock-detector.ts";
 import { LockQueue, type Waiter } from "./lock-queue.ts";
 
 export interface WaitEdge {
@@ -15,7 +15,7 @@ export interface WaitEdge {
 }
 
 /** Returns the owners in this space that hold a lock. */
-type HoldersOf = (lock: string) => readonly string[];
+type GetHolders = (lock: string) => readonly string[];
 
 /** Whether a waiter can share its lock with all holders and all waiters ahead of it. */
 type HasRoom = (waiter: Waiter) => boolean;
@@ -23,15 +23,15 @@ type HasRoom = (waiter: Waiter) => boolean;
 export class LockQueues {
   /** A lock has a queue only while it has waiters or is being acquired. */
   readonly #queues = new Map<string, LockQueue>();
-  readonly #waitsOf = new Map<string, Set<Waiter>>();
+  readonly #waitsByOwner = new Map<string, Set<Waiter>>();
   readonly #after: After;
-  readonly #holdersOf: HoldersOf;
+  readonly #getHolders: GetHolders;
   readonly #hasRoom: HasRoom;
   #waiting = 0;
 
-  constructor(after: After, holdersOf: HoldersOf, hasRoom: HasRoom) {
+  constructor(after: After, getHolders: GetHolders, hasRoom: HasRoom) {
     this.#after = after;
-    this.#holdersOf = holdersOf;
+    this.#getHolders = getHolders;
     this.#hasRoom = hasRoom;
   }
 
@@ -65,8 +65,8 @@ export class LockQueues {
     this.#waiting += 1;
     // A request with a `waitMs` of 0 returns immediately, so it cannot be part of a deadlock.
     if (waiter.params.waitMs === 0) return;
-    const waits = this.#waitsOf.get(owner) ?? new Set();
-    this.#waitsOf.set(owner, waits.add(waiter));
+    const waits = this.#waitsByOwner.get(owner) ?? new Set();
+    this.#waitsByOwner.set(owner, waits.add(waiter));
     const crossing = waits.size === 2 ? waits : [waiter];
     if (waits.size > 1)
       for (const wait of crossing) this.#queues.get(wait.lock)?.markCrossing(wait);
@@ -83,16 +83,16 @@ export class LockQueues {
 
   /** Removes a waiter, and returns its 1-based position, or null if it is not in a queue. */
   remove(waiter: Waiter): number | null {
-    const place = this.#queues.get(waiter.lock)?.remove(waiter) ?? null;
-    if (place === null) return null;
+    const position = this.#queues.get(waiter.lock)?.remove(waiter) ?? null;
+    if (position === null) return null;
     this.#waiting -= 1;
-    const waits = this.#waitsOf.get(waiter.owner);
-    if (!waits?.delete(waiter)) return place;
+    const waits = this.#waitsByOwner.get(waiter.owner);
+    if (!waits?.delete(waiter)) return position;
     const crossing = waits.size === 1 ? [waiter, ...waits] : [waiter];
     if (waits.size > 0)
       for (const wait of crossing) this.#queues.get(wait.lock)?.unmarkCrossing(wait);
-    else this.#waitsOf.delete(waiter.owner);
-    return place;
+    else this.#waitsByOwner.delete(waiter.owner);
+    return position;
   }
 
   /** Returns the waiters that have a reservation on a lock. */
@@ -103,14 +103,14 @@ export class LockQueues {
 
   /** Returns the cycle that a waiter closes, or null if there is none. The waiter must already be in its queue. */
   findCycle(waiter: Waiter): readonly CycleLink[] | null {
-    const places = new Map<string, number>();
+    const positions = new Map<string, number>();
     const graph = {
-      getBlockers: (wait: Waiter) => this.#blockersOf(wait, places),
-      getWaits: (owner: string) => [...(this.#waitsOf.get(owner) ?? [])],
+      getBlockers: (wait: Waiter) => this.#getBlockers(wait, positions),
+      getWaits: (owner: string) => [...(this.#waitsByOwner.get(owner) ?? [])],
     };
     // The waiters behind the new waiter now depend on everything that its owner waits for.
     for (const wait of [waiter, ...graph.getWaits(waiter.owner)]) {
-      const cycle = cycleClosedBy(wait, graph);
+      const cycle = findCycleClosedBy(wait, graph);
       if (cycle !== null) return cycle;
     }
     return null;
@@ -123,23 +123,23 @@ export class LockQueues {
    *
    * @param positions how far the search has advanced in each queue, so that it visits each waiter only once
    */
-  #blockersOf(wait: Waiter, places: Map<string, number>): readonly string[] {
+  #getBlockers(wait: Waiter, positions: Map<string, number>): readonly string[] {
     const { lock } = wait;
     if (this.#hasRoom(wait)) return [];
-    const blockers = places.has(lock) ? [] : [...this.#holdersOf(lock)];
+    const blockers = positions.has(lock) ? [] : [...this.#getHolders(lock)];
     const crossing = this.#queues.get(lock)?.crossing ?? [];
-    let place = places.get(lock) ?? 0;
-    for (; crossing[place]?.isBefore(wait); place += 1) {
-      blockers.push(crossing[place]?.owner ?? "");
+    let position = positions.get(lock) ?? 0;
+    for (; crossing[position]?.isBefore(wait); position += 1) {
+      blockers.push(crossing[position]?.owner ?? "");
     }
-    places.set(lock, place);
+    positions.set(lock, position);
     return blockers;
   }
 
   edges(): readonly WaitEdge[] {
     const edges: WaitEdge[] = [];
     for (const [lock, { waiters }] of this.#queues) {
-      const holders = this.#holdersOf(lock);
+      const holders = this.#getHolders(lock);
       for (const { owner } of waiters.slice(0, LISTED_MAX / (holders.length || 1))) {
         for (const waitsFor of holders) edges.push({ owner, waitsFor, lock });
       }

@@ -18,19 +18,19 @@
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import type { After, Random, Timer } from "../../../shared/kernel/time.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
-import { closedForMs, type Lease, leftMs, locksOf } from "../lease.ts";
-import type { LeaseKeeperParts, LeaseStore } from "../lease-store.ts";
-import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
+import { closedForMs, type Lease, leaseLocks, leftMs } from "../lease.ts";
+import type { LeaseStore, LeaseStoreParts } from "../lease-store.ts";
+import { NODE_TIMEOUT_MS, NODE_TIMEOUT_MS_MAX } from "../lock-node.ts";
 import type { VoteOutcome } from "../majority-vote.ts";
-import { lockOf, mayShare } from "../semaphore-slots.ts";
+import { mayShare, slotToLock } from "../semaphore-slots.ts";
 import type { CycleLink } from "./deadlock-detector.ts";
 import {
   type AcquireRequest,
   type CallRef,
-  type CountedAnswer,
-  grantOf,
+  type CountedResult,
   type LockQueue,
   type OnTurn,
+  toGrant,
   Waiter,
 } from "./lock-queue.ts";
 import { LockQueues, type WaitEdge } from "./lock-queues.ts";
@@ -38,41 +38,41 @@ import { EXPECTED_MS, ReservedPositions } from "./reserved-positions.ts";
 import { RetryAfter } from "./retry-after.ts";
 
 /** After a restart, waiting callers retry within this time. */
-const GATHER_MS = 250;
+const RECOVERY_MS = 250;
 /** How long all queues must be empty before that is persisted. Intermittent contention then costs few writes. */
 const IDLE_MS = 1_000;
 /** Bounds of the backoff between retries after the nodes did not grant a lock. */
 const PROBE_MS_MIN = 50;
 const PROBE_MS_MAX = 1_000;
 
-export interface WaitingLineParts extends LeaseKeeperParts {
+export interface LockSchedulerParts extends LeaseStoreParts {
   readonly random: Random;
   readonly after: After;
 }
 
 export class LockScheduler {
-  readonly #parts: WaitingLineParts;
+  readonly #parts: LockSchedulerParts;
   readonly #leases: LeaseStore;
-  readonly #advice: RetryAfter;
+  readonly #retryAfter: RetryAfter;
   readonly #queues: LockQueues;
-  readonly #expected = new ReservedPositions();
+  readonly #reservedPositions = new ReservedPositions();
   /** True shortly after a restart, while earlier waiters may not have retried yet. */
-  #mayBeMissing: boolean;
+  #isRecovering: boolean;
   #idleTimer: Timer | null = null;
 
-  constructor(parts: WaitingLineParts, leases: LeaseStore) {
+  constructor(parts: LockSchedulerParts, leases: LeaseStore) {
     this.#parts = parts;
     this.#leases = leases;
-    this.#advice = new RetryAfter(parts.random);
+    this.#retryAfter = new RetryAfter(parts.random);
     this.#queues = new LockQueues(
       parts.after,
-      (lock) => this.#holdersOf(lock),
+      (lock) => this.#getHolders(lock),
       (waiter) => this.#hasRoom(waiter),
     );
-    this.#mayBeMissing = parts.rows.waitsUntilMs > parts.clock();
-    if (!this.#mayBeMissing) return;
-    parts.after(GATHER_MS, () => {
-      this.#mayBeMissing = false;
+    this.#isRecovering = parts.rows.waitsUntilMs > parts.clock();
+    if (!this.#isRecovering) return;
+    parts.after(RECOVERY_MS, () => {
+      this.#isRecovering = false;
       for (const lock of this.#queues.locks()) this.advance(lock);
     });
   }
@@ -93,35 +93,35 @@ export class LockScheduler {
   join(
     params: AcquireRequest,
     onTurn: OnTurn | null = null,
-  ): CountedAnswer | Promise<CountedAnswer> {
+  ): CountedResult | Promise<CountedResult> {
     const { lock, call } = params;
     const nowMs = this.#parts.clock();
-    const present = this.#queues.of(lock)?.find(params);
-    if (present !== undefined) {
-      this.#queues.moveUp(present, nowMs - params.waitedMs);
-      return present.addCall(call);
+    const existing = this.#queues.of(lock)?.find(params);
+    if (existing !== undefined) {
+      this.#queues.moveUp(existing, nowMs - params.waitedMs);
+      return existing.addCall(call);
     }
-    const lack = this.#parts.rows.checkCapacity(params, nowMs);
-    if (lack !== null) return { kind: lack, trips: 0 };
+    const limit = this.#parts.rows.checkCapacity(params, nowMs);
+    if (limit !== null) return { kind: limit, trips: 0 };
     if (params.waitMs > 0 && this.#queues.waiting >= WAITERS_MAX) {
       return { kind: "too_many_waiters", trips: 0 };
     }
-    const waiter = this.#waiterFor(params, nowMs, onTurn);
-    const cycle = this.#lineUp(waiter, nowMs);
+    const waiter = this.#createWaiter(params, nowMs, onTurn);
+    const cycle = this.#enqueue(waiter, nowMs);
     if (cycle !== null) {
       waiter.timer.cancel();
       this.advance(lock);
       return { kind: "deadlock", cycle, trips: 0 };
     }
-    if (this.#expected.cancelReservation(params)) this.#queues.open(lock).isKept = false;
-    const answer = waiter.addCall(call);
+    if (this.#reservedPositions.cancelReservation(params)) this.#queues.open(lock).isKept = false;
+    const result = waiter.addCall(call);
     if (waiter.isOver) this.#endWait(waiter);
     else {
       this.advance(lock);
       waiter.hasWaited = this.#queues.of(lock)?.taking !== waiter;
-      if (waiter.hasWaited) this.#noteWait(waiter);
+      if (waiter.hasWaited) this.#recordWait(waiter);
     }
-    return answer;
+    return result;
   }
 
   /** Removes a call whose caller has disconnected. */
@@ -130,16 +130,16 @@ export class LockScheduler {
     waiter?.leave(ref.call);
     if (!waiter?.isAbandoned || this.#queues.remove(waiter) === null) return;
     waiter.timer.cancel();
-    this.#keepPlace(waiter, this.#parts.clock());
+    this.#savePosition(waiter, this.#parts.clock());
     this.advance(ref.lock);
   }
 
   /** Ends a lease, and serves the next waiter of each of its locks. */
   end(slot: string, lease: Lease, endedBy: string | null): void {
     this.#leases.end(slot, lease, endedBy);
-    const slots = locksOf(slot, lease);
-    for (const one of slots) this.advance(lockOf(one));
-    for (const one of slots) void this.#leases.clean(one, lease.fence);
+    const slots = leaseLocks(slot, lease);
+    for (const item of slots) this.advance(slotToLock(item));
+    for (const item of slots) void this.#leases.clean(item, lease.fence);
   }
 
   /** Reserves a lock that is free and has no waiters. Otherwise returns null, and the caller must `join` the queue. */
@@ -148,8 +148,8 @@ export class LockScheduler {
     const nowMs = this.#parts.clock();
     const waiter = new Waiter(params, nowMs - waitedMs);
     const closedMs = this.#closedForMs(params, nowMs);
-    const isWaitedFor = this.#mayBeMissing || this.#queues.of(lock) !== undefined;
-    if (isWaitedFor || closedMs + this.#expected.keepForMs(waiter, nowMs) > 0) return null;
+    const isWaitedFor = this.#isRecovering || this.#queues.of(lock) !== undefined;
+    if (isWaitedFor || closedMs + this.#reservedPositions.keepForMs(waiter, nowMs) > 0) return null;
     waiter.isReserved = true;
     this.#queues.open(lock).taking = waiter;
     return waiter;
@@ -165,13 +165,13 @@ export class LockScheduler {
    *
    * @param outcome the nodes' vote, if the request tried to acquire the lock
    */
-  endReservation(waiter: Waiter, found: VoteOutcome | null = null): void {
+  endReservation(waiter: Waiter, outcome: VoteOutcome | null = null): void {
     const { lock, owner } = waiter;
     const queue = this.#queues.of(lock);
     if (queue?.taking !== waiter) return;
     queue.taking = null;
-    if (found?.kind === "done") this.#noteGrant(queue, owner, lock);
-    if (found !== null && found.kind !== "done") this.#obstruct(queue, lock, found);
+    if (outcome?.kind === "done") this.#recordGrant(queue, owner, lock);
+    if (outcome !== null && outcome.kind !== "done") this.#obstruct(queue, lock, outcome);
     else this.advance(lock);
   }
 
@@ -191,13 +191,13 @@ export class LockScheduler {
     const first = queue.waiters[0];
     if (first === undefined) {
       this.#queues.close(lock);
-      this.#noteIdleSoon();
+      this.#scheduleIdleCheck();
       return;
     }
-    if (this.#mayBeMissing || queue.obstacle?.isFresh) return;
+    if (this.#isRecovering || queue.obstacle?.isFresh) return;
     const nowMs = this.#parts.clock();
     const closedMs = this.#closedForMs(first.params, nowMs);
-    const keptMs = closedMs > 0 ? 0 : this.#expected.keepFree(queue, first, nowMs);
+    const keptMs = closedMs > 0 ? 0 : this.#reservedPositions.keepFree(queue, first, nowMs);
     if (closedMs + keptMs > 0) {
       queue.wakeIn(closedMs + keptMs, () => this.advance(lock));
       return;
@@ -218,7 +218,7 @@ export class LockScheduler {
     });
   }
 
-  #noteWait({ waitsUntilMs }: Waiter): void {
+  #recordWait({ waitsUntilMs }: Waiter): void {
     this.#idleTimer?.cancel();
     this.#idleTimer = null;
     this.#parts.rows.recordWait(waitsUntilMs);
@@ -228,7 +228,7 @@ export class LockScheduler {
    * Records that no request is waiting, once the space has been idle briefly. Most waits end long before their limit,
    * and without this a restart would hold locks back for them.
    */
-  #noteIdleSoon(): void {
+  #scheduleIdleCheck(): void {
     const { rows, clock, after } = this.#parts;
     if (this.#queues.waiting > 0 || rows.waitsUntilMs <= clock()) return;
     this.#idleTimer ??= after(IDLE_MS, () => {
@@ -237,11 +237,11 @@ export class LockScheduler {
     });
   }
 
-  #waiterFor(params: AcquireRequest, nowMs: number, onTurn: OnTurn | null): Waiter {
+  #createWaiter(params: AcquireRequest, nowMs: number, onTurn: OnTurn | null): Waiter {
     const newestMs = this.#queues.of(params.lock)?.waiters.at(-1)?.arrivedAtMs ?? 0;
     const waiter = new Waiter(params, Math.max(newestMs, nowMs) - params.waitedMs, onTurn);
-    const gatherMs = this.#mayBeMissing ? GATHER_MS : 0;
-    const waitMs = Math.max(gatherMs, params.waitMs - params.waitedMs);
+    const recoveryMs = this.#isRecovering ? RECOVERY_MS : 0;
+    const waitMs = Math.max(recoveryMs, params.waitMs - params.waitedMs);
     waiter.isOver = waitMs <= 0;
     waiter.waitsUntilMs = nowMs + waitMs;
     if (!waiter.isOver) waiter.timer = this.#parts.after(waitMs, () => this.#endWait(waiter));
@@ -249,21 +249,21 @@ export class LockScheduler {
   }
 
   /** Adds a new waiter to its queue. If that would cause a deadlock, returns the cycle instead. */
-  #lineUp(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
-    const cycle = this.#takePlace(waiter, nowMs);
+  #enqueue(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
+    const cycle = this.#enqueueAtFormerPosition(waiter, nowMs);
     const reserved = cycle === null ? [] : this.#queues.reserved();
     // A request with reservations of its own releases them and starts over.
     const hasOwn = reserved.some(({ params }) => params.request === waiter.params.request);
     if (hasOwn || reserved.length === 0) return cycle;
     for (const other of reserved) this.endReservation(other);
-    return this.#takePlace(waiter, nowMs);
+    return this.#enqueueAtFormerPosition(waiter, nowMs);
   }
 
   /**
    * Queues a waiter at its former position, if it has one and that causes no deadlock. Otherwise, queues it by its
    * arrival time.
    */
-  #takePlace(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
+  #enqueueAtFormerPosition(waiter: Waiter, nowMs: number): readonly CycleLink[] | null {
     const { params, arrivedAtMs } = waiter;
     const { rows } = this.#parts;
     const formerMs = params.isRemembered
@@ -297,29 +297,30 @@ export class LockScheduler {
     const isNearlyServed = queue?.obstacle === null && this.#hasRoom(waiter);
     if (isNearlyServed || (queue?.isKept && queue.waiters[0] === waiter)) {
       waiter.timer = this.#parts.after(EXPECTED_MS, () => this.#endWait(waiter));
-    } else this.#turnAway(waiter);
+    } else this.#rejectWaiter(waiter);
   }
 
   /** Rejects a waiter that has timed out. Does nothing while the waiter's lease is being acquired. */
-  #turnAway(waiter: Waiter): void {
+  #rejectWaiter(waiter: Waiter): void {
     const position = this.#queues.remove(waiter);
     if (position === null) return;
     const { lock, owner, waitMs } = waiter.params;
     const nowMs = this.#parts.clock();
-    const [holder = null] = this.#holdersOf(lock);
-    if (this.#keepPlace(waiter, nowMs)) this.#expected.expect(waiter, nowMs);
+    const [holder = null] = this.#getHolders(lock);
+    if (this.#savePosition(waiter, nowMs)) this.#reservedPositions.expect(waiter, nowMs);
     const why = this.#queues.of(lock)?.obstacle?.why;
-    if (holder === null && why?.kind === "too_few_nodes") waiter.answer(why);
+    if (holder === null && why?.kind === "too_few_nodes") waiter.resolve(why);
     else {
-      const retryAfterMs = this.#advice.refused({ owner, lock, waitMs }, nowMs);
-      waiter.answer({ kind: "held", holder, position, retryAfterMs });
+      const retryAfterMs = this.#retryAfter.refused({ owner, lock, waitMs }, nowMs);
+      waiter.resolve({ kind: "held", holder, position, retryAfterMs });
     }
     this.advance(lock);
   }
 
   async #serve(queue: LockQueue, first: Waiter): Promise<void> {
     const { lock, owner } = first.params;
-    const nodeMs = queue.obstacle?.why.kind === "too_few_nodes" ? NODE_MS_MAX : NODE_MS;
+    const nodeMs =
+      queue.obstacle?.why.kind === "too_few_nodes" ? NODE_TIMEOUT_MS_MAX : NODE_TIMEOUT_MS;
     const slot = this.#leases.freeSlot(lock);
     const taken = await this.#leases.take(
       { ...first.params, lock: slot },
@@ -330,9 +331,9 @@ export class LockScheduler {
     queue.taking = null;
     first.trips += taken.trips;
     if (lease !== null) {
-      this.#noteGrant(queue, owner, lock);
+      this.#recordGrant(queue, owner, lock);
       if (first.isAbandoned) return this.end(slot, lease, null);
-      first.answer(grantOf(lease, this.#parts.clock()));
+      first.resolve(toGrant(lease, this.#parts.clock()));
       return this.advance(lock);
     }
     this.#obstruct(queue, lock, decision);
@@ -340,19 +341,19 @@ export class LockScheduler {
     this.#queues.add(first);
     const hasTooFew = decision.kind === "too_few_nodes";
     if (hasTooFew && decision.refusal !== undefined) {
-      for (const waiter of [...queue.waiters]) this.#turnAway(waiter);
+      for (const waiter of [...queue.waiters]) this.#rejectWaiter(waiter);
       return;
     }
-    const isTriedOnceMore = hasTooFew && queue.obstacle?.times === 1;
-    if (!first.isOver) this.#noteWait(first);
-    else if (!isTriedOnceMore) this.#turnAway(first);
+    const getsOneRetry = hasTooFew && queue.obstacle?.times === 1;
+    if (!first.isOver) this.#recordWait(first);
+    else if (!getsOneRetry) this.#rejectWaiter(first);
     // A request with an earlier position may be retried and served first, so this waiter needs a new timeout.
-    else first.timer = this.#parts.after(NODE_MS_MAX, () => this.#endWait(first));
+    else first.timer = this.#parts.after(NODE_TIMEOUT_MS_MAX, () => this.#endWait(first));
   }
 
-  #noteGrant(queue: LockQueue, owner: string, lock: string): void {
+  #recordGrant(queue: LockQueue, owner: string, lock: string): void {
     queue.obstacle = null;
-    this.#advice.granted(owner, lock);
+    this.#retryAfter.granted(owner, lock);
   }
 
   /**
@@ -377,7 +378,7 @@ export class LockScheduler {
    * Saves the position of a waiter that has left the queue. Returns false if its caller cannot retry the request, or
    * did not want to wait.
    */
-  #keepPlace({ params, arrivedAtMs }: Waiter, nowMs: number): boolean {
+  #savePosition({ params, arrivedAtMs }: Waiter, nowMs: number): boolean {
     if (!params.isRemembered || params.waitMs === 0) return false;
     this.#parts.rows.savePosition(params, arrivedAtMs, nowMs);
     return true;
@@ -397,13 +398,13 @@ export class LockScheduler {
     const { lock, holders = 1 } = waiter.params;
     const queue = this.#queues.of(lock);
     if (holders === 1 || queue === undefined) return false;
-    const line = queue.waiters.slice(0, queue.waiters.slice(0, holders).indexOf(waiter) + 1);
-    const params = [queue.taking ?? [], line].flat().map((one) => one.params);
+    const ahead = queue.waiters.slice(0, queue.waiters.slice(0, holders).indexOf(waiter) + 1);
+    const params = [queue.taking ?? [], ahead].flat().map((item) => item.params);
     const leases = this.#leases.closedSlots(lock).map(({ lease }) => lease);
-    return line.length > 0 && mayShare([...leases, ...params]);
+    return ahead.length > 0 && mayShare([...leases, ...params]);
   }
 
-  #holdersOf(lock: string): readonly string[] {
+  #getHolders(lock: string): readonly string[] {
     const nowMs = this.#parts.clock();
     const held = this.#leases.listSlots(lock).filter(({ lease }) => leftMs(lease, nowMs) > 0);
     const taking = this.#queues.of(lock)?.taking ?? [];

@@ -14,16 +14,16 @@
  */
 
 import type { LeaseStore } from "../lease-store.ts";
-import { NODE_MS, NODE_MS_MAX } from "../lock-node.ts";
+import { NODE_TIMEOUT_MS, NODE_TIMEOUT_MS_MAX } from "../lock-node.ts";
 import {
   type Acquired,
   type AcquireRequest,
-  type CountedAnswer,
-  grantOf,
-  nameOf,
+  type CountedResult,
+  requestKey,
+  toGrant,
   Waiter,
 } from "./lock-queue.ts";
-import type { LockScheduler, WaitingLineParts } from "./lock-scheduler.ts";
+import type { LockScheduler, LockSchedulerParts } from "./lock-scheduler.ts";
 
 /**
  * Limit on how often a request may queue for one of its locks. A 30 s wait needs less than a tenth of this, even while
@@ -47,49 +47,49 @@ interface PendingRequest {
 }
 
 export class MultiLock {
-  readonly #parts: WaitingLineParts;
+  readonly #parts: LockSchedulerParts;
   readonly #leases: LeaseStore;
-  readonly #line: LockScheduler;
+  readonly #scheduler: LockScheduler;
   readonly #pending = new Map<string, PendingRequest>();
 
-  constructor(parts: WaitingLineParts, leases: LeaseStore, line: LockScheduler) {
+  constructor(parts: LockSchedulerParts, leases: LeaseStore, scheduler: LockScheduler) {
     this.#parts = parts;
     this.#leases = leases;
-    this.#line = line;
+    this.#scheduler = scheduler;
   }
 
   /** Resolves when all locks are granted or the wait is over. */
-  join(params: AcquireRequest): Promise<CountedAnswer> {
-    const present = this.#pending.get(nameOf(params));
-    if (present !== undefined) return present.callers.addCall(params.call);
+  join(params: AcquireRequest): Promise<CountedResult> {
+    const existing = this.#pending.get(requestKey(params));
+    if (existing !== undefined) return existing.callers.addCall(params.call);
     const startedAtMs = this.#parts.clock() - params.waitedMs;
     const callers = new Waiter(params, startedAtMs);
-    const pending = { params, startedAtMs, callers, waitsFor: null, nodeMs: NODE_MS };
-    const answer = callers.addCall(params.call);
+    const pending = { params, startedAtMs, callers, waitsFor: null, nodeMs: NODE_TIMEOUT_MS };
+    const result = callers.addCall(params.call);
     void this.#fulfil({ ...pending, reserved: new Map(), seen: new Set() });
-    return answer;
+    return result;
   }
 
   /** Removes a call whose caller has disconnected. */
   leave(ref: Pick<AcquireRequest, "owner" | "request" | "call">): void {
-    const pending = this.#pending.get(nameOf(ref));
+    const pending = this.#pending.get(requestKey(ref));
     pending?.callers.leave(ref.call);
     if (!pending?.callers.isAbandoned || pending.waitsFor === null) return;
     const { owner, request } = ref;
-    this.#line.leave({ lock: pending.waitsFor, owner, request, call: request });
+    this.#scheduler.leave({ lock: pending.waitsFor, owner, request, call: request });
   }
 
   async #fulfil(pending: PendingRequest): Promise<void> {
     const { params, callers } = pending;
-    this.#pending.set(nameOf(params), pending);
+    this.#pending.set(requestKey(params), pending);
     const end = () => {
-      this.#pending.delete(nameOf(params));
-      this.#giveBack(pending);
+      this.#pending.delete(requestKey(params));
+      this.#endReservations(pending);
     };
     try {
-      const answer = await this.#obtain(pending);
+      const result = await this.#obtain(pending);
       end();
-      callers.answer(answer);
+      callers.answer(result);
     } catch (error) {
       end();
       callers.fail(error);
@@ -101,8 +101,8 @@ export class MultiLock {
     const { locks = [], isRemembered } = pending.params;
     const { rows, clock } = this.#parts;
     for (const lock of locks) {
-      const lack = rows.checkCapacity({ lock, isRemembered }, clock());
-      if (lack !== null) return { kind: lack };
+      const limit = rows.checkCapacity({ lock, isRemembered }, clock());
+      if (limit !== null) return { kind: limit };
     }
     for (let turns = 0; turns < TURNS_MAX; turns += 1) {
       if (callers.isAbandoned) return LEFT;
@@ -113,14 +113,14 @@ export class MultiLock {
         missing = [taken];
       }
       const unseen = missing.find((lock) => !seen.has(lock));
-      if (unseen !== undefined) this.#giveBack(pending);
-      const answer = await this.#wait(pending, unseen ?? missing[0] ?? "");
-      if (answer?.kind === "deadlock" && reserved.size > 0) {
-        this.#giveBack(pending);
+      if (unseen !== undefined) this.#endReservations(pending);
+      const result = await this.#wait(pending, unseen ?? missing[0] ?? "");
+      if (result?.kind === "deadlock" && reserved.size > 0) {
+        this.#endReservations(pending);
         seen.clear();
-      } else if (answer !== null) {
-        if (answer.kind === "held" || answer.kind === "left") this.#keepPlaces(pending);
-        return answer;
+      } else if (result !== null) {
+        if (result.kind === "held" || result.kind === "left") this.#savePositions(pending);
+        return result;
       }
     }
     throw new Error(
@@ -130,14 +130,18 @@ export class MultiLock {
 
   /** Reserves the lock if possible, and returns whether the request now has a reservation for it. */
   #reserve(pending: PendingRequest, lock: string): boolean {
-    const present = pending.reserved.get(lock);
-    if (present !== undefined && this.#line.hasReserved(present)) return true;
-    const waiter = this.#line.reserve(this.#askedFor(pending, lock));
-    this.#note(pending, lock, waiter);
+    const existing = pending.reserved.get(lock);
+    if (existing !== undefined && this.#scheduler.hasReserved(existing)) return true;
+    const waiter = this.#scheduler.reserve(this.#requestFor(pending, lock));
+    this.#recordReservation(pending, lock, waiter);
     return waiter !== null;
   }
 
-  #note({ reserved, seen }: PendingRequest, lock: string, waiter: Waiter | null): void {
+  #recordReservation(
+    { reserved, seen }: PendingRequest,
+    lock: string,
+    waiter: Waiter | null,
+  ): void {
     if (waiter === null) reserved.delete(lock);
     else {
       reserved.set(lock, waiter);
@@ -149,15 +153,18 @@ export class MultiLock {
   async #wait(pending: PendingRequest, lock: string): Promise<Acquired | null> {
     pending.waitsFor = lock;
     pending.callers.hasWaited = true;
-    const answer = await new Promise<CountedAnswer | null>((resolve, reject) => {
+    const result = await new Promise<CountedResult | null>((resolve, reject) => {
       const onTurn = (waiter: Waiter) => {
-        this.#note(pending, lock, waiter);
+        this.#recordReservation(pending, lock, waiter);
         resolve(null);
       };
-      Promise.resolve(this.#line.join(this.#askedFor(pending, lock), onTurn)).then(resolve, reject);
+      Promise.resolve(this.#scheduler.join(this.#requestFor(pending, lock), onTurn)).then(
+        resolve,
+        reject,
+      );
     });
     pending.waitsFor = null;
-    return answer?.kind === "held" ? { ...answer, lock } : answer;
+    return result?.kind === "held" ? { ...result, lock } : result;
   }
 
   /** Acquires all the reserved locks on the nodes. If the nodes do not grant one of them, returns that lock's name. */
@@ -171,24 +178,24 @@ export class MultiLock {
       const isTooFew = decision.kind === "too_few_nodes";
       if (isTooFew && decision.refusal !== undefined) return decision;
       const missed = reserved.get(lock);
-      if (missed !== undefined) this.#line.endReservation(missed, decision);
-      if (isTooFew) pending.nodeMs = NODE_MS_MAX;
+      if (missed !== undefined) this.#scheduler.endReservation(missed, decision);
+      if (isTooFew) pending.nodeMs = NODE_TIMEOUT_MS_MAX;
       seen.delete(lock);
       return lock;
     }
-    for (const waiter of reserved.values()) this.#line.endReservation(waiter, decision);
-    if (!callers.isAbandoned) return grantOf(lease, this.#parts.clock());
-    this.#line.end(lock, lease, null);
+    for (const waiter of reserved.values()) this.#scheduler.endReservation(waiter, decision);
+    if (!callers.isAbandoned) return toGrant(lease, this.#parts.clock());
+    this.#scheduler.end(lock, lease, null);
     return LEFT;
   }
 
-  #giveBack({ reserved }: PendingRequest): void {
-    for (const waiter of reserved.values()) this.#line.endReservation(waiter);
+  #endReservations({ reserved }: PendingRequest): void {
+    for (const waiter of reserved.values()) this.#scheduler.endReservation(waiter);
     reserved.clear();
   }
 
   /** Saves the request's position in the queue of every lock, so that a retry keeps its priority for all of them. */
-  #keepPlaces({ params, startedAtMs }: PendingRequest): void {
+  #savePositions({ params, startedAtMs }: PendingRequest): void {
     const { rows, clock } = this.#parts;
     const { locks = [], owner, request } = params;
     if (!params.isRemembered || params.waitMs === 0) return;
@@ -200,7 +207,7 @@ export class MultiLock {
   }
 
   /** Derives the request for one of the locks. */
-  #askedFor({ params, startedAtMs }: PendingRequest, lock: string): AcquireRequest {
+  #requestFor({ params, startedAtMs }: PendingRequest, lock: string): AcquireRequest {
     const { locks: _, ...rest } = params;
     const waitedMs = Math.max(0, this.#parts.clock() - startedAtMs);
     return { ...rest, lock, call: params.request, waitedMs };

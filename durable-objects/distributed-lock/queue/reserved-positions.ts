@@ -6,7 +6,7 @@
  * These callers are not in the queue. They are not part of any deadlock, and never get a lock before they have called
  * again.
  */
-import { type LockQueue, nameOf, type RequestName, type Waiter } from "./lock-queue.ts";
+import { type LockQueue, type RequestName, requestKey, type Waiter } from "./lock-queue.ts";
 
 /** How long a free lock is held back for a caller after its wait has timed out. */
 export const EXPECTED_MS = 250;
@@ -15,7 +15,7 @@ export const EXPECTED_MS = 250;
  * After a lock was held back for a caller that did not return, it is not held back again for this long, because doing
  * so delays the other waiters.
  */
-const KEPT_IN_VAIN_MS = 10_000;
+const COOLDOWN_MS = 10_000;
 
 interface Ended {
   readonly waiter: Waiter;
@@ -24,21 +24,21 @@ interface Ended {
 
 type LockRequest = RequestName & { readonly lock: string };
 
-const keyOf = (params: LockRequest) => `${params.lock} ${nameOf(params)}`;
+const reservationKey = (params: LockRequest) => `${params.lock} ${requestKey(params)}`;
 
 export class ReservedPositions {
   /** Ordered by the time at which the waits ended. */
   readonly #ended = new Map<string, Ended>();
 
   expect(waiter: Waiter, nowMs: number): void {
-    this.#forget(nowMs);
-    this.#ended.delete(keyOf(waiter.params));
-    this.#ended.set(keyOf(waiter.params), { waiter, endedAtMs: nowMs });
+    this.#evictExpired(nowMs);
+    this.#ended.delete(reservationKey(waiter.params));
+    this.#ended.set(reservationKey(waiter.params), { waiter, endedAtMs: nowMs });
   }
 
   /** Removes a caller's reservation, and returns whether it had one. */
   cancelReservation(params: LockRequest): boolean {
-    return this.#ended.delete(keyOf(params));
+    return this.#ended.delete(reservationKey(params));
   }
 
   /**
@@ -48,14 +48,14 @@ export class ReservedPositions {
    */
   keepFree(queue: LockQueue, first: Waiter, nowMs: number): number {
     const forMs = nowMs < queue.keepsFromMs ? 0 : this.keepForMs(first, nowMs);
-    if (queue.isKept && forMs === 0) queue.keepsFromMs = nowMs + KEPT_IN_VAIN_MS;
+    if (queue.isKept && forMs === 0) queue.keepsFromMs = nowMs + COOLDOWN_MS;
     queue.isKept = forMs > 0;
     return forMs;
   }
 
   /** Returns how long to hold a free lock back for callers that were ahead of this waiter. */
   keepForMs(first: Waiter, nowMs: number): number {
-    this.#forget(nowMs);
+    this.#evictExpired(nowMs);
     let forMs = 0;
     for (const { waiter, endedAtMs } of this.#ended.values()) {
       const isOther = waiter.lock === first.lock && waiter.owner !== first.owner;
@@ -64,11 +64,11 @@ export class ReservedPositions {
     return forMs;
   }
 
-  #forget(nowMs: number): void {
+  #evictExpired(nowMs: number): void {
     for (const [key, { endedAtMs }] of this.#ended) {
-      const agoMs = nowMs - endedAtMs;
+      const ageMs = nowMs - endedAtMs;
       // A negative age means that the clock was set back, so the entry counts as expired.
-      if (agoMs >= 0 && agoMs < EXPECTED_MS) return;
+      if (ageMs >= 0 && ageMs < EXPECTED_MS) return;
       this.#ended.delete(key);
     }
   }

@@ -12,32 +12,32 @@ import type { AcquireRequest } from "./lock-queue.ts";
 const FIRST_MS = 100;
 const RETRY_MS_MAX = 10_000;
 /** The backoff resets after this long without a request. */
-const FORGOTTEN_MS = 60_000;
-const REFUSED_MAX = 10_000;
+const RESET_AFTER_MS = 60_000;
+const TRACKED_MAX = 10_000;
 
-type Refused = Pick<AcquireRequest, "owner" | "lock" | "waitMs">;
+type RejectedRequest = Pick<AcquireRequest, "owner" | "lock" | "waitMs">;
 
 export class RetryAfter {
   readonly #random: Random;
   /** The number of consecutive rejections for each owner and lock. */
-  readonly #refusals: BoundedCache<number>;
+  readonly #rejections: BoundedCache<number>;
 
   constructor(random: Random) {
     this.#random = random;
-    this.#refusals = boundedCache({ entriesMax: REFUSED_MAX, ttlMs: FORGOTTEN_MS });
+    this.#rejections = boundedCache({ entriesMax: TRACKED_MAX, ttlMs: RESET_AFTER_MS });
   }
 
   /** Records a rejection, and returns the retry delay in milliseconds. */
-  refused({ owner, lock, waitMs }: Refused, nowMs: number): number {
+  refused({ owner, lock, waitMs }: RejectedRequest, nowMs: number): number {
     const key = `${lock} ${owner}`;
-    const times = this.#refusals.get(key, nowMs) ?? 0;
-    this.#refusals.set(key, times + 1, nowMs);
+    const times = this.#rejections.get(key, nowMs) ?? 0;
+    this.#rejections.set(key, times + 1, nowMs);
     const ceilingMs = exponentialDelayMs(times, { firstMs: FIRST_MS, maxMs: RETRY_MS_MAX });
     const backoffMs = this.#random() * ceilingMs;
     return 1 + Math.max(0, Math.floor(backoffMs) - waitMs);
   }
 
   granted(owner: string, lock: string): void {
-    this.#refusals.delete(`${lock} ${owner}`);
+    this.#rejections.delete(`${lock} ${owner}`);
   }
 }

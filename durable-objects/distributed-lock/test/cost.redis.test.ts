@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { commandsOf } from "../../../local/testing/store-costs.ts";
 import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
-import { askRedis } from "../redis-node.ts";
+import { runStepsOnRedis } from "../redis-node.ts";
 import { TimedSpace } from "./timed-space.ts";
 
 const nodes = [1, 2, 3].map(() => useBareRedis());
@@ -16,7 +16,7 @@ async function usedSpace() {
   const timed = new TimedSpace(
     memorySql(),
     nodes.map(({ port }) => (object) => (steps, timeoutMs) => {
-      return askRedis(port, { keys, object }, steps, timeoutMs);
+      return runStepsOnRedis(port, { keys, object }, steps, timeoutMs);
     }),
   );
   const costOf = async (work: () => Promise<unknown>): Promise<readonly [number, number]> => {

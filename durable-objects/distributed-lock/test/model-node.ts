@@ -1,5 +1,5 @@
 import type { Clock } from "../../../shared/kernel/time.ts";
-import type { Step, Stepped } from "../lock-node.ts";
+import type { Step, StepResult } from "../lock-node.ts";
 
 interface Entry {
   readonly value: string;
@@ -34,7 +34,7 @@ export class ModelNode {
     this.#highest = 0;
   }
 
-  run(object: string, steps: readonly Step[]): Stepped[] {
+  run(object: string, steps: readonly Step[]): StepResult[] {
     const highest = this.#highest;
     const answers = steps.map((step) => {
       const isDone = this.#step(object, step);

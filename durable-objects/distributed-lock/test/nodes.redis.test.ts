@@ -4,7 +4,7 @@ import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Step } from "../lock-node.ts";
-import { askRedis } from "../redis-node.ts";
+import { runStepsOnRedis } from "../redis-node.ts";
 import { ModelNode } from "./model-node.ts";
 
 const redis = useDirectRedis();
@@ -57,7 +57,7 @@ describe("locks on a node", () => {
           const verb = pick(["take", "take", "keep", "free", "drop", "look"] as const);
           return { verb, lock: pick(["a", "b"]), fence, value: `${object}.${fence}.x`, ttlMs };
         });
-        const answers = await askRedis(redis, { keys, object }, steps, 5_000);
+        const answers = await runStepsOnRedis(redis, { keys, object }, steps, 5_000);
         const inMegaMs = (ms: number | null) => (ms === null ? null : Math.ceil(ms / 1_000_000));
         const rounded = (all: typeof answers) =>
           all.map((answer) => ({ ...answer, leftMs: inMegaMs(answer?.leftMs ?? null) }));
@@ -81,7 +81,7 @@ describe("locks on a node", () => {
 
   it("expire by themselves, and the highest fencing token stays", async ({ expect }) => {
     const keys = keysOfNew();
-    const ask = (...steps: Step[]) => askRedis(redis, { keys, object: "me" }, steps, 5_000);
+    const ask = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
     await ask(stepOf("take", 7, 50));
     expect(await redis.command(["PTTL", keys.lock("a")])).toBeLessThanOrEqual(50);
     expect(await redis.command(["PTTL", keys.highest])).toBe(-1);
@@ -93,7 +93,7 @@ describe("locks on a node", () => {
     const keys = keysOfNew();
     await redis.command(["RPUSH", keys.lock("b"), "x"]);
     const steps = [{ ...stepOf("take", 1), lock: "b" }, stepOf("take", 2)];
-    const answers = await askRedis(redis, { keys, object: "me" }, steps, 5_000);
+    const answers = await runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
     expect(answers.map((answer) => answer?.isDone)).toEqual([false, true]);
   });
 
@@ -101,14 +101,19 @@ describe("locks on a node", () => {
     expect,
   }) => {
     const keys = keysOfNew();
-    await askRedis(redis, { keys, object: "me" }, [{ ...stepOf("take", 1), lock: "b" }], 5_000);
+    await runStepsOnRedis(
+      redis,
+      { keys, object: "me" },
+      [{ ...stepOf("take", 1), lock: "b" }],
+      5_000,
+    );
     const steps = [
       stepOf("take", 2),
       { ...stepOf("keep", 1, 90_000), lock: "b" },
       { ...stepOf("free", 1), lock: "b" },
     ];
     const ask = (fullKey: string) =>
-      askRedis(fullFor(fullKey), { keys, object: "me" }, steps, 5_000);
+      runStepsOnRedis(fullFor(fullKey), { keys, object: "me" }, steps, 5_000);
     const answers = await ask(keys.lock("a"));
     expect(answers.map((answer) => answer?.isDone)).toEqual([undefined, true, true]);
     // A lock counts only on nodes that also know its fencing token.
@@ -119,7 +124,8 @@ describe("locks on a node", () => {
     expect,
   }) => {
     const keys = keysOfNew();
-    const ask = (...steps: Step[]) => askRedis(small.port, { keys, object: "me" }, steps, 5_000);
+    const ask = (...steps: Step[]) =>
+      runStepsOnRedis(small.port, { keys, object: "me" }, steps, 5_000);
     await ask(stepOf("take", 1));
     await small.direct.config("SET", "maxmemory", 1);
     const take = { ...stepOf("take", 2), lock: "b" };
@@ -131,7 +137,7 @@ describe("locks on a node", () => {
 
   it("interoperate with other Redlock clients", async ({ expect }) => {
     const keys = keysOfNew();
-    const ask = (...steps: Step[]) => askRedis(redis, { keys, object: "me" }, steps, 5_000);
+    const ask = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
     const set = () => redis.command(["SET", keys.lock("a"), "f00", "NX", "PX", 60_000]);
     expect(await set()).toBe("OK");
     expect(

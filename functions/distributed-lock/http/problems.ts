@@ -9,7 +9,7 @@ import {
 import { problemsOf } from "../../http/problems/problem.ts";
 
 /** Problem responses specific to locks. */
-export const refuse = problemsOf({
+export const reject = problemsOf({
   held: {
     status: 423,
     title: "Lock is held",

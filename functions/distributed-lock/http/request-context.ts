@@ -8,13 +8,13 @@ import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Deps } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
-import type { AskSpace, LockAccess, LockServerStub } from "../lock-calls.ts";
+import type { CallSpace, LockContext, LockServerStub } from "../lock-calls.ts";
 
 const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
 
 export type SpaceCall = Call<{ readonly space: string }>;
 
-export interface RequestAccess extends LockAccess {
+export interface RequestContext extends LockContext {
   /** IDs of the voting nodes. Empty if locks do not use Redis. */
   readonly redisNodes: readonly string[];
 }
@@ -24,17 +24,17 @@ export interface RequestAccess extends LockAccess {
  *
  * @throws NotConfigured if LOCK_STORE, INSTANCE or a Redis setting is present but unusable
  */
-export function accessOf(call: SpaceCall): RequestAccess {
+export function createLockContext(call: SpaceCall): RequestContext {
   const { deps } = call;
   const { instance } = deps.config;
   const { tenant } = call.principal;
   const space = { instance, tenant, space: call.params.space };
-  const redisNodes = votersOf(deps);
+  const redisNodes = getVoters(deps);
   const name = `${instance}/${tenant}/${space.space}`;
   const object = { of: LOCK_SERVER, objects: deps.isolate.objects, name };
   const outcome = call.spec.mutates ? "unknown" : "not_applied";
-  const askWith =
-    (stores: { readonly attempts: Attempts; readonly traffic: StoreTraffic }): AskSpace =>
+  const callerFor =
+    (stores: { readonly attempts: Attempts; readonly traffic: StoreTraffic }): CallSpace =>
     (send, options = {}) => {
       const { deadline } = stores.attempts;
       const scope = { traffic: stores.traffic, deadline, after };
@@ -46,19 +46,19 @@ export function accessOf(call: SpaceCall): RequestAccess {
     countTrips(trips) {
       if (redisNodes.length > 0) deps.traffic.add({ trips, requests: trips * redisNodes.length });
     },
-    callSpace: askWith(deps),
+    callSpace: callerFor(deps),
     attempts: deps.attempts,
     newId: deps.newId,
-    afterReply: (work) => deps.afterReply((stores) => work({ callSpace: askWith(stores) })),
+    afterReply: (work) => deps.afterReply((stores) => work({ callSpace: callerFor(stores) })),
   };
 }
 
 /** Caches the voters, so that they are computed once per isolate. */
 const VOTERS = new WeakMap<Deps["config"], readonly string[]>();
 
-function votersOf(deps: Deps): readonly string[] {
-  const known = VOTERS.get(deps.config);
-  if (known !== undefined) return known;
+function getVoters(deps: Deps): readonly string[] {
+  const cached = VOTERS.get(deps.config);
+  if (cached !== undefined) return cached;
   const { faults } = deps.config;
   // INSTANCE is part of the Durable Object's name. Falling back to the default would make a held lock look free.
   if (faults.instance !== null) throw new NotConfigured(faults.instance);

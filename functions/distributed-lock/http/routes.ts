@@ -22,37 +22,37 @@ import {
   type LockServerStub,
   release,
 } from "../lock-calls.ts";
-import { refuse } from "./problems.ts";
-import { accessOf, type SpaceCall } from "./request-context.ts";
+import { reject } from "./problems.ts";
+import { createLockContext, type SpaceCall } from "./request-context.ts";
 import { ACQUIRE, ACQUIRE_ALL, CHECK, FORCE, HEARTBEAT, RELEASE } from "./schema.ts";
 import { FORCED, GRAPH, LIST, SPACES, STATE } from "./status-schema.ts";
 
 const SPACE_LIST = objectBinding<Pick<LockServer, "spaces">>("LOCK_SERVER");
 
 /** Three heartbeats per lease, so that two consecutive heartbeats may be lost. */
-const HEARTBEATS_A_LEASE = 3;
+const HEARTBEATS_PER_LEASE = 3;
 
 /** Computes a lease's remaining times, `passedMs` after its grant was received. */
-function timesOf(held: Held, ttlMs: number, passedMs: number) {
+function remainingTimes(held: Held, ttlMs: number, passedMs: number) {
   const leftMs = (ms: number) => Math.max(0, ms - Math.max(0, passedMs));
   const expiresInMs = leftMs(held.expiresInMs);
   // A replayed or delayed grant has less time left, so it needs an earlier heartbeat.
-  const heartbeatMs = Math.floor(Math.min(ttlMs / HEARTBEATS_A_LEASE, expiresInMs / 2));
+  const heartbeatMs = Math.floor(Math.min(ttlMs / HEARTBEATS_PER_LEASE, expiresInMs / 2));
   return { expiresInMs, heartbeatMs, holdDeadlineInMs: leftMs(held.holdDeadlineInMs) };
 }
 
 /** Returns the problem details if a limit of the databases' plan is the reason why too few nodes responded. */
-function limitOf({ refusal }: TooFewNodes): ProblemDetails {
+function planLimitDetails({ refusal }: TooFewNodes): ProblemDetails {
   return STORE_LIMITS.get(refusal ?? null) ?? {};
 }
 
 /** Calls the space's Durable Object with retries. Use this only for calls that are safe to retry. */
-function callSpace<Answer>(
+function callWithRetries<Result>(
   call: SpaceCall,
-  send: (stub: LockServerStub) => Promise<Answer>,
-): Promise<Answer> {
-  const access = accessOf(call);
-  return attemptRead(access.attempts, (timeoutMs) => access.callSpace(send, { timeoutMs }));
+  send: (stub: LockServerStub) => Promise<Result>,
+): Promise<Result> {
+  const context = createLockContext(call);
+  return attemptRead(context.attempts, (timeoutMs) => context.callSpace(send, { timeoutMs }));
 }
 
 type AcquireParams = Omit<AcquireOptions, "locks" | "requestId"> & {
@@ -63,81 +63,87 @@ type AcquireParams = Omit<AcquireOptions, "locks" | "requestId"> & {
  * Acquires locks and builds the response. `toKeyFields` returns the response fields that list the locks' Redis keys,
  * for other Redlock clients.
  */
-async function acquireAndReply<Places extends object>(
+async function acquireAndRespond<KeyFields extends object>(
   call: SpaceCall,
   locks: readonly string[],
   { requestId, ...options }: AcquireParams,
-  placesOf: (redisKeys: readonly string[]) => Places,
+  toKeyFields: (redisKeys: readonly string[]) => KeyFields,
 ) {
   const { clock, extendDeadline } = call.deps;
   const startedMs = clock();
   extendDeadline(options.waitMs);
-  const access = accessOf(call);
+  const context = createLockContext(call);
   const signal = call.signal();
-  const known = { ...options, locks, requestId: requestId ?? null };
-  const answer = await outliving(call.deps, acquire(access, known, signal));
-  switch (answer.kind) {
+  const request = { ...options, locks, requestId: requestId ?? null };
+  const result = await outliving(call.deps, acquire(context, request, signal));
+  switch (result.kind) {
     case "granted": {
-      const answeredMs = clock();
-      const waitedMs = Math.max(0, answeredMs - startedMs);
-      const places = placesOf(locks.map(spaceKeys(access.space).lock));
+      const grantedAtMs = clock();
+      const waitedMs = Math.max(0, grantedAtMs - startedMs);
+      const keyFields = toKeyFields(locks.map(spaceKeys(context.space).lock));
       const reply = () => {
-        const { lease, fence, isReplayed: replayed } = answer;
-        const { expiresInMs, ...times } = timesOf(answer, options.ttlMs, clock() - answeredMs);
-        return { lease, fence, expiresInMs, waitedMs, ...times, ...places, replayed };
+        const { lease, fence, isReplayed: replayed } = result;
+        const { expiresInMs, ...times } = remainingTimes(
+          result,
+          options.ttlMs,
+          clock() - grantedAtMs,
+        );
+        return { lease, fence, expiresInMs, waitedMs, ...times, ...keyFields, replayed };
       };
-      const { giveBack, hasWaited = false } = answer;
-      const isSure = options.waitMs === 0 || !mayHaveGone({ hasWaited, tookMs: waitedMs });
-      if (isSure) return json(reply(), 200);
+      const { giveBack, hasWaited = false } = result;
+      const isConnected = options.waitMs === 0 || !mayHaveGone({ hasWaited, tookMs: waitedMs });
+      if (isConnected) return json(reply(), 200);
       return unlessGone({ json: () => JSON.stringify(reply()), giveBack });
     }
     case "held": {
-      const { lock, holder, position, retryAfterMs } = answer;
+      const { lock, holder, position, retryAfterMs } = result;
       const members = { ...(lock === undefined ? {} : { lock }), holder, position };
-      return refuse("held", { members, retryAfterMs });
+      return reject("held", { members, retryAfterMs });
     }
     case "deadlock":
-      return refuse("deadlock", { members: { cycle: answer.cycle } });
+      return reject("deadlock", { members: { cycle: result.cycle } });
     case "left":
       // The caller has disconnected, so this response is never read.
-      return refuse("held", { members: { holder: null, position: 1 }, retryAfterMs: 1 });
+      return reject("held", { members: { holder: null, position: 1 }, retryAfterMs: 1 });
     case "too_few_nodes":
-      return refuse(answer.kind, limitOf(answer));
+      return reject(result.kind, planLimitDetails(result));
     default:
-      return refuse(answer.kind);
+      return reject(result.kind);
   }
 }
 
 export const distributedLockRoutes = [
   endpoint("POST /{space}/locks/{name}/acquire", ACQUIRE, (call) => {
     const { name } = call.params;
-    const placesOf = ([redisKey = ""]: readonly string[]) => ({ redisKey });
-    return acquireAndReply(call, [name], call.body, placesOf);
+    const toKeyFields = ([redisKey = ""]: readonly string[]) => ({ redisKey });
+    return acquireAndRespond(call, [name], call.body, toKeyFields);
   }),
   endpoint("POST /{space}/locks/{name}/heartbeat", HEARTBEAT, async (call) => {
     const { name } = call.params;
     const { lease, ttlMs = null } = call.body;
     const { clock } = call.deps;
     const startedMs = clock();
-    const kept = await keep(accessOf(call), name, lease, ttlMs);
-    if (kept.kind === "too_few_nodes") return refuse(kept.kind, limitOf(kept));
-    if (kept.kind !== "kept") return refuse(kept.kind);
-    const { expiresInMs, holdDeadlineInMs } = kept;
+    const renewal = await keep(createLockContext(call), name, lease, ttlMs);
+    if (renewal.kind === "too_few_nodes") return reject(renewal.kind, planLimitDetails(renewal));
+    if (renewal.kind !== "kept") return reject(renewal.kind);
+    const { expiresInMs, holdDeadlineInMs } = renewal;
     const waitedMs = Math.max(0, clock() - startedMs);
     return json({ expiresInMs, waitedMs, holdDeadlineInMs }, 200);
   }),
   endpoint("GET /{space}/locks", LIST, async (call) => {
     const { cursor: after, ...page } = call.query;
-    const { space } = accessOf(call);
-    const { locks, cursor } = await callSpace(call, (stub) => stub.held(space, { ...page, after }));
+    const { space } = createLockContext(call);
+    const { locks, cursor } = await callWithRetries(call, (stub) =>
+      stub.held(space, { ...page, after }),
+    );
     return json({ locks: [...locks], cursor }, 200);
   }),
   endpoint("GET /{space}/locks/{name}", STATE, async (call) => {
     const { name } = call.params;
-    const { space, redisNodes, countTrips } = accessOf(call);
-    const found = await callSpace(call, (stub) => stub.state(space, name));
+    const { space, redisNodes, countTrips } = createLockContext(call);
+    const found = await callWithRetries(call, (stub) => stub.state(space, name));
     countTrips(found?.trips ?? 1);
-    if (found === null) return refuse("too_few_nodes");
+    if (found === null) return reject("too_few_nodes");
     const { state, holder, fence, expiresInMs, waiting, waiters } = found;
     return json(
       {
@@ -155,17 +161,17 @@ export const distributedLockRoutes = [
   }),
   endpoint("DELETE /{space}/locks/{name}", FORCE, async (call) => {
     const { name } = call.params;
-    const access = accessOf(call);
+    const context = createLockContext(call);
     // Never retried, because a retry could end the next holder's lease.
     const { keyId } = call.principal;
-    const forcing = await access.callSpace((stub) => stub.force(access.space, name, keyId));
-    access.countTrips(forcing.trips);
+    const forcing = await context.callSpace((stub) => stub.force(context.space, name, keyId));
+    context.countTrips(forcing.trips);
     if (forcing.kind === "ended") return empty(204);
-    return refuse(forcing.kind, { ...limitOf(forcing), outcome: forcing.outcome });
+    return reject(forcing.kind, { ...planLimitDetails(forcing), outcome: forcing.outcome });
   }),
   endpoint("GET /{space}/forced", FORCED, async (call) => {
     const { after, limit } = call.query;
-    const found = await callSpace(call, (stub) => stub.forced(after, limit));
+    const found = await callWithRetries(call, (stub) => stub.forced(after, limit));
     const forced = found.map(({ atMs: at, holder, ...entry }) => {
       return { ...entry, at, ...(holder === null ? {} : { holder }) };
     });
@@ -184,29 +190,29 @@ export const distributedLockRoutes = [
     return json({ spaces, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }, 200);
   }),
   endpoint("GET /{space}/graph", GRAPH, async (call) => {
-    const { space } = accessOf(call);
-    const edges = await callSpace(call, (stub) => stub.edges(space));
+    const { space } = createLockContext(call);
+    const edges = await callWithRetries(call, (stub) => stub.edges(space));
     return json({ edges: [...edges], cycles: [] }, 200);
   }),
   endpoint("POST /{space}/fences/{resource}/check", CHECK, async (call) => {
     const { resource } = call.params;
-    const checked = await callSpace(call, (stub) => stub.check(resource, call.body.fence));
+    const checked = await callWithRetries(call, (stub) => stub.check(resource, call.body.fence));
     switch (checked.kind) {
       case "accepted":
         return json({ accepted: true, highest: checked.highest }, 200);
       case "stale_fence":
         return staleFence(checked.highest);
       case "too_many_resources":
-        return refuse("too_many_resources");
+        return reject("too_many_resources");
     }
   }),
   endpoint("POST /{space}/locks/{name}/release", RELEASE, async (call) => {
     const { name } = call.params;
-    const kind = await release(accessOf(call), name, call.body.lease);
-    return kind === "released" ? json({ released: true }, 200) : refuse(kind);
+    const kind = await release(createLockContext(call), name, call.body.lease);
+    return kind === "released" ? json({ released: true }, 200) : reject(kind);
   }),
   endpoint("POST /{space}/acquire", ACQUIRE_ALL, (call) => {
     const { locks, ...options } = call.body;
-    return acquireAndReply(call, locks, options, (redisKeys) => ({ redisKeys }));
+    return acquireAndRespond(call, locks, options, (redisKeys) => ({ redisKeys }));
   }),
 ];

@@ -43,7 +43,7 @@ const HoldDeadlineIn = z.int().meta({
     "Milliseconds until maxHoldMs is reached. No heartbeat extends the lease beyond that",
 });
 
-export const redisPlaces = {
+export const redisKeyFields = {
   redisKey: z.string().meta({
     description:
       "The key under which other Redlock clients find this lock, if the deployment has Redis",
@@ -78,7 +78,7 @@ const Waited = z.int().meta({
 });
 
 /** @param keyFields the fields that list the acquired locks' Redis keys, for other Redlock clients */
-function grantWith<Places extends z.ZodRawShape>(places: Places) {
+function grantWith<KeyFields extends z.ZodRawShape>(keyFields: KeyFields) {
   return z.object({
     lease: z.string(),
     fence: Fence,
@@ -88,7 +88,7 @@ function grantWith<Places extends z.ZodRawShape>(places: Places) {
       description: "How long to wait between two heartbeats, in milliseconds",
     }),
     holdDeadlineInMs: HoldDeadlineIn,
-    ...places,
+    ...keyFields,
     replayed: z.boolean().meta({
       description: "`true` when an earlier request with this requestId got the lease",
     }),
@@ -110,7 +110,7 @@ export const ACQUIRE = {
   params: LockParams,
   body: z.strictObject(optionFields),
   example: { owner: "docs-example", ttlMs: 60_000 },
-  replies: { 200: { description: "The lock is yours", schema: grantWith(redisPlaces) } },
+  replies: { 200: { description: "The lock is yours", schema: grantWith(redisKeyFields) } },
   problems: ACQUIRE_PROBLEMS,
 } as const satisfies EndpointSpec;
 

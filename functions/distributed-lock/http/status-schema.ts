@@ -7,7 +7,13 @@ import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { FORCED_MAX, LISTED_MAX } from "../../../shared/protocols/distributed-lock/limits.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { LogPage, NextNames, namesPage } from "../../http/request/names.ts";
-import { LockParams, NODES_PROBLEMS, OBJECT_PROBLEMS, redisPlaces, SpaceParams } from "./schema.ts";
+import {
+  LockParams,
+  NODES_PROBLEMS,
+  OBJECT_PROBLEMS,
+  redisKeyFields,
+  SpaceParams,
+} from "./schema.ts";
 
 export const STATE = {
   operation: "distributed-lock.state",
@@ -32,7 +38,7 @@ export const STATE = {
         waiters: z
           .array(z.object({ owner: z.string(), waitedMs: z.int() }))
           .meta({ description: `The first ${LISTED_MAX} in the queue, in order` }),
-        ...redisPlaces,
+        ...redisKeyFields,
         redisNodes: z
           .array(z.string())
           .meta({ description: "The Redis nodes that vote on this lock; none without Redis" }),

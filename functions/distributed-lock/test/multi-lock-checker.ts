@@ -3,7 +3,7 @@
  * Watches requests for several locks from inside the object: who is refused must hold none of them. Its callers cannot
  * see that.
  */
-import { readLease } from "../../../durable-objects/distributed-lock/lease.ts";
+import { parseLease } from "../../../durable-objects/distributed-lock/lease.ts";
 import { readRows, type Sql } from "../../../durable-objects/sql.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { LockServerStub } from "../lock-calls.ts";
@@ -51,7 +51,7 @@ export class MultiLockChecker {
     if (owners.size === 0) return [];
     const rows = readRows<{ lock: string; json: string }>(this.#sql, "SELECT * FROM leases");
     return rows.flatMap(({ lock, json }) => {
-      const { request, state, endsAtMs } = readLease(json);
+      const { request, state, endsAtMs } = parseLease(json);
       const holder = owners.get(request);
       const isHeld = state === "held" && endsAtMs > this.#clock();
       return isHeld && holder !== undefined ? [{ lock, holder }] : [];

@@ -5,7 +5,7 @@ import type { SendSteps } from "../../../durable-objects/distributed-lock/lock-n
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
 import { NodeBatcher } from "../../../durable-objects/distributed-lock/node-batcher.ts";
-import { askRedis } from "../../../durable-objects/distributed-lock/redis-node.ts";
+import { runStepsOnRedis } from "../../../durable-objects/distributed-lock/redis-node.ts";
 import { GroupCommitWindow } from "../../../durable-objects/group-commit-window.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";
 import { after } from "../../../shared/kernel/time.ts";
@@ -28,7 +28,7 @@ export function spaceOn(sql: Sql, nodes: readonly RedisNode[]) {
     forceLog: new ForcedReleaseLog(sql),
     nodes: nodes.map(({ port, keys }, at) => {
       const to = { keys, object: rows.object };
-      const send: SendSteps = (steps, timeoutMs) => askRedis(port, to, steps, timeoutMs);
+      const send: SendSteps = (steps, timeoutMs) => runStepsOnRedis(port, to, steps, timeoutMs);
       return new NodeBatcher(`n${at}`, Date.now, send, gate);
     }),
     clock: Date.now,

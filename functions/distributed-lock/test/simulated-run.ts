@@ -12,10 +12,10 @@ import { Network } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import {
   type AcquireOptions,
-  type AskSpace,
   acquire,
+  type CallSpace,
   keep,
-  type LockAccess,
+  type LockContext,
   type LockServerStub,
   release,
 } from "../lock-calls.ts";
@@ -114,21 +114,21 @@ class LockStory {
     };
   }
 
-  #access(deadlineMs: number): LockAccess {
+  #access(deadlineMs: number): LockContext {
     const { clock, random, sleep } = this.#world;
     const { callSpace, newId } = this.#space;
     const deadline = deadlineAfter(clock, deadlineMs);
-    const afterReply: LockAccess["afterReply"] = (work) => {
+    const afterReply: LockContext["afterReply"] = (work) => {
       work({ callSpace }).catch(() => {});
     };
-    const askInTime: AskSpace = (call) =>
+    const callInTime: CallSpace = (call) =>
       new Promise((resolve, reject) => {
         this.#world.after(deadline.remainingMs(), () => reject(tooLate()));
         callSpace(call).then(resolve, reject);
       });
     const attempts = { deadline, clock, random, sleep };
-    const access = { space: SPACE, callSpace: askInTime, newId, afterReply, attempts };
-    return { ...access, countTrips: () => {} };
+    const context = { space: SPACE, callSpace: callInTime, newId, afterReply, attempts };
+    return { ...context, countTrips: () => {} };
   }
 
   async #owner(owner: string): Promise<void> {
@@ -209,8 +209,8 @@ class LockStory {
     if (world.chance(0.1)) world.after(world.between(1, 1_000), leave);
     const asked = calls.map(async ({ signal }, at) => {
       await world.sleep(at * world.between(1, 300));
-      const access = this.#access(params.waitMs + 2_000);
-      return { at, answer: await acquire(access, params, signal).catch(failure) };
+      const context = this.#access(params.waitMs + 2_000);
+      return { at, answer: await acquire(context, params, signal).catch(failure) };
     });
     const first = await Promise.race(asked);
     calls.forEach((call, at) => {

@@ -21,7 +21,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { After } from "../../../shared/kernel/time.ts";
 import type { Network } from "../../../shared/testing/simulation/network.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import type { AskSpace, LockServerStub } from "../lock-calls.ts";
+import type { CallSpace, LockServerStub } from "../lock-calls.ts";
 
 export const NODES = ["n1", "n2", "n3"] as const;
 
@@ -85,7 +85,7 @@ export class SimulatedSpace {
     for (const fail of life.open) fail();
   }
 
-  readonly callSpace: AskSpace = (call) =>
+  readonly callSpace: CallSpace = (call) =>
     new Promise((resolve, reject) => {
       const world = this.#world;
       const fail = () => {

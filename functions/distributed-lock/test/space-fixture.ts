@@ -2,7 +2,7 @@ import type { Sql } from "../../../durable-objects/sql.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { Network } from "../../../shared/testing/simulation/network.ts";
 import { Simulation } from "../../../shared/testing/simulation/simulation.ts";
-import { type AcquireOptions, acquire, keep, type LockAccess, release } from "../lock-calls.ts";
+import { type AcquireOptions, acquire, keep, type LockContext, release } from "../lock-calls.ts";
 import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
 
 export const SPACE = { instance: "i", tenant: "t", space: "s" };
@@ -16,7 +16,7 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
   const network = new Network(world);
   const space = new SimulatedSpace(world, network, { sql, form });
   const { clock, random, sleep } = world;
-  const access = (): LockAccess => ({
+  const context = (): LockContext => ({
     space: SPACE,
     callSpace: space.callSpace,
     newId: space.newId,
@@ -30,15 +30,15 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
     signal = new AbortController().signal,
   ) => {
     const options = { locks: [lock], owner, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: 60_000 };
-    return acquire(access(), { ...options, requestId: null, ...more }, signal);
+    return acquire(context(), { ...options, requestId: null, ...more }, signal);
   };
   const granted = async (taken: ReturnType<typeof take>) => {
     const answer = await taken;
     if (answer.kind !== "granted") throw new Error(answer.kind);
     return answer;
   };
-  const beat = (lease: string, ttlMs = TTL_MS, lock = "a") => keep(access(), lock, lease, ttlMs);
-  const give = (lease: string, lock = "a") => release(access(), lock, lease);
+  const beat = (lease: string, ttlMs = TTL_MS, lock = "a") => keep(context(), lock, lease, ttlMs);
+  const give = (lease: string, lock = "a") => release(context(), lock, lease);
   const foreign = (does: "set" | "delete") => {
     for (const id of NODES) {
       if (does === "set") space.nodes.get(id)?.setForeign("a", "f", TTL_MS);

@@ -3,7 +3,7 @@ import { expect } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { describeWrites } from "../../../local/testing/write-contract.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
-import { type AskSpace, acquire, type LockAccess } from "../lock-calls.ts";
+import { acquire, type CallSpace, type LockContext } from "../lock-calls.ts";
 import { spaceOn } from "./redis-space.ts";
 import { SPACE } from "./space-fixture.ts";
 
@@ -20,14 +20,14 @@ describeWrites("an acquisition of a lock", {
       memorySql(),
       [1, 2, 3].map(() => ({ port: redis, keys: keysOfNode() })),
     );
-    const callSpace: AskSpace = (call, options) =>
+    const callSpace: CallSpace = (call, options) =>
       link.carry("durable-object", () => call(stub), options);
     const next = async () => {
       const lock = crypto.randomUUID();
       let fence: number | null = null;
       return {
         async send(deadlineMs: number) {
-          const access: LockAccess = {
+          const context: LockContext = {
             space: SPACE,
             callSpace,
             attempts: link.attempts(deadlineMs),
@@ -36,7 +36,7 @@ describeWrites("an acquisition of a lock", {
             afterReply: (work) => void work({ callSpace }).catch(() => {}),
           };
           const answer = await acquire(
-            access,
+            context,
             { ...OPTIONS, locks: [lock] },
             new AbortController().signal,
           );

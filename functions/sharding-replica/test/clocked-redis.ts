@@ -1,5 +1,5 @@
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { readingTimeFrom } from "../../../shared/testing/program-edits.ts";
+import { replaceClockReads } from "../../../shared/testing/program-edits.ts";
 
 /** The same database, whose scripts read another clock. Redis itself still deletes keys by its own. */
 export function clockedRedis(redis: RedisPort, clock: () => number): RedisPort {
@@ -7,7 +7,7 @@ export function clockedRedis(redis: RedisPort, clock: () => number): RedisPort {
     command: redis.command,
     script(script, keys, args, options) {
       const time = `{ ${Math.floor(clock() / 1_000)}, ${(clock() % 1_000) * 1_000} }`;
-      const source = readingTimeFrom(script.source, time);
+      const source = replaceClockReads(script.source, time);
       return redis.script({ ...script, source }, keys, args, options);
     },
   };

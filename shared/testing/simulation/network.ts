@@ -10,7 +10,7 @@ import { UpstreamError, type UpstreamFault } from "../../kernel/errors.ts";
 import type { Simulation } from "./simulation.ts";
 
 /** The probability of each fault per message, and the message latency. */
-export interface Weather {
+export interface NetworkConditions {
   readonly lostRequest: number;
   readonly lostResponse: number;
   /** Probability that a duplicate of the request arrives up to `lateMs` later. */
@@ -21,7 +21,7 @@ export interface Weather {
   readonly lateMs: number;
 }
 
-export const FAIR_WEATHER: Weather = {
+export const RELIABLE_NETWORK: NetworkConditions = {
   lostRequest: 0,
   lostResponse: 0,
   duplicated: 0,
@@ -39,7 +39,7 @@ export interface Call<Reply> {
 }
 
 export class Network {
-  conditions: Weather = FAIR_WEATHER;
+  conditions: NetworkConditions = RELIABLE_NETWORK;
   readonly #world: Simulation;
   readonly #down = new Set<string>();
   readonly #cuts = new Set<string>();
@@ -65,11 +65,11 @@ export class Network {
 
   /** Drops all messages between `a` and `b`, in both directions, until `heal` is called. */
   cut(a: string, b: string): void {
-    this.#cuts.add(linkOf(a, b));
+    this.#cuts.add(linkKey(a, b));
   }
 
   heal(a: string, b: string): void {
-    this.#cuts.delete(linkOf(a, b));
+    this.#cuts.delete(linkKey(a, b));
   }
 
   /** Pauses a node or caller. It handles the messages that arrive in the meantime when the pause ends. */
@@ -88,28 +88,28 @@ export class Network {
     const { conditions } = this;
     return new Promise((resolve, reject) => {
       const fail = (fault: UpstreamFault, ms: number) =>
-        this.#reach(from, ms, () => reject(failure(fault)));
-      const answer = (reply: Reply) => {
-        if (!world.chance(conditions.lostResponse) && !this.#cuts.has(linkOf(from, to))) {
-          this.#reach(from, this.#travelMs(), () => resolve(reply));
+        this.#deliver(from, ms, () => reject(failure(fault)));
+      const respond = (reply: Reply) => {
+        if (!world.chance(conditions.lostResponse) && !this.#cuts.has(linkKey(from, to))) {
+          this.#deliver(from, this.#travelMs(), () => resolve(reply));
         }
       };
       const arrive = (isFirst: boolean) => {
-        if (this.#cuts.has(linkOf(from, to))) return;
+        if (this.#cuts.has(linkKey(from, to))) return;
         if (this.#down.has(to)) {
           if (isFirst) fail("unreachable", this.#travelMs());
           return;
         }
         const reply = action();
-        if (isFirst) answer(reply);
+        if (isFirst) respond(reply);
       };
       fail("timeout", timeoutMs);
       if (world.chance(conditions.lostRequest)) return;
       const isLate = world.chance(conditions.late);
       const ms = this.#travelMs() + (isLate ? world.random() * conditions.lateMs : 0);
-      this.#reach(to, ms + (this.#slowMs.get(to) ?? 0), () => arrive(true));
+      this.#deliver(to, ms + (this.#slowMs.get(to) ?? 0), () => arrive(true));
       if (world.chance(conditions.duplicated)) {
-        this.#reach(to, ms + world.random() * conditions.lateMs, () => arrive(false));
+        this.#deliver(to, ms + world.random() * conditions.lateMs, () => arrive(false));
       }
     });
   }
@@ -120,16 +120,16 @@ export class Network {
   }
 
   /** Runs `action` at a node or caller after `ms`, or when its pause ends if that is later. */
-  #reach(party: string, ms: number, action: () => void): void {
+  #deliver(party: string, ms: number, action: () => void): void {
     this.#world.after(ms, () => {
       const pausedMs = (this.#pausedUntilMs.get(party) ?? 0) - this.#world.clock();
-      if (pausedMs > 0) this.#reach(party, pausedMs, action);
+      if (pausedMs > 0) this.#deliver(party, pausedMs, action);
       else action();
     });
   }
 }
 
-function linkOf(a: string, b: string): string {
+function linkKey(a: string, b: string): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
 

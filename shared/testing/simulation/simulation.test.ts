@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { FAIR_WEATHER, Network, type Weather } from "./network.ts";
+import { Network, type NetworkConditions, RELIABLE_NETWORK } from "./network.ts";
 import { Simulation } from "./simulation.ts";
 
-const STORM: Weather = {
+const STORM: NetworkConditions = {
   lostRequest: 0.1,
   lostResponse: 0.1,
   duplicated: 0.2,
@@ -104,7 +104,7 @@ describe("a simulated network", () => {
 
   it("delivers a duplicated request twice and answers once", async ({ expect }) => {
     const { world, network, call, calls } = between();
-    network.conditions = { ...FAIR_WEATHER, duplicated: 1, lateMs: 100 };
+    network.conditions = { ...RELIABLE_NETWORK, duplicated: 1, lateMs: 100 };
     expect(await world.run(call(1_000))).toBe(1);
     await world.run(world.sleep(200));
     expect(calls()).toBe(2);
@@ -112,10 +112,10 @@ describe("a simulated network", () => {
 
   it("can lose requests and answers independently", async ({ expect }) => {
     const { world, network, call, calls } = between();
-    network.conditions = { ...FAIR_WEATHER, lostRequest: 1 };
+    network.conditions = { ...RELIABLE_NETWORK, lostRequest: 1 };
     await expect(world.run(call())).rejects.toThrow();
     expect(calls()).toBe(0);
-    network.conditions = { ...FAIR_WEATHER, lostResponse: 1 };
+    network.conditions = { ...RELIABLE_NETWORK, lostResponse: 1 };
     await expect(world.run(call())).rejects.toThrow();
     expect(calls()).toBe(1);
   });

@@ -20,7 +20,7 @@ interface Event {
 }
 
 /** Runs a callback once the microtask queue has drained, like Node's `setImmediate`. */
-export type AtRest = (callback: () => void) => unknown;
+export type OnIdle = (callback: () => void) => unknown;
 
 /** Nonzero, because the code under test may use 0 to mean "never". */
 const START_MS = 1_000_000;
@@ -30,14 +30,14 @@ const EVENTS_MAX = 1_000_000;
 
 export class Simulation {
   readonly random: Random;
-  readonly #atRest: AtRest;
+  readonly #onIdle: OnIdle;
   readonly #events: Event[] = [];
   #nowMs = START_MS;
-  #planned = 0;
+  #scheduled = 0;
 
-  constructor(seed: number, atRest: AtRest) {
+  constructor(seed: number, onIdle: OnIdle) {
     this.random = seededRandom(seed);
-    this.#atRest = atRest;
+    this.#onIdle = onIdle;
   }
 
   /** The true simulated time, without clock skew. */
@@ -60,7 +60,7 @@ export class Simulation {
   }
 
   after(ms: number, action: () => void): void {
-    this.#push({ atMs: this.#nowMs + Math.max(0, ms), order: this.#planned++, action });
+    this.#push({ atMs: this.#nowMs + Math.max(0, ms), order: this.#scheduled++, action });
   }
 
   /** Advances time until `work` settles, and returns its result. Later events are not run. */
@@ -71,7 +71,7 @@ export class Simulation {
     };
     work.then(settled, settled);
     for (let events = 0; ; events += 1) {
-      await new Promise<void>((resolve) => this.#atRest(() => resolve()));
+      await new Promise<void>((resolve) => this.#onIdle(() => resolve()));
       if (isSettled) return await work;
       const event = this.#pop();
       assert(

@@ -12,7 +12,7 @@ import {
   registerModel,
 } from "../../../histories/register-model.ts";
 import { UpstreamError } from "../../../kernel/errors.ts";
-import { type AtRest, Simulation } from "../../../testing/simulation/simulation.ts";
+import { type OnIdle, Simulation } from "../../../testing/simulation/simulation.ts";
 import { collect } from "../collect-tombstones.ts";
 import { replayHints } from "../repair.ts";
 import { NoAgreement } from "../round-failure.ts";
@@ -37,7 +37,7 @@ const APART_MS = 402;
 
 export async function chaosRun(
   seed: number,
-  atRest: AtRest,
+  atRest: OnIdle,
   { register: subject = register, makeNode, mayExpire = false }: Subject = { mayExpire: true },
 ) {
   const world = new Simulation(seed, atRest);

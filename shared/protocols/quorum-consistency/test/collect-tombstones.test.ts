@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { collect } from "../collect-tombstones.ts";
 import { write } from "../write.ts";
@@ -11,7 +11,7 @@ describe("a key that was deleted with a fencing token", () => {
   it("refuses lower tokens for a day, and is then forgotten", async ({ expect }) => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
-    cluster.network.conditions = FAIR_WEATHER;
+    cluster.network.conditions = RELIABLE_NETWORK;
     const process = cluster.process("p");
     let ids = 0;
     const put = async (text: string | null, number: number) => {

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Precondition } from "../../records/write-types.ts";
 import { read, readAny } from "../read.ts";
@@ -13,7 +13,10 @@ function clusterAt(roundTripMs: number, seed = 1) {
   const world = new Simulation(seed, setImmediate);
   const cluster = new Cluster(world);
   cluster.timeoutMs = 1_200;
-  cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [roundTripMs / 2, roundTripMs * 0.55] };
+  cluster.network.conditions = {
+    ...RELIABLE_NETWORK,
+    travelMs: [roundTripMs / 2, roundTripMs * 0.55],
+  };
   const fromColdIsolate = (name = "p") => cluster.quorum(cluster.process(name), DEADLINE_MS);
   const put = (id: string, condition: Precondition = { kind: "none" }, isBrief = true) => {
     const content = { valueBase64: id, contentType: "" };

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Precondition, RecordWrite } from "../../records/write-types.ts";
 import { newBallot } from "../ballot.ts";
@@ -13,7 +13,7 @@ const TTL_MS = 60_000;
 function newCluster() {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.conditions = FAIR_WEATHER;
+  cluster.network.conditions = RELIABLE_NETWORK;
   const process = cluster.process("p");
   const quorum = () => cluster.quorum(process, 5_000);
   let ids = 0;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { RecordWrite } from "../../records/write-types.ts";
 import { read } from "../read.ts";
@@ -21,7 +21,7 @@ const quantile = (times: readonly number[], part: number) =>
 async function paceOf(seed: number, slowMs: number) {
   const world = new Simulation(seed, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [1, 3] };
+  cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [1, 3] };
   cluster.network.slow("b", slowMs);
   const times: Record<"read" | "write", number[]> = { read: [], write: [] };
   const client = async (name: string) => {
@@ -59,7 +59,7 @@ describe("the speed", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const world = new Simulation(seed, setImmediate);
       const cluster = new Cluster(world);
-      cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [1, 3] };
+      cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [1, 3] };
       for (const node of NODES) cluster.network.cut("client", node);
       const startedMs = world.clock();
       const mended = world.sleep(1_000).then(() => {

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { RecordWritten } from "../../records/write-types.ts";
 import { write } from "../write.ts";
@@ -21,7 +21,7 @@ async function twoCreations(
 ): Promise<readonly RecordWritten[]> {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world, makeNode);
-  cluster.network.conditions = { ...FAIR_WEATHER, travelMs: [1, 3] };
+  cluster.network.conditions = { ...RELIABLE_NETWORK, travelMs: [1, 3] };
   const [first, second, keeper] = ["first", "second", "keeper"].map((name) =>
     cluster.process(name),
   ) as [Process, Process, Process];

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { read } from "../read.ts";
 import { write } from "../write.ts";
@@ -11,7 +11,7 @@ const LONG_MS = 11_000;
 function newCluster() {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.conditions = FAIR_WEATHER;
+  cluster.network.conditions = RELIABLE_NETWORK;
   const [writer, reader] = [cluster.process("writer"), cluster.process("reader")];
   /** Without the hint for a voter that misses it. */
   const put = async (id: string) => {

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { listNames } from "../list.ts";
 import type { Node } from "../node-interface.ts";
@@ -16,7 +16,7 @@ import { Cluster } from "./cluster.ts";
 async function whileRecovering<Result>(call: (quorum: Quorum) => Promise<Result>): Promise<Result> {
   const world = new Simulation(1, setImmediate);
   const cluster = new Cluster(world);
-  cluster.network.conditions = FAIR_WEATHER;
+  cluster.network.conditions = RELIABLE_NETWORK;
   const [writer, keeper, caller] = ["writer", "keeper", "caller"].map((name) =>
     cluster.quorum(cluster.process(name), 5_000),
   ) as [KeepingQuorum, KeepingQuorum, KeepingQuorum];

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { prepare } from "../round.ts";
 import { Cluster } from "./cluster.ts";
@@ -10,7 +10,7 @@ describe("a round", () => {
   }) => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
-    cluster.network.conditions = FAIR_WEATHER;
+    cluster.network.conditions = RELIABLE_NETWORK;
     cluster.network.stop("c");
     cluster.nodes.get("b")?.begin("a b c", "1");
     const quorum = cluster.quorum(cluster.process("p"), 5_000);

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { FAIR_WEATHER } from "../../../testing/simulation/network.ts";
+import { RELIABLE_NETWORK } from "../../../testing/simulation/network.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Precondition } from "../../records/write-types.ts";
 import { write } from "../write.ts";
@@ -9,7 +9,7 @@ describe("a write that requires the key to exist", () => {
   const newCluster = () => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
-    cluster.network.conditions = FAIR_WEATHER;
+    cluster.network.conditions = RELIABLE_NETWORK;
     const process = cluster.process("p");
     const put = async (id: string, condition: Precondition, body = "") => {
       const content = { valueBase64: id, contentType: "" };
