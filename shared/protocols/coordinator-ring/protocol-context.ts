@@ -13,30 +13,33 @@ import { isFull } from "../../redis/even-if-full.ts";
 import { type Configuration, hasQuorum, nodesOf } from "./configuration.ts";
 import type { RingNodes } from "./node-interface.ts";
 
-/** A node did not answer, has lost its data, has missed a write, or knows an epoch that was never published. */
+/**
+ * Why a Worker reports a node: it did not respond (`silent`), has lost its data (`absent`), has missed a write
+ * (`behind`), or has promised an epoch that was never published (`ahead`).
+ */
 export type NodeFailure = "silent" | "absent" | "behind" | "ahead";
 
 /**
- * What a Worker reports: a failure, a node that answers again, or a record that a partition keeps of a key that is deleted or
+ * What a Worker reports to the coordinator: a node failure, a node that responds again, or a key that was deleted or
  * will expire.
  */
 export type RingNews = NodeFailure | "returned" | "deleted";
 
 /**
- * A Worker reports a deleted record of the same partition again after this time. The coordinator removes such records
- * later than that, so it finds the ones that were not reported.
+ * Minimum interval between a Worker's reports of tombstones in one partition. The coordinator waits longer than this
+ * before it sweeps, so it also finds the tombstones that were not reported.
  */
 export const DELETED_REPORT_MS: number = 5 * 60_000;
 
 export interface RingMap {
-  /** The configuration of a partition. Its epoch is higher than `beyond`. */
+  /** Returns a configuration of the partition whose epoch is higher than `beyond`. */
   configurationOf(partition: number, beyond: number): Promise<Configuration>;
-  /** Whether the node has failed recently. Other nodes are asked first then. */
+  /** Whether the node has failed recently, in which case other nodes are queried first. */
   isDoubtful(node: string): boolean;
   reportFailure(partition: number, node: string, failure: NodeFailure): void;
-  /** The node has answered. The coordinator may not know yet that it has returned. */
+  /** Reports that a node has responded, in case the coordinator still considers it down. */
   reportAnswer(partition: number, node: string): void;
-  /** The nodes keep a record of a key that does not exist, or will not after `inMs`. The coordinator removes it later. */
+  /** Reports a key that was deleted or expires in `inMs`, so that the coordinator removes its record later. */
   reportDeleted(partition: number, inMs?: number): void;
 }
 
@@ -46,15 +49,24 @@ export interface RingClient {
   readonly attempts: Attempts;
   /** Lets work continue after the response. */
   readonly afterReply: (work: Promise<unknown>) => void;
-  /** True while the node's database rejects all commands, because of its plan or the token. Default: never. */
+  /**
+   * Whether the node's database currently rejects all commands, because of its plan limits or an invalid token.
+   * Defaults to false.
+   */
   readonly isUsedUp?: (node: string) => boolean;
-  /** Whether this call has hit the subrequest limit of the Workers plan. Without it, the error blames the nodes. */
+  /**
+   * Records whether this call has hit the subrequest limit of the Workers plan. If this field is absent, the error is
+   * attributed to the nodes.
+   */
   readonly subrequestLimit?: { isReached: boolean };
-  /** Whether a full node has rejected a part of this call. */
+  /** Records whether a full node has rejected part of this call. */
   readonly sizeLimit?: { isReached: boolean };
 }
 
-/** Reports a node that a call got no response from. A request that the runtime never sent says nothing about the node. */
+/**
+ * Reports a node that did not respond to a call. A request that the runtime never sent does not count as a node
+ * failure.
+ */
 export function reportUnanswered(
   { map, subrequestLimit, sizeLimit }: Pick<RingClient, "map" | "subrequestLimit" | "sizeLimit">,
   { partition, node, failure }: { partition: number; node: string; failure: NodeFailure },
@@ -63,11 +75,11 @@ export function reportUnanswered(
   const isUnsent = isUpstreamSubrequestLimit(error);
   if (isUnsent && subrequestLimit !== undefined) subrequestLimit.isReached = true;
   if (isFull(error) && sizeLimit !== undefined) sizeLimit.isReached = true;
-  // It has missed the write all the same.
+  // Even if the request was never sent, the node has missed the write.
   if (!isUnsent || failure === "behind") map.reportFailure(partition, node, failure);
 }
 
-/** Why a call failed although nodes answered. It is the `storeCode` of an UpstreamError. */
+/** Why a call failed although some nodes responded. Used as the `storeCode` of an UpstreamError. */
 export type RingFault = "STALE_EPOCH" | "NO_LEADER" | "TOO_FEW_REPLICAS" | "TOO_MANY_OPS";
 
 export function ringError(fault: RingFault, outcome: UpstreamError["outcome"]): UpstreamError {
@@ -75,8 +87,8 @@ export function ringError(fault: RingFault, outcome: UpstreamError["outcome"]): 
 }
 
 /**
- * The error of a call that too few nodes have answered. No retry helps after the subrequest limit, or while the plans of
- * their databases are used up.
+ * Builds the error for a call to which too few nodes responded. The error is not retryable after the subrequest limit,
+ * or while too many databases have exhausted their plans.
  */
 export function unanswered(
   { isUsedUp = () => false, subrequestLimit }: Pick<RingClient, "isUsedUp" | "subrequestLimit">,
@@ -93,13 +105,13 @@ export function unanswered(
 export interface CallTargets {
   readonly partition: number;
   readonly nodes: readonly string[];
-  /** How a node that does not answer is reported. */
+  /** The failure to report for a node that does not respond. */
   readonly failure: NodeFailure;
 }
 
 /**
- * Asks all nodes at once. Returns as soon as the answers are enough, or all have come. Nodes that fail or have lost their
- * data are left out.
+ * Calls all nodes in parallel. Returns as soon as `isEnough` accepts the replies, or all calls have ended. Nodes that
+ * fail or have lost their data are omitted.
  */
 export async function collect<Reply extends { readonly kind: string }>(
   client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit" | "sizeLimit">,
@@ -118,7 +130,8 @@ export async function collect<Reply extends { readonly kind: string }>(
         const reply = await ask(node);
         if (reply.kind === "absent") {
           map.reportFailure(partition, node, "absent");
-          // If this isolate has an outdated address, the coordinator finds the node intact. It still lacks the write.
+          // If this isolate has an outdated address, the coordinator will find the node intact, so report the missed
+          // write as well.
           if (failure === "behind") map.reportFailure(partition, node, failure);
         } else {
           map.reportAnswer(partition, node);
@@ -138,7 +151,7 @@ export async function collect<Reply extends { readonly kind: string }>(
   });
 }
 
-/** The fewest nodes that are a quorum together with the leader. Nodes that have failed recently come last. */
+/** Chooses the fewest nodes that form a quorum with the leader. Nodes that have failed recently are chosen last. */
 export function companionsOf(
   configuration: Configuration,
   { map, attempts }: Pick<RingClient, "map" | "attempts">,
@@ -158,7 +171,10 @@ export function companionsOf(
   return [...chosen];
 }
 
-/** Sends a call with an expiry. If the node refuses because its clock is ahead, sends it again with the time of that clock. */
+/**
+ * Sends a call with an expiry time. If the node rejects it because the node's clock is ahead, resends it with the
+ * expiry adjusted to that clock.
+ */
 export async function onNodeClock<Reply extends { readonly kind: string }>(
   { clock }: Pick<Attempts, "clock">,
   expiresAtMs: number,

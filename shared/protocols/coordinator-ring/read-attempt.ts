@@ -1,8 +1,8 @@
 /**
  * @module
- * One attempt to read a record. While nobody writes the key, it takes one round trip: it fetches the record from the
- * leader and the ballot from another node in parallel. If the leader does not respond, the other nodes serve the read,
- * as long as they agree.
+ * One attempt to read a record. Without concurrent writes to the key, it takes one round trip: it fetches the record
+ * from the leader and the ballot from another node in parallel. If the leader does not respond, the other nodes serve
+ * the read, as long as they agree.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
@@ -13,11 +13,11 @@ import { settleKey } from "./recover-key.ts";
 import { replicate } from "./replicate.ts";
 
 export interface ReadOptions {
-  /** Return only a record that the leader has, not one on which the others agree. */
+  /** Require the leader's record, instead of a record that the other nodes agree on. */
   readonly isOfLeader: boolean;
 }
 
-/** Reads with one configuration. Copies the record to a quorum first if too few nodes have it. */
+/** Reads under one configuration. If too few nodes have the record, first replicates it to a quorum. */
 export async function readOnce(
   client: RingClient,
   configuration: Configuration,
@@ -49,8 +49,8 @@ async function spread(
 }
 
 /**
- * Asks as few nodes as possible, and the others only if one of these does not answer. A leader that has failed recently is
- * asked only if the others do not agree.
+ * Queries as few nodes as possible, and the others only if one of those does not respond. A leader that has failed
+ * recently is queried only if the other nodes do not agree.
  */
 async function agree(
   client: RingClient,
@@ -63,7 +63,7 @@ async function agree(
   const ask = async (nodes: readonly string[], isWhole: boolean) => {
     const agreement = (replies: ReadReplies): Agreement => {
       const all = found.size === 0 ? replies : new Map([...found, ...replies]);
-      // Only the leader's answer has a value, so there is nothing to return without it.
+      // Only the leader's reply includes the value, so there is nothing to return without that reply.
       return isWhole || all.has(leader) ? agreementOf(configuration, all) : { kind: "too_few" };
     };
     const replies = await collect(

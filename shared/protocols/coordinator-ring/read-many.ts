@@ -1,8 +1,8 @@
 /**
  * @module
  * Linearizable reads of many keys in one round trip. Each node gets one request, with all keys that it leads, and all
- * keys for which it confirms the leader. The rules are those of a single read (`read-quorum.ts`). A key for which one
- * request is not enough is read individually.
+ * keys for which it confirms the leader. The rules are those of a single read (`read-quorum.ts`). A key that these
+ * requests cannot resolve is read individually.
  */
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
@@ -13,17 +13,18 @@ import { companionsOf, type RingClient, reportUnanswered } from "./protocol-cont
 import { readRecord } from "./read.ts";
 import { agreementOf } from "./read-quorum.ts";
 
-/** The record of each place, or why it could not be read. */
+/** The record of each key, or the error that prevented reading it. */
 export type FoundMany = ReadonlyMap<InRing, RingRecord | UpstreamError>;
 
-/** The second request finds another way when a node has not answered the first. */
+/** A second round routes around a node that did not respond in the first. */
 const ROUNDS_MAX = 2;
-/** Keys that are read by themselves at the same time. */
+/** Maximum number of concurrent single-key reads. */
 const SINGLES_MAX = 6;
 
 /**
- * @param bytesMax Once the values from one node have so many bytes, further ones are left out (`isLeftOut`). The value of
- * the first place is left out only if this is negative, so a page of a list always has one.
+ * Reads the newest acknowledged record of each key.
+ * @param bytesMax Once the values from one node total this many bytes, the rest are omitted (`isLeftOut`). The first
+ * key's value is omitted only if this is negative, so a page of a listing always has at least one value.
  * @throws UpstreamError if there is no ring by the deadline
  */
 export async function readRecords(
@@ -41,11 +42,11 @@ export async function readRecords(
   return found;
 }
 
-/** The keys of one partition, and what its nodes have answered about them. */
+/** The keys of one partition, and its nodes' replies for them. */
 interface Group {
   readonly configuration: Configuration;
   readonly places: InRing[];
-  /** The leader has failed recently, so the others are asked for the values. */
+  /** The leader has failed recently, so the values are read from the other nodes. */
   readonly isLeaderless: boolean;
   readonly replies: Map<string, Read | Refusal>;
 }
@@ -84,7 +85,10 @@ async function readTogether(
   return new Map([...groups.values()].flatMap(decided));
 }
 
-/** Tries as long as a single read does, because the ring may just be being created. */
+/**
+ * Fetches a partition's configuration. Retries for as long as a single read does, because the ring may still be under
+ * construction.
+ */
 async function configurationOf(client: RingClient, partition: number): Promise<Configuration> {
   const { reply } = await attemptWrite("redis", client.attempts, async () => ({
     kind: "known" as const,
@@ -110,7 +114,7 @@ async function askNode(
     for (const [at, reply] of replies.entries()) {
       if (reply.kind !== "absent") asks[at]?.group.replies.set(node, reply);
     }
-    // The coordinator then examines the node with all its partitions.
+    // One report is enough, because the coordinator then inspects all the node's partitions.
     if (replies.some(({ kind }) => kind === "absent")) map.reportFailure(partition, node, "absent");
     else map.reportAnswer(partition, node);
   } catch (error) {
@@ -119,10 +123,10 @@ async function askNode(
   }
 }
 
-/** The keys of which the newest acknowledged record is known. */
+/** Returns the keys whose newest acknowledged record follows from the replies. */
 function decided(group: Group): readonly [InRing, RingRecord][] {
   const { configuration, places, isLeaderless, replies } = group;
-  // Only the leader's answer has values then.
+  // Only the leader's reply includes values, unless the leader was bypassed.
   if (!isLeaderless && !replies.has(configuration.leader)) return [];
   return places.flatMap((at, index) => {
     const own = [...replies].map(([node, reply]): [string, Read | Refusal] => {
@@ -150,7 +154,7 @@ async function readSingly(
     for (let at = waiting.shift(); at !== undefined; at = waiting.shift()) {
       try {
         const { record } = await readRecord(client, at);
-        // The others may all be faster than the first one.
+        // The first key always gets its value, even if the other reads finish before it.
         const bytesBefore = at === first ? 0 : bytes;
         found.set(at, bytesBefore > bytesMax ? withoutValue(record) : record);
         bytes += record.value?.valueBase64.length ?? 0;

@@ -1,13 +1,13 @@
 /**
  * @module
- * Decides whether the responses of some nodes are enough to return a record. It must be the newest acknowledged one, or
- * one that every later read will also find.
+ * Decides whether the replies of some nodes are enough to return a record. The record must be the newest acknowledged
+ * one, or one that every later read will also find. There are three cases:
  *
- * 1. The leader ordered the record in this epoch: it can be returned when a quorum has it, or a newer one.
- * 2. The record is older than this epoch: it can be returned when a quorum has the same one. Then nothing newer was
- *    acknowledged when the nodes were queried.
- * 3. The leader already knows all writes from before its epoch: its older records can be returned, including "not
- *    found", when a quorum confirms that there is no higher epoch.
+ * 1. The leader ordered the record in this epoch. It can be returned once a quorum has this record or a newer one.
+ * 2. The record is from an earlier epoch. It can be returned once a quorum has the same record, because then nothing
+ *    newer had been acknowledged when the nodes were queried.
+ * 3. The leader already has all writes from earlier epochs. Its older records, including "not found", can be returned
+ *    once a quorum confirms that there is no higher epoch.
  */
 import { type Ballot, compareBallots } from "./ballot.ts";
 import { type Configuration, hasQuorum } from "./configuration.ts";
@@ -19,7 +19,7 @@ export type Agreement =
   | { readonly kind: "agreed"; readonly record: RingRecord; readonly node: string }
   /** The leader's record, which too few other nodes have. */
   | { readonly kind: "behind"; readonly record: RingRecord }
-  /** The leader must first learn what was acknowledged before its epoch. */
+  /** The leader must first recover the writes that were acknowledged before its epoch. */
   | { readonly kind: "unsettled" }
   | { readonly kind: "stale"; readonly epoch: number }
   | { readonly kind: "too_few" };
@@ -44,7 +44,7 @@ export function agreementOf(configuration: Configuration, replies: ReadReplies):
   return isOurs ? { kind: "behind", record } : { kind: "unsettled" };
 }
 
-/** Requires records with values of all nodes except the leader. */
+/** Requires full records, including values, from all nodes except the leader. */
 function agreementWithoutLeader(configuration: Configuration, replies: ReadReplies): Agreement {
   for (const node of replies.keys()) {
     const record = recordOf(replies, node)?.record;

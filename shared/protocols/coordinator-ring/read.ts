@@ -17,13 +17,12 @@ export interface RingReadResult {
   readonly node: string;
 }
 
-/** How often a key is read again because its value had expired and was replaced at the same moment. */
+/** Maximum number of reads of a key whose expired value keeps being replaced concurrently. */
 const READS_MAX = 10;
 
 /**
- * The newest acknowledged record. Its value is null if it has expired.
- *
- * @throws UpstreamError, with a RingFault as its `storeCode` if nodes answered but could not return a record
+ * Reads the newest acknowledged record. An expired value is returned as null.
+ * @throws UpstreamError with a RingFault as its `storeCode` if nodes responded but could not return a record
  */
 export async function readRecord(client: RingClient, at: InRing): Promise<RingReadResult> {
   for (let reads = 0; reads < READS_MAX; reads += 1) {
@@ -41,7 +40,7 @@ export async function readRecord(client: RingClient, at: InRing): Promise<RingRe
 
 async function readStored(client: RingClient, at: InRing): Promise<RingReadResult> {
   let beyond = 0;
-  // Tries as long as a write does, because the partition may be getting a new leader.
+  // Retry for as long as a write does, because the partition may be electing a new leader.
   const { reply } = await attemptWrite("redis", client.attempts, async () => {
     const configuration = await client.map.configurationOf(at.partition, beyond);
     const outcome = await readOnce(client, configuration, at, { isOfLeader: false });

@@ -10,10 +10,10 @@ export type Settled =
   | { readonly kind: "too_few" };
 
 /**
- * Tells a new leader what was acknowledged under a key before its epoch. That is the newest record on a quorum of nodes that
- * have promised to refuse older epochs. On the leader it gets a ballot of this epoch, so all older records are outdated.
- * Only the leader gives this ballot, so two Workers that do this at the same time get the same result. If the key does not
- * exist, the leader keeps a record that says so.
+ * Brings a new leader up to date on one key. The last write acknowledged before its epoch is the newest record on a
+ * quorum of nodes that have promised to reject older epochs. The leader gives that record a ballot of the new epoch,
+ * which supersedes all older records. Only the leader assigns this ballot, so two Workers that recover a key
+ * concurrently get the same result. If the key does not exist, the leader stores a tombstone.
  */
 export async function settleKey(
   client: RingClient,

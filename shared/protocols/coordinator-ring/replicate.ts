@@ -4,8 +4,8 @@ import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
 import { newestEpoch } from "./read-quorum.ts";
 
 /**
- * Copies records of the leader to the other nodes. Returns as soon as a quorum has them; slower nodes get them later.
- * After `too_few`, some nodes may have the records, and all may have them later.
+ * Replicates the leader's records to the other nodes. Returns as soon as a quorum has them, and slower nodes receive
+ * them later. After `too_few`, some nodes may have the records, and all of them may still receive them.
  */
 export async function replicate(
   client: RingClient,

@@ -3,8 +3,8 @@
  * Linearizable writes. A write takes two round trips: the leader checks its condition and orders it, then the record is
  * replicated to the other nodes. A rejection with an `Idempotency-Key` takes three.
  *
- * A write with an unknown outcome is retried with the same operation id and the newest configuration. Each record
- * remembers its latest writes, so the write takes effect once.
+ * A write with an unknown outcome is retried with the same operation id and the newest configuration. Each record lists
+ * its recent writes, so the write takes effect only once.
  */
 
 import { attemptWrite, type Expired, type WriteAttempt } from "../../kernel/attempts.ts";
@@ -32,9 +32,12 @@ import { settleKey } from "./recover-key.ts";
 import { replicate } from "./replicate.ts";
 
 export interface RingWrite extends InRing {
-  /** Null deletes. */
+  /** Null deletes the key. */
   readonly content: Content | null;
-  /** The value expires after this time. Default: never. After a deletion: the record may wait so long for its removal. */
+  /**
+   * The value expires after this time, or never by default. For a delete, how long the tombstone's removal may be
+   * delayed.
+   */
   readonly ttlMs?: number | undefined;
   readonly op: Op;
   readonly condition: Precondition;
@@ -45,13 +48,18 @@ export interface RingWritten {
   readonly configuration: Configuration;
 }
 
-/** @throws UpstreamError with the true `outcome`, and a RingFault as `storeCode` if nodes answered but could not write */
+/**
+ * Writes or deletes one key.
+ * @throws UpstreamError with an accurate `outcome`, and with a RingFault as its `storeCode` if nodes responded but
+ * could not write
+ */
 export async function writeRecord(client: RingClient, write: RingWrite): Promise<RingWritten> {
   const sizeLimit = { isReached: false };
   try {
     return await writeUntilDeadline({ ...client, sizeLimit }, write);
   } catch (error) {
-    // Not at the first rejection: a node that still has space may take over before the deadline.
+    // Report a full node only now, not at its first rejection, because a node with free space may take over before the
+    // deadline.
     if (sizeLimit.isReached && error instanceof UpstreamError) throw fullError(error.outcome);
     throw error;
   }
@@ -68,7 +76,7 @@ async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise
     };
     const written = await writeOnce(client, configuration, { ...sent, write, stale });
     if (written.kind === "expired") return written;
-    // The record does not remember this refusal, so an earlier attempt may still arrive and take effect.
+    // This rejection is not stored in the record, so an earlier attempt may still arrive and take effect.
     if (written.kind === "too_many_ops" && sent.wasAmbiguous) {
       throw ringError("TOO_MANY_OPS", "not_applied");
     }
@@ -81,7 +89,7 @@ async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise
 
 interface Attempt extends WriteAttempt {
   readonly write: RingWrite;
-  /** The error for a higher epoch. */
+  /** Builds the error for a node that has promised a higher epoch. */
   readonly stale: (outcome: UpstreamError["outcome"]) => UpstreamError;
 }
 
@@ -133,7 +141,8 @@ async function order(
   const send = (expiresAtMs: number) =>
     nodes.write(leader, { ...write, epoch, minEpoch, expiresAtMs });
   try {
-    // A node whose clock is ahead may have forgotten an earlier attempt already, and would apply the write again.
+    // Do not adjust a retry to the node's clock: a node whose clock is ahead may already have forgotten the earlier
+    // attempt, and would apply the write again.
     const reply = wasAmbiguous
       ? await send(expiresAtMs)
       : await onNodeClock(attempts, expiresAtMs, send);
@@ -161,7 +170,7 @@ function reportDeleted(map: RingMap, write: RingWrite, reply: WriteReply | null)
   }
 }
 
-/** Whether the leader keeps a record of a key that does not exist. Without its answer: whether it may. */
+/** Whether the write leaves a tombstone on the leader. If the leader did not reply, whether it may have left one. */
 function leavesDeleted({ content, op }: RingWrite, reply: WriteReply | null): boolean {
   const isRefusalKept = op.body !== "";
   if (reply === null) return content === null || isRefusalKept;
@@ -170,7 +179,7 @@ function leavesDeleted({ content, op }: RingWrite, reply: WriteReply | null): bo
   return reply.written.version === null && isRefusalKept;
 }
 
-/** Checks that the record behind this answer is on a quorum. Otherwise it could be lost with the leader. */
+/** Confirms that the record behind this result is on a quorum. Otherwise it could be lost together with the leader. */
 async function confirmed(
   client: RingClient,
   configuration: Configuration,
@@ -179,7 +188,7 @@ async function confirmed(
 ): Promise<RecordWritten> {
   if (written.kind === "mismatch" || written.kind === "too_many_ops") return written;
   const outcome = isRefusal(written) ? "not_applied" : "unknown";
-  // The others cannot confirm a record that only the leader may have.
+  // The other nodes cannot confirm a record that only the leader may have.
   const seen = await readOnce(client, configuration, write, { isOfLeader: true });
   if (seen.kind === "agreed" && seen.node === configuration.leader) return written;
   if (seen.kind === "stale") throw stale(outcome);

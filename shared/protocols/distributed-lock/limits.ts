@@ -1,37 +1,42 @@
 /**
  * @module
- * The limits of one space.
+ * The limits of one lock space.
  */
 
 /** The longest lease without a heartbeat. */
 export const TTL_MS_MAX = 300_000;
 
-/** Locks that one request can acquire together. */
+/** Maximum number of locks that one request can acquire together. */
 export const LOCKS_A_LEASE_MAX = 8;
 
-/** Owners that can hold one lock at the same time. */
+/** Maximum number of owners that can hold one lock at the same time. */
 export const HOLDERS_MAX = 100;
 
-/** Requests that can wait at the same time. */
+/** Maximum number of requests that can wait at the same time. */
 export const WAITERS_MAX = 10_000;
-/** How long the row of a lease is kept after its end when there is no room: until its last repeated release has arrived. */
+/**
+ * Minimum time for which an ended lease's row is retained, even if the space is full, so that retried releases still
+ * find it.
+ */
 export const LEASE_KEPT_MS = 30_000;
-/** Locks that are held or were held recently. Older ones are forgotten; fencing tokens rise all the same. */
+/**
+ * Maximum number of locks that are or were recently held. Older locks are evicted, but fencing tokens keep increasing.
+ */
 export const LOCKS_MAX = 100_000;
-/** Finished requests that are remembered. */
+/** Maximum number of finished requests that are retained. */
 export const REQUESTS_MAX = 1_000_000;
-/** Resources whose highest fencing token is kept. */
+/** Maximum number of resources whose highest fencing token is retained. */
 export const RESOURCES_MAX = 100_000;
-/** Waiting owners that are listed for a lock or in the graph. */
+/** Maximum number of waiting owners that are listed for a lock or in the wait-for graph. */
 export const LISTED_MAX = 1_000;
 
-/** Leases ended by operators that are remembered. */
+/** Maximum number of retained leases that an operator has force-released. */
 export const FORCED_MAX = 10_000;
 
-/** For how long a finished request is recognised when it is repeated. */
+/** How long a retry of a finished request is recognised. */
 export const REMEMBERED_MS = 300_000;
 
-/** For how long a request whose wait has ended can be repeated without losing its place in line. */
+/** How long after its wait has timed out a request can be retried without losing its place in the queue. */
 export const PLACE_KEPT_MS = 15_000;
-/** Such requests that are remembered. */
+/** Maximum number of queue places that are reserved for such retries. */
 export const PLACES_MAX = 100_000;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Where the locks of a space are in Redis: under the same key on each node that votes, as Redlock does it. So the
- * service interoperates with other Redlock clients.
+ * The Redis keys of a space's locks. As in Redlock, a lock has the same key on every voting node, so the service
+ * interoperates with other Redlock clients.
  */
 import type { StoreNode } from "../../config/databases.ts";
 import { storeKey } from "../../redis/keys.ts";
@@ -29,8 +29,8 @@ export function spaceKeys({ instance, tenant, space }: SpaceRef): SpaceKeys {
 const LOCK_VOTERS = 3;
 
 /**
- * The first three voters. When they all share one database, that database alone votes, as `main`: the promises are
- * the same for as long as it keeps its data.
+ * Returns the first three voters. If they all share one database, that database votes alone, as `main`. The guarantees
+ * are the same as long as it keeps its data.
  */
 export function lockVoters(
   nodes: readonly StoreNode[],

@@ -1,18 +1,18 @@
 /**
  * @module
- * Which member owns which slot. A slot goes to the first member after it on the hash ring that still has capacity (Mirrokni
+ * Assigns slots to members. A slot goes to the first member after it on the hash ring that still has capacity (Mirrokni
  * et al., "Consistent Hashing with Bounded Loads", with the tightest possible bound).
  *
  * Invariants:
  *
- * 1. After any joins and leaves, the numbers of slots of two members differ by at most one.
+ * 1. After any joins and leaves, the slot counts of any two members differ by at most one.
  * 2. Slots move only to a member that joins, or from a member that leaves.
  * 3. The same members and the same history give the same assignment everywhere.
  */
 import { assert } from "../../kernel/assert.ts";
 import { hashRing } from "./hash-ring.ts";
 
-/** The owner of each slot, by the slot's number. */
+/** The owner of each slot, indexed by slot number. */
 export type Assignment = readonly string[];
 
 export function assign(members: readonly string[], slots: number): Assignment {
@@ -20,7 +20,10 @@ export function assign(members: readonly string[], slots: number): Assignment {
   return place(Array<null>(slots).fill(null), members);
 }
 
-/** Adds a member. It takes its share from the fullest members, one slot at a time, beginning with the nearest one. */
+/**
+ * Adds a member. It takes its share from the most loaded members, one slot at a time, starting with the slots nearest
+ * to it on the ring.
+ */
 export function join(assignment: Assignment, member: string): Assignment {
   const owners = [...assignment];
   const loads = loadsOf(owners);
@@ -49,7 +52,7 @@ export function leave(assignment: Assignment, member: string): Assignment {
   );
 }
 
-/** How many slots each member owns. */
+/** Counts the slots that each member owns. */
 export function loadsOf(owners: readonly (string | null)[]): Map<string, number> {
   const loads = new Map<string, number>();
   for (const owner of owners) if (owner !== null) loads.set(owner, (loads.get(owner) ?? 0) + 1);

@@ -1,16 +1,16 @@
 /**
  * @module
- * Consistent hashing (Karger et al., 1997). Each member has several places on a ring, so all others share its load when it
- * leaves (virtual nodes: Dynamo, section 4.2). The result depends only on the names of the members.
+ * Consistent hashing (Karger et al., 1997). Each member has several positions on a ring, so all other members share its
+ * load when it leaves (virtual nodes: Dynamo, section 4.2). The result depends only on the names of the members.
  */
 import { hash32 } from "../../kernel/encoding/hash32.ts";
 
-/** Places of each member on the ring. */
+/** Number of positions that each member has on the ring. */
 export const VIRTUAL_NODES = 128;
 const CIRCLE = 2 ** 32;
 
 export interface HashRing {
-  /** All members in the order in which they follow `place` on the ring, a number from 0 to below 1. */
+  /** Returns all members in the order in which they follow `place` on the ring. `place` is in the range [0, 1). */
   after(place: number): readonly string[];
 }
 
@@ -34,7 +34,7 @@ export function hashRing(members: readonly string[]): HashRing {
   };
 }
 
-/** The `#` keeps `a1` with number 1 apart from `a` with number 11. */
+/** The `#` distinguishes member `a1` with index 1 from member `a` with index 11. */
 function virtualNodes(member: string): VirtualNode[] {
   return Array.from({ length: VIRTUAL_NODES }, (_, index) => ({
     at: hash32(`${member}#${index}`),

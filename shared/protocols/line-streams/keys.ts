@@ -2,67 +2,80 @@
  * @module
  * The Redis keys of line-streams.
  *
- * Each group has two keys for each partition: `due` says when an unacknowledged message can be delivered again, and `held`
- * which delivery is its newest one. Every delivery, `nack` and reassignment writes a new nonce to `held`, and a receipt
- * is valid if it has this nonce. The scripts also keep Redis's own list of pending entries up to date, so `XPENDING` and
- * `XINFO` show the truth.
+ * Each group has two keys per partition: `due` stores when each unacknowledged message can be redelivered, and `held`
+ * stores its latest delivery. Every delivery, `nack` and reassignment writes a new nonce to `held`, and a receipt is
+ * valid only if it has that nonce. The scripts also keep Redis's own pending entries list up to date, so `XPENDING` and
+ * `XINFO` are accurate.
  *
- * Fields of a group that save commands:
+ * These fields of a group save commands:
  *
- * - `quiet`, of an unordered group: until when none of its unacknowledged messages is due, so that polls need not check
- *   for them. Each script that makes one due earlier deletes the field. It is used where one script reads all
+ * - `quiet` (unordered groups only): the time until which no unacknowledged message is due, so that polls can skip that
+ *   check. Any script that makes a message due earlier deletes the field. It is used where a single script reads all
  *   partitions.
- * - `delayed`: until when no delayed message of the topic is due. So polls check for them only when there is one, and
- *   those of a topic without any once a week. Versions without delayed messages did not write it: then the poll checks.
- * - `waiting`, also in each mark: until when a poll may be waiting, so that writers notify the monitor.
- * - `s <consumer>`: when it was last seen. While it is idle between fetches, this is when that pause ends.
+ * - `delayed`: the time until which no delayed message of the topic is due. Polls therefore check for delayed messages
+ *   only when one is due, or once a week if the topic has none. Versions without delayed messages did not write the
+ *   field, so a poll checks if it is missing.
+ * - `waiting` (also in each mark): the time until which a poll may be waiting, so that writers notify the monitor.
+ * - `s <consumer>`: when the consumer was last seen. While it is idle between fetches, this is the end of that pause.
  *
- * A delayed message that is due is appended like any new one, behind all that was sent before. When a partition is
- * full, its first delayed message stays where it is and is retried; its score then ends with .5. Its others that are
- * due wait aside, from score `ASIDE * (partition + 1)` on, so that those of other partitions are found. They follow
- * when the first is appended.
+ * A delayed message that becomes due is appended like a new message, after everything that was sent before. If its
+ * partition is full, the partition's first delayed message stays in place and is retried, and its score then ends in
+ * .5. The partition's other due messages are parked at scores from `ASIDE * (partition + 1)`, so that they do not hide
+ * the messages of other partitions. They follow once the first has been appended.
  */
 import { type KeySpace, storeKey } from "../../redis/keys.ts";
 
-/** Whose topic it is: the deployment and the tenant. */
+/** The deployment and the tenant that own a topic. */
 export type StreamSpace = Pick<KeySpace, "instance" | "tenant">;
 
 /** Every key of one topic. */
 export interface TopicKeys {
   /** set: the tenant's topics. */
   readonly topics: string;
-  /** sorted set: the same names in order, so that a page of them costs no more than its length. */
+  /** sorted set: the same names in order, so that the cost of a page depends only on its length. */
   readonly topicNames: string;
   /** hash: `config` of the topic, and `g <group>` for each group. */
   readonly topic: string;
   /** stream: a partition's messages. */
   stream(partition: number): string;
   /**
-   * hash: a copy of `config` for each partition, so that producers of one partition do not lock another. `redriven` tells which
-   * entries are of one group only: `last count` of those that are listed no more, then `;first last count group revision` for
-   * each call. The mark of partition 0 also has `defined`: the revision of the topic's definition. Scripts count the fields of
-   * `topic` to count its groups, so it cannot be there.
+   * hash: a copy of `config` for each partition, so that the producers of one partition do not lock another.
+   *
+   * `redriven` records which entries belong to a single group: `last count` for the entries that are no longer listed
+   * individually, then `;first last count group revision` for each call.
+   *
+   * The mark of partition 0 also has `defined`, the revision of the topic's definition. That field cannot be in
+   * `topic`, because scripts count the fields of `topic` to count its groups.
    */
   mark(partition: number): string;
-  /** sorted set: the ids of delayed messages, by when they are due, then as they were sent. An id ends with its partition. */
+  /**
+   * sorted set: the IDs of delayed messages, by due time and then in the order they were sent. An ID ends with its
+   * partition.
+   */
   readonly delayed: string;
-  /** hash: `[key, payload]` of delayed messages by id, and the number of the last one. */
+  /** hash: `[key, payload]` of each delayed message by ID, and the number of the last delayed message. */
   readonly delayedMessages: string;
   group(group: string): GroupKeys;
-  /** string: the answer to a call, kept until no copy of the call can arrive any more. */
+  /** string: the result of a call, retained until no duplicate of the call can arrive. */
   operation(id: string): string;
 }
 
 export interface GroupKeys {
-  /** hash: `config`, `defined`: the revision of the definition, `consumers`, and `c <consumer>`: how many messages it holds. */
+  /**
+   * hash: `config`, `defined` (the revision of the definition), `consumers`, and `c <consumer>` (how many messages that
+   * consumer holds).
+   */
   readonly group: string;
   /** sorted set: the ids of dead letters, by the age of the message. */
   readonly dead: string;
   /** hash: dead letters by id. */
   readonly letters: string;
-  /** sorted set: ids of unacknowledged messages, by the time when they can be delivered again. */
+  /** sorted set: the IDs of unacknowledged messages, by the time when they can be redelivered. */
   due(partition: number): string;
-  /** hash: id of an unacknowledged message to `nonce deliveries consumer`, and `e <id>` to its last reported error. */
+  /**
+   * hash: maps the ID of an unacknowledged message to `nonce deliveries consumer`, and `e <id>` to its last reported
+   * error.
+   */
   held(partition: number): string;
 }
 

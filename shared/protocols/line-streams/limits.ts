@@ -1,17 +1,20 @@
-/** Consumers of one group. */
+/** Maximum number of consumers in one group. */
 export const CONSUMERS_MAX = 1_000;
-/** Unacknowledged messages of one consumer. */
+/** Maximum number of unacknowledged messages per consumer. */
 export const PENDING_MAX = 1_000;
-/** Of these, in one partition: a margin below Upstash's 1,000. `pending-limit.lua` enforces it. */
+/**
+ * Maximum number of a consumer's unacknowledged messages in one partition, safely below Upstash's limit of 1,000.
+ * `pending-limit.lua` enforces it.
+ */
 export const PARTITION_PENDING_MAX = 900;
 
 export const VISIBILITY_MS_MIN = 1_000;
 export const VISIBILITY_MS_MAX = 3_600_000;
 export const DELIVERIES_MAX = 100;
-/** Of one call of a handler. */
+/** Maximum timeout of one handler call. */
 export const TIMEOUT_MS_MAX = 86_400_000;
 
-/** The settings of a group whose definition omits them, however it is defined. */
+/** Defaults for the settings that a group's definition omits. They apply to every way of defining a group. */
 export const GROUP_DEFAULTS = {
   from: "earliest",
   visibilityMs: 30_000,
@@ -23,12 +26,12 @@ export const PARTITIONS_MAX = 64;
 export const LENGTH_MAX = 10_000_000;
 export const RETENTION_MS_MAX: number = 365 * 86_400_000;
 
-/** In visibility times of its group. */
+/** How long a consumer may be silent, as a multiple of its group's visibility timeout. */
 const SILENCE_MAX = 3;
-/** Longer than any poll waits. */
+/** Lower bound on the allowed silence. It is longer than any poll waits. */
 const SILENCE_MS_MIN = 30_000;
 
-/** The shortest time between two rounds of upkeep of a topic. */
+/** Minimum interval between two maintenance rounds of a topic. */
 export const MAINTENANCE_MS_MIN = 30_000;
 
 /** How long a consumer can be silent (no poll, no `extend`) before it counts as dead. */

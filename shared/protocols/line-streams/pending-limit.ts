@@ -1,7 +1,7 @@
 import { joinedSource } from "../../redis/script.ts";
 import pendingLimitSource from "./pending-limit.lua";
 
-/** A script that assigns messages to a consumer: its parts, after the one that knows how many a consumer may hold. */
+/** Builds a script that assigns messages to a consumer, by prepending `pending-limit.lua` to its parts. */
 export function withPendingLimit(...parts: readonly string[]): string {
   return joinedSource(pendingLimitSource, ...parts);
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Takes the unacknowledged messages from a consumer: on request, when it is removed, or because it has died.
+ * Takes unacknowledged messages away from a consumer: on request, when the consumer is removed, or because it has died.
  */
 import type { Expired } from "../../kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../redis/cached-config.ts";
@@ -10,8 +10,9 @@ import { withPendingLimit } from "./pending-limit.ts";
 import reassignSource from "./reassign.lua";
 
 /**
- * Holds the messages that were taken from one consumer and given to no other. No real consumer has a parenthesis in its name.
- * It may hold any number, so Redis's list of pending entries spreads them over `(nobody)`, `(nobody)2` and so on.
+ * A placeholder consumer that holds messages which were taken from one consumer and not given to another. Real consumer
+ * names cannot contain parentheses. It may hold any number of messages, so Redis's pending entries list spreads them
+ * over `(nobody)`, `(nobody)2` and so on.
  */
 export const NOBODY = "(nobody)";
 
@@ -25,17 +26,18 @@ export interface Moved {
 }
 
 /**
- * What becomes of the first consumer. If it is removed, what it has returned keeps its delay. `leave`: it is removed by itself,
- * and has settled all that it received. So what it still has was never received: that delivery does not count.
+ * What happens to the original consumer. `remove` removes it, and the messages that it has nacked keep their delay.
+ * `leave` means that the consumer removes itself after settling everything it received. Any message that it still holds
+ * therefore never reached it, and that delivery does not count.
  */
 export type AfterReassign = "keep" | "remove" | "leave";
 
-/** Nothing was moved: the group has as many consumers as it may have, and the new holder is not one of them. */
+/** Nothing was moved, because the group has its maximum number of consumers and the new holder is not one of them. */
 export interface TooManyConsumers {
   readonly kind: "too_many_consumers";
 }
 
-/** Gives the unacknowledged messages of one consumer to another, and may then remove the first one. */
+/** Gives one consumer's unacknowledged messages to another, and optionally removes the original consumer. */
 export const runReassign = defineScript<
   [operation: string, group: string, ...partitions: string[]],
   [

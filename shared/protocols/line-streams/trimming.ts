@@ -1,7 +1,7 @@
 import { joinedSource } from "../../redis/script.ts";
 import neededSource from "./trim-floor.lua";
 
-/** A script that trims messages. Its parts can call `floor_of` to find which messages groups still need. */
+/** Builds a script that trims messages. Its parts can call `floor_of` to find which messages the groups still need. */
 export function trimmingSource(...parts: readonly string[]): string {
   return joinedSource(neededSource, ...parts);
 }

@@ -1,15 +1,15 @@
 /**
  * @module
- * Counts by subject, and how two sets of counts become one.
+ * Counters by subject, and how two sets of counters are merged.
  *
- * A subject is an operation (`leaderboard.submit`) or a pattern (`cache-aside`); a counter is a `kind:label`
- * pair (`status:200`, `code:held`, `le:0.005`, `event:hits`) or a kind alone (`trips`). Keeping counters as
- * plain names lets a Worker and a hub of different versions add up what either of them knows.
+ * A subject is an operation (`leaderboard.submit`) or a pattern (`cache-aside`). A counter is a `kind:label` pair
+ * (`status:200`, `code:held`, `le:0.005`, `event:hits`) or a kind alone (`trips`). Counters are plain names, so a
+ * Worker and a hub of different versions can add up counters that only one of them defines.
  *
  * Invariants:
  *
  * 1. Adding is commutative and loses nothing: the total of a counter is the sum of its deltas.
- * 2. Both the subjects and the counters of a subject are bounded; what comes beyond counts as `other`.
+ * 2. The number of subjects, and of counters per subject, is bounded. Any excess is counted as `other`.
  */
 import type { Sign } from "./health-signals.ts";
 
@@ -23,7 +23,7 @@ export const OTHER = "other";
 
 /** What an isolate has counted since its previous batch. */
 export interface Counted {
-  /** Counts the isolate's batches from 1; a batch that is sent again keeps its number. */
+  /** The batch's number within its isolate, starting at 1. A resent batch keeps its number. */
   readonly sequence: number;
   readonly delta: Totals;
   readonly signs?: readonly Sign[];
@@ -31,15 +31,15 @@ export interface Counted {
 
 /** One delivery of an isolate's counts to the hub. */
 export interface Batch extends Counted {
-  /** The isolate, by a random id. */
+  /** A random ID that identifies the isolate. */
   readonly source: string;
-  /** Batches before this one that may not be stored yet, oldest first. */
+  /** Earlier batches that may not have been stored yet, oldest first. */
   readonly earlier?: readonly Counted[];
-  /** The isolate keeps the batch and sends it again, so the hub may answer before it has stored it. */
+  /** The isolate retains the batch and resends it, so the hub may respond before it has stored the batch. */
   readonly canWait?: boolean;
 }
 
-/** The sum of both, with at most `COUNTERS_MAX` counters (and `other`). */
+/** Adds two sets of counters. The sum has at most `COUNTERS_MAX` counters, plus `other`. */
 export function addCounters(total: Counters, delta: Counters): Counters {
   const sum = new Map(Object.entries(total));
   for (const [name, value] of Object.entries(delta)) {
@@ -49,7 +49,10 @@ export function addCounters(total: Counters, delta: Counters): Counters {
   return Object.fromEntries(sum);
 }
 
-/** `status:other` of `status:418`: a label that does not fit is lost, its kind is not. */
+/**
+ * Returns the overflow counter for a name, such as `status:other` for `status:418`. The label is lost, but the kind is
+ * preserved.
+ */
 function otherOf(name: string): string {
   const [kind, label] = name.split(":", 2);
   return label === undefined ? OTHER : `${kind}:${OTHER}`;

@@ -1,36 +1,38 @@
 /**
  * @module
- * How a key changes: once, or not at all. This is CASPaxos (Rystsov, "CASPaxos: Replicated State Machines without
- * logs", 2018), a small consensus for each key.
+ * Changes a key exactly once or not at all, using CASPaxos (Rystsov, "CASPaxos: Replicated State Machines without
+ * logs", 2018), which runs a small consensus per key.
  *
- * Why it is not enough to write to two nodes and to read the newer of two values: a write that reached only one node
- * is seen by one read and not by the next, and an acknowledged write is overwritten by an older one from a Worker
- * whose clock is ahead. `test/simulation.test.ts` finds both within a few hundred simulated runs.
+ * Writing to two nodes and reading the newer of two values is not enough. A write that reached only one node would be
+ * seen by one read and not by the next, and an acknowledged write could be overwritten by an older write from a Worker
+ * whose clock is ahead. `test/simulation.test.ts` finds both bugs within a few hundred simulated runs.
  *
  * A change takes two round trips (`round.ts`):
  *
- * 1. *Prepare.* The proposer picks a *ballot*, a number above all that it knows. A majority of the nodes promises to
- *    accept nothing under a lower ballot, and returns the newest record that it has accepted.
- * 2. *Accept.* The proposer makes the new record from that one. It is *chosen* when a majority has accepted it.
+ * 1. *Prepare.* The proposer picks a *ballot*, a number higher than any it has seen. A majority of the nodes promises
+ *    to accept nothing under a lower ballot, and returns the newest record that it has accepted.
+ * 2. *Accept.* The proposer derives the new record from that record. The new record is *chosen* once a majority has
+ *    accepted it.
  *
- * Of two proposers the one with the higher ballot proceeds; the other backs off and retries. A record keeps the ballots
- * of the last writes, so a proposer that got no definite response finds out whether its write is in the record.
+ * If two proposers compete, the one with the higher ballot proceeds, and the other backs off and retries. A record
+ * lists the ballots of its recent writes, so a proposer that got no definite response can find out whether its write
+ * was applied.
  *
  * A conditional write that was preempted does not preempt in return. It reads the key until the other proposer has
- * finished, and that record usually decides it (`yieldToWinner`). Otherwise distant proposers would duel until their
- * deadlines.
+ * finished, and the resulting record usually determines its outcome (`yieldToWinner`). Otherwise distant proposers
+ * would duel until their deadlines.
  *
  * Invariants:
  *
  * 1. A response, even a rejection, is sent only when the record that it depends on is chosen.
- * 2. A write is proposed again only when the newest record shows that it is not applied. It is reported as not
- *    applied only when a newer ballot has made sure that it never will be.
+ * 2. A write is proposed again only if the newest record shows that it was not applied. It is reported as not applied
+ *    only when a newer ballot guarantees that it never will be.
  * 3. All promises and accepts of a round belong to one epoch (`epoch.ts`).
- * 4. An unknown outcome is reported only when no node can accept the write any more. It may be chosen by then, or
- *    held by one node, where a later call that finds it completes it.
- * 5. A value that has expired counts as a deletion that is not chosen yet. By 1, it is chosen before the key is
- *    reported as missing. So no reader finds the value again, whichever nodes it queries, and however much their clocks
- *    differ.
+ * 4. An unknown outcome is reported only when no node can accept the write any more. By then the write may be chosen,
+ *    or held by a single node, in which case a later call that finds it completes it.
+ * 5. An expired value counts as a deletion that is not chosen yet. By invariant 1, the deletion is chosen before the
+ *    key is reported as missing. No reader can then find the value again, whichever nodes it queries and however much
+ *    their clocks differ.
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { backOff, pauseAfterSilence } from "./back-off.ts";
@@ -43,9 +45,9 @@ import { accept, prepare } from "./round.ts";
 import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
 import type { Voter } from "./voter.ts";
 
-/** What a call makes of the newest record. */
+/** The new record and the result that a call derives from the newest record. */
 export interface Change<Answer> {
-  /** The new record; null leaves the present one as it is. */
+  /** The new record, or null to leave the current record unchanged. */
   readonly record: VotedRecord | null;
   readonly answer: Answer;
 }
@@ -53,43 +55,43 @@ export interface Change<Answer> {
 export interface Agreed<Answer> {
   readonly kind: "agreed";
   readonly answer: Answer;
-  /** Voters that are known to hold the record that the answer rests on. */
+  /** Number of voters that are known to hold the record on which the result is based. */
   readonly acks: number;
-  /** The record was chosen already, so no accept was needed. */
+  /** The record was already chosen, so no accept was needed. */
   readonly wasChosen: boolean;
-  /** Voters that failed to accept it before the answer. */
+  /** Number of voters that had failed to accept the record when the result was returned. */
   readonly failures: number;
-  /** Voters that did not accept it. Resolves when all have answered or failed. */
+  /** The voters that did not accept the record. Resolves once all have responded or failed. */
   readonly missed: Promise<readonly Voter[]>;
 }
 
 export interface AgreeOptions<Answer = never> {
-  /** Asks for the content with the first round trip: for a `change` that may leave the record as it is. */
+  /** Fetch the content in the first round trip. Use this if `change` may leave the record unchanged. */
   readonly withContent: boolean;
-  /** `change` never creates a record. Then nodes that have none need not promise anything. */
+  /** `change` never creates a record, so nodes that hold none need not promise anything. */
   readonly needsRecord?: boolean;
-  /** `change` needs the time. */
+  /** `change` needs the nodes' current time. */
   readonly withTime?: boolean;
   /** `change` adds no data, so it may use full nodes. */
   readonly isDeletion?: boolean;
-  /** The result of the call if this chosen record decides it without any change; otherwise null. */
+  /** Returns the call's result if this chosen record determines it without any change, and null otherwise. */
   readonly decidedBy?: ((chosen: VotedRecord) => Answer | null) | undefined;
 }
 
-/** What one call remembers between its rounds. */
+/** The state that one call carries between its rounds. */
 interface Memory<Answer> {
   ballot: string;
   epoch: string;
   withContent: boolean;
   readonly withTime: boolean;
   readonly isDeletion: boolean;
-  /** Only in the first round: if the nodes differ, the second one settles it. */
+  /** Applies only to the first round. If the nodes differ, the second round resolves the difference. */
   needsRecord: boolean;
-  /** Proposals that some node may have accepted: version to answer, oldest first. */
+  /** Proposals that some node may have accepted, as a map from version to result, oldest first. */
   readonly proposed: Map<string, Answer>;
 }
 
-/** `nowMs` is the time by the nodes' clocks; null when no node told it. */
+/** `nowMs` is the time by the nodes' clocks, or null if no node reported it. */
 type MakeChange<Answer> = (
   found: RecordHead,
   ballot: string,
@@ -97,15 +99,14 @@ type MakeChange<Answer> = (
 ) => Change<Answer>;
 
 const ROUNDS_MAX = 200;
-/** Two for a round, and one to learn its outcome if it is preempted. */
+/** Round trips that another round needs: two for the round itself, and one to learn its outcome if it is preempted. */
 const ROUND_TRIPS_NEEDED = 3;
 /** After this many reads without a winner, the other proposer has probably given up. */
 const YIELD_READS_MAX = 3;
 
 /**
- * Changes a record once, or not at all.
- *
- * @throws NoAgreement with a true outcome
+ * Changes a record exactly once, or not at all.
+ * @throws NoAgreement with an accurate outcome
  */
 export async function agree<Answer>(
   quorum: Quorum,
@@ -212,15 +213,15 @@ async function yieldToWinner<Answer>(
 
 const NOTHING: VotedRecord = { content: null, history: [NO_BALLOT], ops: [] };
 
-/** The result for a record that a majority holds already. */
+/** Builds the result for a record that a majority already holds. */
 function asItIs<Answer>(answer: Answer): Agreed<Answer> {
   const missed = Promise.resolve([]);
   return { kind: "agreed", answer, acks: MAJORITY, wasChosen: true, failures: 0, missed };
 }
 
 /**
- * Whether one of our earlier proposals is in the record. Null: none is. `forgotten`: the record's history is too
- * short to tell.
+ * Looks for one of our earlier proposals in the record. Returns null if there is none, and `forgotten` if the record's
+ * history is too short to determine that.
  */
 function fateOf<Answer>(
   proposed: ReadonlyMap<string, Answer>,
@@ -233,7 +234,7 @@ function fateOf<Answer>(
   return first !== undefined && first <= (history[0] ?? NO_BALLOT) ? "forgotten" : null;
 }
 
-/** Null when its content was withheld. */
+/** Returns the full record, or null if its content was withheld. */
 export function whole({ content, ...rest }: RecordHead): VotedRecord | null {
   return content === "withheld" ? null : { ...rest, content };
 }

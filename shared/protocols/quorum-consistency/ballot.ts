@@ -5,8 +5,8 @@
  *     1797486000000 483920175560217394
  *     milliseconds  random digits          (without the space)
  *
- * They are compared as text. Digits sort the same in every Redis, whatever its locale. No two proposals share a ballot.
- * A Worker whose clock is behind needs one more round trip; the order stays right.
+ * Ballots are compared as text. Digits sort the same in every Redis, whatever its locale. No two proposals share a
+ * ballot. A Worker whose clock is behind needs one more round trip; the order remains correct.
  */
 import type { Clock, Random } from "../../kernel/time.ts";
 
@@ -23,14 +23,14 @@ export function newBallot(clock: Clock, random: Random, seen: string): string {
 }
 
 /**
- * The ballot directly after this one. None lies between them, as all others differ in an earlier digit. It is only for the
- * one proposal that follows from the record under `ballot` (`deleteExpired`).
+ * Returns the ballot immediately after `ballot`. No ballot lies between the two, because all others differ in an
+ * earlier digit. It is reserved for the single proposal that follows from the record under `ballot` (`deleteExpired`).
  */
 export function successorOf(ballot: string): string {
   return `${ballot}0`;
 }
 
-/** When the ballot was made, by the clock of its proposer. */
+/** Returns when the ballot was created, by its proposer's clock. */
 export function ballotMs(ballot: string): number {
   return Number(ballot.slice(0, MS_DIGITS));
 }

@@ -1,15 +1,16 @@
 /**
  * @module
- * Removes what is left of deleted records, and values that have expired. A deletion is a record without content, and stays
- * for a while so that no node takes the key for one that it has missed.
+ * Removes tombstones and expired values. A tombstone is a record without content. It is retained for a while, so that a
+ * deleted key is not mistaken for a write that the node has missed.
  *
- * It may go when every node holds the same deletion or nothing: then nothing else can have been chosen. With the
- * removal a node raises its *floor*: for an absent record it accepts no ballot up to there, so no late call brings an
- * old value back. Nodes that hold nothing raise their floor first.
+ * A tombstone can be removed once every node holds either that tombstone or nothing, because then nothing else can have
+ * been chosen. On removal, a node raises its *floor*, the ballot up to which it accepts nothing for an absent record,
+ * so that no late call resurrects an old value. Nodes that hold nothing raise their floor first.
  *
- * A value that has expired is first replaced by a deletion (`expiry.ts`), and that is removed the next time.
+ * An expired value is first replaced by a tombstone (`expiry.ts`), which the next collection removes.
  *
- * Records that know fencing tokens stay a day longer (`write-conditions.ts`): nodes note a later time of deletion for them.
+ * Tombstones with fencing tokens are retained a day longer (`write-conditions.ts`), because the nodes record a later
+ * deletion time for them.
  */
 import { attemptRead } from "../../kernel/attempts.ts";
 import type { Node } from "./node-interface.ts";
@@ -17,18 +18,27 @@ import { readMany } from "./read-many.ts";
 import type { KeepingQuorum } from "./recover-node.ts";
 import { renew, spread } from "./repair.ts";
 
-/** Longer than any call can be delayed, and than its caller may repeat it with the same Idempotency-Key. */
+/**
+ * Minimum age of a tombstone that is removed. Longer than any call can be delayed, or retried with the same
+ * Idempotency-Key.
+ */
 const DELETED_MS = 90_000;
-/** When to remove deletions, counted from the first one. It costs commands on all nodes, so many are removed together. */
+/**
+ * Delay from the first deletion until tombstones are collected. A collection costs commands on all nodes, so many
+ * tombstones are removed together.
+ */
 export const COLLECT_AFTER_MS = 10 * 60_000;
 const AT_ONCE = 100;
 
 export interface Collected {
-  /** When the next deletions can be removed; null when none is left. */
+  /** Time until the next tombstones can be removed, or null if none are left. */
   readonly nextInMs: number | null;
 }
 
-/** @throws UpstreamError when a node does not answer, as all three must agree */
+/**
+ * Removes one batch of tombstones and expired values.
+ * @throws UpstreamError if a node does not respond, because all three must agree
+ */
 export async function collect(quorum: KeepingQuorum, olderThanMs = DELETED_MS): Promise<Collected> {
   const { attempts, voters } = quorum;
   const nowMs = attempts.clock();
@@ -39,15 +49,16 @@ export async function collect(quorum: KeepingQuorum, olderThanMs = DELETED_MS): 
   const expired = [...new Set(found.flatMap((ofNode) => ofNode.expired))];
   const areGone = names.length === 0 ? [] : await collectAll(quorum, names);
   const others = expired.filter((name) => !names.includes(name));
-  // A read deletes what has expired.
+  // Reading an expired value replaces it with a tombstone.
   await readMany(quorum, { names: others, valueBytes: 0 });
   const left = [...names.filter((_, at) => areGone[at] !== true), ...expired];
   if (left.length > 0) {
-    // On every node: a name that stays in a list of one of them would be returned again on every pass.
+    // Repair the indexes on every node, because a name that stays in any node's index would be returned on every pass.
     await Promise.all(voters.map((node) => attemptRead(attempts, () => node.relist(left))));
   }
   const nextAtMs = found.flatMap(({ nextAtMs }) => (nextAtMs === null ? [] : [nextAtMs]));
-  // What could not be removed is tried again after the same time. So are the deletions of expired values.
+  // Retry after the same delay for tombstones that could not be removed, and for those that just replaced expired
+  // values.
   if (left.length > 0) nextAtMs.push(nowMs);
   if (nextAtMs.length === 0) return { nextInMs: null };
   return { nextInMs: Math.max(0, Math.min(...nextAtMs) + olderThanMs - attempts.clock()) };
@@ -65,7 +76,7 @@ async function collectAll(quorum: KeepingQuorum, names: readonly string[]): Prom
   );
 }
 
-/** Whether the record is gone from every node. */
+/** Removes one tombstone. Returns whether it is gone from every node. */
 async function collectOne(
   quorum: KeepingQuorum,
   name: string,

@@ -1,17 +1,20 @@
 /**
  * @module
- * Epochs: a new one begins whenever a node gets its vote (again). Promises and accepts of earlier epochs no longer
- * count.
+ * Epochs. A new epoch begins whenever a node is admitted or readmitted as a voter, and invalidates the promises and
+ * accepts of earlier epochs.
  *
- *     1797486000000483920175560217394 node-1=… node-3=1797486000000483920175560217394
- *     ballot, which orders epochs     for each node, the ballot of the epoch in which it got its vote
+ * An epoch is a ballot, which orders epochs, followed by each node's ID and the ballot of the epoch in which that node
+ * was admitted: `<ballot> node-1=<ballot> node-2=<ballot> node-3=<ballot>`.
  *
- * A node takes part only in epochs that list it with its own ballot. So a database that was replaced by another one
- * under the same id has no vote, even if a Worker with an old configuration still calls it. If the configuration
- * returns to it, the keeper empties it and admits it again.
+ * A node takes part only in epochs that list it with its own ballot. A database that was replaced by another under the
+ * same ID therefore has no vote, even if a Worker with an old configuration still calls it. If the configuration points
+ * to that database again, the keeper empties and readmits it.
  */
 
-/** Whether another database has got the vote of this node by `epoch`. This one got it in the epoch with the ballot `born`. */
+/**
+ * Whether, as of `epoch`, another database has been admitted in place of this node. `born` is the ballot of the epoch
+ * in which this database was admitted.
+ */
 export function isReplaced(
   node: { readonly id: string; readonly born: string },
   epoch: string,
@@ -21,7 +24,7 @@ export function isReplaced(
   return ballot > node.born && entry !== undefined && entry !== `${node.id}=${node.born}`;
 }
 
-/** The epoch after `latest`, in which the `admitted` nodes get their votes. */
+/** Builds the epoch that follows `latest` and admits the given nodes as voters. */
 export function epochAfter(latest: string, ballot: string, admitted: readonly string[]): string {
   const others = latest
     .split(" ")

@@ -1,13 +1,13 @@
 /**
  * @module
- * Values that expire. The time is a part of the version, so it is decided once, with the write, and is copied wherever the
- * record is copied:
+ * Expiry of values. The expiry time is part of the version, so it is decided once, with the write, and travels with the
+ * record:
  *
  *     1797486000000483920175560217394.1797486060000
  *     ballot                          milliseconds
  *
- * The clocks of the nodes differ. Invariant 5 of `agree.ts` says why a value is gone for all readers nevertheless as
- * soon as one of them has seen it expire.
+ * The clocks of the nodes differ. Invariant 5 of `agree.ts` explains why a value is nevertheless gone for all readers
+ * as soon as one of them has seen it expire.
  */
 import { later, NO_BALLOT } from "./ballot.ts";
 import { MAJORITY, type Quorum, queryVoters, type Reply } from "./query-voters.ts";
@@ -16,16 +16,15 @@ import type { DeleteExpiredAnswer, ExpiredValue, Timed } from "./voter.ts";
 
 const SEPARATOR = ".";
 
-/** The version of a write. The value expires at this time; null: it does not expire. */
+/** Builds the version of a write. The value expires at `endsAtMs`, or never if that is null. */
 export function versionWith(ballot: string, endsAtMs: number | null): string {
   return endsAtMs === null ? ballot : `${ballot}${SEPARATOR}${endsAtMs}`;
 }
 
 /**
- * How long the value of this version still exists, not above 0 when it has expired. Null when it does not expire, or there
- * is none.
- *
- * @param nowMs by the clock of a node that holds the record. It tells the time with every value that expires
+ * Returns the remaining lifetime of the value with this version, which is 0 or less once it has expired. Returns null
+ * if there is no value or it never expires.
+ * @param nowMs the time on a node that holds the record. Nodes report their time with every expiring value.
  */
 export function leftMs(version: string | null, nowMs: number | null): number | null {
   const endsAtMs = version?.split(SEPARATOR)[1];
@@ -37,18 +36,18 @@ export function hasExpired(version: string | null, nowMs: number | null): boolea
   return left !== null && left <= 0;
 }
 
-/** What the record is when it has expired. */
+/** Returns the record as a tombstone, which is how an expired record is treated. */
 export function withoutContent<Head extends RecordHead>(record: Head): Head & { content: null } {
   return { ...record, content: null };
 }
 
-/** The time by the clock that is furthest behind. So a single wrong one ends no value early. */
+/** Returns the time on the slowest clock, so that a single fast clock cannot expire a value early. */
 export function earliestMs(answers: readonly Timed[]): number | null {
   const times = timesIn(answers);
   return times.length === 0 ? null : Math.min(...times);
 }
 
-/** The time by the clock that is furthest ahead. So a value lives for as long as its writer wanted. */
+/** Returns the time on the fastest clock, so that a value lives at least as long as its writer requested. */
 export function latestMs(answers: readonly Timed[]): number | null {
   const times = timesIn(answers);
   return times.length === 0 ? null : Math.max(...times);
@@ -59,18 +58,19 @@ function timesIn(answers: readonly Timed[]): readonly number[] {
 }
 
 /**
- * Deletes values that have expired and that a majority holds.
+ * Deletes expired values that a majority holds.
  *
- * All readers of a key meet its expiry at the same time. With a ballot each, they would preempt each other, and whoever
- * writes the key. So all of them propose the same: the record without its content, under the successor of its ballot. That
- * needs no promise:
+ * All readers of a key see it expire at the same time. If each used its own ballot, they would preempt each other and
+ * any writer of the key. Instead, they all make the same proposal: the record without its content, under the successor
+ * of its ballot. That proposal needs no promise:
  *
- * 1. No ballot lies between the two. So a node that has accepted the value accepts nothing between them, as if it had
- *    promised the successor; and this is the newest record below it.
- * 2. Under one ballot there is only one record. So there is only one deletion under its successor, whoever proposes it.
+ * 1. No ballot lies between a ballot and its successor. A node that has accepted the value therefore accepts nothing in
+ *    between, as if it had promised the successor, and the value is the newest record below the successor.
+ * 2. Each ballot has only one record, so there is only one possible tombstone under its successor, regardless of the
+ *    proposer.
  *
- * @returns for each value: null when it is deleted, or else the highest ballot that a node has promised. Its proposer may
- *   have seen the value, and go on
+ * @returns for each value, null if it was deleted, or else the highest ballot that a node has promised. That ballot's
+ * proposer may have seen the value, and may still proceed.
  */
 export async function deleteExpired(
   quorum: Quorum,

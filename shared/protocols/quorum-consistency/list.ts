@@ -1,13 +1,13 @@
 /**
  * @module
- * Lists the names of records, page by page: first by stripe, then by name. Each name appears once.
+ * Lists the names of records page by page, ordered by stripe and then by name. Each name appears once.
  *
- * A record that exists is on two of the three nodes, so the names of any two nodes together are complete. This is not
- * so when one of the two has lost its data and got its vote back after the other one had responded (`recover-node.ts`).
- * So each must know the epoch in which the other one got its vote. Nor is it so when one of them has been replaced by
- * another database, which the other one's epoch tells.
+ * An existing record is on two of the three nodes, so the lists of any two nodes are complete together. There are two
+ * exceptions. One node may have lost its data and been readmitted after the other had responded (`recover-node.ts`), so
+ * each node must have reached the epoch in which the other was admitted. One node may also have been replaced by
+ * another database, which the other node's epoch reveals.
  *
- * A name may stand for a record that was deleted, or is not chosen. Only a read can confirm it.
+ * A name may belong to a record that was deleted or is not chosen, so a read must confirm it.
  */
 
 import { isReplaced } from "./epoch.ts";
@@ -43,7 +43,7 @@ export async function listNames(quorum: Quorum, asked: ListNames): Promise<Names
   );
 }
 
-/** Two answers that list all names together. */
+/** Finds two replies that together list all names. */
 function pairIn(replies: readonly Reply<ListAnswer>[]): readonly [Page, Page] | null {
   const pages = replies.flatMap(({ voter: { id }, answer }) =>
     answer?.kind === "lists" ? [{ ...answer, id }] : [],
@@ -58,7 +58,7 @@ function pairIn(replies: readonly Reply<ListAnswer>[]): readonly [Page, Page] | 
   return null;
 }
 
-/** The part of the list that all pages cover. */
+/** Merges the pages, up to the last name that all of them cover. */
 function together(pages: readonly (readonly string[])[], most: number): NamesPage {
   const ends = pages.flatMap((names) => (names.length < most ? [] : names.slice(-1)));
   const end = ends.toSorted(inOrder)[0] ?? null;

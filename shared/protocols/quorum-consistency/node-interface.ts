@@ -1,14 +1,14 @@
 /**
  * @module
  * The maintenance interface of a node, in addition to `Voter`: whether it has its data, which records it holds, which
- * writes other nodes missed, and the steps that admit it as a voter.
+ * writes other nodes have missed, and the steps that admit it as a voter.
  */
 import type { NoVote, Voter } from "./voter.ts";
 
-/** `voting`: the node has its data; `epoch` is the latest one that it knows. */
+/** `voting`: the node has its data, and `epoch` is the latest epoch that it has seen. */
 export type Standing = { readonly kind: "voting"; readonly epoch: string } | NoVote;
 
-/** The same from one stripe, with the ballot of the epoch in which the node got its vote. */
+/** Like `Standing`, but read from a single stripe. `born` is the ballot of the epoch in which the node was admitted. */
 export type Probed =
   | { readonly kind: "voting"; readonly epoch: string; readonly born: string }
   | NoVote;
@@ -17,37 +17,39 @@ export type Probed =
 export interface Node extends Voter {
   standing(): Promise<Standing>;
   /**
-   * Makes an empty node a candidate for a vote, and returns the candidate's name: the nonce and the time by the
-   * node's clock. A repeat that arrives after another loss of data thus makes another candidate. Null when the node
-   * is not empty.
+   * Makes an empty node a candidate for admission. Returns the candidate ID, which consists of the nonce and the node's
+   * current time, so a duplicate that arrives after another data loss creates a different candidate. Returns null if
+   * the node is not empty.
    */
   join(nonce: string): Promise<string | null>;
-  /** Gives this candidate its vote. False when the node is another candidate by then. */
+  /** Admits this candidate as a voter. Returns false if the node has since become a different candidate. */
   admit(candidate: string, epoch: string): Promise<boolean>;
-  /** Begins an epoch: from then on the node refuses accepts of earlier ones. False when it has no vote. */
+  /** Begins an epoch, after which the node rejects accepts of earlier epochs. Returns false if the node has no vote. */
   begin(epoch: string): Promise<boolean>;
-  /** Sorted names of the records in a stripe, from the first one behind `after`. */
+  /** Returns the sorted names of the records in a stripe, starting after `after`. */
   names(stripe: number, after: string, most: number): Promise<readonly string[]>;
-  /** The ballots of these records; `NO_BALLOT` for one that the node does not hold. */
+  /** Returns the ballots of these records, with `NO_BALLOT` for a record that the node does not hold. */
   ballots(names: readonly string[]): Promise<readonly string[]>;
-  /** Notes a hint: another node has missed this record. */
+  /** Stores a hint that another node has missed this record. */
   hint(node: string, name: string): Promise<void>;
   hints(node: string): Promise<Hints>;
   /** Names that the other node has missed, oldest first. An empty name stands for all records. */
   hinted(node: string, most: number): Promise<readonly string[]>;
   forget(node: string, names: readonly string[]): Promise<void>;
-  /** Records that were deleted, and values that expired, before this time by the node's clock. At most so many of each. */
+  /** Lists the tombstones and expired values from before `beforeMs`, by the node's clock, up to `limit` of each. */
   deleted(beforeMs: number, most: number): Promise<Deleted>;
-  /** Removes a deleted record, unless it has changed since this ballot. */
+  /** Removes a tombstone, unless the record has changed since this ballot. */
   collect(name: string, ballot: string): Promise<boolean>;
-  /** Corrects what `deleted` tells of these records, if earlier versions of the service have left it wrong. */
+  /**
+   * Repairs these records' entries in the indexes behind `deleted`, which earlier versions may have left inconsistent.
+   */
   relist(names: readonly string[]): Promise<void>;
 }
 
 export interface Deleted {
   readonly names: readonly string[];
   readonly expired: readonly string[];
-  /** When the next one was deleted, or expires; null when there is none. */
+  /** When the next record was deleted or expires, or null if there is none. */
   readonly nextAtMs: number | null;
 }
 

@@ -11,15 +11,15 @@ import type { NoVote, ReadAnswer, Voter } from "./voter.ts";
 
 export type RecordReply = Extract<ReadAnswer, { readonly kind: "holds" }>;
 
-/** What the judgement needs of an answer. */
+/** The part of a reply that is needed to evaluate it. */
 type RecordReplyHead = Pick<RecordReply, "kind" | "epoch" | "ballot" | "nowMs">;
 
-/** Longer than a record is on its way to the voters. */
+/** Longer than a write takes to reach all voters. */
 const UNDER_WAY_MS = 10_000;
 
 export const NOBODY: readonly Voter[] = [];
 
-/** Takes one round trip, and a second one if the first two voters differ. */
+/** Queries the voters for one record. Takes one round trip, plus a second if the first two voters differ. */
 export async function queryRecord(quorum: Quorum, name: string): Promise<ReadVerdict<RecordReply>> {
   const { verdict } = await queryVoters(quorum, {
     first: MAJORITY,

@@ -5,8 +5,7 @@ import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts"
 const POLLS_MAX = 50;
 
 /**
- * Asks again while too few voters give an answer that counts, until the deadline.
- *
+ * Repeats a query until enough voters return a usable reply, or the deadline passes.
  * @throws NoAgreement
  */
 export async function queryUntilQuorum<Answer extends { readonly kind: string }, Decision>(

@@ -3,8 +3,8 @@
  * Queries voters until enough have responded. It starts with the minimum number, and adds another when one fails or is
  * slow, or when the responses are inconclusive.
  *
- * A voter counts as slow only compared with one that has responded. While none has, the cause is more likely the
- * distance, or a queue for the request's connections, and a further request would only make that worse.
+ * A voter counts as slow only compared with one that has responded. Until one has responded, the delay is more likely
+ * due to distance, or a queue for the request's connections, and a further request would only make that worse.
  */
 import { assert } from "../../kernel/assert.ts";
 import type { Attempts } from "../../kernel/attempts.ts";
@@ -20,13 +20,13 @@ export interface Quorum {
   readonly peers: VoterHealth;
   /** Called with the id of a voter that has lost its data. */
   readonly foundEmpty: (voter: string) => void;
-  /** Called with the id of a voter that answers again after a long time. */
+  /** Called with the id of a voter that responds again after a long outage. */
   readonly foundBack: (voter: string) => void;
-  /** Called with work that goes on after the verdict: voters that have not answered yet. */
+  /** Called with the calls that are still pending after the decision, so that they can outlive the request. */
   readonly outlast: (work: Promise<unknown>) => void;
 }
 
-/** Of three voters. Any two majorities have a voter in common. */
+/** The majority of three voters. Any two majorities have a voter in common. */
 export const MAJORITY = 2;
 
 export interface Reply<Answer> {
@@ -36,23 +36,26 @@ export interface Reply<Answer> {
   readonly error: UpstreamError | null;
 }
 
-/** `leaning`: this verdict can be used, but one more answer may give a better one. */
+/** `leaning` means that the decision is usable, but one more reply may produce a better one. */
 export interface Opinion<Decision> {
   readonly kind: "final" | "leaning";
   readonly verdict: Decision;
 }
 
 export interface Question<Answer, Decision> {
-  /** How many voters are asked at first. */
+  /** Number of voters to query initially. */
   readonly first: number;
   readonly ask: (voter: Voter) => Promise<Answer>;
-  /** Called after each reply. Must return an opinion once all voters have replied. */
+  /**
+   * Called after each reply. Returns null if more replies are needed, which is not allowed once all voters have
+   * replied.
+   */
   readonly judge: (replies: readonly Reply<Answer>[]) => Opinion<Decision> | null;
 }
 
 export interface Polled<Answer, Decision> {
   readonly verdict: Decision;
-  /** Resolves when every voter that was asked has answered or failed. */
+  /** Resolves once every queried voter has responded or failed. */
   readonly all: Promise<readonly Reply<Answer>[]>;
 }
 
@@ -129,13 +132,13 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
     else if (this.#timer === null && next !== undefined) this.#wait(this.#quorum.peers.graceMs);
   }
 
-  /** With an opinion already, it is not worth while to ask a voter that is probably away. */
+  /** Once there is a usable decision, a voter that is probably unavailable is not worth querying. */
   #isSpared({ id }: Voter): boolean {
     return this.#opinion !== null && this.#quorum.peers.isLate(id);
   }
 
   #remember({ voter: { id }, answer, error }: Reply<Answer>, tookMs: number): boolean {
-    // The request was never sent, so it says nothing about the voter.
+    // The request was never sent, so the failure is not the voter's.
     if (isUpstreamSubrequestLimit(error)) return false;
     const { peers, attempts, foundEmpty, foundBack } = this.#quorum;
     const nowMs = attempts.clock();
@@ -147,7 +150,7 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
     return hasVoted;
   }
 
-  /** Waits for the open calls as long as they usually take, and then goes on without them. */
+  /** Waits for the pending calls for as long as they usually take, and then continues without them. */
   #wait(ms = this.#quorum.peers.timeoutMs): void {
     this.#timer?.cancel();
     const { peers, after, attempts } = this.#quorum;
@@ -176,7 +179,7 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
   }
 }
 
-/** Whether an answer comes from a voter that has its data. */
+/** Whether a reply comes from a voter that has its data. */
 export function hasVote({ kind }: { readonly kind: string }): boolean {
   return kind !== "empty" && kind !== "foreign";
 }

@@ -14,22 +14,22 @@ import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.
 import type { ExpiredValue, Held, ReadManyAnswer, ReadValue, Timed, Voter } from "./voter.ts";
 
 export interface FoundValue extends ReadValue {
-  /** Null when it does not expire. */
+  /** Null if the value never expires. */
   readonly expiresInMs: number | null;
 }
 
 export interface ManyRead {
-  /** By name; null when there is no value. Names on which the nodes did not agree in time are missing. */
+  /** The value of each name, or null if it has none. Names on which the nodes did not agree in time are omitted. */
   readonly values: ReadonlyMap<string, FoundValue | null>;
-  /** By name: voters that have missed a record (`Reading.differing`). */
+  /** For each name, the voters that have missed its record (`QuorumRead.differing`). */
   readonly differing: ReadonlyMap<string, readonly Voter[]>;
-  /** Why names are missing; null when none is. */
+  /** Why names were omitted, or null if none were. */
   readonly failure: NoAgreement | null;
 }
 
 export interface ManyNames {
   readonly names: readonly string[];
-  /** Once the values together have so many bytes, no further one is returned. */
+  /** Once the values total this many bytes, the rest are omitted. */
   readonly valueBytes: number;
 }
 
@@ -37,7 +37,10 @@ type HeldValue = { readonly kind: "holds" } & Timed & Held<ReadValue | null>;
 type Verdicts = readonly ReadVerdict<HeldValue>[];
 type DecidedPoll<Decision> = { readonly kind: "answered"; readonly verdict: Decision };
 
-/** @throws NoAgreement when the nodes agree on none of the names */
+/**
+ * Reads several keys linearizably.
+ * @throws NoAgreement if the nodes agree on none of the names
+ */
 export async function readMany(
   quorum: Quorum,
   { names, valueBytes }: ManyNames,
@@ -96,10 +99,10 @@ function foundOf(record: ReadValue | null, nowMs: number | null): FoundValue | n
   return record === null ? null : { ...record, expiresInMs: leftMs(record.version, nowMs) };
 }
 
-/** The part of its time that a call keeps for its answer, when many names are read one by one. */
+/** Fraction of the remaining time that is reserved for the response when names are read one by one. */
 const LAST_PART = 1 / 4;
 
-/** Reads the names that have no result yet, one by one. Ends with the first failure. */
+/** Reads the names that have no result yet, one by one. Stops at the first failure, and returns it. */
 async function readRest(
   quorum: Quorum,
   { names, valueBytes }: ManyNames,
@@ -134,7 +137,7 @@ function valueIn({ record, expiresInMs }: ReadRecord, isWanted: boolean): FoundV
   return { version, contentType, valueBase64: isWanted ? valueBase64 : null, expiresInMs };
 }
 
-/** What the first node to answer holds, as `readAny` does it. */
+/** Like `readAny`, for several keys: returns what the first responding node holds. */
 export async function readManyAny(
   quorum: Quorum,
   { names, valueBytes }: ManyNames,

@@ -1,18 +1,18 @@
 /**
  * @module
- * A linearizable read. Two voters that hold the same record are enough, so it queries two, in one round trip. If they
- * differ, it queries the third one too. If no two agree, the newest record is first sent to the other voters (read
+ * A linearizable read. Two voters that hold the same record are enough, so the read queries two, in one round trip. If
+ * they differ, it queries the third one too. If no two agree, the newest record is first sent to the other voters (read
  * repair), so that no later read returns an older one.
  *
  * Invariants:
  *
- * 1. The returned record is chosen, and no newer one was chosen before the read began: a write that was acknowledged
- *    by then is on two voters, so no two voters hold an older record.
+ * 1. The returned record is chosen, and no newer one was chosen before the read began: a write that was acknowledged by
+ *    then is on two voters, so no two voters hold an older record.
  * 2. A record is repaired by sending it again under its own ballot. That is always safe and preempts no writer. A full
  *    round with a new ballot is needed only when a voter has promised a higher ballot to a proposer that did not
  *    proceed.
- * 3. A value that has expired is deleted before it is reported as missing (invariant 5 of `agree.ts`). This preempts
- *    nobody either, and needs a full round only in the same case.
+ * 3. A value that has expired is deleted before it is reported as missing (invariant 5 of `agree.ts`). This does not
+ *    preempt writers either, and needs a full round only in the same case.
  */
 import { agree } from "./agree.ts";
 import { backOff, pauseAfterSilence } from "./back-off.ts";
@@ -27,25 +27,30 @@ import type { ReadAnswer, Voter } from "./voter.ts";
 
 export interface ReadRecord {
   readonly record: VotedRecord;
-  /** How long the value still exists; null when it does not expire, or there is none. */
+  /** The value's remaining lifetime. Null if there is no value or it never expires. */
   readonly expiresInMs: number | null;
 }
 
 export interface Reading extends ReadRecord {
-  /** How many voters are known to hold it. */
+  /** Number of voters that are known to hold the record. */
   readonly acks: number;
-  /** How many of them this read brought up to date. */
+  /** Number of those voters that this read repaired. */
   readonly repaired: number;
-  /** Voters that differ from the majority although nobody is writing: somebody has missed a write. */
+  /**
+   * Voters that differ from the majority although no write is in flight, which means that a voter has missed a write.
+   */
   readonly differing: readonly Voter[];
 }
 
-/** After so many reads that met a concurrent writer or got no answer, a full round decides. */
+/** After this many reads that were preempted or got no response, the read falls back to a full round. */
 const LOOKS_MAX = 3;
 
-/** The same for reads that wait until somebody has replaced or deleted an expired value. */
+/** The corresponding limit while the read waits for another proposer to replace or delete an expired value. */
 const WAITS_MAX = 8;
-/** Longer than most rounds take with nearby voters. After this time, whoever got a promise has probably given up. */
+/**
+ * Longer than most rounds take with nearby voters. After this time, the proposer that holds a promise has probably
+ * given up.
+ */
 const ROUND_MS = 200;
 
 /** @throws NoAgreement */
@@ -80,14 +85,14 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
   };
   const { answer, acks, wasChosen } = await agree(quorum, name, asItIs, { withContent: true });
   const { record, left } = answer;
-  // Above 0 also if one of the clocks is past the expiry: together they have decided that the value exists.
+  // Stays positive even if one node's clock is past the expiry, because the quorum has decided that the value exists.
   const expiresInMs = left === null ? null : Math.max(1, left);
-  // At least one of them held it before.
+  // At least one of the acknowledging voters already held the record.
   const repaired = wasChosen || isOver ? 0 : acks - 1;
   return { record, expiresInMs, acks, repaired, differing: NOBODY };
 }
 
-/** Makes sure that a majority holds the record; null when a writer preempted the repair. */
+/** Ensures that a majority holds the record. Returns null if a writer preempted the repair. */
 async function settled(
   quorum: Quorum,
   name: string,
@@ -102,7 +107,10 @@ async function settled(
   return { ...found, acks, repaired: acks - verdict.holders.length, differing: NOBODY };
 }
 
-/** How many voters hold the record afterwards; null when a writer preempted the repair. */
+/**
+ * Sends the newest record to the voters that lack it. Returns how many voters then hold it, or null if a writer
+ * preempted the repair.
+ */
 async function finish(
   quorum: Quorum,
   name: string,
@@ -114,7 +122,7 @@ async function finish(
   return accepted.kind === "accepted" ? accepted.acks : null;
 }
 
-/** What the first node to answer holds. It may be an older record, or one that is never chosen. */
+/** Returns what the first responding node holds. That may be a stale record, or one that is never chosen. */
 export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord> {
   const { verdict } = await queryVoters<ReadAnswer, ReadRecord | RoundFailure>(quorum, {
     first: 1,
@@ -134,7 +142,7 @@ export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord>
   return verdict;
 }
 
-/** What a node holds, by its own clock. */
+/** Returns a node's record, treating it as deleted if it has expired by that node's clock. */
 export function present({ record, nowMs }: Pick<RecordReply, "record" | "nowMs">): ReadRecord {
   const version = versionOf(record);
   return hasExpired(version, nowMs)

@@ -1,20 +1,22 @@
 /**
  * @module
- * How a node that has lost its data gets its vote back, while reads and writes continue.
+ * Readmits a node that has lost its data as a voter, while reads and writes continue.
  *
- * The node has forgotten what it accepted and promised, and some majority may have counted on that. So:
+ * The node has lost everything that it accepted and promised, and some majority may have relied on it. Recovery
+ * therefore takes three steps:
  *
- * 1. Both other nodes begin a new epoch. Accepts of earlier epochs no longer count, and with them no promise of the
- *    lost node.
- * 2. Every record is read. As the empty node has no vote, each read makes sure that both others hold the same record.
- *    What was chosen with the help of the lost node is then on both.
- * 3. Both begin another epoch, and the node is admitted into that one, in which it has never voted. In every majority
- *    at least one node then knows all that was chosen before. A response from before step 2 belongs to another epoch
- *    than those of the admitted node, so no read counts the two together.
+ * 1. Both other nodes begin a new epoch. This invalidates the accepts of earlier epochs, and with them every promise of
+ *    the lost node.
+ * 2. Every record is read. The empty node has no vote, so each read ensures that both other nodes hold the same record.
+ *    Anything that was chosen with the lost node's help is then on both.
+ * 3. Both begin another epoch, and the node is admitted into this epoch, in which it has never voted. Every majority
+ *    then includes a node that has everything chosen before. A response from before step 2 has a different epoch from
+ *    the admitted node's responses, so no read combines the two.
  *
- * Its records are sent afterwards, as to any node that was unavailable (`repair.ts`). Its vote need not wait for them.
+ * The node receives its records afterwards, like any node that was unavailable (`repair.ts`). It can vote before they
+ * arrive.
  *
- * Both other nodes must respond: without one of them nobody can tell what it had chosen together with the lost node.
+ * Both other nodes must respond, because either of them may have chosen records together with the lost node.
  */
 import { attemptRead } from "../../kernel/attempts.ts";
 import { later, newBallot } from "./ballot.ts";
@@ -29,12 +31,12 @@ export interface KeepingQuorum extends Quorum {
   readonly voters: readonly Node[];
 }
 
-/** How far a recovery is. Whoever has this value can continue it. */
+/** The progress of a recovery. This value is all that is needed to resume it. */
 export interface Recovery {
   /** Id of the node that has lost its data. */
   readonly lost: string;
   readonly candidate: string;
-  /** The one into which the node is admitted. */
+  /** The epoch into which the node is admitted. */
   readonly epoch: string;
   /** Up to this stripe, both other nodes hold the same records. */
   readonly settled: number;
@@ -42,12 +44,11 @@ export interface Recovery {
 
 export type RecoveryEnd = "admitted" | "others_missing" | "not_empty";
 
-/** Settled in one step, so that a step does not take longer with more records. */
+/** Number of stripes that one step settles, which keeps each step short. */
 const STRIPES_AT_ONCE = 4;
 
 /**
- * The first step. Every step may stop anywhere and be taken again.
- *
+ * Runs the first step of a recovery. Any step may be interrupted and retried.
  * @throws UpstreamError
  */
 export async function beginRecovery(
@@ -73,9 +74,8 @@ export async function beginRecovery(
 }
 
 /**
- * The next step. If it ends with anything but `admitted`, the recovery must begin again.
- *
- * @param cursors those of an earlier attempt at this same step
+ * Runs the next step. If the recovery ends with any result other than `admitted`, it must start over.
+ * @param cursors the scan cursors of an earlier attempt at this step
  * @throws UpstreamError, NoAgreement
  */
 export async function continueRecovery(
@@ -89,7 +89,7 @@ export async function continueRecovery(
   const stripes = Array.from({ length: settled - recovery.settled }, (_, at) => settled - 1 - at);
   await Promise.all(stripes.map((stripe) => settle(quorum, others, stripe, cursors)));
   if (settled < STRIPES) return { ...recovery, settled };
-  // False if one of them has lost its data in the meantime: it has listed no records.
+  // This fails if either node has lost its data in the meantime, in which case it listed no records.
   if (!(await haveBegun(quorum, others, epoch))) return "others_missing";
   for (const node of quorum.voters.filter(({ id }) => id === lost)) {
     if (await repeated(quorum, () => node.admit(candidate, epoch))) return "admitted";
@@ -101,7 +101,7 @@ function othersOf({ voters }: KeepingQuorum, lost: string): readonly Node[] {
   return voters.filter(({ id }) => id !== lost);
 }
 
-/** Each step may be taken twice. */
+/** Retries a call. Every recovery step is idempotent. */
 function repeated<Answer>({ attempts }: Quorum, ask: () => Promise<Answer>): Promise<Answer> {
   return attemptRead(attempts, ask);
 }

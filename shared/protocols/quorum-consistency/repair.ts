@@ -2,10 +2,10 @@
  * @module
  * Replicates records to nodes that have missed them. A healthy node keeps *hints* for one that was unavailable (hinted
  * handoff: DeCandia et al., "Dynamo", 2007). A hint holds the name of a record, not its value, so the node gets the
- * newest one. Where hints do not suffice, all records are compared.
+ * newest record. Where hints do not suffice, all records are compared.
  *
  * A record is sent again under its own ballot, so it never replaces a newer one, however late it arrives. Reads and
- * writes are correct without all this: it only spares them the repair.
+ * writes are correct without this module, which only saves them from repairing records themselves.
  */
 import { attemptRead } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
@@ -19,8 +19,8 @@ import { namesIn, type ScanCursors } from "./stripe-keys.ts";
 import type { Voter } from "./voter.ts";
 
 /**
- * Keeps a hint for each node that has missed the record, on one of those that hold it. If none answers, there is no
- * hint.
+ * Stores a hint for each node that has missed the record, on one of the nodes that hold it. If none of those responds,
+ * no hint is stored.
  */
 export async function handOff(
   nodes: readonly Node[],
@@ -46,8 +46,7 @@ async function isDone(work: Promise<unknown>): Promise<boolean> {
 }
 
 /**
- * Sends the newest record that any node holds to the others. False when one of them did not take it.
- *
+ * Sends the newest record on any node to the other nodes. Returns false if one of them did not accept it.
  * @throws UpstreamError, NoAgreement
  */
 export async function spread(quorum: Quorum, name: string): Promise<boolean> {
@@ -68,12 +67,11 @@ export async function spread(quorum: Quorum, name: string): Promise<boolean> {
 }
 
 /**
- * Has the record accepted again under a ballot above all promises. It is needed for a node that has promised a ballot
- * to a proposer that did not go on: until then the node takes no record under a lower ballot, and removes no
- * deletion. A value that has expired becomes a deletion.
- *
- * @param options without content, only deletions are accepted again
- * @returns whether all nodes took it
+ * Proposes the record again under a ballot above all promises. This unblocks a node that promised a ballot to a
+ * proposer that never proceeded, because such a node accepts no record under a lower ballot and removes no tombstone.
+ * An expired value becomes a tombstone.
+ * @param options if `withContent` is false, only tombstones are proposed again
+ * @returns whether all nodes accepted the record
  * @throws NoAgreement
  */
 export async function renew(
@@ -92,16 +90,18 @@ export interface Replayed {
   readonly moved: number;
   /** False when there may be hints left. */
   readonly isDone: boolean;
-  /** There were too many hints to keep: all records must be compared. */
+  /** The hints overflowed, so all records must be compared. */
   readonly isOverflowed: boolean;
-  /** The subrequest limit has stopped the replay at this record, whose hint may be gone. Store it again. */
+  /**
+   * The record at which the subrequest limit stopped the replay. Its hint may already be deleted, so the caller must
+   * store it again.
+   */
   readonly interruptedAt?: string;
 }
 
 /**
- * Sends a node that is back one batch of the records that it has missed. Safe to repeat.
- *
- * @param untilMs stops after this time, as each record can take seconds while a node is failing
+ * Replays one batch of missed records to a node that has come back. Safe to retry.
+ * @param untilMs stop after this time, because each record can take seconds while a node is failing
  */
 export async function replayHints(
   quorum: KeepingQuorum,
@@ -124,8 +124,8 @@ export async function replayHints(
     areAllDone &&= names.length < HINTS_AT_ONCE;
     for (const name of names) {
       try {
-        // Forgotten before it is sent: if the node misses it again, there is a new hint. One by one, as this may stop
-        // anywhere.
+        // Delete the hint before sending the record, so that a new hint for another missed write is not lost. Delete
+        // hints one by one, because the replay may be interrupted at any point.
         await attemptRead(attempts, () => holder.forget(target, [name]));
         if (name === "") continue;
         if (await isSpread(quorum, name)) moved += 1;
@@ -153,7 +153,7 @@ async function isSpread(quorum: Quorum, name: string): Promise<boolean> {
   }
 }
 
-/** How far a comparison has come. One that was interrupted resumes from here. */
+/** The progress of a repair, from which it resumes after an interruption. */
 export interface RepairProgress {
   readonly cursors: ScanCursors;
   /** How many records differed and were sent. */
@@ -161,9 +161,8 @@ export interface RepairProgress {
 }
 
 /**
- * Compares all records of one stripe on all nodes, and sends the newest to those that lack it.
- *
- * @throws UpstreamError when a node does not answer
+ * Compares all records of one stripe across the nodes, and sends the newest version to the nodes that lack it.
+ * @throws UpstreamError if a node does not respond
  */
 export async function repairStripe(
   quorum: KeepingQuorum,

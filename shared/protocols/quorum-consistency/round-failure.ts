@@ -1,6 +1,6 @@
 /**
  * @module
- * Why a majority did not agree in a round, and what the next round should know.
+ * Classifies why a round failed to reach a majority, and collects the information that the next round needs.
  */
 
 import { isFinal } from "../../kernel/attempts.ts";
@@ -12,11 +12,11 @@ import type { NoVote, Preempted } from "./voter.ts";
 
 /**
  * - `contended`: concurrent writers preempted every round until the deadline.
- * - `deadline`: there was too little time for a round, or voters did not answer in time. They may be slow only because of
- *   the load.
+ * - `deadline`: there was too little time for a round, or voters did not respond in time, perhaps only because they are
+ *   under load.
  * - `too_few_nodes`: two voters are unreachable or have lost their data.
- * - `full`: the same, and at least one of the two has rejected the request because its database is full.
- * - `other_members`: the nodes hold the data of other voters than the configured ones.
+ * - `full`: like `too_few_nodes`, and at least one of the two has rejected the request because its database is full.
+ * - `other_members`: the nodes hold the data of a different set of voters than the configured one.
  * - `subrequest_limit`: the Workers plan allows this invocation no further requests.
  */
 export type NoAgreementReason =
@@ -49,12 +49,12 @@ export function isOutOfSubrequests(error: unknown): boolean {
 export interface RoundFailure {
   readonly kind: "round-failed";
   readonly reason: NoAgreementReason;
-  /** The highest ballot and epoch that any voter told. */
+  /** The highest ballot and epoch that any voter reported. */
   readonly ballot: string;
   readonly epoch: string;
-  /** Too few voters answered at all. */
+  /** Too few voters responded at all. */
   readonly isSilent: boolean;
-  /** Another round at once would end the same. */
+  /** An immediate retry would fail in the same way. */
   readonly isFinal: boolean;
   /** No request of this round reached a voter. */
   readonly isUnsent?: boolean;
@@ -106,7 +106,10 @@ export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailu
   };
 }
 
-/** The reason to tell after one more round. One that the end of the time has cut short says less than the one before it. */
+/**
+ * Chooses the reason to report after another failed round. A round that the deadline cut short is less informative than
+ * the round before it.
+ */
 export function reasonAfter(
   before: NoAgreementReason,
   { reason }: RoundFailure,

@@ -7,8 +7,8 @@
  * Two promises are enough, so only two voters get the prepare. A record is sent to all three, so that none misses it. A
  * voter that got no prepare accepts it too, unless it has promised a higher ballot to another proposer.
  *
- * An accept has an expiry, which each node checks against its own clock. The proposer knows that clock from an earlier
- * response. So a write that arrives late changes nothing.
+ * An accept has an expiry, which each node checks against its own clock. The proposer estimates that clock from an
+ * earlier response. A write that arrives late therefore changes nothing.
  */
 import { isUpstreamSubrequestLimit } from "../../kernel/errors.ts";
 import { later } from "./ballot.ts";
@@ -30,11 +30,11 @@ export interface Promised {
   readonly kind: "promised";
   readonly ballot: string;
   readonly epoch: string;
-  /** The newest record that a voter of this majority has accepted; without its content if that has expired. */
+  /** The newest record that a voter of this majority has accepted. Its content is null if it has expired. */
   readonly found: RecordHead;
   /** A majority holds this record, under one ballot. */
   readonly isChosen: boolean;
-  /** By the voters' clocks; null when none told it. */
+  /** The time by the voters' clocks, or null if none reported it. */
   readonly nowMs: number | null;
 }
 
@@ -46,15 +46,15 @@ export interface Absent {
 export interface Accepted {
   readonly kind: "accepted";
   readonly acks: number;
-  /** Voters that had failed when the majority was reached. */
+  /** Number of voters that had failed when the majority was reached. */
   readonly failures: number;
-  /** Voters that did not accept. Resolves when all have answered or failed. */
+  /** Voters that did not accept. Resolves once all have responded or failed. */
   readonly missed: Promise<readonly Voter[]>;
 }
 
 type Promises = Omit<Promised, "ballot"> | Absent | RoundFailure;
 
-/** A voter whose clock is not known tells it also when nobody needs it. */
+/** `withTime` is optional. The time is always requested from a voter whose clock offset is unknown. */
 type PrepareRequest = Omit<Prepare, "withTime"> & Partial<Pick<Prepare, "withTime">>;
 
 export async function prepare(
@@ -111,7 +111,7 @@ function judgePromises(
   if (first !== undefined && second !== undefined) {
     return { kind: "final", verdict: { kind: "promised", epoch, ...newestOf(first, second) } };
   }
-  // The next round gets the promise of this voter too, with a higher ballot.
+  // Fail now. The next round uses a higher ballot, and gets this voter's promise too.
   if (replies.some(({ answer }) => answer?.kind === "preempted")) {
     return { kind: "final", verdict: roundFailureOf(replies) };
   }
@@ -130,7 +130,10 @@ function newestOf(first: PromisedAnswer, second: PromisedAnswer) {
   return { found: newest.record, isChosen: isSame, nowMs };
 }
 
-/** Without a majority so far: whether one is still possible, and whether to wait for it or to start another round. */
+/**
+ * Evaluates a round that has no majority yet: whether a majority is still possible, and whether to wait for it or start
+ * another round.
+ */
 function unfinished(
   replies: readonly Reply<PrepareAnswer | AcceptAnswer>[],
   voters: number,
@@ -142,7 +145,10 @@ function unfinished(
   return votes === MAJORITY ? { kind: "leaning", verdict: roundFailureOf(replies) } : null;
 }
 
-/** Of two absent records, the one with the higher boundary knows better which writes may be forgotten. */
+/**
+ * If the ballots are equal, as for two absent records, the higher history boundary wins, because it shows more
+ * accurately which writes may have been forgotten.
+ */
 function isNewer(a: { ballot: string; record: RecordHead }, b: typeof a): boolean {
   return a.ballot > b.ballot || (a.ballot === b.ballot && boundary(a.record) > boundary(b.record));
 }
@@ -155,11 +161,14 @@ export interface Proposed {
   readonly ballot: string;
   readonly epoch: string;
   readonly record: VotedRecord;
-  /** By our clock; null for a record that some voter has accepted already. */
+  /** The expiry time by the proposer's clock. Null for a record that some voter has already accepted. */
   readonly expiresAtMs: number | null;
 }
 
-/** @param held how many voters hold the record under this ballot already, and are not asked */
+/**
+ * Runs the accept phase.
+ * @param held number of voters that already hold the record under this ballot, and are not called
+ */
 export async function accept(
   quorum: Quorum,
   name: string,

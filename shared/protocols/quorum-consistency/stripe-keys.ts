@@ -4,7 +4,7 @@ import type { Quorum } from "./query-voters.ts";
 
 const PAGE = 200;
 
-/** How far an interrupted scan has come: by stripe, the last name of the last page that was handled. */
+/** The progress of a scan: for each stripe, the last name of the last page that was processed. */
 export type ScanCursors = Map<number, string>;
 
 /** Yields the names of all records in a stripe, from all nodes, each name once. Resumes at `cursors`, and advances them. */
@@ -19,7 +19,7 @@ export async function* namesIn(
     const pages = await Promise.all(
       nodes.map((node) => attemptRead(attempts, () => node.names(stripe, after, PAGE))),
     );
-    /** Every node has listed all its names up to this one; null: to the end. */
+    /** Every node has listed all its names up to this name. Null if every node has reached the end. */
     const until = pages
       .flatMap((page) => (page.length < PAGE ? [] : page.slice(-1)))
       .reduce<string | null>(

@@ -1,10 +1,10 @@
 /**
- * A node splits what it keeps beside its records into so many parts, so that calls for different keys rarely wait for
- * one lock.
+ * Number of stripes into which a node splits its metadata, so that calls for different keys rarely contend for the same
+ * lock.
  */
 export const STRIPES = 64;
 
-/** FNV-1a: spreads names evenly. Not for secrets. */
+/** Hashes a name to its stripe with FNV-1a, which spreads names evenly but is not cryptographic. */
 export function stripeOf(name: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < name.length; at += 1) {

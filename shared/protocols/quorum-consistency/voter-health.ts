@@ -1,30 +1,33 @@
 /**
  * @module
- * What a process remembers of each voter from one call to the next: whether it responded in time, and how far its clock
- * is ahead. So a call queries the fastest first, and knows when to query another one as well (hedged requests: Dean and
- * Barroso, "The Tail at Scale", 2013).
+ * Tracks each voter across calls: whether it responded in time, and its clock offset. A call uses this to query
+ * responsive voters first, and to decide when to query an additional voter (hedged requests: Dean and Barroso, "The
+ * Tail at Scale", 2013).
  *
- * All this only saves time and requests. No guarantee depends on it.
+ * This only saves time and requests. No guarantee depends on it.
  */
 import type { Random } from "../../kernel/time.ts";
 
-/** The timeout until a voter has responded: the voters may be on another continent. */
+/** The timeout before any voter has responded. It is generous, because the voters may be on another continent. */
 const FIRST_TIMEOUT_MS = 500;
-/** How much one answer changes the usual time. */
+/** The weight of one response in the moving average of the round-trip time. */
 const USUAL_PART = 1 / 8;
-/** A voter is late when it needs so many times the usual time: at least the minimum, and at most the margin more than usual. */
+/**
+ * A voter is late after this multiple of the usual round-trip time, but no sooner than `LATE_MS_MIN`, and no later than
+ * `LATE_MARGIN_MS_MAX` beyond the usual time.
+ */
 const LATE_FACTOR = 3;
 const LATE_MS_MIN = 10;
 const LATE_MARGIN_MS_MAX = 300;
-/** After this time, one call asks a late voter first again. */
+/** After this time, one call tries a late voter first again. */
 const TRY_AFTER_MS = 1_000;
-/** After so long without an answer, a voter has probably missed writes. */
+/** A voter that has not responded for this long has probably missed writes. */
 const AWAY_MS = 10_000;
-/** For how long the clock of a voter counts as known. */
+/** How long a measured clock offset stays valid. */
 const CLOCK_KEPT_MS = 10_000;
 
 export interface VoterTime {
-  /** By the voter's clock, some time between the other two. */
+  /** The voter's time, read at some point between sending the request and receiving the reply. */
   readonly nowMs: number;
   readonly askedAtMs: number;
   readonly answeredAtMs: number;
@@ -33,9 +36,9 @@ export interface VoterTime {
 export class VoterHealth {
   /** Null until a voter has responded. */
   #usualMs: number | null = null;
-  /** Voters that were late or gave no answer, and when they were asked first for the last time. */
+  /** Voters that were late or did not respond, with the time when each was marked late or last tried first. */
   readonly #late = new Map<string, number>();
-  /** Voters that have not answered since then. */
+  /** Since when each silent voter has failed to respond. */
   readonly #silentSinceMs = new Map<string, number>();
   readonly #clocks = new Map<string, { readonly aheadMs: number; readonly atMs: number }>();
 
@@ -56,7 +59,10 @@ export class VoterHealth {
     return this.timeoutMs - this.usualMs;
   }
 
-  /** The order in which to ask: the quick ones, each first equally often, before those that are late. */
+  /**
+   * Returns the order in which to query the voters: the responsive voters in random rotation, followed by the late
+   * voters.
+   */
   inOrder<Voter extends { readonly id: string }>(
     voters: readonly Voter[],
     nowMs: number,
@@ -82,7 +88,7 @@ export class VoterHealth {
     return this.#late.has(voter);
   }
 
-  /** Whether the voter has not answered for long. */
+  /** Whether the voter has been silent for at least `AWAY_MS`. */
   isAway(voter: string, nowMs: number): boolean {
     return nowMs - (this.#silentSinceMs.get(voter) ?? nowMs) >= AWAY_MS;
   }
@@ -92,18 +98,18 @@ export class VoterHealth {
     if (tookMs > this.timeoutMs) this.failed(voter, nowMs);
     else this.#late.delete(voter);
     this.#silentSinceMs.delete(voter);
-    // Bounded, so that one slow voter of three does not change what is usual.
+    // Capped, so that one slow voter out of three does not skew the average.
     const countedMs = Math.min(tookMs, Math.max(LATE_MS_MIN, 2 * this.#usualMs));
     this.#usualMs += (countedMs - this.#usualMs) * USUAL_PART;
   }
 
-  /** The voter is late, gave no answer, or has no vote. */
+  /** Records that the voter was late, did not respond, or has no vote. */
   failed(voter: string, nowMs: number): void {
     if (!this.#late.has(voter)) this.#late.set(voter, nowMs);
     if (!this.#silentSinceMs.has(voter)) this.#silentSinceMs.set(voter, nowMs);
   }
 
-  /** How much the voter's clock is ahead of ours, or a little less; null when that is not known. */
+  /** Returns a lower bound on how far the voter's clock is ahead of ours, or null if that is unknown. */
   aheadMs(voter: string, nowMs: number): number | null {
     const known = this.#clocks.get(voter);
     return known !== undefined && Math.abs(nowMs - known.atMs) < CLOCK_KEPT_MS
@@ -114,7 +120,7 @@ export class VoterHealth {
   toldTime(voter: string, { nowMs, askedAtMs, answeredAtMs }: VoterTime): void {
     const [leastMs, mostMs] = [nowMs - answeredAtMs, nowMs - askedAtMs];
     const known = this.aheadMs(voter, answeredAtMs) ?? leastMs;
-    // A slow answer says less about the clock than a quick one before it, unless a clock was changed.
+    // A slow reply is less precise than an earlier fast one, so keep the earlier estimate unless a clock was changed.
     const aheadMs = known >= leastMs && known <= mostMs ? known : leastMs;
     this.#clocks.set(voter, { aheadMs, atMs: answeredAtMs });
   }

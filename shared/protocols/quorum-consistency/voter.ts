@@ -1,7 +1,7 @@
 /**
  * @module
  * The requests that a node receives for one key, and its possible responses. In production a Redis database implements
- * them (`redis/redis-node.ts`), in the simulation `test/model-node.ts`. A test compares the two.
+ * them (`redis/redis-node.ts`), and in the simulation a model does (`test/model-node.ts`). A test compares the two.
  *
  * A node votes in an *epoch*, and takes part only in rounds of that epoch. When a node has lost its data, a new epoch
  * begins and ends every promise that the node may have given (`recover-node.ts`).
@@ -9,12 +9,14 @@
 import type { RecordHead, VotedRecord } from "./record.ts";
 
 /**
- * - `empty`: the node has no data, and no vote until it is admitted again.
+ * Why a node cannot vote.
+ *
+ * - `empty`: the node has no data, and has no vote until it is readmitted.
  * - `foreign`: the node holds the data of another set of voters.
  */
 export type NoVote = { readonly kind: "empty" } | { readonly kind: "foreign" };
 
-/** What the node accepted last; `NO_BALLOT` and an empty record when it holds nothing. */
+/** The record that the node accepted last. If it holds nothing, this is `NO_BALLOT` with an empty record. */
 export interface Held<Record> {
   readonly epoch: string;
   readonly ballot: string;
@@ -27,7 +29,7 @@ export interface Preempted {
   readonly ballot: string;
 }
 
-/** By the node's clock; null when the answer does not tell. It always tells with a value that expires. */
+/** The node's current time, or null if the reply omits it. It is always included with an expiring value. */
 export interface Timed {
   readonly nowMs: number | null;
 }
@@ -38,19 +40,19 @@ export type ReadAnswer = ({ readonly kind: "holds" } & Timed & Held<VotedRecord>
 export interface ReadValue {
   readonly version: string;
   readonly contentType: string;
-  /** Null when it was left out. */
+  /** Null if the value was omitted. */
   readonly valueBase64: string | null;
 }
 
 export type ReadManyAnswer =
-  /** `records` are in the order of the names; null without content. */
+  /** `records` are in the order of the names. An entry's `record` is null if it has no content. */
   | ({ readonly kind: "holds"; readonly records: readonly Held<ReadValue | null>[] } & Timed)
   | NoVote;
 
 export interface ListNames {
-  /** Names begin with this. */
+  /** Only names with this prefix are listed. */
   readonly prefix: string;
-  /** The last name of the page before; empty for the first page. */
+  /** The last name of the previous page, or empty for the first page. */
   readonly after: string;
   readonly most: number;
 }
@@ -59,14 +61,14 @@ export type ListAnswer =
   | {
       readonly kind: "lists";
       readonly epoch: string;
-      /** Ballot of the epoch in which the node got its vote. */
+      /** The ballot of the epoch in which the node was admitted. */
       readonly born: string;
-      /** By stripe, and then by name. Fewer than `most` are the last ones. */
+      /** Ordered by stripe, then by name. A page with fewer names than the limit is the last page. */
       readonly names: readonly string[];
     }
   | NoVote;
 
-/** A value that has expired, as a majority holds it. */
+/** An expired value, identified by the epoch and ballot under which a majority holds it. */
 export interface ExpiredValue {
   readonly name: string;
   readonly epoch: string;
@@ -74,7 +76,7 @@ export interface ExpiredValue {
 }
 
 export type DeleteExpiredAnswer =
-  /** For each value: null when the node holds its deletion, or else the ballot that it has promised. */
+  /** For each value, null if the node now holds its tombstone, or else the ballot that the node has promised. */
   { readonly kind: "deleted"; readonly promised: readonly (string | null)[] } | NoVote;
 
 export type PrepareAnswer =
@@ -87,38 +89,40 @@ export type PrepareAnswer =
 export type AcceptAnswer =
   | ({ readonly kind: "accepted" } & Timed)
   | Preempted
-  /** The node is in another epoch than the round. */
+  /** The node is in a different epoch from the round. */
   | { readonly kind: "epoch_over"; readonly epoch: string }
   /** The accept arrived after its expiry, by the node's clock. */
   | ({ readonly kind: "expired" } & Timed)
   | NoVote;
 
 export interface Prepare {
-  /** The latest epoch that the proposer knows. A node in an earlier one moves on to it. */
+  /** The latest epoch that the proposer has seen. A node in an earlier epoch advances to it. */
   readonly epoch: string;
   readonly ballot: string;
   readonly withContent: boolean;
   /** The proposer will never create a record, so a node that holds none need not promise anything. */
   readonly needsRecord: boolean;
-  /** The proposer must know the node's clock. */
+  /** The reply must include the node's current time. */
   readonly withTime: boolean;
-  /** The proposer wants to delete the record, so a full node promises too. */
+  /** The proposer intends to delete the record, so even a full node may promise. */
   readonly isDeletion?: boolean;
 }
 
 export interface Accept {
   readonly epoch: string;
   readonly ballot: string;
-  /** By the node's own clock; null for a record that another node has accepted already. */
+  /** The expiry time by the node's own clock. Null for a record that another node has already accepted. */
   readonly expiresAtMs: number | null;
   readonly record: VotedRecord;
 }
 
-/** One node. Every call may be lost, delayed or delivered twice. Without an answer it throws an `UpstreamError`. */
+/**
+ * One node. Every call may be lost, delayed or delivered twice. A call that gets no response throws an `UpstreamError`.
+ */
 export interface Voter {
   readonly id: string;
   read(name: string): Promise<ReadAnswer>;
-  /** @param valueBytes once the values together have so many, no further one is returned */
+  /** @param valueBytes once the values total this many bytes, the rest are omitted */
   readMany(names: readonly string[], valueBytes: number): Promise<ReadManyAnswer>;
   list(asked: ListNames): Promise<ListAnswer>;
   /** Removes the content of these records, each under the successor of its ballot. */

@@ -5,13 +5,16 @@ import { RedisNode, type RedisNodeOptions } from "./redis/redis-node.ts";
 
 export const VOTERS = 3;
 
-/** Makes the voters for one request, with its own connection to each database. */
+/** Creates the voters for one request, with that request's connection to each database. */
 export type MakeVoters = (
   redisNamed: (database: string) => RedisPort,
   options?: RedisNodeOptions,
 ) => readonly RedisNode[];
 
-/** The first three nodes with the role `voter`. Their ids are the set of members, which each node stores and checks. */
+/**
+ * Returns a factory for the first three nodes with the role `voter`. Their IDs form the member set, which each node
+ * stores and checks.
+ */
 export function votersOf(instance: string, nodes: readonly StoreNode[]): MakeVoters {
   const voters = nodes.filter(({ role }) => role === "voter").slice(0, VOTERS);
   const members = voters

@@ -1,6 +1,6 @@
 /**
  * @module
- * For Lua scripts that use `write-conditions.lua`: puts it before their text, makes the arguments that it needs, and reads
+ * Support for Lua scripts that use `write-conditions.lua`: prepends it to a script, builds its arguments and decodes
  * its replies.
  */
 import type { Expired } from "../../kernel/attempts.ts";
@@ -10,12 +10,12 @@ import judgeSource from "./write-conditions.lua";
 import { type JudgedWrite, keptMsOf } from "./write-conditions.ts";
 import type { RecordWritten } from "./write-types.ts";
 
-/** Returns the script with `write-conditions.lua` before it, for `defineScript`. */
+/** Prepends `write-conditions.lua` to a script, for `defineScript`. */
 export function conditionalScript(source: string): string {
   return judgeSource + source.slice(source.indexOf("\n") + 1);
 }
 
-/** The first seven arguments of a judged script. Its own arguments follow. */
+/** Builds the first seven arguments of a conditional script. The script's own arguments follow. */
 export function judgeArgs({ op, condition, expiresAtMs }: JudgedWrite) {
   const version = condition.kind === "version" ? condition.version : "";
   const keptUntilMs = expiresAtMs + keptMsOf(op);
@@ -24,7 +24,7 @@ export function judgeArgs({ op, condition, expiresAtMs }: JudgedWrite) {
   return [expiresAtMs, keptUntilMs, op.id, op.body, op.nonce, wanted, version] as const;
 }
 
-/** Reads a reply of the judge. Returns null when the reply is one of the script itself. */
+/** Decodes a reply of `write-conditions.lua`. Returns null if the reply comes from the script itself. */
 export function judgeReply(reply: RedisReply): RecordWritten | Expired | null {
   const [kind, ...facts] = list(reply);
   switch (kind) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * Decides whether a write may change a record: checks replays, expiry, preconditions and fencing tokens.
+ * Decides whether a write may change a record, by checking replays, expiry, preconditions and fencing tokens.
  *
  * `write-conditions.lua` makes the same decision inside Redis. A test compares the two.
  *
@@ -8,16 +8,18 @@
  *
  * Invariants:
  *
- * 1. A replay of a remembered write changes nothing and gets the first reply again. A write is remembered for as long
+ * 1. A replay of a remembered write changes nothing and returns the original result. A write is remembered for as long
  *    as a duplicate of it can arrive.
- * 2. A caller whose write was rejected may send it again with another condition under the same Idempotency-Key. That is
- *    a different request, so it is evaluated.
- * 3. A write that arrives after its expiry changes nothing. The clock of the database or object that evaluates it
- *    counts.
- * 4. A record remembers at most `OPS_MAX` applied and as many rejected writes of which a duplicate can still arrive.
- *    Further ones fail as over capacity. So rejections never use up the capacity for writes.
- * 5. A write that only its caller could send again is remembered for a minute, unless newer ones of its kind
- *    need the space. So while there are fewer of them, a rejection proves that no earlier attempt was applied.
+ * 2. A caller whose write was rejected may resend it with a different condition under the same Idempotency-Key. That is
+ *    a new request, so it is evaluated again.
+ * 3. A write that arrives after its expiry changes nothing. Expiry is measured by the clock of the database or Durable
+ *    Object that evaluates the write.
+ * 4. Of the writes whose duplicates can still arrive, a record remembers at most `OPS_MAX` applied writes and `OPS_MAX`
+ *    rejected writes. Further writes fail as over capacity. The limits are separate, so rejections never use up the
+ *    capacity for applied writes.
+ * 5. A write that can no longer be in flight, but that its caller could still retry, is remembered for a minute, unless
+ *    newer such writes need the space. As long as none has been evicted, a rejection proves that no earlier attempt was
+ *    applied.
  * 6. A record remembers the highest fencing token of each lock under which it was written, even after it was deleted. A
  *    write with a lower token of that lock changes nothing. The tokens are stored among the remembered writes, so they
  *    are copied wherever the record is copied.
@@ -28,11 +30,14 @@ import type { Fence, Op, Precondition, RecordWritten } from "./write-types.ts";
 
 export const OPS_MAX = 256;
 
-/** With this many writes that have an Idempotency-Key, a record forgets the oldest that only their callers could send again. */
+/**
+ * Once a record remembers this many writes with an Idempotency-Key, it evicts the oldest of those that can no longer be
+ * in flight.
+ */
 export const REPEATS_MAX = 64;
 
 /**
- * How long a write with an Idempotency-Key is remembered after its expiry: its caller may repeat it after
+ * How long a write with an Idempotency-Key is remembered after its expiry, because its caller may retry it after
  * `Retry-After`.
  */
 export const REPEATS_KEPT_MS = 60_000;
@@ -40,7 +45,9 @@ export const REPEATS_KEPT_MS = 60_000;
 /** How many locks can guard one record. */
 export const FENCES_MAX = 4;
 
-/** How long a deleted record remembers its fencing tokens. No holder of a lock returns later than that. */
+/**
+ * How long a deleted record retains its fencing tokens. A former lock holder is assumed not to return later than this.
+ */
 export const FENCES_KEPT_MS: number = 24 * 60 * 60 * 1_000;
 
 /** The result of a remembered write. `fenced` marks an entry that is not a write but a fencing token (`fenceMark`). */
@@ -49,7 +56,7 @@ export type Effect = "created" | "updated" | "deleted" | "refused" | "fenced";
 export interface KnownOp extends Op {
   readonly untilMs: number;
   readonly effect: Effect;
-  /** The version of the record after the write; null when the record did not exist then. */
+  /** The record's version after the write, or null if the record did not exist afterwards. */
   readonly version: string | null;
 }
 
@@ -81,7 +88,7 @@ export function judge(
   nowMs: number,
 ): WriteDecision {
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
-  // All entries count, because earlier versions forgot a write to make room for any other.
+  // Count all entries, because earlier versions evicted a write to make room for any other write.
   const doubt = ops.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
   const known = unexpired.find((op) => isAnswered(op, write.op));
   if (known !== undefined) {
@@ -109,27 +116,27 @@ export function judge(
   return { kind: "refused", written, ops: [...live, knownOp(write, "refused", version)] };
 }
 
-/** Whether the result of a remembered write is the answer to this one. */
+/** Whether this write is a replay of the remembered write, and therefore gets its result. */
 export function isAnswered(known: KnownOp, { id, body, nonce }: Op): boolean {
   if (known.id !== id) return false;
   if (known.effect !== "refused" || known.body !== body) return true;
   return conditionIn(known.nonce) === conditionIn(nonce);
 }
 
-/** The part of a nonce that differs for each condition (`Op.nonce`). */
+/** Returns the part of a nonce that identifies the write's condition (`Op.nonce`). */
 export function conditionIn(nonce: string): string {
   const dot = nonce.indexOf(".");
   return dot === -1 ? "" : nonce.slice(dot);
 }
 
-/** The oldest writes that only their callers could send again. Without them, fewer than `REPEATS_MAX` are left. */
+/** Chooses the writes to evict: the oldest that can no longer be in flight, so that fewer than `REPEATS_MAX` remain. */
 function spareRepeats(unexpired: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
   const repeatable = unexpired.filter(({ body }) => body !== "");
   const excess = Math.max(0, repeatable.length - REPEATS_MAX + 1);
   return new Set(repeatable.filter((op) => isOver(op, nowMs)).slice(0, excess));
 }
 
-/** Whether only the caller of the write could still send it again. */
+/** Whether the write can no longer be in flight, so that only its caller could send it again. */
 export function isOver({ body, untilMs }: KnownOp, nowMs: number): boolean {
   return body !== "" && untilMs - REPEATS_KEPT_MS + RESULT_MARGIN_MS < nowMs;
 }
@@ -160,7 +167,7 @@ export function fencesIn(ops: readonly KnownOp[]): readonly KnownOp[] {
   return ops.filter(({ effect }) => effect === "fenced");
 }
 
-/** How much longer than others a deleted record must be remembered. */
+/** Returns the extra time for which a tombstone must be retained because it has fencing tokens. */
 export function keptLongerMs(ops: readonly KnownOp[]): number {
   return fencesIn(ops).length > 0 ? FENCES_KEPT_MS : 0;
 }
@@ -199,7 +206,7 @@ function answerOf({ body, nonce, effect, version }: KnownOp, op: Op): RecordWrit
 const SEPARATOR = ",";
 
 /**
- * The stored form of remembered writes, one after another:
+ * Serializes the remembered writes, one after another:
  *
  *     id,body,nonce,untilMs,effect,version;
  *

@@ -12,11 +12,11 @@ export interface Content {
 export interface StoredRecord extends Content {
   /** Opaque: compare it for equality only. No two writes have the same version. */
   readonly version: string;
-  /** How long it still exists, by the store's clock. Default: until it is deleted. */
+  /** The value's remaining lifetime, by the store's clock. Missing if it never expires. */
   readonly expiresInMs?: number;
 }
 
-/** The fencing token with which a lock was granted. Whoever gets the lock later has a higher number. */
+/** The fencing token with which a lock was granted. Each later holder of the lock gets a higher number. */
 export interface Fence {
   /** `<space>/<name>` */
   readonly lock: string;
@@ -30,28 +30,28 @@ export type Precondition = (
   | { readonly kind: "absent" }
   | { readonly kind: "version"; readonly version: string }
 ) & {
-  /** The write is refused if the record was already written under a higher fencing token of this lock. */
+  /** The write is rejected if the record was already written under a higher fencing token of this lock. */
   readonly fence?: Fence;
 };
 
-/** Identifies a write, so that a repeat is recognised. */
+/** Identifies a write, so that retries are recognised. */
 export interface Op {
   /** At most 32 characters of `[A-Za-z0-9_-]`. */
   readonly id: string;
-  /** The hash of the body; empty when the caller sent no Idempotency-Key, so that the Worker made the id. */
+  /** The hash of the body. Empty if the caller sent no Idempotency-Key, in which case the Worker generated the ID. */
   readonly body: string;
   /**
-   * Differs for each request, so that a request can tell the reply to an earlier one from its own. After a dot it has a hash
-   * of the condition, if there is one.
+   * Unique to each request, so that a request can distinguish its own result from a replayed one. If the write has a
+   * condition, the nonce ends with a dot and a hash of that condition.
    */
   readonly nonce: string;
 }
 
 export interface RecordWrite {
   readonly key: string;
-  /** Null deletes. */
+  /** Null deletes the key. */
   readonly content: Content | null;
-  /** From so many milliseconds after the write on, the record does not exist. Default: it exists until it is deleted. */
+  /** The record expires this many milliseconds after the write. By default, it never expires. */
   readonly ttlMs?: number;
   readonly op: Op;
   readonly condition: Precondition;
@@ -66,17 +66,20 @@ export type RecordWritten =
       readonly isReplayed: boolean;
     }
   | { readonly kind: "deleted"; readonly isReplayed: boolean }
-  /** The condition does not hold. `version` is that of the record; null when it does not exist. */
+  /** The condition does not hold. `version` is the record's current version, or null if the record does not exist. */
   | {
       readonly kind: "refused";
       readonly version: string | null;
       readonly isReplayed: boolean;
-      /** So many writes came in the last minute that an earlier attempt of this one may have been applied and forgotten. */
+      /**
+       * The record has had so many writes in the last minute that an earlier attempt of this write may have been
+       * applied and then forgotten.
+       */
       readonly mayHaveForgotten?: boolean;
     }
-  /** An earlier write with the same id had another body. */
+  /** An earlier write with the same ID had a different body. */
   | { readonly kind: "mismatch" }
-  /** The record already remembers `OPS_MAX` writes that could arrive again. */
+  /** The record already remembers `OPS_MAX` writes whose duplicates could still arrive. */
   | { readonly kind: "too_many_ops" }
   /** The record was already written under a higher fencing token of this lock. */
   | { readonly kind: "stale_fence"; readonly highest: number }

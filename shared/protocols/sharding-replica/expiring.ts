@@ -1,6 +1,6 @@
 /**
  * @module
- * For Lua scripts that read or write keys that expire: gives them the functions of `expiring.lua`.
+ * Adds the functions of `expiring.lua` to Lua scripts that read or write expiring keys.
  */
 import { joinedSource } from "../../redis/script.ts";
 import expiringSource from "./expiring.lua";
@@ -10,7 +10,7 @@ export function withExpiring(source: string): string {
   return joinedSource(header, expiringSource, source);
 }
 
-/** The key in a member of the index. */
+/** Extracts the member name from an entry of the expiry index. */
 export function memberIn(entry: string): string {
   return entry.slice(entry.indexOf(" ") + 1);
 }

@@ -21,7 +21,7 @@ export interface ShardKeys {
   expiring(slot: number): string;
   /** Sorted set: the members that were deleted recently. */
   dead(slot: number): string;
-  /** Sorted set: deleted members with fencing tokens, which are remembered for longer. */
+  /** Sorted set: deleted members with fencing tokens, which are retained for longer. */
   guarded(slot: number): string;
 }
 

@@ -1,33 +1,31 @@
 /**
  * @module
- * The map that tells Workers which shard owns which slot. The ShardDirectory object produces it. A Worker's copy may be
- * stale; the marks on the shards (`slot-marks.ts`) then reject its requests.
+ * The shard map, from which Workers learn which shard owns which slot. The ShardDirectory object produces it. If a
+ * Worker's copy is stale, the marks on the shards (`slot-marks.ts`) reject its requests.
  */
 
-/** How long a Worker may use a map before it asks for the next one. */
+/** How long a Worker may use a map before it fetches a new one. */
 export const MAP_TTL_MS = 5_000;
 
-/**
- * The longest time that one attempt of a write waits. After this time, and `MAP_TTL_MS`, no Worker uses an old primary.
- */
+/** Maximum timeout of one write attempt. After this time plus `MAP_TTL_MS`, no Worker uses an old primary. */
 export const WRITE_ATTEMPT_MS_MAX = 1_000;
 
 export interface ShardMap {
-  /** Every change of the map raises it. */
+  /** Increases with every change to the map. */
   readonly epoch: number;
   /** Every shard that has or had slots. */
   readonly shards: readonly MappedShard[];
   /** The index in `shards` of each slot's owner. */
   readonly owners: readonly number[];
-  /** The epoch of the mark with which the owner of each slot became its owner. */
+  /** For each slot, the epoch of the mark that made its current shard the owner. */
   readonly since: readonly number[];
 }
 
 export interface MappedShard {
   readonly id: string;
-  /** Identifies the data of the primary. It changes when data may have been lost. No two shards have the same. */
+  /** Identifies the primary's data set, and changes whenever data may have been lost. Unique across shards. */
   readonly incarnation: number;
-  /** The name of the primary's database; null while another one is being promoted. */
+  /** The name of the primary's database, or null while a replica is being promoted. */
   readonly primary: string | null;
   /** The names of the replicas' databases. */
   readonly replicas: readonly string[];

@@ -1,10 +1,11 @@
 /**
  * @module
- * The object that wakes polls that wait for messages, and calls that wait for a change of a key. Delivery does not depend on
- * it: without it, a waiting poll finds the messages at the end of its wait.
+ * The interface of the Durable Object that wakes polls waiting for messages, and calls waiting for a key to change.
+ * Delivery does not depend on this object: if it is unavailable, a waiting poll finds the messages at the end of its
+ * wait.
  */
 
-/** Calls that can wait on one object at the same time. */
+/** Maximum number of calls that can wait on one object at the same time. */
 export const WAITERS_MAX = 1_000;
 
 export interface Waiter {
@@ -14,41 +15,45 @@ export interface Waiter {
   readonly waiter: string;
 }
 
-/** What a waiting poll has to do: look again, end, end without a last look, or register again because the object has forgotten it. */
+/**
+ * What a waiting poll must do next: check again (`look`), end (`over`), end without a final check (`dismissed`), or
+ * register again because the object has lost its registration (`unknown`).
+ */
 export type Wake = "look" | "over" | "dismissed" | "unknown";
 
-/** `queued`: many waiters are reading right now. This one is registered, and calls `next` before its first look. */
+/**
+ * `queued` means that many waiters are reading right now. The caller is registered, but must call `next` before its
+ * first check.
+ */
 export type Registration = "registered" | "queued" | "too_many_waiters";
 
 export interface Monitor {
-  /** In `inMs` there may be something to do for the topic: a dead consumer to remove, or old messages to trim. */
+  /** Schedules maintenance of the topic in `inMs`, to remove dead consumers or trim old messages. */
   watch(topic: string, inMs: number): Promise<void>;
-  /** Messages were appended to the topic: wakes one poll of each group. */
+  /** Reports that messages were appended to the topic, which wakes one poll of each group. */
   appended(topic: string): Promise<void>;
-  /** These keys were written: wakes all waiters of the groups that have their names, a few at a time. */
+  /** Reports that these keys were written. Wakes all waiters of the groups named after the keys, a few at a time. */
   changed(topic: string, keys: readonly string[]): Promise<void>;
-  /** Messages of a group can be delivered in `dueInMs`: then wakes one of its polls. */
+  /** Wakes one of the group's polls in `dueInMs`, when its messages become deliverable. */
   due(topic: string, group: string, dueInMs: number): Promise<void>;
   /**
-   * From now on, new messages wake this poll or another one of its group.
-   *
-   * @param mayQueue the caller understands `queued`
+   * Registers a poll. From now on, new messages wake this poll or another poll of its group.
+   * @param mayQueue whether the caller supports the result `queued`
    */
   register(waiter: Waiter, consumer: string, mayQueue?: boolean): Promise<Registration>;
   /**
-   * Waits until there may be messages, or `waitMs` have passed.
-   *
-   * @param dueInMs when the next message can be delivered, as the poll's look found out; null for never
-   * @param expiresInMs when the watched value expires. That counts as a change
+   * Waits until there may be messages, or `waitMs` has elapsed.
+   * @param dueInMs when the next message becomes deliverable according to the poll's last check, or null for never
+   * @param expiresInMs when the watched value expires, which counts as a change
    */
   next(waiter: Waiter, waitMs: number, dueInMs: number | null, expiresInMs?: number): Promise<Wake>;
-  /** The consumer was removed: its waiting polls end. */
+  /** Ends the waiting polls of a consumer that was removed. */
   dismiss(topic: string, group: string, consumer: string): Promise<void>;
-  /** The poll has ended. With `hasMore` another one of its group is woken. */
+  /** Reports that the poll has ended. If `hasMore` is set, another poll of its group is woken. */
   done(waiter: Waiter, hasMore: boolean): Promise<void>;
 }
 
-/** The methods of the Durable Object, which explains them. */
+/** The RPC methods of the `StreamMonitor` Durable Object. They are documented on that class. */
 export interface MonitorObject {
   watch(of: { instance: string; tenant: string; topic: string }, inMs: number): Promise<void>;
   appended(): Promise<void>;
@@ -65,10 +70,12 @@ export interface MonitorObject {
   done(group: string, waiter: string, hasMore: boolean): Promise<void>;
 }
 
-/** What a waiter sends on its socket when the watched value has expired. Any other message ends its wait. */
+/**
+ * The message that a waiter sends on its socket when the watched value has expired. Any other message ends its wait.
+ */
 export const EXPIRED = "expired";
 
-/** Header of the response that opens a socket: how many calls wait on the object. */
+/** Header of the socket upgrade response, with the number of calls waiting on the object. */
 export const WAITERS_HEADER = "Kv-Waiters";
 
 /** The arguments of `next`, as JSON in the query of the request that opens a socket. */

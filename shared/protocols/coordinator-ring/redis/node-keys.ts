@@ -11,7 +11,7 @@ export interface NodeKeys {
   record(key: RingKey): string;
 }
 
-/** The keys of each node. `instance` separates deployments that share databases. */
+/** Returns a cached lookup of each node's keys. `instance` separates deployments that share databases. */
 export function nodeKeys(instance: string): (node: string) => NodeKeys {
   const known = new Map<string, NodeKeys>();
   return (node) => {

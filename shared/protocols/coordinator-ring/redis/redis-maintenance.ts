@@ -1,6 +1,6 @@
 /**
  * @module
- * The calls to nodes in Redis that only the coordinator makes.
+ * The Redis implementation of the node calls that only the coordinator makes.
  */
 import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { listMembers } from "../../../redis/members.ts";
@@ -35,13 +35,13 @@ import {
 import refreshSource from "./refresh-marks.lua";
 import { markPage, plain, timely, toldOf } from "./replies.ts";
 
-/** Keys that one call of `forget` removes. */
+/** Maximum number of keys that one `forget` call removes. */
 const FORGET_MAX = 100;
 
 /** About this many marks are read in one call. */
 const MARKS_PER_PAGE = 500;
 
-/** Calls with many keys or records get a timeout that is longer by this factor. */
+/** The timeout is multiplied by this factor for calls with many keys or records. */
 const BATCH_TIMEOUT_FACTOR = 2;
 
 type Args = readonly RedisArgument[];

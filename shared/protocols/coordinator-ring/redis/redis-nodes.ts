@@ -1,7 +1,7 @@
 /**
  * @module
  * The Redis implementation of a ring's nodes. Each call runs one script, always on the primary of the database: a
- * replica may not know the latest records and promises.
+ * replica may lack the latest records and promises.
  */
 
 import { UpstreamError } from "../../../kernel/errors.ts";
@@ -43,14 +43,14 @@ export const NODE_TIMEOUT_MS = 300;
 
 export interface RedisNodes {
   readonly keysOf: (node: string) => NodeKeys;
-  /** The database of a node. Throws `nodeGone` if the node has none. */
+  /** Returns a node's database. Throws `nodeGone` if the node has none. */
   readonly redisOf: (node: string) => RedisPort;
   readonly timeoutMs?: () => number;
   /** Limits how far that timeout is extended for a node that may be distant. Default: no limit. */
   readonly timeoutMaxMs?: (node: string, timeoutMs: number) => number;
 }
 
-/** The error of a node that is still in the ring, but no longer in `REDIS_NODES`. The others work without it. */
+/** The error for a node that is still in the ring but no longer in `REDIS_NODES`. The other nodes work without it. */
 export function nodeGone(): UpstreamError {
   return new UpstreamError({
     dependency: "redis",
@@ -206,7 +206,7 @@ function appliedOf(
   };
 }
 
-/** A record as `keep` in `partition.lua` reads it. */
+/** Encodes a record in the argument order that `keep` in `partition.lua` expects. */
 function recordArgs({ key, record: { ballot, value, ops, atMs } }: Keyed): Args {
   return [
     indexMember(key),

@@ -20,7 +20,7 @@ import type {
 } from "../node-interface.ts";
 import { keyOfMember } from "../partition.ts";
 
-/** Decodes a reply without content, or a refusal. */
+/** Creates a decoder for a reply that is either the bare status `done` or a rejection. */
 export function plain<Kind extends string>(done: Kind) {
   return (reply: RedisReply): { readonly kind: Kind } | Refusal => {
     const [kind] = list(reply);
@@ -28,7 +28,7 @@ export function plain<Kind extends string>(done: Kind) {
   };
 }
 
-/** The same for a call that may have expired. */
+/** Like `decodeStatus`, for a call that may also have expired. */
 export function timely<Kind extends string>(done: Kind) {
   const read = plain(done);
   return (reply: RedisReply): { readonly kind: Kind } | Refusal | Expired =>
@@ -42,7 +42,7 @@ function refusal(reply: RedisReply): Refusal {
   throw new MalformedReply();
 }
 
-/** The reply of the leader's script. It does not repeat the value, which the caller has. */
+/** The reply of the leader's write script. It omits the value, which the caller already has. */
 export type Ordered =
   | Exclude<WriteReply, { readonly kind: "applied" }>
   | {
@@ -72,13 +72,13 @@ export function ordered(reply: RedisReply): Ordered {
   return written.kind === "expired" ? written : { kind: "judged", written };
 }
 
-/** The names of keys in one partition. */
+/** Decodes the key names of one partition. */
 export function inRange(reply: RedisReply): InRange | Refusal {
   const [kind, ...members] = list(reply);
   return kind === "listed" ? { kind, members: members.map(text) } : refusal(reply);
 }
 
-/** What a node knows of one partition, and the records that were asked for. */
+/** Decodes a node's state of one partition, and the requested records. */
 export function records(reply: RedisReply): Read | Refusal {
   const [kind, promised, isComplete, ...found] = list(reply);
   if (kind !== "read") return refusal(reply);

@@ -17,7 +17,7 @@ export interface NodeKeys {
   names(stripe: number): string;
   /** sorted set: names of deleted records, by the time of deletion. */
   deleted(stripe: number): string;
-  /** sorted set: names of values that expire, by the time. */
+  /** sorted set: names of expiring values, by expiry time. */
   expiring(stripe: number): string;
   readonly candidate: string;
   /** sorted set: names of records that another node has missed, by the time of the hint. */

@@ -56,7 +56,7 @@ export const runRead = defineScript<Keys, [members: string, bytesMax: number | "
   },
 );
 
-/** What `read-many.lua` returns for each name. */
+/** Number of fields that `read-many.lua` returns for each name. */
 const PARTS = 5;
 
 export const runReadMany = defineScript<

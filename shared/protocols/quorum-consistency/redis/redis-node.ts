@@ -1,6 +1,6 @@
 /**
  * @module
- * A node in a Redis database. Each question about a record is one script, so nothing comes between its steps.
+ * A node in a Redis database. Each operation on a record is a single script, and therefore atomic.
  *
  * All scripts run on the database's primary. A read replica may lag behind what the node has accepted, and two nodes
  * could then agree on an old record.
@@ -46,21 +46,21 @@ import {
   runRelist,
 } from "./node-scripts.ts";
 
-/** How long a node may take to answer before it counts as failed. */
+/** How long a node may take to respond before it counts as failed. */
 export const NODE_TIMEOUT_MS = 300;
 /**
- * How long a promise for a key without a record is kept. If it were forgotten earlier, the node could accept a lower
- * ballot: from a Worker whose clock is behind, or from a late repair, which has no expiry.
+ * How long a promise for a key without a record is retained. If it expired earlier, the node could accept a lower
+ * ballot, either from a Worker whose clock is behind or from a late repair, which has no expiry.
  */
 const PROMISE_MS = 24 * 60 * 60 * 1_000;
-/** With the longest names this is 85 MB. On Upstash, a key can have 100 MB. */
+/** Maximum number of hints per node. With the longest names, they take 85 MB, and Upstash limits a key to 100 MB. */
 const HINTS_MAX = 50_000;
 const DISCARDED_AT_ONCE = 1_000;
 
 export interface RedisMember {
   readonly id: string;
   readonly keys: NodeKeys;
-  /** Ids of the three voters. A node refuses callers that name others. */
+  /** IDs of the three voters. A node rejects callers that name a different set. */
   readonly members: string;
 }
 
@@ -68,11 +68,11 @@ export interface RedisNodeOptions {
   /** Default: always `NODE_TIMEOUT_MS`. */
   readonly timeoutMs?: () => number;
   /**
-   * How many questions about records may be open at once. Beyond that the node counts as failed, so that a slow node
-   * does not use up the connections that the platform allows a request. Default: any number.
+   * Maximum number of concurrent calls about records. Further calls fail immediately, so that a slow node cannot use up
+   * the connections that the platform allows per request. Unlimited by default.
    */
   readonly openMax?: number;
-  /** `read` throws `ValueTooLarge` for a value that is longer in base64. Default: no limit. */
+  /** `read` throws `ValueTooLarge` for a value whose base64 form is longer than this. Unlimited by default. */
   readonly readBytesMax?: number | undefined;
 }
 
@@ -169,7 +169,7 @@ export class RedisNode implements Node {
     );
   }
 
-  /** Whether the node has its data. Costs two commands, where `standing` reads the epoch of every stripe. */
+  /** Checks whether the node has its data. Costs two commands, whereas `standing` reads the epoch of every stripe. */
   look(): Promise<Probed> {
     return runLook(this.#redis, markKeys(this.#keys), [this.#members], this.#options);
   }
@@ -245,7 +245,7 @@ export class RedisNode implements Node {
     await runRelist(evenIfFull(this.#redis), keys, [...names], this.#options);
   }
 
-  /** Takes the node's vote away. This cannot be undone. */
+  /** Revokes the node's vote. This cannot be undone. */
   async resign(): Promise<void> {
     await this.#delete([this.#keys.candidate, ...markKeys(this.#keys)]);
   }
