@@ -1,7 +1,7 @@
 /**
  * @module
- * `npm test`: all vitest projects, against a real redis-server. The last line is always `N passed, N failed`, and the
- * exit code is 0 only if none failed.
+ * `npm test`: runs all Vitest projects against a real redis-server. The last line is always `N passed, N failed`, and
+ * the exit code is 0 only if none failed.
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -85,7 +85,7 @@ function runVitest(reportFile: string): Promise<number> {
   });
 }
 
-/** `null` when vitest ended before it wrote its report. */
+/** Returns `null` if Vitest exited before writing its report. */
 function readReport(path: string): VitestReport | null {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as VitestReport;

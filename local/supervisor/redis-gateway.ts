@@ -8,10 +8,10 @@ import { startReplicationRelay } from "../redis-http/replication-relay.ts";
 import { type RedisHttp, type RedisHttpNode, startRedisHttp } from "../redis-http/server.ts";
 import { attachToSupervisor, failStart, notifySupervisor } from "./processes/ipc-child.ts";
 
-/** What the supervisor puts into `GATEWAY`. */
+/** The JSON that the supervisor passes in `GATEWAY`. */
 export interface GatewayConfig {
   readonly nodes: readonly RedisHttpNode[];
-  /** One for each replica, which reaches its primary through `port`. */
+  /** One relay per replica, which reaches its primary through `port`. */
   readonly relays: readonly {
     readonly id: string;
     readonly port: number;
@@ -26,7 +26,7 @@ process.env = environment;
 const faults = new FaultEngine();
 const closing: (() => Promise<void>)[] = [];
 let redisHttp: RedisHttp | null = null;
-// Before anything listens: the supervisor sends the active faults at once.
+// Attach before listening, because the supervisor sends the active faults immediately.
 attachToSupervisor({
   faults,
   counters: () =>
@@ -42,7 +42,7 @@ attachToSupervisor({
   },
 });
 try {
-  // The relays first: a replica that does not reach its primary waits a second before it tries again.
+  // Start the relays first, because a replica that cannot reach its primary waits a second before retrying.
   for (const { id, port, primaryPort } of config.relays) {
     const primary = { host: "127.0.0.1", port: primaryPort };
     const relay = await startReplicationRelay({ port, primary, delayMs: () => faults.lagMs(id) });

@@ -1,13 +1,13 @@
 /**
  * @module
- * Configures and starts a redis-server of the stack, and knows when it serves.
+ * Configures and starts one of the stack's redis-servers, and detects when it is ready.
  *
- * 1. The configuration is a file (mode 0600), because every user can read the passwords on a command line.
- * 2. A replica that was promoted stays a primary when it is restarted: `CONFIG REWRITE` has removed `replicaof` from
- *    its file. After a wipe it follows its primary again.
- * 3. Every write goes to an append-only file, so a kill loses at most what `fsync` says.
- * 4. A primary keeps the login of its replicas beside its data, and loses it with them. So no replica copies a primary that
- *    comes back empty, until a replica is wiped too.
+ * 1. The configuration is in a file with mode 0600, because passwords on a command line are visible to every user.
+ * 2. A promoted replica stays a primary after a restart, because `CONFIG REWRITE` has removed `replicaof` from its
+ *    file. After a wipe it follows its primary again.
+ * 3. Every write goes to an append-only file, so a kill loses no more than the node's `fsync` policy allows.
+ * 4. A primary stores its replicas' login with its data, and loses both together. A replica therefore cannot sync from
+ *    a primary that comes back empty, until a replica is wiped too.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -26,7 +26,7 @@ export interface RedisSettings {
   readonly node: RedisNode;
   /** Holds `<id>/redis.conf`, `<id>/redis.log` and `<id>/data`. */
   readonly redisDir: string;
-  /** Password of the node, and of its primary where it is a replica. */
+  /** The node's own password and, for a replica, that of its primary. */
   readonly password: string;
   readonly primaryPassword: string | null;
 }
@@ -78,7 +78,7 @@ function writeLogin(dataDir: string, password: string): void {
   writeFileSync(join(dataDir, "replicas.conf"), `user ${loginOf(password)}\n`, { mode: 0o600 });
 }
 
-/** For the next start of the primary, and at once if it runs. */
+/** Restores the replicas' login on the primary: on disk for its next start, and immediately if it is running. */
 async function letReplicasIn(
   { primaryId, primaryPort: port }: Replication,
   { redisDir, primaryPassword }: RedisSettings,
@@ -89,7 +89,7 @@ async function letReplicasIn(
   await askOnce({ port, password, gone }, `ACL SETUSER ${loginOf(password)}`);
 }
 
-/** redis.conf of Redis 7.0. */
+/** Generates a redis.conf for Redis 7.0 or newer. */
 export function redisConfig(
   { node, password, primaryPassword }: RedisSettings,
   dir: string,
@@ -111,12 +111,14 @@ export function redisConfig(
     lines.push(["replicaof", "127.0.0.1", String(node.replication.relayPort)]);
     lines.push(["masteruser", REPLICA_USER], ["masterauth", primaryPassword ?? ""]);
   }
-  // In `dir`. With a star, Redis also starts without the file.
+  // The path is relative to `dir`. The wildcard lets Redis start even if the file is missing.
   if (node.role === "primary") lines.push(["include", "replicas*.conf"]);
   return `${lines.map(([name, ...values]) => [name, ...values.map(quoted)].join(" ")).join("\n")}\n`;
 }
 
-/** Resolves when it answers PING: it listens before it has loaded its data. */
+/**
+ * Resolves once Redis replies to PING. An open port is not enough, because Redis listens before it has loaded its data.
+ */
 async function untilServes(port: number, password: string, gone: AbortSignal): Promise<void> {
   while (!gone.aborted) {
     if ((await askOnce({ port, password, gone }, "PING")).startsWith("+PONG")) return;
@@ -124,7 +126,10 @@ async function untilServes(port: number, password: string, gone: AbortSignal): P
   }
 }
 
-/** Whether the replica has its primary's data and follows it. False if there is no answer before `gone` fires. */
+/**
+ * Whether the replica has synced with its primary and is following it. False if there is no reply before `gone` is
+ * aborted.
+ */
 export async function isLinked(
   port: number,
   password: string,
@@ -134,7 +139,7 @@ export async function isLinked(
   return said.includes("master_link_status:up");
 }
 
-/** The raw reply to one command; empty if there is none. */
+/** Sends one command on a new connection. Returns the raw reply, or "" if there is none. */
 function askOnce(
   {
     port,

@@ -1,26 +1,29 @@
 /**
  * @module
- * Ports for a stack or a server that a program starts for itself: the lab, the bench, the tests.
+ * Reserves ports for the stacks and servers that the lab, the benchmarks and the tests start for themselves.
  *
- * A port that is free now may be taken before the server listens, or while it restarts. So a process first reserves a block
- * of ports: it listens on the last one, which the system gives to one process only and frees when that ends. The blocks lie
- * below the ports that systems hand out by themselves.
+ * A port that is free now may be taken before the server listens, or while it restarts. A process therefore reserves a
+ * whole block of ports by listening on the last one, which only one process can do and which the system frees when it
+ * exits. The blocks lie below the ephemeral port range.
  */
 import { createServer, type Server } from "node:net";
 import { areFree, type PortBases, REDIS_PORTS, WORKER_PORTS } from "./ports.ts";
 
 const FIRST_PORT = 12_000;
 const BLOCKS = 83;
-/** A stack that finds a port in use tries those 100 and 200 above, to suggest them: they are in its block, too. */
+/**
+ * When a port is in use, a stack probes the ports 100 and 200 higher to suggest them. The block is large enough to
+ * include those.
+ */
 const BLOCK_PORTS = 250;
 
 export interface ReservedPorts {
   readonly bases: PortBases;
-  /** Otherwise they stay reserved until this process ends. */
+  /** Releases the ports. Otherwise they stay reserved until this process exits. */
   release(): void;
 }
 
-/** The ports of one stack. Rejects with a text for users when no block is free. */
+/** Reserves the ports for one stack. Rejects with a user-facing error if no block is free. */
 export async function reserveStackPorts(): Promise<ReservedPorts> {
   for (let block = 0; block < BLOCKS; block += 1) {
     const first = FIRST_PORT + block * BLOCK_PORTS;
@@ -39,7 +42,7 @@ export async function reserveStackPorts(): Promise<ReservedPorts> {
 
 const singlePorts = portsOfOwnBlocks();
 
-/** A free port that no other call gets, here or in another process, until this process ends. */
+/** Reserves a free port. No other call, in any process, gets the same port until this process exits. */
 export async function reservePort(): Promise<number> {
   const { done, value } = await singlePorts.next();
   if (done)

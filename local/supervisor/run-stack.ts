@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs a stack in the foreground of a terminal: prints what happens, and stops it at Ctrl-C.
+ * Runs a stack in the foreground: prints its progress, and stops it on Ctrl-C.
  */
 import { cp, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -21,15 +21,15 @@ import { bundleWorker } from "./worker/worker-bundle.ts";
 
 export interface RunStackOptions
   extends Omit<StackOptions, "worker" | "stopped" | "say" | "onReady"> {
-  /** `StackShape`; default: all pages of this machine. */
+  /** See `StackShape`. Defaults to all localhost origins. */
   readonly origins?: readonly string[];
-  /** Where to leave the variables for a bare `wrangler dev`; default: in a checkout its own `.dev.vars`. */
+  /** Where to write the variables for a bare `wrangler dev`. In a checkout, defaults to its own `.dev.vars`. */
   readonly devVarsPath?: string;
-  /** Makes the Worker's process; absent: the bundle in Miniflare. */
+  /** Creates the plan for the Worker's process. By default, the bundle runs in Miniflare. */
   readonly worker?: StackOptions["worker"];
 }
 
-/** Starts a stack and returns when it has been stopped. Exits non-zero when it cannot start. */
+/** Starts a stack, and resolves once it has stopped. Sets a non-zero exit code if it cannot start. */
 export async function runStack(options: RunStackOptions): Promise<void> {
   const { dataDir, isSingleDatabase } = options;
   const startedAtMs = performance.now();
@@ -40,7 +40,7 @@ export async function runStack(options: RunStackOptions): Promise<void> {
   say(`Starting ${isSingleDatabase ? "one Redis" : "13 Redis servers"}, Postgres and the Worker …`);
   const stopped = stopOnSignals(say);
   try {
-    // A checkout runs the service itself in `wrangler dev`, and a package runs the user's Worker there.
+    // In a checkout, `wrangler dev` runs the service itself. With the installed package, it runs the user's Worker.
     const projectDir = dirname(devVarsPath ?? ".dev.vars");
     const devInstance = IS_PACKAGE ? await appInstance({ dataDir, projectDir }) : "dev";
     await serveStack({
@@ -64,7 +64,10 @@ export async function runStack(options: RunStackOptions): Promise<void> {
   if (stopped.aborted) say("Stopped. Your data is kept.");
 }
 
-/** Only the stack on the default data folder of a checkout. A package is used in the folder of the user's own Worker. */
+/**
+ * Only a checkout's stack on the default data folder writes `.dev.vars`. With the installed package, that file belongs
+ * to the user's own Worker.
+ */
 function checkoutDevVars(dataDir: string): string | null {
   return !IS_PACKAGE && dataDir === DATA_DIR ? join(ROOT, ".dev.vars") : null;
 }
@@ -75,8 +78,8 @@ async function bundledWorker(
   stopped: AbortSignal,
   say: (line: string) => void,
 ): Promise<ProcessPlan> {
-  // Not `.local/console`: wrangler makes that anew for each `dev` and `deploy`, also while this stack runs.
-  // It is deleted at each start, so its name must not be one that a user's folder may have.
+  // Avoid `.local/console`, which wrangler rebuilds on each `dev` and `deploy`, even while this stack is running. This
+  // folder is deleted on each start, so its name must not collide with a user's folder.
   const consoleDir = join(dataDir, "edge-kv-console");
   await rm(consoleDir, { recursive: true, force: true });
   if (IS_PACKAGE) {
@@ -95,9 +98,9 @@ async function bundledWorker(
   return workerPlan({ around, dataDir }, bundle.dir, consoleDir);
 }
 
-/** Fires at Ctrl-C, when npm is gone, and after an error that nobody catches. */
+/** Returns a signal that is aborted on Ctrl-C, when npm exits, or on an uncaught exception. */
 function stopOnSignals(say: (line: string) => void): AbortSignal {
-  // If the terminal is gone, writing to it fails; the stack must stop all the same.
+  // Writing to a closed terminal fails, and that must not prevent the shutdown.
   process.stdout.on("error", () => undefined);
   process.stderr.on("error", () => undefined);
   const stopped = new AbortController();

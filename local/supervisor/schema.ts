@@ -1,7 +1,7 @@
 /**
  * @module
- * The SQL schema of the Worker: every `functions/<pattern>/postgres/schema.sql`. Each is one statement, because Neon takes
- * one a request, and may be applied again at any time.
+ * The Worker's SQL schema: every `functions/<pattern>/postgres/schema.sql`. Each file is idempotent, and is a single
+ * statement because Neon accepts only one per request.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { request } from "node:http";
@@ -17,7 +17,7 @@ export interface SchemaFile {
   readonly statement: string;
 }
 
-/** The schema files of the project at `root`, in the order of the patterns' names. */
+/** Reads the schema files of the project at `root`, sorted by pattern name. */
 export function readSchema(root: string): readonly SchemaFile[] {
   return readdirSync(join(root, "functions"), { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
@@ -27,7 +27,10 @@ export function readSchema(root: string): readonly SchemaFile[] {
     .map((path) => ({ path, statement: readTextFile(join(root, path)) }));
 }
 
-/** Applies them to a local Postgres, over Neon's HTTP protocol. Safe to repeat. Throws with the name of the file and the error of Postgres. */
+/**
+ * Applies the schema files to a local Postgres over Neon's HTTP protocol. Idempotent. On failure, throws with the file
+ * name and the Postgres error.
+ */
 export async function applyLocalSchema(
   root: string,
   postgres: StackFile["postgres"],

@@ -1,7 +1,7 @@
 /**
  * @module
- * The secrets of one data folder (`secrets.json`, mode 0600). They stay the same after a restart, so that a key that
- * somebody wrote down keeps working. If a newer version needs another secret, it is added.
+ * The secrets of one data folder (`secrets.json`, mode 0600). They persist across restarts, so that a saved API key
+ * keeps working. Secrets that a newer version needs are added to the file.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, renameSync, writeFileSync } from "node:fs";
@@ -14,15 +14,18 @@ export interface Secrets {
   readonly key: string;
   readonly postgresPassword: string;
   readonly sessionSecret: string;
-  /** Redis id -> token of redis-http and password of RESP. */
+  /** By Redis ID, the token for redis-http, which is also the RESP password. */
   readonly tokens: Readonly<Record<string, string>>;
-  /** Redis id -> token that redis-http lets read only. */
+  /** By Redis ID, the read-only token for redis-http. */
   readonly readOnlyTokens: Readonly<Record<string, string>>;
 }
 
 const SECRET_BYTES = 24;
 
-/** Reads `<dataDir>/secrets.json` and adds what these Redis ids still need. The folder must exist. */
+/**
+ * Reads `<dataDir>/secrets.json`, generates any missing secrets, including tokens for `redisIds`, and saves it. The
+ * folder must exist.
+ */
 export function loadSecrets(dataDir: string, redisIds: readonly string[]): Secrets {
   const path = join(dataDir, "secrets.json");
   const kept = readKept(path);
@@ -39,7 +42,7 @@ export function loadSecrets(dataDir: string, redisIds: readonly string[]): Secre
   return secrets;
 }
 
-/** As API_KEYS holds it: lower-case hex of SHA-256. */
+/** Hashes a key into the form that API_KEYS stores: SHA-256 in lowercase hex. */
 export function keyHash(key: string): string {
   return createHash("sha256").update(key).digest("hex");
 }
@@ -60,7 +63,7 @@ function withEach(
   return { ...kept, ...Object.fromEntries(ids.map((id) => [id, kept?.[id] ?? random()])) };
 }
 
-/** Letters and digits only, so that it fits into URLs, headers and redis.conf as it is. */
+/** Hex, so that the secret needs no escaping in URLs, headers or redis.conf. */
 function random(): string {
   return randomBytes(SECRET_BYTES).toString("hex");
 }

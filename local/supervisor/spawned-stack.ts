@@ -1,4 +1,7 @@
-/** @module Runs `npm start` as a child process that ends with this one: for the lab and for tests. */
+/**
+ * @module
+ * Runs `npm start` as a child process that exits with this one. Used by the lab and by tests.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { programPath } from "../command/install-location.ts";
@@ -15,21 +18,24 @@ const OUTPUT_MAX_CHARS = 64 * 1024;
 export interface StartArguments {
   readonly bases: PortBases;
   readonly dataDir: string;
-  /** Further arguments of `npm start`. */
+  /** Additional arguments for `npm start`. */
   readonly more?: readonly string[];
-  /** Path of another program with the same arguments. */
+  /** Path of a program to run instead, which must accept the same arguments. */
   readonly program?: string;
-  /** Beside our own environment. */
+  /** Variables to add to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
 export interface SpawnedStack {
   readonly process: ChildProcess;
-  /** The end of what it has printed so far. */
+  /** Returns the tail of the stack's output so far. */
   output(): string;
-  /** Resolves once it serves. Otherwise it is stopped: rejects with its output, or with `RunStoppedError` after `stopped`. */
+  /**
+   * Resolves once the stack is ready. Otherwise stops it and rejects with its output, or with `RunStoppedError` if
+   * `stopped` was aborted.
+   */
   ready(stopped?: AbortSignal): Promise<StackFile>;
-  /** As Ctrl-C does. Resolves when it has ended. */
+  /** Stops the stack as Ctrl-C would, and resolves when it has exited. */
   stop(): Promise<void>;
 }
 
@@ -38,7 +44,7 @@ export class StackStartError extends Error {
   override readonly name = "StackStartError";
 }
 
-/** Returns at once: the stack does not serve yet. */
+/** Returns immediately. Use `ready` to wait for the stack. */
 export function spawnStack(given: StartArguments): SpawnedStack {
   const { bases, dataDir, more = [], program = programPath("local/start"), env = {} } = given;
   const ports = ["--port", String(bases.port), "--redis-port", String(bases.redisPort)];

@@ -28,9 +28,9 @@ export interface StackPlan {
 
 export interface StackShape {
   readonly isSingleDatabase: boolean;
-  /** One entry for each further isolate of the Worker: how far its clock is ahead. The first has the machine's clock. */
+  /** The clock offset of each additional isolate of the Worker. The first isolate uses the machine's clock. */
   readonly isolatesAheadMs: readonly number[];
-  /** Whose pages may call, as in `CORS_ORIGINS`. */
+  /** The origins whose pages may call the Worker, as in `CORS_ORIGINS`. */
   readonly origins: readonly string[];
 }
 
@@ -67,7 +67,7 @@ export function planStack(
   };
 }
 
-/** The content of `stack.json` for the processes in `snapshotOf`. */
+/** Builds the contents of `stack.json`, with the pids from `getSnapshot`. */
 export function describeStack(
   around: Surroundings,
   snapshotOf: (id: string) => ProcessSnapshot,

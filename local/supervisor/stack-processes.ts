@@ -1,6 +1,6 @@
 /**
  * @module
- * All processes of one stack: the order in which they start and stop, and what is done whenever one of them is replaced.
+ * All processes of one stack: the order in which they start and stop, and what happens when one is restarted.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { ActiveFaults } from "./control/active-faults.ts";
@@ -17,7 +17,7 @@ import { identify } from "./processes/process-identity.ts";
 import type { StackPlan } from "./stack-plan.ts";
 import { allRedis } from "./topology.ts";
 
-/** So long neon-http waits for a server that restarts. Calls that control neon-http wait meanwhile. */
+/** How long neon-http waits for a restarting Postgres server. Control calls for neon-http block in the meantime. */
 const FIRST_WAIT_MS = 10_000;
 const POLL_MS = 10;
 
@@ -31,7 +31,7 @@ export class StackProcesses {
   readonly faults: ActiveFaults;
   readonly #dataDir: string;
   readonly #byId = new Map<string, ManagedProcess>();
-  /** By id. Each start time is read only once, because outside of Linux each look runs `ps`. */
+  /** Keyed by process ID. Each start time is read only once, because outside Linux every lookup runs `ps`. */
   readonly #recorded = new Map<string, RecordedProcess>();
   readonly #ended = new AbortController();
   #watcher: Watcher | null = null;
@@ -61,7 +61,7 @@ export class StackProcesses {
     return this.#byId;
   }
 
-  /** Fires when `stop` is called. */
+  /** Aborted when `stop` is called. */
   get ended(): AbortSignal {
     return this.#ended.signal;
   }
@@ -79,7 +79,9 @@ export class StackProcesses {
     await this.#each("start", "gateway", "redis");
   }
 
-  /** The server first: no client may reach it while it takes over the data of an earlier version. */
+  /**
+   * Starts the server before neon-http, so that no client reaches it while it migrates data from an earlier version.
+   */
   async startPostgres(): Promise<void> {
     await this.#each("start", "postgres-server");
     await this.#each("start", "postgres");
@@ -90,7 +92,7 @@ export class StackProcesses {
     await this.#add(plan).start();
   }
 
-  /** From now until `stop`, `watcher` hears of deaths and restarts. */
+  /** Notifies `watcher` of crashes and restarts until `stop` is called. */
   watch(watcher: Watcher): void {
     this.#watcher = watcher;
   }
@@ -98,11 +100,11 @@ export class StackProcesses {
   async stop(): Promise<void> {
     this.#ended.abort();
     this.#watcher = null;
-    // The Worker first: requests that it still serves need the stores.
+    // Stop the Worker first, because its in-flight requests need the stores.
     await this.#each("stop", "worker");
     await Promise.all([
       this.#each("stop", "gateway", "redis"),
-      // The server first: it tells its clients that it stops.
+      // Stop the server first, so that it can notify its clients of the shutdown.
       this.#each("stop", "postgres-server").then(() => this.#each("stop", "postgres")),
     ]);
     removeRecord(this.#dataDir);
@@ -125,7 +127,7 @@ export class StackProcesses {
     const say = (line: string) => this.#watcher?.say(line);
     switch (event.kind) {
       case "died":
-        // The cause may have more lines: the end of its log.
+        // Rewrite only the first line. The cause may continue with the tail of the process's log.
         say(
           event.cause.replace(
             /.*/,
@@ -135,7 +137,8 @@ export class StackProcesses {
         return;
       case "spawned":
         this.#record(id, pid);
-        // At once, so that the faults are active before it serves. Again when it serves, in case it was slow.
+        // Push the faults right away, so that they are active before the process serves requests. They are pushed again
+        // when it is ready, in case this attempt timed out.
         this.faults.push(process).catch(() => undefined);
         break;
       case "ready":
@@ -162,7 +165,7 @@ export class StackProcesses {
   }
 }
 
-/** When both restart, `plan` waits for `first`: once neon-http is up, its queries must work. */
+/** Makes `plan` wait for `first` when both restart, because queries must work as soon as neon-http is up. */
 function after(first: ManagedProcess | null, plan: ProcessPlan): ProcessPlan {
   const isComing = () => ["starting", "restarting"].includes(first?.snapshot().state ?? "");
   return {

@@ -14,7 +14,7 @@ export function stackSummary(told: {
   const { main, nodes, shards } = file.redis;
   const pairs = shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
   const folder = relative(".", dataDir);
-  // Also with `--host`: browsers give a page on loopback what they give others only over HTTPS.
+  // Use loopback even with `--host`, because browsers treat other hosts as secure contexts only over HTTPS.
   const page = `http://${LOOPBACK}:${new URL(file.url).port}`;
   const rows: readonly (readonly [string, string])[] = [
     ["Service", `${file.url}  (all ten patterns, in the stack's own Worker)`],
@@ -40,15 +40,16 @@ export URL=${file.url} KEY=${file.key} CONTROL=${file.faults.url} PAGE_KEY=${der
 `;
 }
 
-/** A program that names no tenant would look for its data elsewhere. */
+/** Points out a legacy tenant, because a program that uses the default tenant would not find this folder's data. */
 function formerTenant({ tenant }: StackFile): string {
   if (tenant === MAIN_TENANT) return "";
   return `  (tenant "${tenant}", because this folder has data from an earlier version; a new folder uses "${MAIN_TENANT}")`;
 }
 
 /**
- * For a user whose own Worker shall use these databases. `INSTANCE` as in the file, so that both ways lead to the same data.
- * `written`: the file of `--dev-vars`, if it has them.
+ * Explains how to connect the user's own Worker to these databases. It prints the same `INSTANCE` as the variables file
+ * has, so that copying the lines and using the file lead to the same data. `written` is the `--dev-vars` file, if the
+ * variables were added to it.
  */
 export function ownWorkerVariables(
   { redis, postgres }: StackFile,

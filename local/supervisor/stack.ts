@@ -1,10 +1,12 @@
 /**
  * @module
- * The life of a local stack: lock the data folder, start all processes, write `stack.json`, wait, undo all that.
+ * The lifecycle of a local stack: lock the data folder, start all processes, write `stack.json`, wait, then tear
+ * everything down.
  *
- * 1. Nothing is started before this stack has locked the data folder and found every port free.
- * 2. `stack.json` exists from the moment everything serves until the stack stops.
- * 3. It may be stopped at any time, also while starting. That leaves no process and takes at most 5 s.
+ * 1. Nothing starts until the stack has locked the data folder and found all of its ports free.
+ * 2. `stack.json` exists from the moment all processes are ready until the stack stops.
+ * 3. The stack can be stopped at any time, even while starting. Stopping takes at most 5 s and leaves no process
+ *    behind.
  */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -47,34 +49,40 @@ const LINK_POLL_MS = 50;
 const STOPPED_EARLY = "The stack was stopped while starting.";
 
 export interface StackOptions {
-  /** The project: its Worker is run. */
+  /** The root of the project whose Worker is run. */
   readonly root: string;
-  /** Must exist. */
+  /** The data folder, which must exist. */
   readonly dataDir: string;
   readonly bases: PortBases;
   readonly isSingleDatabase: boolean;
-  /** `StackShape`; default: the Worker has one isolate. */
+  /** See `StackShape`. By default the Worker has a single isolate. */
   readonly isolatesAheadMs?: readonly number[];
-  /** `StackShape`; default: none. */
+  /** See `StackShape`. By default no origin is allowed. */
   readonly origins?: readonly string[];
-  /** `--host`; default: the stack serves this machine only. */
+  /** The value of `--host`. By default the stack serves only this machine. */
   readonly host?: string | null;
-  /** Where to leave the Worker's bindings for a bare `wrangler dev`; absent: nowhere. */
+  /** An extra file in which to write the Worker's bindings, for a bare `wrangler dev`. */
   readonly devVarsPath?: string;
-  /** The `INSTANCE` among those bindings; default: `dev`. With null there is none, so the Worker keeps its own. */
+  /** The `INSTANCE` in those bindings. Default: `dev`. If null it is omitted, so the Worker keeps its own. */
   readonly devInstance?: string | null;
-  /** Makes the Worker's process while the stores start. `ended` fires when it is not needed any more. */
+  /**
+   * Creates the plan for the Worker's process while the stores start. `ended` is aborted when the plan is no longer
+   * needed.
+   */
   readonly worker: (plan: StackPlan, ended: AbortSignal) => Promise<ProcessPlan>;
-  /** What the user typed to start it. */
+  /** The command that the user typed, for suggestions in error messages. */
   readonly typed?: TypedCommand;
   readonly stopped: AbortSignal;
   /** Receives messages for the user. */
   readonly say: (line: string) => void;
-  /** Called once, when everything serves. `hasDevVars`: the file of `devVarsPath` is written. */
+  /** Called once, when all processes are ready. `hasDevVars` is true if the bindings were written to `devVarsPath`. */
   readonly onReady: (file: StackFile, hasDevVars: boolean) => void;
 }
 
-/** Runs a stack until `stopped` fires. Rejects with a text for users when it does not start. Nothing of it runs afterwards. */
+/**
+ * Runs a stack until `stopped` is aborted. Rejects with a user-facing error if it cannot start. Either way, no process
+ * is left running.
+ */
 export async function serveStack(options: StackOptions): Promise<void> {
   const { dataDir, bases, isSingleDatabase, isolatesAheadMs = [], origins = [], say } = options;
   const { typed = { usage: commandText("start"), argv: [] } } = options;
@@ -103,7 +111,7 @@ export async function serveStack(options: StackOptions): Promise<void> {
   }
 }
 
-/** `told`: with the addresses that users get. */
+/** `advertised` is the configuration with the host name that users see. */
 async function serve(plan: StackPlan, told: Surroundings, options: StackOptions): Promise<void> {
   const { root, dataDir, devVarsPath, stopped, say } = options;
   const { around } = plan;
@@ -144,7 +152,7 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
     options.onReady(tell(), isWritten);
     await untilStopped;
   } finally {
-    // First, because a process that starts now would bring stack.json back.
+    // Begin stopping before removing stack.json, because a process that restarts now would write it again.
     const stopping = processes.stop();
     removeStackFile(dataDir);
     for (const path of [devVarsOf(dataDir), ...(devVarsPath === undefined ? [] : [devVarsPath])])
@@ -153,7 +161,7 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
   }
 }
 
-/** Resolves when every replica follows its primary, or after 3 s: the stack is useful without them, too. */
+/** Resolves when every replica is following its primary, or after 3 s, because the stack is usable without replicas. */
 async function untilAllLinked(
   { topology, secrets }: Surroundings,
   ended: AbortSignal,

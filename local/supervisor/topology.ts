@@ -2,7 +2,7 @@
  * @module
  * The redis-servers of a stack: their roles and ports.
  *
- * The order matters: the index of a node decides its ports.
+ * The order matters: the index of a node determines its ports.
  */
 import {
   controlPort,
@@ -29,7 +29,7 @@ export interface RedisNode {
 export interface Replication {
   readonly primaryId: string;
   readonly primaryPort: number;
-  /** Of the relay between primary and replica, which can delay the stream. */
+  /** The port of the relay between primary and replica, which can delay the stream. */
   readonly relayPort: number;
 }
 
@@ -49,7 +49,7 @@ const VOTERS = ["node-1", "node-2", "node-3"];
 const SPARES = ["node-4"];
 const SHARDS = ["shard-1", "shard-2", "shard-3", "shard-4"];
 
-/** With `isSingleDatabase` there is `main` and nothing else: what a deployment on one Upstash database has. */
+/** With `isSingleDatabase` there is only `main`, as in a deployment with one Upstash database. */
 export function topology(base: number, isSingleDatabase: boolean): Topology {
   let index = 0;
   const node = (
@@ -92,7 +92,10 @@ export function allRedis({ main, nodes, shards }: Topology): readonly RedisNode[
   return [main, ...nodes, ...shards.flatMap(({ primary, replicas }) => [primary, ...replicas])];
 }
 
-/** All ports and their uses, to be checked before anything starts. `isolates`: beside the first one. */
+/**
+ * Lists all ports and their uses, to be checked before anything starts. `isolates` is the number of additional
+ * isolates.
+ */
 export function portUses(
   bases: PortBases,
   isSingleDatabase: boolean,

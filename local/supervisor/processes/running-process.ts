@@ -1,9 +1,9 @@
 /**
  * @module
- * One run of one process: from spawn to exit, together with everything that it started.
+ * A single run of a process, from spawn to exit, together with everything that it starts.
  *
- * It has a process group of its own, so that what it started dies with it, and Ctrl-C in the terminal reaches only
- * the supervisor, which stops the processes in order. It never outlives the supervisor.
+ * The process gets its own process group, so that its children die with it, and so that Ctrl-C in the terminal reaches
+ * only the supervisor, which stops the processes in order. It never outlives the supervisor.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync, statSync } from "node:fs";
@@ -13,45 +13,45 @@ import { Channel, type ChildMessage } from "./ipc-channel.ts";
 import { signal } from "./process-identity.ts";
 
 const READY_TIMEOUT_MS = 60_000;
-/** A longer log is emptied at the next start. */
+/** A log file larger than this is truncated on the next start. */
 const LOG_MAX_BYTES = 1024 * 1024;
 const LOG_TOLD_LINES = 5;
 
 export interface Launch {
   readonly command: string;
   readonly args: readonly string[];
-  /** All its environment variables. Default: ours. */
+  /** The process's complete environment. Defaults to that of this process. */
   readonly env?: NodeJS.ProcessEnv;
   readonly cwd?: string;
-  /** Takes what it prints. Default: our own output does. */
+  /** The file that receives stdout and stderr. By default they are inherited. */
   readonly logFile?: string;
-  /** Drops what it prints to stdout. */
+  /** Discards the process's stdout. */
   readonly isQuiet?: boolean;
   /**
-   * Resolves once it serves, and stops trying when the signal fires. A rejection fails the start. Absent: it is a Node child
-   * that speaks `ipc-channel.ts`, and says so itself.
+   * Resolves once the process is ready, and gives up when `gone` is aborted. A rejection fails the start. If absent,
+   * the process must be a Node child that reports readiness itself (see `ipc-channel.ts`).
    */
   readonly untilReady?: (gone: AbortSignal) => Promise<void>;
-  /** Where a start may take longer than a minute. */
+  /** The time limit for becoming ready. Default: one minute. */
   readonly readyTimeoutMs?: number;
-  /** Called when it has ended. */
+  /** Called after the process has exited. */
   readonly cleanUp?: () => void;
 }
 
 export class RunningProcess {
   readonly startedAtMs = performance.now();
-  /** 0 when it could not be spawned at all. */
+  /** 0 if the process could not be spawned. */
   readonly pid: number;
-  /** Resolves with the cause of its end, for users. */
+  /** Resolves with a user-facing description of why the process exited. */
   readonly exited: Promise<string>;
-  /** Rejects with a text for users when it ends, or does not serve in time. */
+  /** Resolves when the process is ready. Rejects with a user-facing error if it exits first or takes too long. */
   readonly ready: Promise<void>;
   readonly channel: Channel | null;
   readonly #child: ChildProcess;
   readonly #gone = new AbortController();
   #failure: string | null = null;
 
-  /** `onWorker` hears the pid of each worker process that it reports. */
+  /** `onWorker` is called with the pid of each worker process that the child reports. */
   constructor(launch: Launch, onWorker: (pid: number) => void = () => {}) {
     this.#child = spawnDetached(launch);
     exitWithThisProcess(this.#child);
@@ -59,7 +59,7 @@ export class RunningProcess {
     this.channel = launch.untilReady === undefined ? new Channel(this.#child) : null;
     this.exited = new Promise((resolve) => {
       const end = (cause: string, isKilled = false) => {
-        // Its children may still run: they keep the group, so one signal ends them all.
+        // The process's children may still be running. They share its group, so one signal kills them all.
         this.signalGroup("SIGKILL");
         launch.cleanUp?.();
         this.#gone.abort();
@@ -75,12 +75,12 @@ export class RunningProcess {
     this.ready.catch(() => undefined);
   }
 
-  /** To it and everything it started. */
+  /** Signals the process and everything that it started. */
   signalGroup(name: NodeJS.Signals): void {
     if (this.pid !== 0 && !this.#gone.signal.aborted) signal(-this.pid, name);
   }
 
-  /** Asks it to stop, and kills it after `graceMs`. Resolves when it is gone. */
+  /** Signals the process to stop, and kills it after `graceMs`. Resolves when it has exited. */
   async stop(graceMs: number): Promise<void> {
     // A paused process would not act on the signal.
     this.signalGroup("SIGCONT");
@@ -116,7 +116,7 @@ export class RunningProcess {
     throw new Error(await this.exited);
   }
 
-  /** Resolves also when it is gone. */
+  /** Waits for the child's `ready` message. Also resolves if the child exits. */
   #untilSaid(onWorker: (pid: number) => void): Promise<unknown> {
     return new Promise((resolve) => {
       void this.exited.then(resolve);

@@ -1,11 +1,11 @@
 /**
  * @module
- * Adds the variables of a running stack to a `.dev.vars` file, which the user may edit at any time, and removes them again.
+ * Adds a running stack's variables to a `.dev.vars` file, which the user may edit at any time, and removes them again.
  *
- * 1. Only lines that a stack wrote, and that nobody has edited since, are ever removed. A header lists their checksums, so
- *    that the next start also recognizes them after a crash.
- * 2. All other bytes stay as they are. A variable that the user sets is not added, unless its value is blank.
- * 3. The file is changed in place, so it keeps its mode, owner and links.
+ * 1. A line is removed only if a stack wrote it and it has not been edited since. A header lists the checksums of those
+ *    lines, so that the next start recognizes them even after a crash.
+ * 2. All other bytes are preserved. A variable that the user has set is not added, unless its value is blank.
+ * 3. The file is modified in place, so it keeps its mode, owner and links.
  */
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
@@ -17,7 +17,7 @@ type Bindings = Readonly<Record<string, string>>;
 
 export interface AddedDevVars {
   readonly isWritten: boolean;
-  /** What the user should know about the file. Without values. */
+  /** Warnings about the file for the user. They never contain values. */
   readonly notes: readonly string[];
 }
 
@@ -27,15 +27,18 @@ const BOM = "\xEF\xBB\xBF";
 
 const HEADER = /^# The local stack (created this file|added lines) and .*: ([0-9a-f ]+)$/;
 
-/** The part of a file that is not ours. */
+/** The part of a file that no stack wrote. */
 interface UserContent {
   readonly bom: string;
   readonly text: string;
-  /** There would be no file without a stack. */
+  /** True if the file does not exist, or exists only because a stack created it. */
   readonly isAbsent: boolean;
 }
 
-/** Replaces the lines of any earlier stack. If the file cannot be used, it is left unchanged and a note says why. */
+/**
+ * Adds the bindings, replacing the lines of any earlier stack. If the file cannot be used, it is left unchanged and a
+ * note explains why.
+ */
 export function addDevVars(path: string, bindings: Bindings): AddedDevVars {
   try {
     return { isWritten: true, notes: add(path, bindings) };
@@ -45,7 +48,10 @@ export function addDevVars(path: string, bindings: Bindings): AddedDevVars {
   }
 }
 
-/** Leaves the lines of another stack that has taken over the file, unless `bindings` is null. Returns notes for the user. */
+/**
+ * Removes this stack's lines, and returns notes for the user. The lines of another stack that has taken over the file
+ * are kept, unless `bindings` is null.
+ */
 export function removeDevVars(path: string, bindings: Bindings | null): readonly string[] {
   try {
     const content = fs.statSync(path, { throwIfNoEntry: false })?.isFile() ? read(path) : null;
@@ -88,7 +94,8 @@ function add(path: string, bindings: Bindings): readonly string[] {
   const action = isAbsent ? "created this file" : "added lines";
   const header = `# The local stack ${action} and removes its own lines when it stops: ${lines.map(checksum).join(" ")}`;
   const added = lines.length === 0 ? [] : [header, ...lines];
-  // Of two lines with one name the later one wins. So ours come first, unless they stand in for a blank one.
+  // If a name appears twice, the later line wins. The stack's lines therefore go first, unless they must override a
+  // blank value.
   const isLast = Object.keys(bindings).some((name) => userValues.get(name) === "");
   const newline = text.includes("\r\n") ? "\r\n" : "\n";
   const block = added.map((line) => line + newline).join("");
@@ -113,7 +120,7 @@ function add(path: string, bindings: Bindings): readonly string[] {
   return notes;
 }
 
-/** `shouldRemove` gets the checksums that a header lists. */
+/** Strips the stack's lines from a file. `shouldRemove` decides for each header, given the checksums that it lists. */
 function userContent(
   content: string | null,
   shouldRemove: (listed: readonly string[]) => boolean,
@@ -130,7 +137,7 @@ function userContent(
       for (const sum of listed) pending.add(sum);
       isCreated ||= action === "created this file";
     } else if (!pending.delete(checksum(line))) text += line;
-    // The user's last line had no newline before ours were appended.
+    // The user's last line had no newline before the stack's lines were appended.
     else if (!line.endsWith("\n")) text = text.replace(/\r?\n$/, "");
   }
   return { bom, text, isAbsent: isCreated && text === "" };
@@ -161,7 +168,7 @@ function read(path: string): string | null {
 function write(path: string, { from, to }: { readonly from: string | null; readonly to: string }) {
   if (to === from) return;
   const file = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_CREAT, 0o600);
-  // Truncates last, so that the old content still has its space on a full disk.
+  // Truncate only after writing, so that on a full disk there is still room to restore the old content.
   const overwrite = (content: string) => {
     const written = fs.writeSync(file, content, 0, ENCODING);
     if (written < content.length) throw new Error("the disk is full.");

@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs a Worker bundle in a process of its own, without a stack: for the bench, and for tests that
- * need more than one Worker.
+ * Runs a Worker bundle in its own process, without a stack. Used by the benchmarks, and by tests that need more than
+ * one Worker.
  */
 import { programPath } from "../../command/install-location.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
@@ -14,14 +14,14 @@ const STOP_GRACE_MS = 1500;
 
 export interface HostedWorker {
   readonly url: string;
-  /** workerd, when it was started; one that dies is started again by its host. */
+  /** The initial pid of workerd. If workerd dies, its host restarts it under a new pid. */
   readonly workerPid: number;
-  /** Kills workerd with SIGKILL, whichever runs now. */
+  /** Kills the current workerd process with SIGKILL. */
   kill(): void;
   stop(): Promise<void>;
 }
 
-/** Starts it on `port`, or on a free one. Throws with its error when it does not start. */
+/** Starts the Worker on `port`, or on a free port. Throws with the Worker's error if it fails to start. */
 export async function hostWorker(
   config: Omit<WorkerHostConfig, "port">,
   { port: wantedPort, ...log }: { readonly port?: number; readonly logFile?: string } = {},

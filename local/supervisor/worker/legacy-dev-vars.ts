@@ -1,7 +1,7 @@
 /**
  * @module
- * A `.dev.vars` that a killed stack of an earlier version left behind. Its header has no checksums, so the lines of the stack
- * are recognized by their values. A line that may be the user's stays.
+ * Cleans up a `.dev.vars` that a killed stack of an earlier version left behind. Its header has no checksums, so the
+ * stack's lines are recognized by their values. Any line that might be the user's is kept.
  */
 
 const HEADER = "# Made by the local stack that runs; removed when it stops.";
@@ -19,14 +19,14 @@ const GENERATED = [
   "SESSION_LAN_HTTP='true'",
 ].map((line) => new RegExp(`^${line}$`));
 
-/** `current`: the lines that this stack would write. */
+/** @param current the lines that this stack would write */
 export function withoutLegacyLines(text: string, current: readonly string[]): string {
   const lines = text.split(/(?<=\n)/);
   const headerAt = lines.findIndex((line) => line.trimEnd() === HEADER);
   if (headerAt === -1) return text;
   const seen = new Set<string>();
   const isGenerated = (line: string) => {
-    // The stack wrote each name once.
+    // The stack wrote each name only once, so a second occurrence is the user's.
     const [name = ""] = line.split("=");
     if (seen.has(name)) return false;
     seen.add(name);

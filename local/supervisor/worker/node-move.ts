@@ -1,6 +1,7 @@
 /**
  * @module
- * A deploy that gives a node the address of another database. It may have reached only some of the Worker's isolates.
+ * Simulates a deploy that points a node at another database. The deploy may have reached only some of the Worker's
+ * isolates.
  */
 import * as z from "zod";
 import { allRedis, type RedisNode, type Topology } from "../topology.ts";
@@ -12,7 +13,7 @@ export interface NodeMove {
   readonly isolates?: readonly number[] | undefined;
 }
 
-/** Returns the move that `input` describes, or a message that says what is wrong with it. */
+/** Returns the move that `input` describes, or a message that explains why it is invalid. */
 export function parseNodeMove(input: unknown, topology: Topology): NodeMove | string {
   const oneOf = (choices: readonly RedisNode[]) =>
     z

@@ -14,14 +14,14 @@ export const LOOPBACK = "127.0.0.1";
 export interface Surroundings {
   readonly topology: Topology;
   readonly secrets: Secrets;
-  /** Of the API key. */
+  /** The tenant of the API key. */
   readonly tenant: string;
   readonly bases: PortBases;
-  /** Of the Worker, beside the first one. */
+  /** The Worker's additional isolates. */
   readonly isolates: readonly Omit<Isolate, "bindings">[];
-  /** Whose pages may call (`shared/config/origins.ts`). */
+  /** The origins whose pages may call the Worker (see `shared/config/origins.ts`). */
   readonly origins: readonly string[];
-  /** What addresses name; default: `LOOPBACK`, as among the stack's own processes. */
+  /** The host name to use in URLs. Defaults to `LOOPBACK`, which the stack's own processes use. */
   readonly host?: string;
 }
 
@@ -39,13 +39,19 @@ export function databaseUrl({ bases, secrets, host = LOOPBACK }: Surroundings): 
   return `postgres://local:${secrets.postgresPassword}@${host}:${sqlPort(bases.redisPort)}/local${plainHttpMark(host)}`;
 }
 
-/** The end of a connection string that tells `shared/postgres/neon.ts` that this host is no Neon. Every Postgres tool takes it. */
+/**
+ * Returns the connection string suffix that marks a host as plain HTTP rather than Neon, for `shared/postgres/neon.ts`.
+ * It is a standard parameter, so every Postgres tool accepts it.
+ */
 export const plainHttpMark = (host: string): string =>
   host === LOOPBACK ? "" : "?application_name=plain-http";
 
 /**
- * `instance` is the prefix of every key in the stores, so that two Workers can share them; null leaves it unset. With
- * `client`, a fault can select the requests of this Worker. `databaseFor` returns the database behind a node's ID.
+ * Builds the Worker's bindings.
+ *
+ * @param instance the prefix of every key in the stores, so that two Workers can share them. Null leaves it unset
+ * @param client a name by which faults can select this Worker's requests
+ * @param databaseFor returns the database behind a node's ID
  */
 export function workerBindings(
   around: Surroundings,
@@ -104,5 +110,5 @@ export function workerBindings(
   };
 }
 
-/** Every stack leaves its bindings for `wrangler dev` here. */
+/** The file in which every stack writes its bindings for `wrangler dev`. */
 export const devVarsOf = (dataDir: string): string => join(dataDir, "dev.vars");

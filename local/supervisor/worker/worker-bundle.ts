@@ -1,9 +1,10 @@
 /**
  * @module
- * Bundles the Worker as `wrangler deploy` would upload it, without network. The bundle is kept until a source changes.
+ * Bundles the Worker as `wrangler deploy` would upload it, without using the network. The bundle is cached until a
+ * source file changes.
  *
- * `<data>/bundle/<hash of the sources>/` holds the modules and `options.json` (`wrangler.toml` in the form that
- * Miniflare takes). wrangler needs much memory, so it runs in processes that exit, and not at all if the bundle exists.
+ * `<data>/bundle/<hash of the sources>/` holds the modules and `options.json`, which is `wrangler.toml` converted for
+ * Miniflare. wrangler uses a lot of memory, so it runs in short-lived processes, and only on a cache miss.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -21,19 +22,19 @@ export interface WorkerBundle {
 }
 
 const SOURCE_DIRS = ["functions", "durable-objects", "shared"];
-/** Not part of the bundle. */
+/** The console is not part of the bundle. */
 const CONSOLE = join("functions", "console");
 const SOURCE_FILES = ["wrangler.toml", "package-lock.json"];
 /** Generous, because an install from git builds on the user's machine, however busy it is. */
 const BUILD_TIMEOUT_MS = 300_000;
-/** To be changed when this module makes a different bundle from the same sources. */
+/** Increment this when the module produces a different bundle from the same sources. */
 const FORMAT = "2";
-/** A bundle or its draft. Anything else in the folder is the user's. */
+/** Matches a bundle or a draft of one. Anything else in the folder belongs to the user. */
 const BUNDLE_NAME = /^[0-9a-f]{32}(\.draft-\d+)?$/;
 
 export interface BundleOptions {
   readonly stopped?: AbortSignal;
-  /** `…/index.ts` of another Worker with the same configuration; default: the one that `wrangler.toml` names. */
+  /** The `index.ts` of another Worker with the same configuration. Defaults to the entry point in `wrangler.toml`. */
   readonly entry?: string | undefined;
 }
 
@@ -61,7 +62,7 @@ export async function bundleWorker(
   return { dir, isCached: false };
 }
 
-/** Removes the bundles and drafts beside this one. */
+/** Removes all bundles and drafts in the same folder as `keep`, except `keep` itself. */
 export async function removeOtherBundles(kept: string): Promise<void> {
   for (const name of await readdir(dirname(kept))) {
     const path = join(dirname(kept), name);
@@ -69,7 +70,7 @@ export async function removeOtherBundles(kept: string): Promise<void> {
   }
 }
 
-/** Of everything a bundle is made from: paths and contents. */
+/** Hashes the paths and contents of all files that go into a bundle. */
 export function sourcesHash(root: string, entry = ""): string {
   const hash = createHash("sha256").update(FORMAT).update(entry);
   const files = [

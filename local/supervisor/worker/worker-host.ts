@@ -11,34 +11,34 @@ import { loadMiniflare } from "../../package/on-demand-dependencies.ts";
 import { attachToSupervisor, failStart, notifySupervisor } from "../processes/ipc-child.ts";
 import { childPids } from "../processes/process-identity.ts";
 
-/** What the supervisor puts into `WORKER_HOST`. */
+/** The JSON that the supervisor passes in `WORKER_HOST`. */
 export interface WorkerHostConfig {
   readonly bundleDir: string;
   readonly persistDir: string;
   readonly port: number;
   readonly bindings: Readonly<Record<string, string>>;
-  /** The files of the console; absent: the Worker has the API alone. */
+  /** The folder with the console's files. If absent, the Worker serves only the API. */
   readonly consoleDir?: string;
-  /** Beside the first one, which has `port` and the machine's clock. */
+  /** Additional isolates. The first isolate listens on `port` and uses the machine's clock. */
   readonly isolates?: readonly Isolate[];
 }
 
-/** The Worker once more in the same runtime, with its own memory and the same Durable Objects. */
+/** Another instance of the Worker in the same runtime, with its own memory but the same Durable Objects. */
 export interface Isolate {
   readonly port: number;
-  /** How far its clock is ahead of the machine's; may be negative. */
+  /** How far the isolate's clock is ahead of the machine's. May be negative. */
   readonly aheadMs: number;
-  /** Only those that differ from the first isolate. The Durable Objects have the bindings of the first one. */
+  /** Overrides of the first isolate's bindings. The Durable Objects always use the first isolate's. */
   readonly bindings: Readonly<Record<string, string>>;
 }
 
-/** The script's name is part of the identity of its Durable Objects: keep it. */
+/** Do not change this name: it is part of the identity of the Worker's Durable Objects. */
 const WORKER_NAME = "edge-kv-patterns";
 const HOST = "127.0.0.1";
 
 /**
- * Miniflare sends what a Worker fetches through a worker of its own, which costs as much CPU as the request itself. With
- * this binding, requests go straight to the network, as in a deployment.
+ * Miniflare routes a Worker's outgoing requests through a proxy Worker, which doubles their CPU cost. With this binding
+ * they go straight to the network, as in a deployment.
  */
 const NETWORK = {
   LOCAL_NETWORK: { network: { allow: ["public", "private", "local", "240.0.0.0/4"] } },
@@ -51,14 +51,15 @@ globalThis.fetch = (request, init) => localNetwork.fetch(request, init);
 `;
 
 /**
- * workerd ships some of its own scripts compiled, and V8 takes them only under the flags that they were compiled with. The
- * flags for short pauses (`node-processes.ts`) differ, so it compiles them at the start and says so. 5 is V8's "flags mismatch".
+ * A harmless warning. workerd ships some of its scripts precompiled, and V8 accepts them only under the same flags. The
+ * garbage collection flags in `node-processes.ts` differ, so workerd recompiles the scripts at startup and logs this.
+ * Code 5 is V8's "flags mismatch".
  */
 const OTHER_V8_FLAGS = /^NOSENTRY per-isolate bootstrap compile cache failed .*\(check\) = 5$/;
 
 const { WORKER_HOST } = process.env;
 const config = JSON.parse(WORKER_HOST ?? "null") as WorkerHostConfig;
-// workerd inherits the environment, but must not see the secrets in the configuration or the settings of malloc.
+// workerd inherits this environment, and must see neither the secrets in the configuration nor the malloc settings.
 process.env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(WORKER_HOST$|MALLOC_)/.test(name)),
 );
@@ -87,7 +88,8 @@ function miniflareOptions(host: WorkerHostConfig) {
   const options = JSON.parse(
     readFileSync(join(bundleDir, "options.json"), "utf8"),
   ) as BundleOptions;
-  // The default with Redis anyway. Naming it stops the warning that is meant for a deployment that has just added Redis.
+  // This is already the default with Redis. Setting it explicitly silences a warning meant for deployments that have
+  // just added Redis.
   const defaults = host.bindings["UPSTASH_REDIS_REST_URL"] ? { RATE_LIMIT_STORE: "redis" } : {};
   const worker = {
     ...options,
@@ -123,15 +125,15 @@ function miniflareOptions(host: WorkerHostConfig) {
 
 function print({ level, message }: { readonly level: string; readonly message: string }): void {
   if (OTHER_V8_FLAGS.test(message)) return;
-  // The Worker's sample of requests: under load it would fill the terminal.
+  // Drop the Worker's sampled request logs, which would flood the terminal under load.
   if (message.startsWith('{"level":"info","requestId":')) return;
   const isProblem = level === "error" || level === "warn";
   console[isProblem ? "error" : "log"](message);
 }
 
 /**
- * Serves the files in a Worker of its own: in front of the API, the platform's asset Workers would take more than half of
- * its speed here.
+ * Serves the console's files from a separate Worker. In front of the API, the platform's asset Workers would more than
+ * halve its local throughput.
  */
 function consoleWorker(directory: string) {
   return {
@@ -148,7 +150,7 @@ function consoleWorker(directory: string) {
   };
 }
 
-/** The entry module first, as Miniflare wants it, then the text modules that it imports. */
+/** Lists the entry module first, as Miniflare requires, followed by the text modules that it imports. */
 function bundleModules(bundleDir: string, aheadMs = 0) {
   const clock = `Date.now = ((now) => () => now() + ${aheadMs})(Date.now);\n`;
   const code = `${FETCH_BY_NETWORK}${aheadMs === 0 ? "" : clock}${read(bundleDir, "index.js")}`;

@@ -13,8 +13,8 @@ if (configPath === undefined || outputPath === undefined) {
 
 const config = unstable_readConfig({ config: configPath });
 const { workerOptions } = unstable_getMiniflareWorkerOptions(config);
-// The bundle's modules are listed by name; rules would be applied to them once more. `worker-host.ts` has its own assets.
-// `rootPath` is a folder of this machine, and the package ships this file.
+// Drop three options. Module rules would be applied again to modules that are already listed by name, `worker-host.ts`
+// sets its own assets, and `rootPath` is specific to this machine while the output ships in the package.
 const { modulesRules: _rules, assets: _assets, rootPath: _root, ...options } = workerOptions;
-// `bindings` would hold what a `.dev.vars` of the project says, too: the values of the last stack.
+// Use only `[vars]`. `bindings` would also include the project's `.dev.vars`, which holds the values of the last stack.
 writeFileSync(outputPath, JSON.stringify({ ...options, bindings: config.vars }));

@@ -1,4 +1,7 @@
-/** @module Runs `wrangler dev` over the stores of a stack: as its Worker, or beside a stack that already runs. */
+/**
+ * @module
+ * Runs `wrangler dev` on a stack's stores, either as the stack's Worker or next to a stack that is already running.
+ */
 import { spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { connect } from "node:net";
@@ -22,7 +25,7 @@ const PROBE_EVERY_MS = 100;
 
 export interface WranglerDev {
   readonly root: string;
-  /** Its `dev.vars` hold the bindings. */
+  /** The stack's data folder, whose `dev.vars` holds the bindings. */
   readonly dataDir: string;
   readonly port: number;
   /** The fault endpoint of the stack, for the console. */
@@ -30,7 +33,7 @@ export interface WranglerDev {
   readonly passedOn: readonly string[];
 }
 
-/** As the Worker of a stack. */
+/** Returns a plan that runs `wrangler dev` as the stack's Worker. */
 export function wranglerDevPlan(
   dev: Omit<WranglerDev, "faultsUrl"> & { readonly around: Surroundings },
 ): ProcessPlan {
@@ -51,7 +54,7 @@ export function wranglerDevPlan(
   };
 }
 
-/** Beside a running stack, in the foreground. Resolves with the exit code. */
+/** Runs `wrangler dev` in the foreground, next to a running stack. Resolves with its exit code. */
 export async function runWranglerDev(dev: WranglerDev): Promise<number> {
   const [command, ...args] = commandLine(dev);
   const child = spawn(command, args, {
@@ -65,7 +68,7 @@ export async function runWranglerDev(dev: WranglerDev): Promise<number> {
     },
   });
   exitWithThisProcess(child);
-  // Ctrl-C reaches wrangler by itself; a signal to this process alone must be passed on.
+  // Ctrl-C reaches wrangler directly, but a signal sent only to this process must be forwarded.
   onStopSignal(() => child.kill("SIGTERM"));
   return new Promise<number>((resolve) => {
     child.once("error", () => resolve(1));
