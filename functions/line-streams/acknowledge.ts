@@ -1,13 +1,14 @@
 /**
  * @module
- * What a consumer does with the messages that it received: acknowledges them, returns them, or extends their time.
+ * Settles the messages that a consumer has received: acknowledges them, returns them, or extends their visibility
+ * timeout.
  *
  * Invariants:
- *
- * 1. Only the receipt of a message's newest delivery is valid. All others are `stale`, including those of the same
- *    consumer.
- * 2. An `ack` or `nack` that is retried with the same receipts gets the first result for `SETTLED_ANSWER_MS`, whoever
- *    sends it, unless the group was recreated. This is safe, because these receipts can never be valid again.
+ * 1. Only the receipt of a message's latest delivery is valid. All other receipts are `stale`, even if they were issued
+ *    to the same consumer.
+ * 2. An `ack` or `nack` that is retried with the same receipts returns the first result for `SETTLED_RESULT_TTL_MS`,
+ *    regardless of the sender, unless the group was recreated. This is safe because these receipts can never become
+ *    valid again.
  */
 
 import { deadLetterNotice, type Failure } from "../../shared/client/consumer/failure.ts";
@@ -30,17 +31,20 @@ import { LETTERS_MAX } from "./poll.ts";
 import { runSettle } from "./redis/acknowledge-script.ts";
 import { countAcks } from "./retention-warning.ts";
 
-/** Receipts of one call. */
+/** Maximum number of receipts per call. */
 export const RECEIPTS_MAX = 100;
 export const DELAY_MS_MAX = 3_600_000;
-/** How long after its deadline a call can be repeated and gets the first answer. */
+/** How long after a call's deadline a retry still gets the first result. */
 const SETTLED_ANSWER_MS = 30_000;
 
 export type Settlement =
   | { readonly kind: "ack" }
-  /** With `failure`, a message that may not be delivered again becomes a dead letter at once. */
+  /** If `failure` is set, a message that cannot be redelivered becomes a dead letter immediately. */
   | { readonly kind: "nack"; readonly delayMs: number; readonly failure?: Failure | undefined }
-  /** The consumer never received them: they are due at once or after `delayMs`, and the delivery does not count. */
+  /**
+   * The consumer never received the messages. They are due immediately or after `delayMs`, and the delivery does not
+   * count.
+   */
   | { readonly kind: "return"; readonly delayMs?: number }
   | { readonly kind: "extend"; readonly visibilityMs: number };
 
@@ -48,12 +52,12 @@ export type Settled =
   | {
       readonly kind: "settled";
       readonly statuses: readonly ReceiptStatus[];
-      /** The ids of the messages that this call made dead letters. */
+      /** The ids of the messages that this call dead-lettered. */
       readonly deadLetters: readonly string[];
     }
   | NoSuchGroup;
 
-/** Settles 1 to 100 receipts; each has its own status. One round trip while the group is cached. */
+/** Settles 1 to 100 receipts, and returns a status for each. One round trip if the group is cached. */
 export async function settle(
   access: StreamsAccess,
   { topic, group: groupName }: GroupName,
@@ -78,7 +82,7 @@ export async function settle(
           groupKeys.group,
           ...partitionKeys(keys, groupKeys, touched),
           ...(failure ? [groupKeys.dead, groupKeys.letters] : []),
-          // The first version did not tell a group from an earlier one with its name.
+          // Legacy operation key. The first version keyed operations by the group's name rather than its revision.
           operationIn(groupName),
         ],
         [
@@ -133,8 +137,8 @@ function durationOf(settlement: Settlement): number {
 }
 
 /**
- * When other consumers may receive something because of this settlement; null for never. In an ordered group an
- * acknowledgement frees the messages behind.
+ * Time until this settlement makes messages available to other consumers, or null if it never does. In an ordered
+ * group, an acknowledgement unblocks the following messages.
  */
 function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
   switch (settlement.kind) {
@@ -148,7 +152,10 @@ function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
   }
 }
 
-/** For all but `extend`, which takes effect on every call: the others take effect once, however often they are sent. */
+/**
+ * Derives the operation ID from the request, so that a settlement takes effect once however often it is sent. Not used
+ * for `extend`, which takes effect on every call.
+ */
 function operationId(group: string, receipts: readonly Receipt[], settlement: Settlement): string {
   const asked = receipts.map(encodeReceipt).join(" ");
   const isPermanent = settlement.kind === "nack" && settlement.failure?.permanent;

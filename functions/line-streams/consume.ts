@@ -1,14 +1,14 @@
 /**
  * @module
- * A poll: one fetch (`poll.ts`), or with `waitMs` several, until there are messages or the wait ends.
+ * A poll: a single fetch (`poll.ts`), or with `waitMs`, repeated fetches until there are messages or the wait ends.
  *
  * Invariants:
- *
- * 1. A long poll registers with the monitor before it fetches. It therefore either finds a message or is woken by it, and no
- *    wake-up is lost, even if the monitor restarts.
- * 2. A wait without messages costs two fetches: the first, and one shortly before the end, which also verifies that the store
- *    is reachable. After that the consumer is idle, and a wait costs one cheap check (`idle-poll.ts`).
- * 3. A poll notifies the monitor when it ends, which wakes another poll if there may be more messages.
+ * 1. A long poll registers with the monitor before it fetches. It therefore either finds a message or is woken by it,
+ *    and no wake-up is lost, even if the monitor restarts.
+ * 2. A wait without messages costs two fetches: one at the start, and one shortly before the end, which also verifies
+ *    that the store is reachable. After that the consumer is idle, and each wait costs one cheap check
+ *    (`idle-poll.ts`).
+ * 3. A poll notifies the monitor when it ends. The monitor then wakes another poll if there may be more messages.
  */
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
@@ -25,31 +25,31 @@ import {
 } from "./poll.ts";
 import { withPlace } from "./reassignments.ts";
 
-/** Deadline of a look after a wake-up. */
+/** Deadline of a fetch after a wake-up. */
 const LOOK_MS = 2_000;
-/** The shortest deadline of a look. */
+/** Minimum deadline of a fetch. */
 const LOOK_MS_MIN = 300;
 /**
- * How long before the end of a wait the last look begins: a random time up to twice as long, so that polls that began
- * together do not look together, and at most half of the wait.
+ * How long before the end of a wait the last fetch starts. Randomly increased to up to twice this value, so that polls
+ * that started together do not fetch together, and capped at half of the wait.
  */
 const LAST_LOOK_MS = 1_000;
-/** Only after so long a wait without messages does a consumer rest. */
+/** Minimum duration of an empty wait after which a consumer becomes idle. */
 const IDLE_MS_MIN = 5_000;
-/** How often a poll that the monitor has forgotten registers again. */
+/** Maximum number of registrations per poll. A poll registers again when the monitor has lost track of it. */
 const REGISTRATIONS_MAX = 10;
 
-/** A message may be due and yet not delivered, because of an earlier one in an ordered group. Then wait a moment. */
+/** Minimum pause before fetching again. In an ordered group, a message can be due but blocked by an earlier message. */
 const DUE_MS_MIN = 250;
-/** Looks of one poll. */
+/** Maximum number of fetches per poll. */
 const LOOKS_MAX = 200;
 
 export type Consumed = FetchResult | { readonly kind: "too_many_waiters" };
 
 /**
- * Receives messages, and waits up to `look.waitMs` for them. The deadline of `access` must include the wait.
+ * Receives messages, waiting up to `options.waitMs` for them. The context's deadline must include the wait.
  *
- * @param signal aborted when the caller has disconnected: then the wait ends, and messages just received are returned
+ * @param signal aborted when the caller disconnects, which ends the wait and returns any fetched messages to the group
  */
 export async function consume(
   access: StreamsAccess,
@@ -69,7 +69,10 @@ export async function consume(
   return found;
 }
 
-/** Returns messages that their consumer has not received. They are due at once, and the delivery does not count. */
+/**
+ * Returns messages that never reached their consumer to the group. They are due immediately, and the delivery does not
+ * count.
+ */
 export function giveBack(
   access: StreamsAccess,
   { topic, group }: GroupName,
@@ -119,7 +122,7 @@ interface Wait {
   readonly waiter: Waiter;
   readonly endsAtMs: number;
   readonly signal: AbortSignal;
-  /** Before the monitor has forgotten this poll. */
+  /** Whether this poll already waited before the monitor lost track of it. */
   readonly hasWaited: boolean;
 }
 
@@ -142,7 +145,8 @@ async function lookUntil(
     const how = looks === 1 ? lookUnlessIdle : lookForMessages;
     const found: FetchResult = await lookFor(access, options, attempts, how).catch(
       (error: unknown) => {
-        // Others took the messages for which it was woken, too often for one request. Its caller polls again.
+        // The poll ran out of subrequests because other consumers kept taking the messages that woke it. The caller
+        // will poll again.
         if (nothing !== null && isUpstreamSubrequestLimit(error)) return nothing;
         throw error;
       },
@@ -153,7 +157,7 @@ async function lookUntil(
     if (found.messages.length > 0 || looks === LOOKS_MAX) {
       return { ...found, hasWaited: hasWaited || looks > 1 };
     }
-    // Who rests needs no last look: the check of the next poll finds what no wake-up has told.
+    // An idle consumer needs no last fetch, because the next poll's check finds anything that a wake-up missed.
     const isFinal: boolean = isLast || found.rest !== undefined;
     const waitMs: number = leftMs() - (isFinal ? 0 : lastLookMs);
     const dueInMs: number | null =
@@ -172,7 +176,7 @@ function within({ attempts }: StreamsAccess, ms: number): Attempts {
   return { ...attempts, deadline: deadlineAfter(attempts.clock, boundMs) };
 }
 
-/** `unknown` also when the object was restarted during the wait. */
+/** Waits for a wake-up. Also returns `unknown` if the Durable Object restarted during the wait. */
 async function wakeOf(
   { monitor }: StreamsAccess,
   waiter: Waiter,
@@ -187,7 +191,7 @@ async function wakeOf(
   }
 }
 
-/** `over` as soon as the caller has disconnected. */
+/** Resolves with `wake`, or with `over` as soon as the caller disconnects. */
 async function orDisconnected(signal: AbortSignal, wake: Promise<Wake>): Promise<Wake> {
   if (signal.aborted) return "over";
   let stop = () => {};

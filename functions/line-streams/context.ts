@@ -21,54 +21,63 @@ import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Group, parseGroup } from "./group-config.ts";
 import { type CarriedTopic, parseTopic, type Topic } from "./topic-config.ts";
 
-/** What the pattern needs of its surroundings for one request. */
+/** The pattern's dependencies for one request. */
 export interface StreamsAccess {
   readonly redis: RedisPort;
-  /** How many requests have gone to stores through this access. */
+  /** Returns the number of store requests sent through this context. */
   readonly sent: () => number;
   readonly attempts: Attempts;
   readonly space: StreamSpace;
-  /** At least 128 random bits, in characters of base64url. */
+  /** Returns at least 128 random bits as base64url. */
   readonly newId: () => string;
-  /** Cached configuration, by key. */
+  /** Cached configurations, by Redis key. */
   readonly topics: BoundedCache<Topic>;
   readonly groups: BoundedCache<Group>;
-  /** The topic's definition in the caller's code; null if it is invalid. Whoever has one creates the topic with it. */
+  /**
+   * The topic definition that the caller declared, or null if it is invalid. A caller with a definition creates the
+   * topic itself.
+   */
   readonly definition?: CarriedTopic | null | undefined;
-  /** The groups in which consumers rest (`idle-poll.ts`), by key. */
+  /** The groups that have idle consumers (`idle-poll.ts`), by Redis key. */
   readonly idle: BoundedCache<IdleState>;
   readonly random: Random;
   /** Wakes waiting polls. */
   readonly monitor: Monitor;
-  /** Runs a write that gives the topic messages, so that the consumers in this Worker hear of them. Null if it cannot be created. */
+  /**
+   * Runs a write that adds messages to the topic, and notifies this Worker's push consumers. Returns null if the topic
+   * cannot be created.
+   */
   readonly announced: <Reply>(topic: string, write: () => Promise<Reply>) => Promise<Reply | null>;
-  /** Tells the alarm what was seen of a topic, so that it notices a consumer that has stopped. */
+  /** Reports topic activity to monitoring, which uses it to alert on stopped consumers. */
   readonly note: (topic: string, sign: TopicSign) => void;
-  /** Runs work after the caller was answered, with a deadline of its own. With `isIdle` it causes no call of the metrics hub. */
+  /**
+   * Runs work after the response, with its own deadline. If `isIdle` is set, the work triggers no call to the metrics
+   * hub.
+   */
   readonly afterReply: (
     work: (access: StreamsAccess) => Promise<unknown>,
     isIdle?: boolean,
   ) => void;
 }
 
-/** Long, because no script acts on an outdated configuration. It only removes what nobody uses any more. */
+/** The TTL can be long, because scripts never act on an outdated configuration. It only evicts unused entries. */
 const KNOWN_MS = 10 * 60_000;
 export const KNOWN_TOPICS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: KNOWN_MS };
 export const KNOWN_GROUPS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: KNOWN_MS };
 
-/** Longer than a rest, so that one look can begin the next. */
+/** The TTL exceeds an idle period, so that a single fetch can start the next period. */
 export const KNOWN_IDLE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 2 * KNOWN_MS };
 
-/** A look has found the group calm. */
+/** Records that a fetch found the group idle. */
 export interface IdleState {
   readonly group: Group;
-  /** When, by the store's clock. */
+  /** Time of that fetch, by the store's clock. */
   readonly sinceMs: number;
-  /** How far the store's clock is ahead of this one, at most. */
+  /** Upper bound on how far the store's clock is ahead of the local clock. */
   readonly storeAheadMs: number;
 }
 
-/** A group, named with its topic. */
+/** Identifies a group within its topic. */
 export interface GroupName {
   readonly topic: string;
   readonly group: string;
@@ -100,7 +109,7 @@ export function groupConfig(
   return { cache: access.groups, key, command: ["HGET", key, "config"], parse: parseGroup };
 }
 
-/** Calls `send` with the cached group until the store agrees with it. */
+/** Calls `send` with the cached group, and retries with the stored group if the cache is stale. */
 export async function withGroup<Reply extends { readonly kind: string }>(
   access: StreamsAccess,
   topic: string,
@@ -112,16 +121,16 @@ export async function withGroup<Reply extends { readonly kind: string }>(
   return reply ?? { kind: "no_such_group" };
 }
 
-/** What each attempt of a write hands to its script. */
+/** The values that each attempt of a write passes to its script. */
 interface GroupWrite {
-  /** The key of the operation. */
+  /** The Redis key of the operation. */
   readonly operation: string;
-  /** When the write expires, and how long its answer is kept. */
+  /** When the write expires, and until when its result is retained. */
   readonly until: readonly [expiresAtMs: number, answerUntilMs: number];
   readonly timeoutMs: number;
 }
 
-/** Sends a write until the store agrees with the cached group and says what became of the write. */
+/** Sends a write for a group, and retries until the cached group is current and the store has reported the outcome. */
 export async function writeToGroup<Reply extends { readonly kind: string }>(
   access: StreamsAccess,
   topic: string,
@@ -139,8 +148,8 @@ export async function writeToGroup<Reply extends { readonly kind: string }>(
 }
 
 /**
- * Tells the monitor about something that has happened in the store. If that fails, it is told again after the caller was
- * answered: the call itself has succeeded.
+ * Notifies the monitor of a change in the store. A failed notification is retried after the response, because the
+ * change itself has succeeded.
  */
 export async function tell(
   access: StreamsAccess,
@@ -154,12 +163,15 @@ export async function tell(
   }
 }
 
-/** Until when the monitor need not be told again. By the cached configuration, and forgotten with it. */
+/**
+ * The time until which no further maintenance request is needed. Keyed by the cached configuration, and evicted with
+ * it.
+ */
 const toldUntilMs = new WeakMap<Topic | Group, number>();
 
 /**
- * There may be something to do in `inMs`. Tells the monitor after the reply, but only once in half of that time: until then
- * its alarm is still set.
+ * Requests a maintenance round in `inMs`, after the response. Sends at most one request per half of that time, because
+ * the monitor's alarm is still set until then.
  */
 export function scheduleMaintenance(
   access: StreamsAccess,
@@ -179,7 +191,10 @@ export function scheduleMaintenance(
   });
 }
 
-/** The error of a call that failed after some of its steps: something was applied, whatever the last step says. */
+/**
+ * Adjusts the error of a multi-step call. If any step has completed, the outcome is `unknown`, whatever the failed step
+ * reported.
+ */
 export function afterSteps(error: unknown, done: number): unknown {
   return done > 0 && error instanceof UpstreamError ? error.withOutcome("unknown") : error;
 }

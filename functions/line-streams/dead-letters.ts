@@ -1,9 +1,10 @@
 /**
  * @module
- * Dead letters: messages that were delivered `maxDeliveries` times and never acknowledged, or that failed permanently.
+ * Dead letters: messages that were delivered `maxDeliveries` times without being acknowledged, or that failed
+ * permanently.
  *
- * To redrive a letter is to append its message again, for its group only. The message gets a new id and new deliveries, and
- * comes behind what was produced since.
+ * Redriving a dead letter appends its message again, for its group only. The message gets a new id and a fresh delivery
+ * count, and is ordered after everything produced in the meantime.
  */
 
 import { assert } from "../../shared/kernel/assert.ts";
@@ -30,11 +31,14 @@ import {
 } from "./redis/dead-letters/dead-letter-scripts.ts";
 
 export const LETTERS_PAGE_MAX = 100;
-/** Letters that one call redrives. The others are left for the next call. */
+/** Maximum number of dead letters that one call redrives. */
 const REDRIVE_MAX = 1_000;
-/** Calls whose messages the mark of a partition lists one by one, so that other groups know their lag. */
+/**
+ * Maximum number of redrive calls that a partition's mark lists individually. Other groups need this list to compute
+ * their lag.
+ */
 const CALLS_LISTED_MAX = 16;
-/** So that a reply stays within 4 MiB, with what JSON adds. */
+/** Keeps a response within 4 MiB, including JSON overhead. */
 const PAGE_BYTES_MAX = 3_500_000;
 
 export type LettersPage =
@@ -43,7 +47,7 @@ export type LettersPage =
       readonly letters: readonly DeadLetter[];
       readonly cursor: string | null;
     }
-  /** The cursor is of an earlier group with this name. */
+  /** The cursor belongs to an earlier group with the same name. */
   | { readonly kind: "bad_cursor" }
   | NoSuchGroup;
 
@@ -87,11 +91,11 @@ function withinBytes(letters: readonly DeadLetter[]): readonly DeadLetter[] {
 
 export type Redriven =
   | { readonly kind: "redriven"; readonly redriven: number }
-  /** Nothing was redriven, because a partition takes no more bytes. */
+  /** Nothing was redriven, because a partition has reached its size limit. */
   | { readonly kind: "partition_full" }
   | NoSuchGroup;
 
-/** Redrives the letters with these ids, and ignores ids without a letter. One round trip. */
+/** Redrives the dead letters with these ids, and ignores unknown ids. One round trip. */
 export async function redriveIds(
   access: StreamsAccess,
   { topic, group: name }: GroupName,
@@ -131,7 +135,7 @@ export async function redriveIds(
   return isFull && redriven === 0 ? { kind: "partition_full" } : { kind: "redriven", redriven };
 }
 
-/** Redrives the oldest letters, up to `REDRIVE_MAX`. Two round trips for each hundred. */
+/** Redrives the oldest dead letters, up to `REDRIVE_MAX`. Two round trips per hundred. */
 export async function redriveAll(access: StreamsAccess, of: GroupName): Promise<Redriven> {
   let redriven = 0;
   try {
@@ -155,7 +159,7 @@ export async function redriveAll(access: StreamsAccess, of: GroupName): Promise<
 
 export type Discarded = { readonly kind: "discarded"; readonly discarded: number } | NoSuchGroup;
 
-/** Deletes the letters with these ids for good, and ignores ids without a letter. One round trip. */
+/** Permanently deletes the dead letters with these ids, and ignores unknown ids. One round trip. */
 export async function discardIds(
   access: StreamsAccess,
   of: GroupName,
@@ -165,7 +169,7 @@ export async function discardIds(
   return await discard(access, of, ["some", ...ids]);
 }
 
-/** Deletes all letters of a group for good. One round trip, however many there are. */
+/** Permanently deletes all dead letters of a group. One round trip, regardless of their number. */
 export function discardAll(access: StreamsAccess, of: GroupName): Promise<Discarded> {
   return discard(access, of, ["all"]);
 }

@@ -1,37 +1,38 @@
 /**
  * @module
- * Recognises the retry of a delayed send whose delay was computed again, as in `delayMs: dueAt - Date.now()`.
+ * Recognizes the retry of a delayed send whose delay was recomputed, as in `delayMs: dueAt - Date.now()`.
  *
- * The fingerprint of a send covers its delays, so such a retry does not match. The stored result shows which delays the
- * first send had. The retry is the same send if it matches with those, and does not request a different time.
+ * A send's fingerprint covers its delays, so such a retry does not match it. However, the original delays can be
+ * derived from the stored result. The retry counts as the same send if its fingerprint matches with the original
+ * delays, and it does not request a different due time.
  */
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { MessagePosition } from "./message-id.ts";
 
-/** A recomputed delay only shrinks, except for the difference between two senders' clocks. */
+/** How much a recomputed delay may grow. It normally only shrinks, but two senders' clocks can differ. */
 const GROWTH_MS_MAX = 1_000;
-/** The first send's due time is late by however long its request took. A retry may ask for this much earlier. */
+/** How much earlier a retry's due time may be. The original due time is late by however long its request took. */
 const EARLIER_MS_MAX = 30_000;
 
 export interface NewMessage {
   readonly key: string | null;
   /** JSON text. */
   readonly payload: string;
-  /** How long it waits before any group receives it. Default: 0. */
+  /** Delay before any group receives the message. Default: 0. */
   readonly delayMs?: number;
-  /** Instead of `delayMs`: when it is due, by the store's clock. */
+  /** Alternative to `delayMs`: the due time, by the store's clock. */
   readonly deliverAtMs?: number | undefined;
 }
 
-/** What the store remembers of a delayed send. */
+/** The stored result of a delayed send. */
 export interface EarlierSend {
   readonly fingerprint: string;
   /** Each `streamId` begins with the message's due time. */
   readonly places: readonly MessagePosition[];
-  /** Its longest `delayMs`. */
+  /** The longest `delayMs` of its messages. */
   readonly longestDelayMs: number;
   readonly isCancelled: boolean;
-  /** The store's time when it returned this. */
+  /** The store's current time. */
   readonly nowMs: number;
 }
 

@@ -22,17 +22,17 @@ import { runDeleteTopic } from "./redis/topics/topic-scripts.ts";
 import { partitionsOf } from "./topic-config.ts";
 import { readRegistered } from "./topics.ts";
 
-/** How often a group may be created while its topic is deleted. */
+/** Maximum number of attempts to delete a topic while new groups keep being created. */
 const ROUNDS_MAX = 3;
 
-/** Deletes a group with its pending messages and dead letters. Succeeds if there is none. One round trip. */
+/** Deletes a group with its pending messages and dead letters. Succeeds if the group does not exist. One round trip. */
 export async function removeGroup(
   access: StreamsAccess,
   topic: string,
   name: string,
 ): Promise<void> {
   await deleteGroup(access, topic, name);
-  // Perhaps only this group still needed some old messages.
+  // Old messages that only this group still needed can now be trimmed.
   await tell(access, (monitor) => monitor.watch(topic, 0));
 }
 
@@ -58,9 +58,10 @@ async function deleteGroup(access: StreamsAccess, topic: string, name: string): 
 }
 
 /**
- * Deletes a topic with its groups and messages. Succeeds if there is none. Two round trips, and one for each group.
+ * Deletes a topic with its groups and messages. Succeeds if the topic does not exist. Two round trips, plus one per
+ * group.
  *
- * @throws UpstreamError with outcome `unknown` when some groups were deleted; the same call again deletes the rest
+ * @throws UpstreamError with outcome `unknown` if only some groups were deleted. Calling again deletes the rest
  */
 export async function removeTopic(access: StreamsAccess, name: string): Promise<void> {
   let groups = 0;
@@ -82,7 +83,7 @@ export async function removeTopic(access: StreamsAccess, name: string): Promise<
   throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" });
 }
 
-/** Deletes a topic without groups; false when a group was created meanwhile. */
+/** Deletes a topic that has no groups. Returns false if a group was created in the meantime. */
 async function removeEmpty(access: StreamsAccess, name: string): Promise<boolean> {
   const keys = keysOf(access, name);
   const operation = keys.operation(workerOperationId(access.newId()));

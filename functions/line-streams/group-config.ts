@@ -1,20 +1,23 @@
 /**
  * @module
- * A group's configuration, and the text in which it is stored.
+ * A group's configuration and its stored format.
  *
  *     1 <revision> <createdAtMs> <partitions> <from> <visibilityMs> <maxDeliveries> <ordered>
  *
- * The first number is the version of this format; `ordered` is 0 or 1. The number of partitions is the topic's. It is
- * repeated here, so that a poll needs only the configuration of its group.
+ * The first number is the version of this format; `ordered` is 0 or 1. The topic's number of partitions is repeated
+ * here, so that a poll needs only the configuration of its group.
  */
 import { integer, MalformedReply } from "../../shared/redis/reply.ts";
 
-/** Groups of one topic. */
+/** Maximum number of groups per topic. */
 export const GROUPS_MAX = 32;
 
-/** What the caller decides. */
+/** The settings that the caller chooses. */
 export interface GroupDefinition {
-  /** As the creator wrote it: `earliest`, `latest`, the id of a message, or a time (`identifiers/start-position.ts`). */
+  /**
+   * The start position as given at creation: `earliest`, `latest`, a message id or a time
+   * (`identifiers/start-position.ts`).
+   */
   readonly from: string;
   readonly visibilityMs: number;
   readonly maxDeliveries: number;
@@ -22,16 +25,19 @@ export interface GroupDefinition {
 }
 
 export interface Group extends GroupDefinition {
-  /** Random, another one each time the group is created. */
+  /** A random id that changes each time the group is created. */
   readonly revision: string;
   readonly createdAtMs: number;
   readonly partitions: number;
-  /** The stored text. */
+  /** The configuration as stored in Redis. */
   readonly text: string;
 }
 
 export interface StoredGroup extends Group {
-  /** The highest revision that a caller gave with a definition. It is not in the text, which earlier versions rewrite. */
+  /**
+   * The highest revision that a caller has passed with a definition. Stored outside `text`, which earlier versions
+   * overwrite.
+   */
   readonly definitionRevision?: number;
 }
 
@@ -42,7 +48,7 @@ export function groupText(definition: GroupDefinition): string {
   return [from, visibilityMs, maxDeliveries, ordered ? 1 : 0].join(" ");
 }
 
-/** @throws MalformedReply when the text is not of this format */
+/** @throws MalformedReply if the text is not a stored group configuration */
 export function parseGroup(text: string): Group {
   const [format, revision, createdAt, partitions, from, visibilityMs, maxDeliveries, ordered] =
     text.split(" ");
@@ -66,11 +72,11 @@ export function storedGroup(group: Group, definitionRevision: number): StoredGro
 
 export interface Difference {
   readonly field: keyof GroupDefinition;
-  /** The group's value, as JSON. */
+  /** The group's current value, as JSON. */
   readonly present: string;
 }
 
-/** The fields in which the group differs from the wanted definition. */
+/** Lists the fields in which the group differs from the requested definition. */
 export function differences(group: GroupDefinition, wanted: GroupDefinition): Difference[] {
   const fields = ["from", "visibilityMs", "maxDeliveries", "ordered"] as const;
   return fields

@@ -32,8 +32,9 @@ export type GroupPut =
 
 interface PutGroupOptions {
   /**
-   * Of a group that is restored. One from `latest` gets the messages since then, as the original would have. If a consumer has
-   * created it again meanwhile, it goes back to that time.
+   * The original creation time of a group that is being restored. A group that starts from `latest` receives all
+   * messages since that time, as the original would have. If a consumer has recreated the group in the meantime, it is
+   * rewound to that time.
    */
   readonly createdAtMs?: number | undefined;
   /** Leaves an existing group `unchanged`. */
@@ -41,12 +42,13 @@ interface PutGroupOptions {
 }
 
 /**
- * Creates a group, and its topic if there is none; or changes the group's settings for the deliveries from then on. It keeps
- * its position and its pending messages. `differs` when the group begins elsewhere: then nothing has changed.
- * One round trip while the topic is cached, else two.
+ * Creates a group, and its topic if necessary, or changes the group's settings for future deliveries. An existing group
+ * keeps its position and pending messages. Returns `differs`, and changes nothing, if the group has a different start
+ * position. One round trip if the topic is cached, otherwise two.
  *
- * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced: a group with a higher
- * one is `unchanged`, and other settings with an equal one are `same_revision`. Without it, the stored one stays
+ * @param definitionRevision at least 1. If given, the definition only replaces one with a lower revision or none. A
+ * higher stored revision yields `unchanged`, and an equal revision with different settings yields `same_revision`. If
+ * omitted, the stored revision is kept
  */
 export async function putGroup(
   access: StreamsAccess,
@@ -94,8 +96,8 @@ export async function putGroup(
   );
   if (!("group" in reply)) return reply;
   rememberConfig(access, groupConfig(access, topic, name), reply.group.text);
-  // A poll may still wait for a deleted group of this name. The new group does not know it, so it has to look again. And a
-  // group that is no longer ordered may have messages for it.
+  // A poll may still be waiting on a deleted group with this name. It must fetch again, because the new group has no
+  // record of it. A group that is no longer ordered may also have messages for waiting polls.
   if (reply.kind === "created" || reply.kind === "changed") {
     await tell(access, (monitor) => monitor.due(topic, name, 0));
   }

@@ -1,13 +1,12 @@
 /**
  * @module
- * Makes waiting cheap. A group is idle when it has no message that is unread, unacknowledged or due soon. After an empty long
- * poll on an idle group, a consumer's polls only check that nothing has changed, for `REST_MS`.
+ * Makes waiting cheap. A group is idle when it has no message that is unread, unacknowledged or due soon. After an
+ * empty long poll on an idle group, the consumer's polls only check that nothing has changed, for `IDLE_PERIOD_MS`.
  *
  * Invariants:
- *
- * 1. The check reports "idle" only if a fetch would find nothing. An idle group gets work only from a new stream entry, a
- *    delayed message or new settings, and the check reads all three. So it depends neither on the monitor nor on the version
- *    of the Worker that writes.
+ * 1. The check reports "idle" only if a fetch would find nothing. An idle group gets work only from a new stream entry,
+ *    a delayed message or new settings, and the check reads all three. It therefore depends neither on the monitor nor
+ *    on the version of the Worker that writes.
  * 2. A consumer counts as alive until its idle period ends. It holds no message, and receiving one ends that period.
  */
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
@@ -19,7 +18,7 @@ import isIdleSource from "./redis/is-idle.lua";
 import { partitionsOf } from "./topic-config.ts";
 
 export const REST_MS = 10 * 60_000;
-/** For a store whose clock is set back a little. */
+/** Tolerates small backward adjustments of the store's clock. */
 const MARGIN_MS = 1_000;
 
 interface Check extends GroupName {

@@ -6,7 +6,7 @@ import { lineStreamsRoutes } from "./http/routes.ts";
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 
 /**
- * The routes of line-streams, for your own Hono app. Long polling needs the Durable Object `StreamMonitor`.
+ * The routes of line-streams, for your own Hono app. Long polling needs the `StreamMonitor` Durable Object.
  *
  * @example
  * app.route("/line-streams", lineStreams());

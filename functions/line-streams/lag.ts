@@ -1,48 +1,54 @@
 /**
  * @module
- * How many messages a group has not received yet.
+ * Computes a group's lag: the number of messages that it has not received yet.
  *
- * Redis counts the entries behind the last one that the group has read. Some of them may be redriven messages of other
- * groups, which this group will skip. The mark of each partition lists them (`redis/dead-letters/redrive.lua`), so they are subtracted.
+ * Redis counts the entries after the last one that the group has read. Some of these may be redriven messages of other
+ * groups, which this group will skip. Each partition's mark lists them (`redis/dead-letters/redrive.lua`), so they can
+ * be subtracted.
  */
 import { integer } from "../../shared/redis/reply.ts";
 
 export interface Lag {
   readonly lag: number;
-  /** False when there may be more. */
+  /** False if the lag is only a lower bound. */
   readonly lagIsExact: boolean;
 }
 
-/** How far a group is on one partition. */
+/** A group's progress on one partition. */
 export interface PartitionRead {
   readonly partition: number;
-  /** The last entry that it has read. */
+  /** The id of the last entry that the group has read. */
   readonly lastId: string;
-  /** Entries behind that one. */
+  /** Number of entries after `lastId`. */
   readonly behind: number;
-  /** There may be more of them. */
+  /** Whether counting stopped at its limit, so that there may be more entries. */
   readonly isCut: boolean;
 }
 
 type Position = readonly [ms: number, sequence: number];
 
-/** Entries that one call has redriven. */
+/** The entries that one redrive call appended. */
 interface Run {
   readonly first: Position;
   readonly last: Position;
   readonly count: number;
-  /** Name and revision of their group; empty for several groups. */
+  /** The name and revision of their group, or empty if they belong to several groups. */
   readonly group: string;
 }
 
 /** The redriven entries of a partition. */
 export interface Redriven {
   readonly runs: readonly Run[];
-  /** Everything up to here is deleted. */
+  /** All entries up to this position have been deleted. */
   readonly deleted: Position;
 }
 
-/** @param mark empty when nothing was redriven  @param firstId the partition's first entry; empty for none */
+/**
+ * Parses the redriven entries from a partition's mark.
+ *
+ * @param mark empty if nothing was redriven
+ * @param firstId the id of the partition's first entry, or empty if it has none
+ */
 export function redrivenOf(mark: string, firstId: string): Redriven {
   if (mark === "" || firstId === "") return { runs: [], deleted: [0, 0] };
   const [unlisted = "", ...listed] = mark.split(";");
@@ -59,7 +65,7 @@ export function redrivenOf(mark: string, firstId: string): Redriven {
   return { runs, deleted: [ms, sequence - 1] };
 }
 
-/** Adds up all partitions. `redriven` has those of each. */
+/** Sums the lag over all partitions. `redriven` is indexed by partition. */
 export function lagOf(
   group: { readonly name: string; readonly revision: string },
   reads: readonly PartitionRead[],
@@ -82,7 +88,7 @@ export function lagOf(
 function entriesAfter({ first, last, count }: Run, from: Position) {
   if (!isAfter(last, from)) return { most: 0, isExact: true };
   if (isAfter(first, from)) return { most: count, isExact: true };
-  // Redis gives the entries of one script consecutive ids, unless its clock was set back before.
+  // Redis gives the entries of one script consecutive ids, unless its clock was previously set back.
   const isConsecutive = first[0] === last[0] && last[1] - first[1] === count - 1;
   return isConsecutive
     ? { most: last[1] - from[1], isExact: true }

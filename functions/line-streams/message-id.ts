@@ -1,7 +1,7 @@
 /**
  * @module
- * The id of a message: `<milliseconds>-<sequence>-<partition>`. The first two are its id in the stream of its partition,
- * where ids only grow. With the partition, it is unique in the topic.
+ * A message id has the form `<milliseconds>-<sequence>-<partition>`. The first two parts are its id in the partition's
+ * stream, where ids only increase. The partition makes it unique within the topic.
  */
 export interface MessagePosition {
   readonly partition: number;
@@ -14,7 +14,7 @@ export function messageId({ partition, streamId }: MessagePosition): string {
   return `${streamId}-${partition}`;
 }
 
-/** Null for any text that `messageId` cannot have written. */
+/** Returns null for text that `messageId` cannot have produced. */
 export function positionOf(id: string): MessagePosition | null {
   const [, streamId, partition] = MESSAGE_ID.exec(id) ?? [];
   return streamId === undefined ? null : { streamId, partition: Number(partition) };

@@ -23,10 +23,10 @@ import { partitionsOf } from "./topic-config.ts";
 export const PENDING_PAGE_MAX = 1_000;
 
 export interface PendingMessage extends MessagePosition {
-  /** Null while it has none: the last one was removed or has died. */
+  /** Null if the message's last consumer was removed or has died. */
   readonly consumer: string | null;
   readonly deliveries: number;
-  /** Since it was delivered, or taken from a consumer. */
+  /** Time since the message was delivered or reassigned. */
   readonly idleMs: number;
 }
 
@@ -36,18 +36,18 @@ export type PendingPage =
       readonly pending: readonly PendingMessage[];
       readonly cursor: string | null;
     }
-  /** The cursor is of an earlier group with this name. */
+  /** The cursor belongs to an earlier group with the same name. */
   | { readonly kind: "bad_cursor" }
   | NoSuchGroup;
 
 export interface PendingQuery {
-  /** Null for all. */
+  /** Filters by consumer. Null lists the messages of all consumers. */
   readonly consumer: string | null;
   readonly limit: number;
   readonly after: Cursor | null;
 }
 
-/** Reads one page, in one round trip while the group is cached. */
+/** Reads one page. One round trip if the group is cached. */
 export async function readPending(
   access: StreamsAccess,
   { topic, group: name }: GroupName,

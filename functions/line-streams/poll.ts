@@ -1,18 +1,19 @@
 /**
  * @module
- * A fetch ("look"): one attempt to receive messages, without waiting. `consume.ts` builds a poll from one or more fetches.
+ * A fetch: one attempt to receive messages, without waiting. `consume.ts` builds a poll from one or more fetches.
  *
  * Invariants:
  *
  * 1. A message is redelivered until it is acknowledged or becomes a dead letter, and its deliveries are counted.
- * 2. A message belongs to one consumer at a time: the one that received it last. Only the receipt of that delivery is valid.
- * 3. In an ordered group, a message is not delivered while an earlier one of its partition is unacknowledged, unless both are
- *    in the same response.
- * 4. A fetch that is retried after a lost response returns the same messages and no others. If the consumer never receives
- *    them, they are redelivered like those of a dead consumer.
+ * 2. A message belongs to one consumer at a time: the one that received it last. Only the receipt of that delivery is
+ *    valid.
+ * 3. In an ordered group, a message is not delivered while an earlier one of its partition is unacknowledged, unless
+ *    both are in the same response.
+ * 4. A fetch that is retried after a lost response returns the same messages and no others. If the consumer never
+ *    receives them, they are redelivered like those of a dead consumer.
  *
- * Finding messages that are due again costs one more command per partition. In an unordered group with up to eight partitions
- * and nothing due, only one poll every 5 s pays that (`quiet` in `keys.ts`).
+ * Finding messages that are due for redelivery costs one more command per partition. In an unordered group with up to
+ * eight partitions and nothing due, only one poll every 5 s pays that cost (`quiet` in `keys.ts`).
  */
 
 import { deadLetterNotice } from "../../shared/client/consumer/failure.ts";
@@ -44,16 +45,21 @@ import { isStillIdle, REST_MS } from "./idle-poll.ts";
 import { type DeliveredMessage, type PollResult, runPoll } from "./redis/poll-script.ts";
 import { PARTITIONS_MAX, partitionsOf } from "./topic-config.ts";
 
-/** Messages of one poll. */
+/** Maximum number of messages per poll. */
 export const POLL_MAX = 100;
-/** Partitions that one script looks at, so an empty poll takes one round trip for every eight. */
+/** Number of partitions that one script call checks. An empty poll takes one round trip per eight partitions. */
 const PARTITIONS_A_SCRIPT = 8;
-/** So that a reply stays within 4 MiB, with what JSON adds. */
+/** Keeps a response within 4 MiB, including JSON overhead. */
 const REPLY_BYTES_MAX = 3_500_000;
-/** Dead letters that a group keeps. Beyond it, a message without deliveries left stays pending and is not delivered. */
+/**
+ * Maximum number of dead letters per group. Beyond this, a message that has used up its deliveries stays pending and is
+ * not delivered.
+ */
 export const LETTERS_MAX = 100_000;
 export const WAIT_MS_MAX = 20_000;
-/** As `waitMs`: the caller does not wait, but learns when the next message is due, however late that is. */
+/**
+ * A special `waitMs` for push consumers: do not wait, but report when the next message is due, however far off that is.
+ */
 export const SLEEPS = -1;
 
 export interface Delivery extends DeliveredMessage {
@@ -66,22 +72,25 @@ export interface FetchOptions {
   readonly group: string;
   readonly consumer: string;
   readonly max: number;
-  /** How long the caller may wait if there is nothing. Producers then know that a poll is waiting. */
+  /** How long the caller may wait if there are no messages. Recorded so that producers know that a poll is waiting. */
   readonly waitMs: number;
-  /** Only of the group with this revision, not of a later one with its name. */
+  /** Fetch only if the group has this revision, and so has not been recreated. */
   readonly revision?: string;
-  /** Only while this is the group's stored configuration. */
+  /** Fetch only if this is still the group's stored configuration. */
   readonly config?: string | undefined;
-  /** If the group is calm, the consumer begins to rest (`idle-poll.ts`). */
+  /** Lets the consumer start an idle period if the group is idle (`idle-poll.ts`). */
   readonly mayRest?: boolean;
 }
 
 export interface Messages extends PollResult {
   readonly messages: readonly Delivery[];
   readonly visibilityMs: number;
-  /** An earlier look of the same poll found nothing. */
+  /** Whether an earlier fetch of the same poll found nothing. */
   readonly hasWaited?: boolean;
-  /** There is nothing, and the consumer rests: after a look, or after only a check. */
+  /**
+   * Set if there are no messages and the consumer is idle: `begins` after a fetch, and `goes_on` after just an idle
+   * check.
+   */
   readonly rest?: "begins" | "goes_on";
 }
 
@@ -91,7 +100,7 @@ export type FetchResult =
   | { readonly kind: "too_many_consumers" }
   | NoSuchGroup;
 
-/** The first look of a poll that waits. For a consumer that rests, a check takes its place. */
+/** Performs the first fetch of a long poll. For an idle consumer, a cheap check replaces the fetch. */
 export async function lookUnlessIdle(
   access: StreamsAccess,
   look: FetchOptions,
@@ -111,8 +120,8 @@ export async function lookUnlessIdle(
 }
 
 /**
- * Looks at the partitions, eight in a round trip, until some have messages. It begins with another partition each time,
- * so that none is always served first.
+ * Checks the partitions, eight per round trip, until it finds messages. Starts at a random partition, so that no
+ * partition is always served first.
  */
 export async function lookForMessages(
   access: StreamsAccess,
@@ -185,7 +194,10 @@ export async function lookForMessages(
   return reply;
 }
 
-/** With `hasMore`, it is the answer of an earlier copy of the call. */
+/**
+ * An empty result with `hasMore` is the stored result of an earlier copy of the call, and does not prove that the group
+ * is idle.
+ */
 function isIdleBy({ messages, dueInMs, hasMore }: PollResult): boolean {
   return messages.length === 0 && dueInMs === null && !hasMore;
 }

@@ -1,22 +1,22 @@
 /**
  * @module
- * Appends messages, at once or when they are due, and cancels those that still wait.
+ * Appends messages, immediately or when they are due, and cancels delayed messages.
  *
  * Invariants:
- *
- * 1. A batch is appended whole or not at all, and messages with one key keep their order.
- * 2. However often and however late duplicates of one call arrive, its messages are appended once, and every duplicate
+ * 1. A batch is appended atomically, and messages with the same key keep their order.
+ * 2. No matter how often or how late duplicates of a call arrive, its messages are appended once, and every duplicate
  *    gets the first result. A rejection is stored like any other result.
  * 3. Trimming never deletes a message that some group has not acknowledged. The call is rejected instead.
- * 4. Waiting polls are notified before the call returns. Notification is skipped when the store reports, in the step
- *    that appends, that no poll can be waiting: a topic without waiting polls costs no call to its object.
- * 5. A delayed message waits beside the partitions. The first poll after it is due appends it, once, in the step in
- *    which it fetches messages. So nobody has to wake up for it, and a topic without delayed messages costs nothing
- *    more.
- * 6. The stored result of a call is what locates its delayed messages again. Cancelling and appending each take a
- *    message from the same set, in one step: so exactly one of the two happens to it.
- * 7. A send that succeeds will be delivered. So once one of its messages is cancelled, a replay of that send is rejected.
- * 8. A retry whose computed delay has shrunk is a replay too (`delayed-retry.ts`).
+ * 4. Waiting polls are notified before the call returns. The notification is skipped if the append script reports that
+ *    no poll can be waiting, so a topic without waiting polls costs no call to its Durable Object.
+ * 5. A delayed message is stored outside the partitions. The first poll after it is due appends it, exactly once, in
+ *    the same script that fetches messages. It therefore needs no timer, and a topic without delayed messages pays
+ *    nothing extra.
+ * 6. A call's stored result is used to locate its delayed messages. Cancelling and appending both atomically remove a
+ *    message from the same set, so exactly one of the two happens to it.
+ * 7. A send that succeeds will be delivered. Once one of its messages is cancelled, a replay of that send is therefore
+ *    rejected.
+ * 8. A retry whose recomputed delay has shrunk also counts as a replay (`delayed-retry.ts`).
  */
 import { uploadMs } from "../../shared/client/limits.ts";
 import { attemptWrite, type Expired, type WriteAttempt } from "../../shared/kernel/attempts.ts";
@@ -53,34 +53,34 @@ import {
 } from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
 
-/** Messages of one call. */
+/** Maximum number of messages per call. */
 export const BATCH_MAX = 100;
-/** How long a refused producer is asked to wait. */
+/** The retry delay suggested to a producer that was rejected with `backlog_full`. */
 export const BACKLOG_RETRY_MS = 1_000;
-/** Old messages that one call trims at most from a partition. */
+/** Maximum number of old messages that one call trims from a partition. */
 const TRIM_MAX = 200;
 export const DELAYED_MS_MAX = 7 * 86_400_000;
-/** Delayed messages of a topic. */
+/** Maximum number of delayed messages per topic. */
 export const DELAYED_MAX = 100_000;
-/** More than enough for a call without keys to choose any partition. */
+/** Range of the random number that picks a partition for keyless messages. Far larger than any number of partitions. */
 const SPREAD = 1_000_003;
-/** Of the idempotency keys of these calls. */
+/** The scope of a send's idempotency key. */
 const SCOPE = "messages";
 
 /**
- * Until when partitions of a cached topic have nothing to trim. The script has found that out, so the next calls need not
- * look.
+ * For each partition of a cached topic, the time until which it has nothing to trim. The script reports this, so that
+ * later calls can skip trimming.
  */
 const idleUntilMs = new WeakMap<Topic, Map<number, number>>();
 
-/** The groups of a cached topic, as the script for delayed messages has named them. */
+/** The group names of a cached topic, as last reported by the delay script. */
 const groupNames = new WeakMap<Topic, string>();
 
 export type { NewMessage };
 
 export interface Delayed {
   readonly kind: "delayed";
-  /** Of each message the partition, and `<when it is due>-<its number in the topic>`. */
+  /** Each message's partition, with `<due time>-<number in the topic>` as its `streamId`. */
   readonly places: readonly MessagePosition[];
   readonly isReplay: boolean;
 }
@@ -88,10 +88,10 @@ export interface Delayed {
 export type Produced = Appended | Delayed | NoSuchTopic | { readonly kind: "too_many_topics" };
 
 /**
- * Appends 1 to 100 messages, all or none. One round trip, whether or not the topic is cached. If one of them has a delay, all are kept
- * until they are due; then a second round trip may be needed, which learns the names of the groups.
+ * Appends 1 to 100 messages atomically. One round trip, whether or not the topic is cached. If any message has a delay,
+ * the whole batch is stored as delayed, which may take a second round trip to learn the group names.
  *
- * @param idempotencyKey null when the caller's repeats cannot be recognised
+ * @param idempotencyKey null if the caller sent none, in which case its retries are not recognized
  */
 export async function produce(
   access: StreamsAccess,
@@ -105,7 +105,7 @@ export async function produce(
   const keyless = Math.floor(access.random() * SPREAD);
   const send = hasDelays ? delay : append;
   const startedAtMs = access.attempts.clock();
-  // Otherwise a large batch would time out and be sent again while it is still on its way.
+  // Allow for upload time, or a large batch would time out and be resent while it is still in flight.
   const sendingMs = uploadMs(messages.reduce((sum, { payload }) => sum + payload.length, 0));
   const written = await access.announced(name, () =>
     attemptWrite("redis", access.attempts, (attempt) =>
@@ -128,12 +128,12 @@ export async function produce(
     const { kind, earlier } = reply;
     if (earlier === undefined || !isRetryOf(earlier, messages)) return { kind };
     if (earlier.isCancelled) return { kind: "already_cancelled" };
-    // The first send may have died before it could wake them.
+    // The original send may have died before it could wake the waiting polls.
     await tell(access, (monitor) => monitor.appended(name));
     return { kind: "delayed", places: earlier.places, isReplay: true };
   }
   if (reply.kind !== "appended") return reply;
-  // Polls that wait look again. For a delayed message they find out when it is due.
+  // Waiting polls fetch again. For a delayed message, that tells them when it is due.
   if (reply.isAwaited) await tell(access, (monitor) => monitor.appended(name));
   const { places, isReplay } = reply;
   if (!hasDelays && !isReplay) {
@@ -143,8 +143,8 @@ export async function produce(
 }
 
 /**
- * Deletes the delayed messages that were sent with this idempotency key, as far as no partition has them yet. Every later call
- * gets the same answer, for as long as the key is remembered. One round trip.
+ * Deletes the delayed messages that were sent with this idempotency key and have not yet been appended to a partition.
+ * Later calls get the same result for as long as the key is retained. One round trip.
  */
 export async function cancel(
   access: StreamsAccess,
@@ -171,7 +171,7 @@ interface Append {
   readonly topic: Topic;
   readonly messages: readonly NewMessage[];
   readonly operation: Operation;
-  /** Chooses one partition for all messages without a key. */
+  /** A random number that selects one partition for all messages without a key. */
   readonly keyless: number;
   readonly startedAtMs: number;
 }
@@ -234,13 +234,13 @@ async function delay(
 ): Promise<Appended | Stale | Expired | Again> {
   const keys = keysOf(access, name);
   const { partitions, touched } = partitionsFor(messages, topic, keyless);
-  // Whoever appends the messages does not trim.
+  // The poll that later appends these messages does not trim, so maintenance has to.
   const maintain = (of: Topic) => {
     if (hasLimits(of)) scheduleMaintenance(access, name, { of, inMs: of.retentionMs ?? 0 });
   };
   maintain(topic);
   const groups = groupNames.get(topic) ?? "";
-  // A key of the user's own can cancel the messages, so its answer is kept for as much longer as they wait.
+  // A caller-supplied key can cancel the messages, so its result is retained for the duration of the delay as well.
   const isOwn = operation.resultTtlMs === CALLER_RESULT_TTL_MS;
   const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
   const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
@@ -263,7 +263,8 @@ async function delay(
       expiresAtMs + waitsMs + operation.resultTtlMs,
       expiresAtMs + RESULT_MARGIN_MS,
       operation.fingerprint,
-      // By this cancel.lua knows the answer: that for appended messages has the same form.
+      // cancel.lua recognizes a delayed send by this prefix. The result otherwise has the same form as that of an
+      // immediate send.
       `delayed:${waitsMs}:${longestDelayMs}:${operation.nonce}`,
       DELAYED_MAX,
       groups,
@@ -289,7 +290,10 @@ async function delay(
   return answer;
 }
 
-/** Caches the topic behind a guess. Concurrent sends end up with one object, by which its maintenance is scheduled once. */
+/**
+ * Caches the stored topic that a script returned in response to a guess. Concurrent sends end up sharing one object, so
+ * its maintenance is scheduled only once.
+ */
 function rememberTopic(access: StreamsAccess, name: string, topic: Topic): Topic {
   const [key, nowMs] = [keysOf(access, name).topic, access.attempts.clock()];
   const cached = access.topics.get(key, nowMs);
@@ -298,7 +302,10 @@ function rememberTopic(access: StreamsAccess, name: string, topic: Topic): Topic
   return topic;
 }
 
-/** The partition of each message, and all of them once. For a guess: what the script divides by the stored number, and all. */
+/**
+ * Returns each message's partition, and the distinct partitions touched. For a guessed topic, returns hashes, which the
+ * script reduces modulo the stored partition count, and all partitions.
+ */
 function partitionsFor(messages: readonly NewMessage[], topic: Topic, keyless: number) {
   if (isGuess(topic)) {
     const hashes = messages.map(({ key }) => (key === null ? keyless : hash32(key)));

@@ -1,9 +1,9 @@
 /**
  * @module
- * Gives the messages of one consumer to another, and removes consumers.
+ * Reassigns messages between consumers, and removes consumers.
  *
- * A group has places for so many consumers. Short-lived ones, each with a name of its own, would soon fill them, so one that
- * holds no message gives its place to a new one.
+ * A group has a limited number of consumer slots. Short-lived consumers with unique names would soon fill them, so a
+ * consumer that holds no messages is evicted to make room for a new one.
  */
 
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
@@ -33,13 +33,13 @@ import { partitionsOf } from "./topic-config.ts";
 export interface Reassignment {
   readonly from: string;
   readonly to: string;
-  /** Moves only messages that were delivered at least so long ago. */
+  /** Moves only messages that were delivered at least this long ago. */
   readonly minIdleMs: number;
 }
 
 /**
- * Gives the unacknowledged messages of `from` to `to`, as many as `to` may hold. They are due at once, and their old
- * receipts become stale. Creates the consumer `to` if there is none. One round trip.
+ * Moves the unacknowledged messages of `from` to `to`, up to the pending limit of `to`. They are due immediately, and
+ * their old receipts become stale. Creates the consumer `to` if necessary. One round trip.
  */
 export function reassign(
   access: StreamsAccess,
@@ -52,10 +52,10 @@ export function reassign(
 }
 
 /**
- * Removes a consumer. Its unacknowledged messages are due at once, for any other, unless it has returned them with a delay. Its
- * waiting polls end. One round trip.
+ * Removes a consumer and ends its waiting polls. Its unacknowledged messages become due immediately for other
+ * consumers, unless it returned them with a delay. One round trip.
  *
- * @param then `leave` if it has settled all that it received
+ * @param then `leave` if the consumer has settled everything that it received
  */
 export function removeConsumer(
   access: StreamsAccess,
@@ -64,11 +64,15 @@ export function removeConsumer(
   then: "remove" | "leave" = "remove",
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
   const removal = { from: storedConsumer(consumer), to: NOBODY, minIdleMs: 0 };
-  // A proxy may hide that its client has gone. Then such a poll would take the next message.
+  // End the consumer's polls explicitly. A proxy may hide that the client has disconnected, and its poll would then
+  // take the next message.
   return move(access, of, removal, then, consumer);
 }
 
-/** Of stored names. The polls of `dismissed` end before the messages wake any. */
+/**
+ * Moves messages between two consumers, given by their stored names. The polls of `dismissed` are ended before any poll
+ * is woken.
+ */
 async function move(
   access: StreamsAccess,
   { topic, group: name }: GroupName,
@@ -107,12 +111,15 @@ async function move(
   return reply;
 }
 
-/** So many places are freed together, so that only one new consumer in a hundred has to wait for it. */
+/** Number of slots that are freed at once, so that only one new consumer in a hundred has to wait for an eviction. */
 const PLACES = 100;
-/** How often others may take all of them first. */
+/** Maximum number of evictions per call, since other consumers may take all freed slots first. */
 const ROUNDS_MAX = 5;
 
-/** Sends a call that may need a place for a new consumer, and makes room for it if there is none. */
+/**
+ * Sends a call that may need a slot for a new consumer. If the group is full, evicts consumers without messages and
+ * retries.
+ */
 export async function withPlace<Reply extends { readonly kind: string }>(
   access: StreamsAccess,
   { topic, group: name }: GroupName,

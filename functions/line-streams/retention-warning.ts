@@ -1,7 +1,7 @@
 /**
  * @module
- * Warns when a topic without limits accumulates acknowledged messages. Nothing deletes them, so they fill the database in the
- * end, and no default may change that.
+ * Warns when a topic without limits accumulates acknowledged messages. Nothing deletes them, so they eventually fill
+ * the database, and a default retention must not be introduced to prevent that.
  *
  * The check reads the topic's stats, so it runs only once per `ACKS_PER_CHECK` acknowledgements, after the response.
  */
@@ -13,13 +13,16 @@ import type { Group } from "./group-config.ts";
 import { readStats } from "./stats.ts";
 import { hasLimits } from "./topic-config.ts";
 
-/** At the largest payload, this is a quarter of Upstash's free database. */
+/**
+ * Number of retained messages that triggers the warning. At the maximum payload size, this is a quarter of Upstash's
+ * free database.
+ */
 const RETAINED_MAX = 1_000;
 const ACKS_PER_CHECK = 1_000;
-/** An older group has probably been served by other isolates, whose counts are lost. */
+/** A group older than this has probably been served by other isolates, whose counts are lost. */
 const NEW_GROUP_MS = 3_600_000;
 
-/** This isolate's acknowledgements since the last check. Forgotten with the cached group. */
+/** This isolate's acknowledgements since the last check. Evicted with the cached group. */
 const acks = new WeakMap<Group, number>();
 
 export function countAcks(
@@ -31,7 +34,7 @@ export function countAcks(
   if (total >= ACKS_PER_CHECK) access.afterReply((later) => warnIfRetaining(later, topic));
 }
 
-/** A random start gives short-lived isolates the same rate of checks as one that lives long. */
+/** Starting at a random count gives short-lived isolates the same check rate as long-lived ones. */
 function initialCount({ attempts, random }: StreamsAccess, { createdAtMs }: Group): number {
   return attempts.clock() - createdAtMs < NEW_GROUP_MS ? 0 : Math.floor(random() * ACKS_PER_CHECK);
 }

@@ -18,26 +18,29 @@ import { readsOf, runStats, type StatsReply } from "./redis/stats-script.ts";
 import { partitionsOf } from "./topic-config.ts";
 import { readRegistered } from "./topics.ts";
 
-/** Redis does not know the lag of a group that began in the middle of a stream. Then at most so many messages are counted. */
+/**
+ * Redis does not know the lag of a group that started in the middle of a stream, so its messages are counted, up to
+ * this limit.
+ */
 const LAG_COUNTED_MAX = 1_000;
-/** How often a group may be created or deleted while the topic is read. */
+/** Maximum number of attempts to read a topic while its groups keep being created or deleted. */
 const ROUNDS_MAX = 3;
 
 export interface ConsumerStats {
   readonly consumer: string;
   readonly pending: number;
-  /** Since it last polled or extended a message. */
+  /** Time since the consumer last polled or extended a message. */
   readonly idleMs: number;
   readonly alive: boolean;
 }
 
 export interface GroupStats {
   readonly group: string;
-  /** Messages that the group has not received yet, or fewer if `lagIsExact` is false. */
+  /** Number of messages that the group has not received yet. A lower bound if `lagIsExact` is false. */
   readonly lag: number;
   readonly lagIsExact: boolean;
   readonly pending: number;
-  /** Age of the oldest unacknowledged message; null for none. */
+  /** Age of the oldest unacknowledged message, or null if there is none. */
   readonly oldestPendingMs: number | null;
   readonly dead: number;
   readonly consumers: readonly ConsumerStats[];
@@ -46,12 +49,12 @@ export interface GroupStats {
 export interface TopicStats {
   readonly length: number;
   readonly partitions: readonly number[];
-  /** Delayed messages that are in no partition yet. */
+  /** Number of delayed messages that have not been appended yet. */
   readonly delayed: number;
   readonly groups: readonly GroupStats[];
 }
 
-/** Null when there is no such topic. Two round trips: the first finds out which groups there are. */
+/** Returns null if the topic does not exist. Takes two round trips, the first of which lists the groups. */
 export async function readStats(access: StreamsAccess, name: string): Promise<TopicStats | null> {
   if (access.definition === null) return null;
   const keys = keysOf(access, name);
@@ -102,7 +105,7 @@ function groupStatsOf(
   const { lag, lagIsExact } = lagOf({ name, revision: group.revision }, readsOf(reads), redriven);
   return {
     group: name,
-    // What starts consumers when there is something to do must count messages that no poll has appended yet.
+    // Include due messages that no poll has appended yet, because autoscalers start consumers based on the lag.
     lag: lag + due,
     lagIsExact,
     pending: integer(pending),
@@ -131,6 +134,6 @@ function consumersOf(
       alive,
     };
   });
-  // One that is silent and holds nothing is gone, although its name may be stored for longer.
+  // Omit consumers that are silent and hold no messages, even though their names may still be stored.
   return all.filter(({ alive, pending }) => alive || pending > 0);
 }

@@ -1,11 +1,11 @@
 /**
  * @module
- * A topic's configuration, the text in which it is stored, and the partition of each key.
+ * A topic's configuration, its stored format, and the mapping from keys to partitions.
  *
  *     1 <revision> <createdAtMs> <partitions> <maxLength or -> <retentionMs or ->
  *
- * The first number is the version of this format. A script gets the text that the Worker has cached and compares it with
- * the stored one, so a Worker never acts on an outdated configuration.
+ * The first number is the version of this format. A script gets the text that the Worker has cached and compares it
+ * with the stored one, so a Worker never acts on an outdated configuration.
  */
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { PARTITIONS_MAX } from "../../shared/protocols/line-streams/limits.ts";
@@ -17,51 +17,57 @@ export {
   RETENTION_MS_MAX,
 } from "../../shared/protocols/line-streams/limits.ts";
 
-/** Of a topic that is created by its first message. */
+/** Number of partitions of a topic that is created by its first message. */
 export const PARTITIONS_DEFAULT = 4;
-/** Topics of one tenant. */
+/** Maximum number of topics per tenant. */
 export const TOPICS_MAX = 10_000;
 
 export interface TopicLimits {
-  /** Messages of one partition. */
+  /** Maximum number of messages per partition. */
   readonly maxLength: number | null;
   readonly retentionMs: number | null;
 }
 
-/** What the caller decides. */
+/** The settings that the caller chooses. */
 export interface TopicDefinition extends TopicLimits {
   readonly partitions: number;
 }
 
-/** The definition in the caller's code, which has come with a call. */
+/** The topic definition that the caller declared and sent along with a call. */
 export interface CarriedTopic extends TopicLimits {
   readonly partitions: number | undefined;
-  /** The caller has stored it before, so other limits have overruled it. Until then, a call needs these limits. */
+  /**
+   * Whether the caller has already stored this definition, in which case different stored limits take precedence.
+   * Otherwise the call requires the topic to have these limits.
+   */
   readonly isStored: boolean;
 }
 
 export interface Topic extends TopicDefinition {
-  /** Random, another one each time the topic is created. */
+  /** A random id that changes each time the topic is created. */
   readonly revision: string;
   readonly createdAtMs: number;
-  /** The stored text. */
+  /** The configuration as stored in Redis. */
   readonly text: string;
 }
 
 export interface StoredTopic extends Topic {
-  /** The highest revision that a caller gave with a definition. It is not in the text, which older versions must still parse. */
+  /**
+   * The highest revision that a caller has passed with a definition. Stored outside `text`, which older versions must
+   * still be able to parse.
+   */
   readonly definitionRevision?: number;
 }
 
 const FORMAT = "1";
 const NONE = "-";
 
-/** The part of the text that may change. */
+/** Encodes the limits, which are the only part of the stored text that can change. */
 export function limitsText({ maxLength, retentionMs }: TopicLimits): string {
   return `${maxLength ?? NONE} ${retentionMs ?? NONE}`;
 }
 
-/** @throws MalformedReply when the text is not of this format */
+/** @throws MalformedReply if the text is not a stored topic configuration */
 export function parseTopic(text: string): Topic {
   const [format, revision, createdAt, partitions, maxLength, retentionMs] = text.split(" ");
   if (format !== FORMAT || !revision) throw new MalformedReply();
@@ -75,12 +81,12 @@ export function parseTopic(text: string): Topic {
   };
 }
 
-/** Stands in a guess for the revision. */
+/** Placeholder revision of a guessed topic. */
 const GUESS = "?";
 
 /**
- * What a send gets instead of a topic that the isolate has not cached. It passes the keys of all these partitions, and
- * `produce.lua` chooses among them.
+ * Builds the placeholder that a send uses when the isolate has not cached the topic. The send passes the keys of all
+ * these partitions, and `produce.lua` chooses among them.
  */
 export function guessTopic(carried: CarriedTopic | undefined): Topic {
   const partitions = carried?.partitions ?? PARTITIONS_MAX;
@@ -110,7 +116,10 @@ export function partitionsOf({ partitions }: Pick<TopicDefinition, "partitions">
   return Array.from({ length: partitions }, (_, partition) => partition);
 }
 
-/** The partition of a key. Never change this function, which `produce.lua` repeats: messages with one key would lose their order. */
+/**
+ * Maps a key to its partition. `produce.lua` has the same logic. Never change it, or messages with the same key would
+ * lose their order.
+ */
 export function partitionOfKey(key: string, partitions: number): number {
   return hash32(key) % partitions;
 }

@@ -42,16 +42,18 @@ import {
 } from "./topic-config.ts";
 
 export interface TopicSettings extends TopicLimits {
-  /** Default: those of the existing topic, or `PARTITIONS_DEFAULT` for a new one. */
+  /** Default: the existing topic's number of partitions, or `PARTITIONS_DEFAULT` for a new topic. */
   readonly partitions?: number | undefined;
 }
 
 /**
- * Creates a topic, or changes its limits. `differs` when it has another number of partitions: then nothing has changed. One
- * round trip, or two if the limits change and the number of partitions is omitted, unusual and not cached.
+ * Creates a topic, or changes its limits. Returns `differs`, and changes nothing, if the topic has a different number
+ * of partitions. One round trip, or two if the limits change and the number of partitions is omitted, not the default
+ * and not cached.
  *
- * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced: a topic with a higher
- * one is `unchanged`, and other limits with an equal one are `same_revision`. Without it, the stored one stays
+ * @param definitionRevision at least 1. If given, the definition only replaces one with a lower revision or none. A
+ * higher stored revision yields `unchanged`, and an equal revision with different limits yields `same_revision`. If
+ * omitted, the stored revision is kept
  */
 export async function putTopic(
   access: StreamsAccess,
@@ -68,17 +70,18 @@ export async function putTopic(
   return first.kind === "differs" ? await putWith(first.topic.partitions) : first;
 }
 
-/** How often one call may find no topic and create it. */
+/** Maximum number of times that one call recreates a missing topic. */
 const CREATIONS_MAX = 2;
 
 interface TopicCallOptions extends RedisCallOptions {
-  /** `send` takes a guess (`isGuess`), so a topic that is not cached costs no round trip. */
+  /** Set if `send` accepts a guessed topic (`isGuess`), which saves a round trip when the topic is not cached. */
   readonly mayGuess?: true;
 }
 
 /**
- * Calls `send` with the cached topic until the store agrees with it. Creates the topic if there is none, unless the call carries
- * a definition: `no_such_topic` tells its caller to store that, as it does if the topic does not have its limits yet.
+ * Calls `send` with the cached topic, and retries with the stored topic if the cache is stale. Creates a missing topic,
+ * unless the call carries a definition. In that case it returns `no_such_topic`, which prompts the caller to store its
+ * definition. The same happens if the topic does not have the definition's limits yet.
  */
 export async function withTopic<Reply extends { readonly kind: string }>(
   access: StreamsAccess,
@@ -97,7 +100,7 @@ export async function withTopic<Reply extends { readonly kind: string }>(
     !isGuess(topic) &&
     limitDifferences(topic, definition).length > 0;
   const cached = access.topics.get(config.key, access.attempts.clock());
-  // Only the store can tell: the definition is being stored right now.
+  // Confirm the mismatch with the store, because the definition may have just been stored.
   if (cached && lacksLimits(cached)) access.topics.delete(config.key);
   for (let creations = 0; creations <= CREATIONS_MAX; creations += 1) {
     const reply = await withConfig<Topic, Reply | NoSuchTopic>(
@@ -116,7 +119,7 @@ export async function withTopic<Reply extends { readonly kind: string }>(
 
 const NO_SUCH_TOPIC: NoSuchTopic = { kind: "no_such_topic" };
 
-/** Creates a topic with default limits unless there is one. */
+/** Creates a topic with default settings, unless it exists. */
 function ensureTopic(access: StreamsAccess, name: string): Promise<TopicPut> {
   const definition = { partitions: PARTITIONS_DEFAULT, maxLength: null, retentionMs: null };
   return put(access, name, definition, { mode: "keep", definitionRevision: 0 });
@@ -160,15 +163,17 @@ async function put(
   if (!("topic" in reply)) return reply;
   rememberConfig(access, topicConfig(access, name), reply.topic.text);
   if (reply.kind === "created" || !hasLimits(reply.topic)) return reply;
-  // Also when nothing has changed: perhaps the call that changed it could not tell the monitor. A program stores its
-  // definition again every minute, and does not wait for that.
+  // Request maintenance even if nothing changed, because the call that made the change may have failed to. Clients
+  // store their definition again every minute, and those calls do not wait for the monitor.
   if (reply.kind !== "changed" && definitionRevision > 0) {
     access.afterReply(({ monitor }) => monitor.watch(name, 0));
   } else await tell(access, (monitor) => monitor.watch(name, 0));
   return reply;
 }
 
-/** Reads a topic, and how many of its messages are delayed; null when there is none. Three commands in parallel. */
+/**
+ * Reads a topic and its number of delayed messages, or returns null if it does not exist. Three commands in parallel.
+ */
 export async function readTopic(
   access: StreamsAccess,
   name: string,
@@ -188,13 +193,13 @@ export async function readTopic(
 
 export interface Registered {
   readonly topic: Topic;
-  /** Names of its groups, sorted. */
+  /** The names of the topic's groups, sorted. */
   readonly groups: readonly string[];
 }
 
 const GROUP_FIELD = "g ";
 
-/** Reads a topic with the names of its groups; null when there is none. One round trip. */
+/** Reads a topic with the names of its groups, or returns null if it does not exist. One round trip. */
 export async function readRegistered(
   access: StreamsAccess,
   name: string,
@@ -215,19 +220,19 @@ export async function readRegistered(
 }
 
 export interface NamesPage {
-  /** The beginning of each name. */
   readonly prefix: string;
   readonly limit: number;
-  /** The name before the page; empty for the first page. */
+  /** The last name of the previous page, or empty for the first page. */
   readonly after: string;
 }
 
-/** Behind every character that a name can have. */
+/** Sorts after every character that a name can contain. */
 const LAST = "\x7f";
 
 /**
- * The names of the tenant's topics, sorted; `next` is null on the last page. One round trip, whose cost depends on the page.
- * After an earlier version has created or deleted topics, one call reads all names, and they are indexed after its reply.
+ * Lists the tenant's topic names in order, with a null `next` on the last page. Takes one round trip, whose cost
+ * depends on the page size. After an earlier version has created or deleted topics, one call reads all names and
+ * rebuilds the index after its response.
  */
 export async function listTopics(
   access: StreamsAccess,

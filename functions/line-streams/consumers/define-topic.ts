@@ -1,6 +1,6 @@
 /**
  * @module
- * Stores the topic definition that comes with a push consumer. A conflict never stops the deliveries: it is logged.
+ * Stores the topic definition that comes with a push consumer. A conflict is logged, and never stops delivery.
  */
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
@@ -9,7 +9,10 @@ import type { StreamsAccess } from "../context.ts";
 import { limitDifferences } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
 
-/** False if the topic does not exist and the tenant can have no more. */
+/**
+ * Stores the topic definition of a push consumer. A conflict is logged, and never stops delivery. Returns false if the
+ * topic does not exist and the tenant has reached its topic limit.
+ */
 export async function defineTopic(
   access: StreamsAccess,
   name: string,
@@ -22,7 +25,7 @@ export async function defineTopic(
     put = await putTopic(access, name, limits, revision);
   }
   if (put.kind === "too_many_topics") return false;
-  // The stored revision may be equal, or higher, as after a rollback.
+  // The stored limits win if their revision is equal or higher, as after a rollback.
   if (limitDifferences(put.topic, limits).length > 0) {
     warnOnce(
       `The topic "${name}" keeps its stored limits. Raise its revision above ${put.topic.definitionRevision} to change them.`,

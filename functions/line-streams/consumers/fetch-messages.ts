@@ -1,6 +1,6 @@
 /**
  * @module
- * The group of a consumer in this Worker: defines it, takes messages from it, and returns them.
+ * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
@@ -22,36 +22,40 @@ import { type ConsumerDefinition, topicOptionsOf } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
-/** The name under which the object holds messages. */
+/** The consumer name under which the Durable Object receives messages. */
 export const CONSUMER = "worker";
 /**
- * Messages that wait for a retry or for their key stay pending, and one consumer may hold only so many. They must not hold up
- * other messages, so the object then continues as `worker-2`, `worker-3` and so on, up to this number.
+ * Maximum number of consumer names. Messages that wait for a retry or for their key stay pending, and a consumer's
+ * pending messages are limited. To keep them from blocking other messages, the object then continues as `worker-2`,
+ * `worker-3` and so on.
  */
 const NAMES_MAX = 500;
-/** Calls per alarm, unless `parallel` is higher. On the Free plan that leaves a function six subrequests. A webhook needs one. */
+/**
+ * Handler calls per alarm, unless `parallel` is higher. On the Free plan, this leaves six subrequests for each function
+ * call. A webhook call needs only one.
+ */
 const FUNCTION_CALLS = 5;
 const WEBHOOK_CALLS = 15;
-/** How many alarms a request may wait for. Running handlers can use up the subrequests of each. */
+/** Maximum number of alarms that a request waits for. Running handlers can use up the subrequests of each alarm. */
 const ALARMS_MAX = 10;
-/** A message may be due and yet not delivered, because of an earlier one in an ordered group. Then wait a moment. */
+/** Pause before fetching again when a message in an ordered group is due but blocked by an earlier message. */
 const BLOCKED_MS = 250;
 
 export interface FetchedBatch {
   readonly messages: readonly Message[];
-  /** Another look may find more at once. */
+  /** Whether another fetch may find more messages immediately. */
   readonly hasMore: boolean;
-  /** Infinity when none is known to become due. */
+  /** Time until the next message is due, or Infinity if none is known. */
   readonly dueInMs: number;
-  /** Once these messages are acknowledged, a fetch would find nothing before `dueInMs`. */
+  /** Whether a fetch would find nothing before `dueInMs`, once these messages are acknowledged. */
   readonly isDrained: boolean;
 }
 
-/** Remembers that a definition is in Redis, so that an object that was evicted does not store it again. */
+/** Records that a definition is stored in Redis, so that the object does not store it again after an eviction. */
 interface StoredDefinition {
-  /** The settings in the code. */
+  /** The settings declared in the code. */
   readonly declaration: string;
-  /** The group's configuration in Redis afterwards. */
+  /** The resulting group configuration in Redis. */
   readonly config: string;
 }
 
@@ -59,7 +63,7 @@ const DEFINED = "defined";
 
 export interface SourceHost {
   readonly storage: SyncKvStorage;
-  /** Each with a deadline of its own. */
+  /** Creates a context with a fresh deadline. */
   access(): StreamsAccess;
   /** Sets an immediate alarm, and resolves when it has fired. */
   nextAlarm(): Promise<void>;
@@ -71,11 +75,11 @@ export class MessageFetcher {
   readonly #of: ConsumedGroup;
   readonly #host: SourceHost;
   readonly #deliveries = new WeakMap<Message, Delivery>();
-  /** Which of the consumer names is in use, from 0. */
+  /** Index of the consumer name in use. */
   #name = 0;
-  /** How many names in a row could hold no more. */
+  /** Number of consecutive consumer names that were at their limit of pending messages. */
   #fullNames = 0;
-  /** The configuration that this run has assumed, until its first fetch has confirmed it. */
+  /** The group configuration that this run assumes. Cleared once the first fetch has confirmed it. */
   #assumedConfig: string | undefined;
   #isOrdered = false;
   #limit: KeyLimit | null = null;
@@ -89,9 +93,12 @@ export class MessageFetcher {
   }
 
   /**
-   * Stores the definition of the group, unless this object has done so. A group from `latest` is checked: if it was deleted,
-   * and recreated only after the send, it would skip the message. So is one whose topic has a number of partitions, which the
-   * send would otherwise decide. False when there is no topic, and no place for one.
+   * Stores the group's definition, unless this object has already done so. Returns false if the topic does not exist
+   * and the tenant has reached its topic limit.
+   *
+   * In two cases, the group is checked in Redis even if it was stored before. A deleted group that starts from `latest`
+   * would skip the message if it were recreated only after the send. And if the topic declares its number of
+   * partitions, a send must not create it with the default.
    */
   async define(): Promise<boolean> {
     const { from } = this.declared;
@@ -105,7 +112,10 @@ export class MessageFetcher {
     return isStored || (await this.#put()) !== null;
   }
 
-  /** Begins a run. Returns the group as this object last saw it; the first `take` verifies that. Null without a topic. */
+  /**
+   * Starts a run. Returns the group as this object last saw it, which the first `take` verifies, or null if the topic
+   * does not exist.
+   */
   async begin(): Promise<Group | null> {
     const config = this.#definedConfig();
     if (config === undefined && (await readTopic(this.#host.access(), this.#of.topic)) === null)
@@ -115,7 +125,7 @@ export class MessageFetcher {
     this.#assumedConfig = group.text;
     const { perKey } = this.declared;
     this.#isOrdered = group.ordered;
-    // Retained between runs: after a pause it still knows which messages wait for their key.
+    // Reused across runs, so that it still tracks the parked messages after a pause.
     if (perKey === undefined || group.ordered) this.#limit = null;
     else this.#limit ??= new KeyLimit(perKey, this.#settleAll);
     return group;
@@ -132,7 +142,7 @@ export class MessageFetcher {
       throw new NotConfigured(
         `The group ${topic}.${name} cannot be created: ${put.kind}. Delete an unused group of the topic.`,
       );
-    // The stored revision may be equal, or higher, as after a rollback.
+    // The stored settings win if their revision is equal or higher, as after a rollback.
     if (differences(put.group, this.declared).length > 0) {
       const advice =
         put.kind === "differs"
@@ -158,13 +168,18 @@ export class MessageFetcher {
     ].join();
   }
 
-  /** Undefined if this object has not stored the definition that the code has now. */
+  /**
+   * Returns the group's configuration, or undefined if this object has not stored the currently declared definition.
+   */
   #definedConfig(): string | undefined {
     const stored = this.#host.storage.get<StoredDefinition>(DEFINED);
     return stored?.declaration === this.#declaration() ? stored.config : undefined;
   }
 
-  /** Fetches at most `room` messages. `changed`: the group is not as `begin` returned it, so the run must start again. */
+  /**
+   * Fetches at most `room` messages. Returns `changed` if the group differs from what `begin` returned, in which case
+   * the run must restart.
+   */
   async take(room: number, isEmptyHanded: boolean): Promise<FetchedBatch | "changed"> {
     const { topic, group } = this.#of;
     const max = (await this.#limit?.prepare(room)) ?? room;
@@ -191,7 +206,7 @@ export class MessageFetcher {
         `The group ${topic}.${group} cannot fetch messages: ${found.kind}. It will retry.`,
       );
     const admitted = (await this.#limit?.admit(found.messages, room)) ?? found.messages;
-    // Those behind a message that is being worked on come when it is done.
+    // Messages that are blocked by a running handler are fetched when that handler finishes.
     const blockedMs = this.#isOrdered && !isEmptyHanded ? Infinity : BLOCKED_MS;
     return {
       messages: admitted.map((delivery) => this.#messageOf(delivery)),
@@ -230,7 +245,9 @@ export class MessageFetcher {
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>
     this.#send((access) => settle(access, this.#of, receipts, settlement));
 
-  /** Sends a request of the run. If the handlers have used up the subrequests, it is sent again after an alarm. */
+  /**
+   * Sends a Redis request for the run. If the handlers have used up the subrequests, retries it after the next alarm.
+   */
   async #send<Reply>(request: (access: StreamsAccess) => Promise<Reply>): Promise<Reply> {
     for (let attempt = 1; ; attempt += 1) {
       const access = this.#host.access();

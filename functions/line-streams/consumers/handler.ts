@@ -1,9 +1,9 @@
 /**
  * @module
- * Calls the function or webhook of a consumer with a message, and decides when a failed message is redelivered.
+ * Calls a consumer's function or webhook with a message, and decides when a failed message is redelivered.
  *
- * Invariant: running out of subrequests costs a message no delivery, unless its call ran alone. No retry can help such a
- * call, so it must become a dead letter in the end.
+ * Invariant: a delivery that runs out of subrequests does not count, unless its call ran alone. No retry can help such
+ * a call, so its message must eventually become a dead letter.
  */
 
 import { failureOf } from "../../../shared/client/consumer/failure.ts";
@@ -19,7 +19,10 @@ import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";
 import { post, WebhookError } from "./webhook.ts";
 
-/** A webhook's retries are up to this much later, so that a backlog does not hit its receiver all at once again. */
+/**
+ * Webhook retries are delayed by up to this additional fraction, so that a backlog does not hit the receiver all at
+ * once again.
+ */
 const JITTER = 0.1;
 
 export interface HandlerHost {
@@ -27,7 +30,7 @@ export interface HandlerHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly visibilityMs: number;
-  /** Starts no further call for this long. */
+  /** Pauses new calls for this long. */
   pause(forMs: number): void;
 }
 
@@ -63,7 +66,7 @@ export class Handler {
         const consumed = this.#consumed(message);
         await this.#watchdog.run((aborted) => declared.handle(consumed, env, aborted), signal);
       } else {
-        // The stored text: a large number would not survive parsing.
+        // Send the stored text, because parsing would round large numbers.
         const { payload } = this.#source.deliveryOf(message);
         await post(declared, { ...fields, payload }, { clock, after, signal });
       }
@@ -93,7 +96,7 @@ export class Handler {
     const { declared } = this.#source;
     const onError = "handle" in declared ? declared.onError : undefined;
     if (onError === undefined || advice !== "") this.report(error, message, advice);
-    // Also if it is asynchronous, its own failure must not keep the message from being returned.
+    // An error from `onError`, even an asynchronous one, must not prevent the message from being returned.
     void (async () => onError?.(error, this.#consumed(message)))().catch((thrown: unknown) =>
       this.report(thrown, message, " Its onError has thrown too."),
     );
@@ -110,7 +113,7 @@ export class Handler {
     if (pauseMs > 0) this.#host.pause(pauseMs);
     const backoffMs = retryDelayMs(this.#source.declared.retryMs, message.deliveries);
     const delayMs = Math.max(backoffMs, retryAfterMs) * (1 + JITTER * this.#host.random());
-    // A disabled webhook keeps the message, and all its deliveries, for when it is enabled again.
+    // If the webhook is disabled, the delivery does not count and the message waits until it is enabled again.
     const settlement: Settlement =
       pauseMs === Infinity
         ? { kind: "return" }
@@ -125,7 +128,8 @@ export class Handler {
     const nack: Settlement = { kind: "nack", delayMs, failure: failureOf(error) };
     if (call === undefined) return await source.settle(message, nack);
     if (!reportsSubrequestLimit(error) && !source.budget.wasLoweredDuring(call)) {
-      // A handler may hide the limit behind an error of its own. Then this request is rejected too.
+      // A handler may hide the subrequest limit behind its own error. In that case this request fails too, which
+      // reveals the limit.
       try {
         await source.settleOnce(message, nack);
         return this.#reportThrown(error, message);

@@ -1,9 +1,10 @@
 /**
  * @module
- * Consumers inside a Worker. An entry of its own, because it imports `cloudflare:workers`, which Node does not have.
+ * Consumers that run inside a Worker. This is a separate entry point because it imports `cloudflare:workers`, which
+ * Node.js does not have.
  *
- * They need no class of their own in wrangler.toml: each group gets an object of the class `StreamMonitor`, beside the one of
- * its topic. Such an object only delivers, so its alarm is its own.
+ * Consumers need no additional class in wrangler.toml. Each group gets its own `StreamMonitor` object, separate from
+ * the topic's. That object only delivers messages, so it does not share its alarm with maintenance.
  */
 import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
 import { PushConsumer } from "./push-consumer.ts";
@@ -14,38 +15,41 @@ export { PermanentError } from "../../../shared/client/consumer/permanent-error.
 export type { ConsumedMessage } from "./registry.ts";
 
 /**
- * Creates the class `StreamMonitor` that calls your functions with messages. Export it under that name, instead of the one of
- * `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, however long that takes, and
- * redelivered if it throws.
+ * Creates a `StreamMonitor` class that calls your functions with messages. Export it under that name, instead of the
+ * class from `edge-kv-patterns/durable-objects`. A message is acknowledged when its function returns, however long that
+ * takes, and redelivered if it throws.
  *
- * Each group runs in a Durable Object of its own. The times below depend on Cloudflare's alarms, which can be a minute late.
+ * Each group runs in a Durable Object of its own. The times below depend on Cloudflare's alarms, which can be a minute
+ * late.
  *
- * - A send notifies the Durable Object before it writes. If that fails, or the group cannot be created, nothing is appended.
- * - Delayed messages, retries and redriven dead letters need no send to wake the group. While another call is slow, they can be
- *   10 s late.
- * - Messages that wait for a retry or for their key block no others, unless the group is ordered. The stats list them under the
- *   consumers `worker`, `worker-2` and so on.
- * - After a deployment or a crash, delivery resumes within 10 s. Messages that were waiting for their key (`perKey`) are
- *   redelivered after a minute, plus 20 ms for each one that waited.
+ * - A send notifies the Durable Object before it writes. If that fails, or the group cannot be created, nothing is
+ *   appended.
+ * - Delayed messages, retries and redriven dead letters need no send to wake the group. While another call is slow,
+ *   they can be 10 s late.
+ * - Messages that wait for a retry or for their key block no others, unless the group is ordered. The stats list them
+ *   under the consumers `worker`, `worker-2` and so on.
+ * - After a deployment or a crash, delivery resumes within 10 s. Messages that were waiting for their key (`perKey`)
+ *   are redelivered after a minute, plus 20 ms for each one that waited.
  * - While Redis is unavailable, the group retries with a backoff of up to 5 minutes, and at each send.
- * - A minute or two after the last message, or later with a longer `visibilityMs`, no alarm is set and no command is sent. Only
- *   a topic with `retentionMs` stays active until its old messages are deleted.
- * - A deleted group is recreated, as is a deleted topic with the next send. With `from: "earliest"`, the group then receives all
- *   retained messages. With `"latest"`, it can skip those sent within 15 s of the deletion.
- * - A group starts five calls per alarm, or `parallel` if that is higher. When they run out of subrequests, it logs a warning and
- *   halves that number for ten minutes, down to one. Cloudflare also queues a Durable Object's requests, including
- *   acknowledgements, while six are waiting for a response.
- * - Handlers may send to their own topic or to each other's. Such a chain does not count towards Cloudflare's limit of 16 nested
- *   calls.
+ * - A minute or two after the last message, or later with a longer `visibilityMs`, no alarm is set and no command is
+ *   sent. Only a topic with `retentionMs` stays active until its old messages are deleted.
+ * - A deleted group is recreated, as is a deleted topic with the next send. With `from: "earliest"`, the group then
+ *   receives all retained messages. With `"latest"`, it can skip those sent within 15 s of the deletion.
+ * - A group starts five calls per alarm, or `parallel` if that is higher. When they run out of subrequests, it logs a
+ *   warning and halves that number for ten minutes, down to one. Cloudflare also queues a Durable Object's requests,
+ *   including acknowledgements, while six are waiting for a response.
+ * - Handlers may send to their own topic or to each other's. Such a chain does not count towards Cloudflare's limit of
+ *   16 nested calls.
  *
  * A handler or webhook can have 450,000 unacknowledged messages (`too_many_pending`).
  *
  * Messages whose handlers run out of subrequests are redelivered without counting the delivery.
  *
- * @throws TypeError for a name or a setting that cannot be right
+ * @throws TypeError if a name or setting is invalid
  *
  * @example
- * export const StreamMonitor = consumers({ orders: { retentionMs: 86_400_000, mails: (message) => sendMail(message.payload) } });
+ * export const StreamMonitor = consumers({ orders: { retentionMs: 86_400_000, mails: (message) =>
+ * sendMail(message.payload) } });
  */
 export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamMonitor {
   declare(handlers);

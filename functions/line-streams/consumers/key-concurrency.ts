@@ -1,10 +1,10 @@
 /**
  * @module
- * At most so many calls for one key at a time, without holding up other keys.
+ * Limits concurrent handler calls per message key, without blocking other keys.
  *
- * A message whose key is busy is parked: it is returned to Redis with a delay, and that delivery does not count. Only its id
- * stays here. Each call that ends makes the next parked message of its key due. If this object is lost, they all come when
- * their delay is over.
+ * A message whose key is busy is parked: it is returned to Redis with a delay, and the delivery does not count. Only
+ * its id is kept in memory. When a call ends, the next parked message of its key is made due. If this object is lost,
+ * parked messages are redelivered when their delay expires.
  */
 
 import type { Settlement } from "../acknowledge.ts";
@@ -13,9 +13,14 @@ import { type MessagePosition, messageId } from "../message-id.ts";
 import { type Delivery, POLL_MAX } from "../poll.ts";
 
 const PARKED_MS = 60_000;
-/** More for each message that is parked already, so that to park them again never takes all the time. */
+/**
+ * Additional delay for each message that is already parked, so that re-parking never takes up all of the consumer's
+ * time.
+ */
 const PARKED_MS_EACH = 20;
-/** Ids that are remembered. Further messages come only when their delay is over. */
+/**
+ * Maximum number of parked messages that are tracked. Further messages are redelivered only when their delay expires.
+ */
 const PARKED_MAX = 50_000;
 /** The nonce of a message that was returned (`acknowledge.lua`). */
 const RETURNED = "-";
@@ -26,12 +31,12 @@ export class KeyLimit {
   readonly #settle: Settle;
   readonly #perKey: number;
   readonly #calls = new Map<string, number>();
-  /** By key and id, the oldest first. */
+  /** Parked messages by key and id, oldest first. */
   readonly #parked = new Map<string, Map<string, MessagePosition>>();
   #parkedCount = 0;
-  /** A key for each call that has ended since the last look. */
+  /** The key of each call that has ended since the last fetch. */
   readonly #freed: string[] = [];
-  /** The last look has left room, because its messages were parked. */
+  /** Whether the last fetch left capacity unused because its messages were parked. */
   #isSkipping = false;
 
   constructor(perKey: number, settle: Settle) {
@@ -51,7 +56,9 @@ export class KeyLimit {
     };
   }
 
-  /** Before a look: makes parked messages due whose key has room. Returns how many messages the look shall take. */
+  /**
+   * Call before a fetch. Makes parked messages due if their key has capacity, and returns how many messages to fetch.
+   */
   async prepare(room: number): Promise<number> {
     const receipts = this.#freed.splice(0).flatMap((key) => {
       const [first] = this.#parked.get(key)?.values() ?? [];
@@ -65,7 +72,10 @@ export class KeyLimit {
     return this.#isSkipping ? POLL_MAX : room;
   }
 
-  /** After a look: the messages whose calls may begin. Parks those of busy keys, and returns those for which there is no room. */
+  /**
+   * Call after a fetch. Returns the messages whose calls may start. Parks the messages of busy keys, and gives any
+   * surplus back to the group.
+   */
   async admit(found: readonly Delivery[], room: number): Promise<readonly Delivery[]> {
     const calls = new Map(this.#calls);
     const [admitted, parked, surplus]: [Delivery[], Delivery[], Delivery[]] = [[], [], []];

@@ -3,15 +3,16 @@
  * The Durable Object logic of one group: runs the client's `Consumer` while there are messages, then sleeps.
  *
  * Invariants:
- *
- * 1. An alarm is set throughout a run, so a new object takes over if this one is killed.
- * 2. A run ends only when it holds no message, no wake-up has come since its last fetch, and that fetch was empty or took the
- *    group's last messages, which are now acknowledged. It leaves an alarm for the next due message and for the end of a
- *    scheduled wake-up (`schedule-wakeup.ts`), and none if there is neither.
- * 3. No alarm waits for a handler: the run continues in the background. So a slow handler blocks no other message.
- * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between objects and
- *    counts from an object's newest event, so handlers that send to their own topic or to each other would otherwise go one
- *    level deeper with each message. An alarm starts at the top, and also renews the subrequests (`subrequest-budget.ts`).
+ * 1. An alarm is set throughout a run, so a new instance takes over if this one is killed.
+ * 2. A run ends only when it holds no message, no wake-up has arrived since its last fetch, and that fetch either was
+ *    empty or took the group's last messages, which are now acknowledged. It leaves an alarm for the next due message
+ *    or the end of a scheduled wake-up (`schedule-wakeup.ts`), and no alarm if there is neither.
+ * 3. An alarm never waits for a handler, because the run continues in the background. A slow handler therefore blocks
+ *    no other message.
+ * 4. Every wake-up is followed by an alarm, and no fetch starts in between. Cloudflare allows 16 nested calls between
+ *    objects, counted from an object's latest event, so handlers that send to their own topic or to each other's would
+ *    otherwise go one level deeper with each message. An alarm resets both that depth and the subrequest count
+ *    (`subrequest-budget.ts`).
  */
 import { wakeBy } from "../../../durable-objects/set-alarm.ts";
 import { call, type Service, send } from "../../../shared/client/call.ts";
@@ -32,18 +33,18 @@ import { WebhookPause } from "./webhook-pause.ts";
 
 interface Stored {
   readonly of: ConsumedGroup;
-  /** Until then, announced messages may be appended. */
+  /** The time until which announced sends may still append messages. */
   readonly expectedUntilMs: number;
-  /** Runs in a row that have ended with a failure. */
+  /** Number of consecutive runs that ended in failure. */
   readonly failures: number;
 }
 
 const STORED = "consumed";
-/** Between two alarms of a run, at most. */
+/** Maximum time between two alarms during a run. */
 const WATCH_MS = 10_000;
 const FAILED_MS_FIRST = 1_000;
 const FAILED_MS_MAX = 300_000;
-/** Deadline of a look. */
+/** Deadline of a fetch. */
 const LOOK_MS = 10_000;
 const OPERATION = "line-streams.deliver";
 
@@ -54,13 +55,13 @@ export class PushConsumer {
   readonly #env: WorkerEnv;
   readonly #pause: WebhookPause;
   #source: MessageFetcher | undefined;
-  /** Null between two runs. */
+  /** Stops the current run. Null between runs. */
   #stop: AbortController | null = null;
-  /** Something has happened since the last look began. */
+  /** Set when something has happened since the last fetch started. */
   #shallLook = true;
-  /** Set while the last fetch is known to have left nothing behind. */
+  /** Set while the last fetch is known to have drained the group. */
   #drained: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
-  /** Ends the wait of the run. */
+  /** Resumes a run that is waiting. */
   #goOn = () => {};
   /** Requests that wait for the next alarm. */
   readonly #awaitingAlarm: (() => void)[] = [];
@@ -76,11 +77,11 @@ export class PushConsumer {
   }
 
   async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
-    // First: when it fails, so does the send, and there is nothing to look for.
+    // Define the group first. If that fails, the send fails too, and there is nothing to fetch.
     try {
       if ((await this.#sourceOf(of)?.define()) === false) return "too_many_topics";
     } catch (error) {
-      // The sender does not learn why.
+      // Log the cause here, because it does not reach the sender.
       logFailure({
         requestId: this.#deps().requestId,
         operation: OPERATION,
@@ -117,7 +118,8 @@ export class PushConsumer {
       const beganAtMs = this.#deps().clock();
       this.#shallLook = false;
       this.#drained = null;
-      // Undefined if the consumer was removed from the code, or the deployment that adds it has reached the sender first.
+      // Undefined if the consumer was removed from the code, or if the deployment that adds it reached the sender
+      // before this object.
       const source = this.#sourceOf(of);
       const pausedUntilMs = source ? this.#pause.untilMs(source.declared) : 0;
       if (pausedUntilMs > beganAtMs)
@@ -134,7 +136,7 @@ export class PushConsumer {
           const { max } = input.body as { readonly max: number };
           return { data: { messages: await this.#poll(source, max) } };
         }
-        // A failed extension can lose a message without a call of `onError`.
+        // After a failed extension, a message can be lost without `onError` being called.
         if (route.endsWith("/extend")) this.#drained = null;
         return await call(service, route, input);
       };
@@ -171,7 +173,10 @@ export class PushConsumer {
     }
   }
 
-  /** Acknowledges and extends messages. A failed attempt may lack a subrequest, so its retry gets an alarm first. */
+  /**
+   * Creates the service that acknowledges and extends messages. An attempt may fail for lack of subrequests, so an
+   * alarm is set before its retry.
+   */
   #serviceOf({ tenant }: ConsumedGroup): Service {
     const service = serviceIn(this.#env, { tenant });
     return {
@@ -184,7 +189,9 @@ export class PushConsumer {
     };
   }
 
-  /** Answers a poll of the `Consumer`. After an empty answer it polls again, with the room that it has by then. */
+  /**
+   * Handles a poll from the `Consumer`. After an empty result, the `Consumer` polls again with its current capacity.
+   */
   async #poll(source: MessageFetcher, free: number): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
     const { clock } = this.#deps();
@@ -235,13 +242,13 @@ export class PushConsumer {
     }
   }
 
-  /** The end of the announcements; Infinity if they were over by then. */
+  /** Returns the end of the announced sends, or Infinity if they had all ended by `atMs`. */
   #expectedAfter(atMs: number): number {
     const { expectedUntilMs = 0 } = this.#stored() ?? {};
     return expectedUntilMs > atMs ? expectedUntilMs : Infinity;
   }
 
-  /** Sets an immediate alarm. No further call starts before it. */
+  /** Sets an immediate alarm. No further handler call starts until it fires. */
   #ringNow(): Promise<void> {
     this.#source?.budget.suspend();
     return wakeBy(this.#ctx.storage, this.#deps().clock());
@@ -258,7 +265,10 @@ export class PushConsumer {
     this.#goOn();
   }
 
-  /** A run that does not end looks again when a message is done, or with its next alarm. */
+  /**
+   * Logs a failure, and backs off if it ends the run. A run that continues fetches again when a message finishes or at
+   * its next alarm.
+   */
   async #failed(error: unknown, endsRun: boolean): Promise<void> {
     const { requestId, clock } = this.#deps();
     logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
@@ -271,7 +281,7 @@ export class PushConsumer {
     await this.#sleep({ untilMs: clock() + pauseMs, failures: failures + 1 });
   }
 
-  /** Ends the run. Nothing is awaited before the alarm is changed, so no wake-up can come in between. */
+  /** Ends the run. Nothing is awaited before the alarm is changed, so no wake-up can arrive in between. */
   #sleep({ untilMs, failures }: { untilMs: number; failures: number }): Promise<void> {
     const { storage } = this.#ctx;
     this.#stop?.abort();
@@ -281,7 +291,7 @@ export class PushConsumer {
     return untilMs === Infinity ? storage.deleteAlarm() : storage.setAlarm(untilMs);
   }
 
-  /** Undefined when the Worker has no such consumer. */
+  /** Returns undefined if the Worker does not declare this consumer. */
   #sourceOf(of: ConsumedGroup): MessageFetcher | undefined {
     const declared = consumersOf(this.#deps().config, of).find(({ group }) => group === of.group);
     const access = () => accessOf({ deps: this.#deps(), principal: of });

@@ -1,7 +1,7 @@
 /**
  * @module
- * The consumers that this Worker has: those in its code, and those of WEBHOOKS. Sends and objects ask the same list, so
- * nothing about it is stored.
+ * The registry of this Worker's consumers, declared in code or in `WEBHOOKS`. Senders and Durable Objects read the same
+ * registry, so it does not need to be stored.
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import type { TopicDefinition } from "../../../shared/client/patterns/topic-definition.ts";
@@ -38,8 +38,8 @@ export interface Handling<Env> extends Partial<ConsumerSettings>, HandlerFunctio
 type GroupHandler<Env> = Handling<Env> | Handling<Env>["handle"];
 
 /**
- * By topic and group: a function, or settings with the function `handle`. The topic's definition stands beside its groups:
- * `retentionMs`, `maxLength`, `partitions` and `revision`.
+ * Handlers by topic and group. Each is a function, or an object with settings and a `handle` function. A topic's own
+ * settings go next to its groups: `retentionMs`, `maxLength`, `partitions` and `revision`.
  */
 export type Handlers<Env> = Readonly<
   Record<
@@ -59,7 +59,7 @@ export type ConsumerDefinition =
   | (ConsumerSettings &
       HandlerFunctions<unknown> & { readonly group: string; readonly topicOptions: TopicOptions });
 
-/** The part of `Config`, whose own type cannot be in the package. */
+/** The subset of the runtime's `Config` that is needed here. The full type cannot be included in the package. */
 interface Config {
   readonly webhooks: readonly Webhook[];
   readonly faults: { readonly webhooks: SettingFault | null };
@@ -69,13 +69,16 @@ const TOPIC_SETTINGS = ["retentionMs", "maxLength", "partitions", "revision"];
 
 const inCode = new Map<string, readonly ConsumerDefinition[]>();
 
-/** The groups of `inCode` by topic, for senders in any copy of the package. Only the copy that declared a handler calls it. */
+/**
+ * The group names of `declaredConsumers` by topic, shared with senders in every copy of the package. A handler is
+ * called only by the copy that declared it.
+ */
 const groupsInCode = /* @__PURE__ */ isolateWide(
   "consumer-groups@1",
   () => new Map<string, readonly string[]>(),
 );
 
-/** @throws TypeError for a name or a setting that cannot be right, so that such a Worker does not start */
+/** @throws TypeError if a name or setting is invalid, so that the Worker fails at start-up */
 export function declare(handlers: Handlers<unknown>): void {
   for (const [topic, groups] of Object.entries(handlers)) {
     const declared = parseTopic(topic, groups);
@@ -91,7 +94,7 @@ function parseTopic(topic: string, entries: Handlers<unknown>[string]): Consumer
   const settings: Record<string, unknown> = {};
   const groups: [name: string, handler: GroupHandler<unknown>][] = [];
   for (const [name, value] of Object.entries(entries)) {
-    // A group may have the name of a setting.
+    // A group may have the same name as a setting.
     const isGroup = typeof value === "function" || typeof value === "object";
     if (isGroup) groups.push([name, value]);
     else if (TOPIC_SETTINGS.includes(name)) settings[name] = value;
@@ -133,16 +136,17 @@ function definesTopic({ retentionMs, maxLength, partitions }: Partial<TopicOptio
   return (retentionMs ?? maxLength ?? partitions) !== undefined;
 }
 
-/** Undefined if the consumer leaves its topic as it is. */
+/** Returns the topic definition that comes with a consumer, or undefined if it has none. */
 export function topicOptionsOf(consumer: ConsumerDefinition): TopicOptions | undefined {
   const options = "handle" in consumer ? consumer.topicOptions : consumer;
   return definesTopic(options) ? options : undefined;
 }
 
 /**
- * A handler in the code is for the topic of every tenant. A webhook for the same group takes its place.
+ * Lists the consumers of a topic. A handler declared in code applies to every tenant, unless a webhook for the same
+ * group overrides it.
  *
- * @throws NotConfigured when WEBHOOKS is malformed: then nobody knows who is waiting for a message
+ * @throws NotConfigured if `WEBHOOKS` is malformed, because the topic's consumers are then unknown
  */
 export function consumersOf(
   config: Config,
@@ -154,7 +158,11 @@ export function consumersOf(
   return [...webhooks, ...(inCode.get(topic) ?? []).filter(isLeft)];
 }
 
-/** The groups that a send to this topic must wake. @throws NotConfigured like `consumersOf` */
+/**
+ * Lists the groups that a send to this topic must wake.
+ *
+ * @throws NotConfigured if `WEBHOOKS` is malformed
+ */
 export function groupsToWake(config: Config, name: TopicName): readonly string[] {
   const known = consumersOf(config, name).map(({ group }) => group);
   return [...new Set([...known, ...(groupsInCode.get(name.topic) ?? [])])];

@@ -16,23 +16,29 @@ export interface ConsumedGroup extends TopicName {
 
 export type WakeupResult = "expected" | "too_many_topics";
 
-/** The object of one group. */
+/** The Durable Object of one group. */
 export interface ConsumerObject {
-  /** Messages may be appended for `forMs` from now. With `expected` the group exists, and a look after that time is certain. */
+  /**
+   * Announces that messages may be appended during the next `forMs`. A result of `expected` guarantees that the group
+   * exists and will fetch after that time.
+   */
   expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult>;
-  /** Messages may have been appended. */
+  /** Signals that messages may have been appended. */
   wake(): Promise<void>;
 }
 
 const OBJECTS = objectBinding<ConsumerObject>("STREAM_MONITOR");
 
-/** An announcement also covers the sends of this isolate that begin within so long. */
+/** An announcement also covers further sends from this isolate that start within this time. */
 const SHARED_MS = 15_000;
-/** For clocks that differ. */
+/** Allowance for clock skew. */
 const MARGIN_MS = 5_000;
 const ANNOUNCED = { entriesMax: 1_000, ttlMs: SHARED_MS };
 
-/** Runs the write. For a topic without consumers it does nothing else. Null, and no write, if the tenant has no place for the topic. */
+/**
+ * Announces a write to the topic's push consumers, if any, then runs it and wakes them. Returns null without writing if
+ * the tenant has reached its topic limit.
+ */
 export async function withWakeup<Reply>(
   deps: Deps,
   stores: Stores,
@@ -41,7 +47,7 @@ export async function withWakeup<Reply>(
 ): Promise<Reply | null> {
   const groups = groupsToWake(deps.config, of);
   if (groups.length === 0) return await write();
-  // Said here, because what an object throws does not reach the caller.
+  // Checked here, because an error thrown by the Durable Object would not reach the caller.
   if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
   const topic = `${deps.config.instance}/${of.tenant}/${of.topic}`;
   const tellAll = <Result>(

@@ -2,24 +2,25 @@
  * @module
  * Shares the subrequests of a Durable Object between a group's handlers and its own requests to Redis.
  *
- * The Free plan allows 50 subrequests, and every alarm resets the count. A handler's requests cannot be counted from here,
- * so the budget limits how many calls run on one alarm, and halves that number when a call hits the limit anyway.
+ * The Free plan allows 50 subrequests, and every alarm resets the count. A handler's requests cannot be counted from
+ * here, so the budget limits how many calls run on one alarm, and halves that number when a call hits the limit anyway.
  *
- * Invariant: a call that has the alarm to itself is the only one running, so the limit is then the handler's own fault.
+ * Invariant: at a limit of one call per alarm, that call is the only one running, so only its handler can have used up
+ * the subrequests.
  */
 import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { isSubrequestProblem } from "../../http/problems/store-limits.ts";
 
-/** The object's own requests per alarm, not counting acknowledgements. */
+/** Maximum number of the object's own requests per alarm, excluding acknowledgements. */
 const OWN_REQUESTS_MAX = 10;
-/** How long a lowered limit lasts. One expensive message must not slow its group down for good. */
+/** How long a lowered limit lasts. One expensive message must not slow its group down permanently. */
 const LOWERED_MS = 600_000;
 /** How deep to look into `error.cause`. */
 const CAUSES_MAX = 5;
 
 /** One call of a handler. */
 export interface BudgetedCall {
-  /** The limit under which it started. 1 means that it ran alone. */
+  /** The limit under which the call started. 1 means that it ran alone. */
   readonly callsPerAlarm: number;
   end(): void;
 }
@@ -44,24 +45,24 @@ export class SubrequestBudget {
     return Math.max(0, this.#callsPerAlarm - this.#calls);
   }
 
-  /** False if an alarm would not make room either, because a running call has to end first. */
+  /** Whether an alarm would free capacity. False if a running call has to end first. */
   get isRenewable(): boolean {
     return this.#running < this.#callsPerAlarm;
   }
 
-  /** An alarm has fired. */
+  /** Resets the budget when an alarm fires. */
   renew(nowMs: number): void {
     if (nowMs >= this.#loweredUntilMs) this.#callsPerAlarm = this.#callsPerAlarmMax;
     this.#calls = this.#running;
     this.#ownRequests = 0;
   }
 
-  /** Counts requests of the object itself. */
+  /** Counts the object's own requests. */
   spend(requests: number): void {
     this.#ownRequests += requests;
   }
 
-  /** No further call starts before the next alarm. */
+  /** Blocks further calls until the next alarm. */
   suspend(): void {
     this.#ownRequests = OWN_REQUESTS_MAX;
   }
@@ -77,7 +78,10 @@ export class SubrequestBudget {
     };
   }
 
-  /** This call has hit the limit. Calls that started under the same limit lower it only once. */
+  /**
+   * Halves the limit after this call ran out of subrequests. Calls that started under the same limit lower it only
+   * once.
+   */
   lowerAfter({ callsPerAlarm }: BudgetedCall, nowMs: number): void {
     this.#callsPerAlarm = Math.min(this.#callsPerAlarm, Math.max(1, Math.floor(callsPerAlarm / 2)));
     this.#loweredUntilMs = nowMs + LOWERED_MS;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Remembers that a receiver wants no requests for a while (`Retry-After`) or for good (410 Gone). The pause is stored, so it
- * survives a restart. It ends early when the webhook's `url` or `revision` changes.
+ * Records that a receiver has asked for no requests, either temporarily (`Retry-After`) or permanently (410 Gone). The
+ * pause is persisted, so it survives a restart. It ends early when the webhook's `url` or `revision` changes.
  */
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
@@ -11,7 +11,7 @@ import { GONE_ADVICE } from "./webhook.ts";
 const KEY = "paused";
 
 interface Stored {
-  /** A hash, because the address may hold a token. */
+  /** A hash, because the URL may contain a token. */
   readonly endpoint: string;
   readonly untilMs: number;
 }
@@ -23,7 +23,10 @@ export class WebhookPause {
     this.#kv = kv;
   }
 
-  /** A time in the past if there is no pause, and Infinity if the webhook is disabled, which is also logged. */
+  /**
+   * Returns the end of the pause: a past time if there is none, or Infinity if the webhook is disabled, which is also
+   * logged.
+   */
   untilMs(declared: ConsumerDefinition): number {
     if ("handle" in declared) return 0;
     const stored = this.#kv.get<Stored>(KEY);
@@ -33,7 +36,7 @@ export class WebhookPause {
     return stored.untilMs;
   }
 
-  /** Never shortens a pause. */
+  /** Starts or extends a pause, but never shortens one. */
   set(declared: ConsumerDefinition, untilMs: number): void {
     if ("handle" in declared || untilMs <= this.untilMs(declared)) return;
     this.#kv.put<Stored>(KEY, { endpoint: endpointOf(declared), untilMs });

@@ -1,11 +1,11 @@
 /**
  * @module
- * The handler that sends a message to an address of WEBHOOKS. It signs requests and treats responses as Standard Webhooks 1.0
+ * Delivers a message to a URL from `WEBHOOKS`. Requests are signed and responses are handled as Standard Webhooks 1.0
  * recommends (https://www.standardwebhooks.com).
  *
- * A failed message is retried after its backoff or after `Retry-After` (seconds or a date), whichever is later, plus up to 10%
- * jitter. Without that header, 429, 502 and 504 pause the whole webhook for a second, and 503 does not pause it. Addresses come
- * only from the secret, so no caller can make the Worker send a request to one of their choice.
+ * A failed message is retried after its backoff or after `Retry-After` (seconds or a date), whichever is later, plus up
+ * to 10% jitter. Without that header, 429, 502 and 504 pause the whole webhook for a second, and 503 does not pause it.
+ * URLs come only from the secret, so callers cannot make the Worker send requests to a URL of their choice.
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -17,13 +17,13 @@ import { isSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { isSameZoneError, SAME_ZONE_ADVICE } from "../../../shared/kernel/same-zone-fetch.ts";
 import type { After, Clock } from "../../../shared/kernel/time.ts";
 
-/** The default time until the headers of the response. */
+/** Default timeout for receiving the response headers. */
 const TIMEOUT_MS = 15_000;
-/** Workers send none by default, and common firewall rules block a request without one. */
+/** Workers send no User-Agent by default, and common firewall rules block requests without one. */
 const USER_AGENT = "edge-kv-patterns-webhooks/1";
-/** A longer `Retry-After` is cut to this. */
+/** Upper limit for `Retry-After`. */
 const RETRY_AFTER_MS_MAX = 86_400_000;
-/** The pause after a sign of overload that names no time. */
+/** Pause after an overload status without `Retry-After`. */
 const THROTTLE_MS = 1_000;
 const OVERLOADED = [429, 502, 504];
 /** The statuses with which Cloudflare reports error 1042. */
@@ -36,12 +36,12 @@ export const GONE_ADVICE =
 /** With this header, a response other than 2xx makes the message a dead letter. */
 const PERMANENT = "Kv-Permanent-Failure";
 
-/** A delivery that the receiver did not accept. The message never names the address, which may hold a token. */
+/** A delivery that the receiver did not accept. The error message never includes the URL, which may contain a token. */
 export class WebhookError extends Error {
   override readonly name = "WebhookError";
-  /** The least time before this message is redelivered. */
+  /** Minimum time before the message is redelivered. */
   readonly retryAfterMs: number;
-  /** For how long the receiver gets no message at all. Infinity disables the webhook. */
+  /** How long to pause all deliveries to the receiver. Infinity disables the webhook. */
   readonly pauseMs: number;
   readonly isPermanent: boolean;
 
@@ -67,7 +67,11 @@ interface PostOptions {
 
 type Endpoint = Omit<Webhook, keyof ConsumerSettings> & Pick<Webhook, "timeoutMs">;
 
-/** @throws WebhookError unless the response is 2xx; the runtime's error if no subrequest is left */
+/**
+ * Sends a signed request to the webhook.
+ *
+ * @throws WebhookError unless the response is 2xx, or the runtime's error if no subrequests are left
+ */
 export async function post(
   endpoint: Endpoint,
   message: WebhookMessage,
@@ -102,7 +106,7 @@ function signedRequest(
 ): RequestInit {
   const head = JSON.stringify({ tenant, topic, group, ...message });
   const body = `${head.slice(0, -1)},"payload":${payload}}`;
-  // The same for each delivery of the message, and another one for each group.
+  // The id is the same for every delivery of a message, but differs between groups.
   const id = `msg_${shortHash([tenant, topic, group, message.id].join("/"))}`;
   const seconds = String(Math.floor(nowMs / 1_000));
   const signed = utf8ToBytes(`${id}.${seconds}.${body}`);
@@ -142,7 +146,10 @@ function adviceFor(status: number, bodyStart: string): string {
   return status < 400 ? "Redirects are not followed: set url to the final address." : "";
 }
 
-/** The header is a number of seconds or an HTTP date (RFC 9110, section 10.2.3). 0 if it is neither, or in the past. */
+/**
+ * Parses a number of seconds or an HTTP date (RFC 9110, section 10.2.3). Returns 0 if the header is invalid or in the
+ * past.
+ */
 function retryAfterMsOf(header: string, nowMs: number): number {
   const ms = /^\d+(?:\.\d+)?$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
   return ms > 0 ? Math.ceil(Math.min(ms, RETRY_AFTER_MS_MAX)) : 0;

@@ -1,13 +1,13 @@
 /**
  * @module
- * Durations as programs compute them: with fractions, or from a time that has just passed.
+ * Schemas for computed durations, which may be fractional, or negative if the target time has just passed.
  */
 import * as z from "zod";
 
 /** A time further in the past is a mistake, such as seconds instead of milliseconds. */
 const ELAPSED_MS_MAX = 365 * 86_400_000;
 
-/** Rounded up to a whole millisecond. */
+/** A duration, rounded up to a whole millisecond. */
 export function duration({ min, max }: { readonly min: number; readonly max: number }) {
   return z.number().min(min).max(max).overwrite(Math.ceil);
 }

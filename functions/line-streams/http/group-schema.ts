@@ -1,6 +1,6 @@
 /**
  * @module
- * The body and the reply of a consumer group.
+ * Request and response schemas for consumer groups.
  */
 import * as z from "zod";
 import {

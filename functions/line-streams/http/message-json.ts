@@ -1,6 +1,6 @@
 /**
  * @module
- * Messages as JSON, with the text of each payload unchanged.
+ * Serializes messages as JSON, leaving the text of each payload unchanged.
  */
 
 import { encodeReceipt } from "../identifiers/receipt.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * The body and the reply of a call that sends messages.
+ * Request and response schemas for sending messages.
  */
 import * as z from "zod";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
@@ -38,7 +38,7 @@ const DelayMs = delay(DELAYED_MS_MAX).meta({
 const TIME = {
   error: "must be a time in Unix milliseconds, or in ISO 8601 with a zone: 2026-12-24T18:00:00Z",
 };
-/** The year 2001. Anything lower is most likely in seconds, and would be delivered at once by mistake. */
+/** The year 2001. Anything lower is most likely in seconds, and would mistakenly be delivered immediately. */
 const TIME_MS_MIN = 1e12;
 
 const DeliverAt = z

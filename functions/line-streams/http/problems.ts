@@ -136,7 +136,7 @@ export const refuse = problemsOf({
   },
 });
 
-/** Details of `too_large` for the payload `at` this path of the request. */
+/** Details of `too_large` for the payload at the request path `at`. */
 export function largePayload(at: string): ProblemDetails {
   return { errors: [{ at, message: `must have at most ${PAYLOAD_BYTES_MAX} bytes as JSON` }] };
 }
@@ -150,12 +150,12 @@ export const LARGE_BATCH: ProblemDetails = {
   ],
 };
 
-/** Details of `same_revision`. */
+/** Details of `same_revision` for a group. */
 export function otherGroup(of: GroupName, present: Group, wanted: GroupDefinition): ProblemDetails {
   return sameRevision(`group "${of.group}" of the topic "${of.topic}"`, differing(present, wanted));
 }
 
-/** Details of `same_revision`. */
+/** Details of `same_revision` for a topic. */
 export function otherTopic(topic: string, present: Topic, wanted: TopicLimits): ProblemDetails {
   const errors = limitDifferences(present, wanted).map((field) => ({
     at: `body.${field}`,
@@ -164,7 +164,7 @@ export function otherTopic(topic: string, present: Topic, wanted: TopicLimits): 
   return sameRevision(`topic "${topic}"`, errors);
 }
 
-/** Each field in which the group differs from the wanted one. */
+/** Returns an error for each field in which the group differs from the requested definition. */
 export function differing(present: Group, wanted: GroupDefinition): FieldError[] {
   return differences(present, wanted).map(({ field, present }) => ({
     at: `body.${field}`,

@@ -1,6 +1,6 @@
 /**
  * @module
- * Turns the body of a produce request into messages, and what became of them into a reply.
+ * Converts the body of a produce request into messages, and their positions into a response.
  */
 import { type MessagePosition, messageId } from "../message-id.ts";
 import { DELAYED_MS_MAX, type NewMessage } from "../produce.ts";
@@ -21,7 +21,7 @@ export type ReadMessages =
   /** `at` is the path of the first payload that is too large, or of the first `deliverAt` that is too far ahead. */
   | { readonly kind: "too_large" | "too_late"; readonly at: string };
 
-/** `json` is the text from which `body` was parsed. */
+/** Extracts and validates the messages of a request. `json` is the text from which `body` was parsed. */
 export function newMessages(
   body: GivenMessage & { readonly messages?: readonly GivenMessage[] | undefined },
   json: string,
@@ -59,7 +59,7 @@ export function sentReply(place: MessagePosition) {
   return { id: messageId(place), partition: place.partition };
 }
 
-/** Of a message that waits until it is due. `streamId` has that time, and the message's number in the topic. */
+/** The response for a delayed message, whose `streamId` consists of its due time and its number in the topic. */
 export function delayedReply({ partition, streamId }: MessagePosition) {
   const [dueMs, number] = streamId.split("-");
   return { id: `delayed-${number}-${partition}`, partition, deliverAt: Number(dueMs) };

@@ -1,10 +1,11 @@
 /**
  * @module
- * The text of the payloads in a request. Consumers receive it unchanged: no number is rounded, no member moved, no space
- * lost. `JSON.parse` has accepted the text before, so this only finds where a payload begins and ends.
+ * Extracts the source text of the payloads in a request, so that consumers receive it unchanged, with the same numbers,
+ * key order and whitespace. `JSON.parse` has already accepted the text, so this module only finds where each payload
+ * begins and ends.
  */
 
-/** The payload of `{payload}`, or of each of `{messages: [{payload}, …]}`, in their order. */
+/** Returns the payload of `{payload}`, or the payloads of `{messages: [{payload}, …]}` in order. */
 export function payloadTexts(json: string): string[] {
   const root = memberTexts(json, 0);
   const messages = root.get("messages");
@@ -12,7 +13,7 @@ export function payloadTexts(json: string): string[] {
   return elementTexts(messages).map((text) => memberTexts(text, 0).get("payload") ?? "null");
 }
 
-/** The members of the object that begins at `from`: name to text. Of equal names the last one counts. */
+/** Maps each key of the object that begins at `from` to the text of its value. The last duplicate key wins. */
 function memberTexts(json: string, from: number): Map<string, string> {
   const members = new Map<string, string>();
   let at = skipSpace(json, skipSpace(json, from) + 1);

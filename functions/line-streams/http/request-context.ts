@@ -21,18 +21,18 @@ import { TopicBody } from "./schema.ts";
 interface Caller {
   readonly deps: Deps;
   readonly principal: Pick<Call["principal"], "tenant">;
-  /** A ticket. */
+  /** Set if the caller authenticated with a ticket. */
   readonly credential?: Call["credential"];
   readonly definition?: Call["definition"];
 }
 
-/** What a request gives to the pattern. */
+/** Creates the context for a request. */
 export function accessOf(call: Caller): StreamsAccess {
   const { deps } = call;
   return new RequestAccess(call, deps);
 }
 
-/** The same with a deadline of its own, for work that outlives the deadline of the request. */
+/** Creates a context with its own deadline, for work that outlives the request's deadline. */
 export function accessFor(call: Caller, deadlineMs: number): StreamsAccess {
   const { deps } = call;
   return new RequestAccess(call, deps.storesFor(deadlineMs));
@@ -102,11 +102,13 @@ class RequestAccess implements StreamsAccess {
   }
 
   note(topic: string, sign: TopicSign): void {
-    // A page in a browser may be closed at any time. Its server acknowledges, so only polls make a group known.
+    // Ticket subscribers are not monitored, because a browser tab may close at any time. Their server's
+    // acknowledgements do not start monitoring either: only polls do.
     if (this.#caller.credential) return;
     const { isolate, waitUntil } = this.#deps;
     isolate.metrics.note({ ...sign, of: `${this.space.tenant}/${topic}` });
-    // A subscription or a consumer in this Worker ends no request. While it only waits, it shall not call the hub.
+    // Subscriptions and push consumers have no request end that would trigger a flush. An idle wait must not call the
+    // hub, though.
     if (sign.kind !== "read" || sign.isBusy) isolate.flush?.plan(waitUntil);
   }
 

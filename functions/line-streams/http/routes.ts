@@ -1,7 +1,7 @@
 /**
  * @module
- * The routes of line-streams for producers and consumers. A route parses, makes one call into the pattern, and chooses
- * a status.
+ * The line-streams routes for producers and consumers. Each parses the request, calls one operation and chooses a
+ * status.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";

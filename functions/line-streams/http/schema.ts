@@ -1,7 +1,7 @@
 /**
  * @module
- * The bodies, parameters and replies of line-streams. Those of new messages are in `message-schema.ts`, those of a group in
- * `group-schema.ts`.
+ * Parameter, request and response schemas for line-streams. See `message-schema.ts` for sending messages, and
+ * `group-schema.ts` for groups.
  */
 import * as z from "zod";
 import { ERROR_CHARACTERS_MAX, truncateError } from "../../../shared/client/consumer/failure.ts";
@@ -215,7 +215,7 @@ export const RedriveBody = z.strictObject({
 
 export const RedrivenReply = z.strictObject({ redriven: Count });
 
-/** All letters are deleted only if the caller says so: a forgotten field must not be enough. */
+/** Deleting all dead letters requires an explicit `all`, so that a forgotten field cannot cause it. */
 export const DiscardBody = z
   .strictObject({
     ids: LetterIds.optional().meta({ description: "The dead letters to delete" }),
@@ -270,7 +270,7 @@ export const StatsReply = z.strictObject({
   ),
 });
 
-/** An API key says nothing of the consumer, a ticket does. */
+/** `consumer` is required with an API key, whereas a ticket already names the consumer. */
 export const SubscribeQuery = z
   .strictObject({
     consumer: ForeignId.optional(),

@@ -1,14 +1,15 @@
 /**
  * @module
- * The id of an event. A consumer that reconnects sends it back, and the id says what the consumer has missed: it holds the
- * time and the nonce of the delivery, and the messages that were claimed with it and not yet sent.
+ * The id of a server-sent event. A reconnecting consumer sends it back, which identifies what the consumer has missed.
+ * The id holds the time and nonce of the delivery, and the messages that were claimed in the same fetch but not yet
+ * sent.
  *
  *     1.<claimedAtMs>.<nonce>.<partition>:<stream id>,…
  */
 import type { MessagePosition } from "../message-id.ts";
 
 export interface EventId {
-  /** By the store's clock. */
+  /** When the messages were claimed, by the store's clock. */
   readonly claimedAtMs: number;
   readonly nonce: string;
   readonly unsent: readonly MessagePosition[];
@@ -23,7 +24,7 @@ export function encodeEventId({ claimedAtMs, nonce, unsent }: EventId): string {
   return `1.${claimedAtMs}.${nonce}.${rest}`;
 }
 
-/** Null for any text that `encodeEventId` cannot have written. */
+/** Returns null for text that `encodeEventId` cannot have produced. */
 export function decodeEventId(text: string): EventId | null {
   if (text.length > EVENT_ID_CHARACTERS_MAX) return null;
   const [, claimedAt, nonce, rest] = EVENT_ID.exec(text) ?? [];

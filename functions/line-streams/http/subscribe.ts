@@ -1,16 +1,15 @@
 /**
  * @module
- * Messages as server-sent events (WHATWG HTML, "Server-sent events").
+ * Streams messages as server-sent events (WHATWG HTML, "Server-sent events").
  *
- * Each event is one delivery. Its data is a message in the form that poll returns, with its receipt.
+ * Each event is one delivery. Its data is a message with its receipt, in the same form that a poll returns.
  *
  * Invariants:
- *
- * 1. At least once: an event that is not acknowledged is delivered again after its visibility time. A consumer that
- *    reconnects with the id of its last event receives at once what was sent after that event.
- * 2. No messages are taken for a consumer before it has read the last ones.
- * 3. The stream ends after `SUBSCRIPTION_MS`, or before it has sent more requests than the Workers plan allows. A browser then
- *    reconnects with the id of its last event.
+ * 1. Delivery is at least once: an unacknowledged event is redelivered after its visibility timeout. A consumer that
+ *    reconnects with the id of its last event immediately receives everything that was sent after that event.
+ * 2. No messages are fetched for a consumer until it has read the previous ones.
+ * 3. The stream ends after `SUBSCRIPTION_MS`, or before it exceeds the subrequest limit of the Workers plan. A browser
+ *    then reconnects with the id of its last event.
  */
 
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
@@ -36,25 +35,28 @@ import { messageText } from "./message-json.ts";
 import { type EventId, encodeEventId } from "./sse-resume-id.ts";
 
 const SUBSCRIPTION_MS = 5 * 60_000;
-/** How often an idle connection gets a comment: in the middle of each wait, and at its end. */
+/** Interval of keep-alive comments on an idle connection: one in the middle of each wait, and one at its end. */
 const HEARTBEAT_MS = WAIT_MS_MAX / 2;
 const HEARTBEAT = ": still here\n\n";
-/** Messages of one look. */
+/** Maximum number of messages per poll. */
 const LOOK_MESSAGES_MAX = 20;
-/** How much longer than its wait a look may take. */
+/** Time that a poll may take in addition to its wait. */
 const LOOK_MS = 2_000;
-/** Pause after a refusal, such as `too_many_pending`. */
+/** Pause after a rejection such as `too_many_pending`. */
 const FULL_MS = 1_000;
 /** How long a browser waits before it reconnects. */
 const RETRY_MS = 1_000;
-/** The same after the stream has ended as it should. */
+/** The reconnection delay after the stream has ended normally. */
 const NEXT_MS = 10;
-/** Requests that are left for giving messages back. */
+/** Subrequests reserved for returning messages to the group. */
 const SENT_SPARE = 5;
-/** The smallest plan allows 50. If it ends earlier, an app around this one has sent some. */
+/**
+ * Lower bound for the learned limit. The smallest plan allows 50 subrequests, so hitting the limit sooner means that
+ * the enclosing app has used some.
+ */
 const SENT_MIN = 40;
 
-/** What this isolate has found out about the plan: after so many requests it allows no more. */
+/** The plan's subrequest limit, which this isolate learns by hitting it. */
 const plan = { sentMax: Number.POSITIVE_INFINITY };
 
 export interface Subscriber extends GroupName {
@@ -62,13 +64,13 @@ export interface Subscriber extends GroupName {
 }
 
 export interface Subscription extends Subscriber {
-  /** Of the group. The stream ends when the group is deleted, also if another one gets its name. */
+  /** The group's revision. The stream ends when the group is deleted, even if it is recreated under the same name. */
   readonly revision: string;
-  /** It may not last longer than this. Default: `SUBSCRIPTION_MS` from its beginning. */
+  /** The latest time at which the stream ends. It never lasts longer than `SUBSCRIPTION_MS`. */
   readonly endsAtMs?: number;
 }
 
-/** Returns the messages that the consumer was sent after its last event, so that they are delivered at once. One round trip. */
+/** Makes the messages that were sent after the consumer's last event due immediately. One round trip. */
 export async function resume(
   access: StreamsAccess,
   { topic, group: name, consumer }: Subscriber,
@@ -96,9 +98,9 @@ export async function resume(
 }
 
 /**
- * Yields the text of the stream. Ends when the caller has disconnected or the time is over.
+ * Yields the text of the event stream, until the caller disconnects or the subscription's time is up.
  *
- * @param accessFor gives an access with this deadline
+ * @param createContext creates a context with the given deadline
  */
 export async function* eventsOf(
   subscription: Subscription,
@@ -136,7 +138,10 @@ export async function* eventsOf(
   if (sent > SENT_SPARE) yield `retry: ${NEXT_MS}\n\n`;
 }
 
-/** Yields a comment if the poll takes long. If the client leaves at that comment, what the poll receives is given back. */
+/**
+ * Awaits a poll, yielding a heartbeat if it takes long. If the client disconnects at the heartbeat, the poll's messages
+ * are returned to the group.
+ */
 async function* withHeartbeat(
   poll: Promise<Consumed | null>,
   back: (unsent: readonly Delivery[]) => void,
@@ -157,7 +162,7 @@ async function* withHeartbeat(
   return await poll;
 }
 
-/** Null if the plan allows this request to ask no more. It has no messages then. */
+/** Like `consume`, but returns null if the request has run out of subrequests. In that case it holds no messages. */
 async function consumeWithinPlan(...options: Parameters<typeof consume>): Promise<Consumed | null> {
   try {
     return await consume(...options);
@@ -172,7 +177,7 @@ interface Client {
   readonly signal: AbortSignal;
 }
 
-/** Yields an event for each message. Those that the client was not sent, because it has gone, are given back. */
+/** Yields an event for each message. If the client disconnects, the unsent messages are returned to the group. */
 async function* eventTexts(
   { messages, claimedAtMs, hasWaited = false }: Messages,
   { tookMs, signal }: Client,

@@ -15,7 +15,10 @@ import { openTicket, sealTicket, type Ticket } from "../identifiers/ticket.ts";
 import { refuse } from "./problems.ts";
 import { accessOf } from "./request-context.ts";
 
-/** A ticket for this caller's subscription to the group, which may not exist yet. No round trip while the group is cached. */
+/**
+ * Issues a ticket for the caller's subscription to a group, which need not exist yet. Takes no round trip if the group
+ * is cached.
+ */
 export async function issueTicket(
   call: Call,
   { topic, group }: GroupName,
@@ -38,7 +41,7 @@ export async function issueTicket(
   return { ticket: sealTicket(ticket, scope, newest), expiresAt };
 }
 
-/** Lets in whoever has a ticket for the subscription in the path. */
+/** Admits callers that have a ticket for the subscription in the path. */
 export const TICKET: GuestSpec = {
   scheme: "ticket",
   admit({ deps, params, query }) {
@@ -55,13 +58,13 @@ export const TICKET: GuestSpec = {
   },
 };
 
-/** The ticket with which the caller was let in; null for an API key. */
+/** Returns the ticket with which the caller was admitted, or null if it used an API key. */
 export function ticketOf(call: Call): Ticket | null {
   const admitted = call.credential;
   return admitted instanceof Admitted ? admitted.ticket : null;
 }
 
-/** A class, so that `ticketOf` can tell it from the credential of another pattern. */
+/** A class, so that `getTicket` can distinguish it from another pattern's credential. */
 class Admitted {
   readonly ticket: Ticket;
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * The name of a consumer as it is stored. It stands in texts whose parts are separated by spaces, so every character
- * beyond `A-Z a-z 0-9 . _ ~ : @ -` is percent-encoded. Different names stay different.
+ * The stored form of a consumer name. Names appear in space-separated strings, so every character outside `A-Z a-z 0-9
+ * . _ ~ : @ -` is percent-encoded. The encoding is reversible.
  */
 const ENCODED = /[^A-Za-z0-9._~:@-]+/g;
 

@@ -1,9 +1,9 @@
 /**
  * @module
- * A cursor into a list of messages: the last one that was read, and of which group. So a reader who continues while
- * messages come and go misses none that stayed, and learns if the group was deleted and recreated.
+ * A cursor into a list of messages. It identifies the last message read and its group, so a reader misses no remaining
+ * message while others are added or removed, and can detect that the group was recreated.
  *
- *     <partition>.<stream id>.<beginning of the group's revision>
+ *     <partition>.<stream id>.<prefix of the group's revision>
  *
  * The first version wrote `<partition>.<stream id>` for pending messages, and the id of the message for dead letters.
  */
@@ -11,7 +11,7 @@ import type { Group } from "../group-config.ts";
 import { type MessagePosition, positionOf } from "../message-id.ts";
 
 export interface Cursor extends MessagePosition {
-  /** Null in a cursor of the first version. */
+  /** The prefix of the group's revision, or null in a cursor from the first version. */
   readonly group: string | null;
 }
 
@@ -21,7 +21,7 @@ export function cursorOf({ partition, streamId }: MessagePosition, group: Group)
   return `${partition}.${streamId}.${beginningOf(group)}`;
 }
 
-/** Null for any text that no version can have written. */
+/** Returns null for text that no version can have produced. */
 export function decodeCursor(text: string): Cursor | null {
   const [, partition, streamId, group = null] = CURSOR.exec(text) ?? [];
   if (streamId !== undefined) return { partition: Number(partition), streamId, group };
@@ -29,7 +29,7 @@ export function decodeCursor(text: string): Cursor | null {
   return place === null ? null : { ...place, group: null };
 }
 
-/** Whether the cursor is of this group, and not of an earlier one with its name. */
+/** Whether the cursor belongs to this group rather than an earlier group with the same name. */
 export function isCursorOf({ group }: Cursor, now: Group): boolean {
   return group === null || group === beginningOf(now);
 }

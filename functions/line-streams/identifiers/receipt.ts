@@ -1,7 +1,7 @@
 /**
  * @module
- * What a consumer sends to acknowledge a message: which message, and the nonce of its delivery. Each delivery, `nack`
- * and reassignment gives the message another nonce, so a receipt is valid for one delivery.
+ * A receipt, with which a consumer acknowledges a message. It holds the message's position and the nonce of its
+ * delivery. Every delivery, `nack` and reassignment changes the nonce, so a receipt is valid for only one delivery.
  *
  *     1.<partition>.<stream id>.<nonce>
  */
@@ -11,7 +11,7 @@ export interface Receipt extends MessagePosition {
   readonly nonce: string;
 }
 
-/** `stale`: the message was delivered again since. `gone`: it was acknowledged, or is a dead letter. */
+/** `stale`: the message has since been redelivered. `gone`: it was acknowledged or is a dead letter. */
 export type ReceiptStatus = "ok" | "stale" | "gone";
 
 const RECEIPT = /^1\.(\d{1,2})\.(\d{1,15}-\d{1,15})\.([A-Za-z0-9_-]{16,64})$/;
@@ -20,7 +20,7 @@ export function encodeReceipt({ partition, streamId, nonce }: Receipt): string {
   return `1.${partition}.${streamId}.${nonce}`;
 }
 
-/** Null for any text that `encodeReceipt` cannot have written. */
+/** Returns null for text that `encodeReceipt` cannot have produced. */
 export function decodeReceipt(text: string): Receipt | null {
   const [, partition, streamId, nonce] = RECEIPT.exec(text) ?? [];
   if (streamId === undefined || nonce === undefined) return null;

@@ -1,14 +1,14 @@
 /**
  * @module
- * A ticket: with it a browser opens one subscription, and needs no API key.
+ * A ticket lets a browser open one subscription without an API key.
  *
- *     2.<revision of the group>.<when it was issued, in ms>.<kid>.<when it ends, in ms>.<consumer>.<mac>.<tenant>
- *     1.<kid>.<when it ends, in ms>.<consumer>.<mac>.<tenant>
+ *     2.<group revision>.<issued at, ms>.<kid>.<expires at, ms>.<consumer>.<mac>.<tenant>
+ *     1.<kid>.<expires at, ms>.<consumer>.<mac>.<tenant>
  *
- * The first number is the version of the format. The first version is still written when there is no group yet. The
- * consumer is written as base64url. The MAC is HMAC-SHA-256 with the secret named
- * `kid`, over all the rest and over the instance, topic and group, which the ticket does not name. So it is checked without a
- * store, and fits no other subscription.
+ * The first number is the format version. Version 1 is still used when the group does not exist yet. The consumer is
+ * encoded as base64url. The MAC is HMAC-SHA-256 with the secret named `kid`. It covers all other fields, plus the
+ * instance, topic and group, which the ticket does not contain. A ticket can therefore be verified without a store, and
+ * is valid for no other subscription.
  */
 import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
 import { findSecret, isTimingSafeEqual, mac } from "../../../shared/config/signatures.ts";
@@ -20,11 +20,11 @@ export interface Ticket {
   readonly tenant: string;
   readonly consumer: string;
   readonly expiresAtMs: number;
-  /** For which group it was issued, and when; null if it opens any group with its name. */
+  /** The group revision that the ticket was issued for, and when. Null if it is valid for any group with that name. */
   readonly issued: { readonly revision: string; readonly atMs: number } | null;
 }
 
-/** What a ticket is for, beside its own content. */
+/** The values that a ticket's MAC covers in addition to its own fields. */
 export interface TicketScope extends GroupName {
   readonly instance: string;
 }
@@ -43,7 +43,7 @@ export function sealTicket(
   return `${head}.${sealOf(head, tenant, scope, secret)}.${tenant}`;
 }
 
-/** Null when the text was not signed with one of the secrets, or for something else. It may have ended. */
+/** Returns null unless the text was signed with one of the secrets for this scope. Does not check expiry. */
 export function openTicket(
   text: string,
   scope: TicketScope,
@@ -61,12 +61,13 @@ export function openTicket(
   return { tenant, consumer, expiresAtMs: Number(expiresAt), issued };
 }
 
-/** False when the ticket was issued for an earlier group with this name. */
+/** Returns false if the ticket was issued for an earlier group with the same name. */
 export function isTicketFor(
   { revision, createdAtMs }: Pick<Group, "revision" | "createdAtMs">,
   { issued }: Pick<Ticket, "issued">,
 ): boolean {
-  // Whoever issued it after the group was created may have cached the earlier one.
+  // A ticket issued after the group was created is accepted, because its issuer may still have had the earlier group
+  // cached.
   return issued === null || issued.revision === revision || issued.atMs > createdAtMs;
 }
 

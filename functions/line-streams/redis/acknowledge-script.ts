@@ -12,7 +12,7 @@ const STATUSES = new Map<string, ReceiptStatus>([
   ["g", "gone"],
 ]);
 
-/** Acknowledges messages, returns them, or extends their time. */
+/** Acknowledges messages, returns them, or extends their visibility timeout. */
 export const runSettle = defineScript<
   [operation: string, group: string, ...partitionsAndFormerOperation: string[]],
   [
@@ -31,11 +31,11 @@ export const runSettle = defineScript<
   ],
   | {
       readonly kind: "settled";
-      /** One for each receipt. */
+      /** One status per receipt. */
       readonly statuses: readonly ReceiptStatus[];
       /** Whether a poll may be waiting for messages of this group. */
       readonly isAwaited: boolean;
-      /** Message ids. */
+      /** The ids of the messages that were dead-lettered. */
       readonly deadLetters: readonly string[];
     }
   | Stale

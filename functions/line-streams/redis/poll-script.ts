@@ -32,15 +32,21 @@ export interface DeliveredMessage extends MessagePosition {
 export interface PollResult {
   readonly kind: "messages";
   readonly messages: readonly DeliveredMessage[];
-  /** When the next message can be delivered. Null for none, in a call that cannot wait, and with messages unless `isDrained`. */
+  /**
+   * Time until the next message is deliverable. Null if there is none, if the call cannot wait, or if messages were
+   * returned and `isDrained` is false.
+   */
   readonly dueInMs: number | null;
   /** Whether a poll may be waiting for messages of this group. */
   readonly isAwaited: boolean;
-  /** By the store's clock. */
+  /** When the messages were claimed, by the store's clock. */
   readonly claimedAtMs: number;
   /** Whether there may be more messages than were returned. */
   readonly hasMore: boolean;
-  /** The group has no other new or unacknowledged message than these. Only determined for a consumer that sleeps. */
+  /**
+   * Whether these are the group's only new or unacknowledged messages. Determined only when `waitMs` is
+   * `REPORT_NEXT_DUE`.
+   */
   readonly isDrained?: boolean;
 }
 
@@ -50,7 +56,10 @@ type PollReply =
   | Stale
   | Expired;
 
-/** Delivers messages of some partitions to a consumer. Also returns the ids of the dead letters that it made. */
+/**
+ * Delivers messages from the given partitions to a consumer. Also returns the ids of the messages that it
+ * dead-lettered.
+ */
 export const runPoll = defineScript<
   [operation: string, group: string, dead: string, letters: string, ...rest: string[]],
   [

@@ -17,34 +17,37 @@ export type Appended =
   | {
       readonly kind: "appended";
       readonly places: readonly MessagePosition[];
-      /** Whether this is the stored answer to another request with the same idempotency key. */
+      /** Whether this is the stored result of an earlier request with the same idempotency key. */
       readonly isReplay: boolean;
       /** Whether a poll may be waiting for messages of this topic. */
       readonly isAwaited: boolean;
     }
   | { readonly kind: "backlog_full" }
-  /** The store takes no more bytes into a partition. */
+  /** A partition has reached the store's size limit. */
   | { readonly kind: "partition_full" }
-  /** More messages for one partition than it may ever hold. */
+  /** The batch has more messages for one partition than the topic's `maxLength`. */
   | { readonly kind: "beyond_length" }
-  /** The topic keeps no more messages for later. */
+  /** The topic has reached its limit of delayed messages. */
   | { readonly kind: "delayed_full" }
   /** The idempotency key belongs to a send of which at least one message was cancelled. */
   | { readonly kind: "already_cancelled" }
-  /** With `earlier` if the idempotency key belongs to a delayed send. */
+  /** `earlier` is set if the idempotency key belongs to a delayed send. */
   | { readonly kind: "idempotency_mismatch"; readonly earlier?: EarlierSend | undefined };
 
 export interface Adopted {
-  /** The stored topic, if the script was given a guess and has worked with it. */
+  /** The stored topic, if the script was given a guess and accepted it. */
   readonly adopted: Topic | null;
 }
 
 interface IdleState {
-  /** For how long the partitions have nothing to trim. Null when the script did not look. */
+  /** How long the partitions will have nothing to trim, or null if the script did not check. */
   readonly idleMs: number | null;
 }
 
-/** Appends all messages of a call, or none. The cost depends on what is appended and trimmed, not on the length of a stream. */
+/**
+ * Atomically appends the messages of a call. The cost depends on what is appended and trimmed, not on the length of the
+ * stream.
+ */
 export const runProduce = defineScript<
   [operation: string, ...streamsAndMarks: string[]],
   [
@@ -67,7 +70,7 @@ export const runProduce = defineScript<
   return { ...produced, idleMs: produced.kind === "appended" ? nullable(idleMs, integer) : null };
 });
 
-/** Reads what `produce.lua` says that its scripts return. */
+/** Decodes the reply of a script that is built on `produce.lua`. */
 export function producedOf(reply: RedisReply): (Appended & Adopted) | Stale | Expired {
   const outcome = outcomeOf(reply);
   if (outcome.kind === "stale" || outcome.kind === "expired") return outcome;
@@ -90,7 +93,10 @@ function outcomeOf(reply: RedisReply): Appended | Stale | Expired {
   };
 }
 
-/** `fingerprint delayed:kept_ms:longest_delay_ms:nonce,cancelled places`. Older versions wrote no delay: it equals `kept_ms`. */
+/**
+ * `fingerprint delayed:kept_ms:longest_delay_ms:nonce,cancelled places`. Older versions omitted the delay, which then
+ * equals `kept_ms`.
+ */
 const DELAYED_RESULT = /^(\S+) delayed:(\d+):(?:(\d+):)?[^, ]+(,\d+)? (.+)$/;
 
 function earlierSendOf(reply: RedisReply): EarlierSend | undefined {

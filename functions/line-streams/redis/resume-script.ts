@@ -11,8 +11,9 @@ export interface Resumed {
 }
 
 /**
- * Returns the messages that a consumer was sent after a certain delivery, because it never received them.
- * Such a delivery does not count, unless the message has been sent very often: perhaps it is why the connection breaks.
+ * Returns to the group the messages that were sent to a consumer after a given delivery, because it never received
+ * them. Such a delivery does not count, unless the message has been sent very often and may itself be breaking the
+ * connection.
  */
 export const runResume = defineScript<
   [operation: string, group: string, ...partitions: string[]],

@@ -7,7 +7,7 @@ import statsSource from "./stats.lua";
 
 export interface PartitionReply {
   readonly length: number;
-  /** Which entries are of one group only. */
+  /** The redriven entries, each of which belongs to only one group. */
   readonly redriven: Redriven;
 }
 
@@ -15,17 +15,20 @@ export interface StatsReply {
   readonly kind: "stats";
   readonly nowMs: number;
   readonly partitions: readonly PartitionReply[];
-  /** One for each group: its reads (`readsOf`), pending, id of the oldest pending message or "", dead letters, fields of its hash. */
+  /**
+   * One row per group: its progress (`decodeReads`), its pending count, the id of its oldest pending message or "", its
+   * dead-letter count, and the fields of its hash.
+   */
   readonly rows: readonly RedisReply[][];
-  /** Messages that are in no partition yet. */
+  /** Number of delayed messages that have not been appended yet. */
   readonly delayed: number;
-  /** Those of them that are due: the next poll appends them. */
+  /** Number of delayed messages that are due, which the next poll will append. */
   readonly due: number;
 }
 
 /**
- * Reads a topic and all its groups at one instant.
- * The cost depends on the number of partitions and groups, not of messages.
+ * Reads a consistent snapshot of a topic and all its groups. The cost depends on the number of partitions and groups,
+ * not on the number of messages.
  */
 export const runStats = defineScript<
   [topic: string, ...rest: string[]],
@@ -48,7 +51,7 @@ export const runStats = defineScript<
   };
 });
 
-/** How far a group is on each partition. */
+/** Decodes a group's progress on each partition. */
 export function readsOf(reply: RedisReply | undefined): PartitionRead[] {
   return rowsOf(list(reply), 4).map(([which, lastId, behind, isCut]) => ({
     partition: integer(which) - 1,

@@ -17,7 +17,7 @@ export interface DeadLetter {
   /** JSON text. */
   readonly payload: string;
   readonly deliveries: number;
-  /** The one that received it last. */
+  /** The consumer that received the message last. */
   readonly consumer: string;
   readonly producedAtMs: number;
   readonly diedAtMs: number;
@@ -75,7 +75,7 @@ export const runRedrive = defineScript<
       readonly redriven: number;
       /** Whether a poll may be waiting for messages of this group. */
       readonly isAwaited: boolean;
-      /** A partition took no more bytes, so some letters are left. */
+      /** A partition reached its size limit, so some dead letters were not redriven. */
       readonly isFull: boolean;
     }
   | Stale
@@ -91,7 +91,7 @@ export const runRedrive = defineScript<
   };
 });
 
-/** Deletes dead letters for good. */
+/** Permanently deletes dead letters. */
 export const runDiscard = defineScript<
   [operation: string, group: string, dead: string, letters: string],
   [

@@ -10,11 +10,11 @@ import delaySource from "./delay.lua";
 
 export interface OtherGroups {
   readonly kind: "groups";
-  /** Names of the topic's groups, with a space between two. */
+  /** The names of the topic's groups, separated by spaces. */
   readonly names: string;
 }
 
-/** Keeps all messages of a call until they are due, or none. */
+/** Atomically stores the messages of a call until they are due. */
 export const runDelay = defineScript<
   [operation: string, delayed: string, mark: string, messages: string, topic: string, ...string[]],
   [
@@ -38,7 +38,7 @@ export type Cancelled =
   | { readonly kind: "cancelled"; readonly cancelled: number; readonly tooLate: number }
   | { readonly kind: "no_such_message" };
 
-/** Deletes the messages of one call of `runDelay` that still wait. */
+/** Deletes the messages of one `runDelay` call that have not been appended yet. */
 export const runCancel = defineScript<
   [operation: string, sent: string, topic: string, delayed: string, messages: string],
   [expiresAtMs: number, answerUntilMs: number],

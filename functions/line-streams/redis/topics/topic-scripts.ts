@@ -15,7 +15,7 @@ export type TopicPut =
     }
   | { readonly kind: "too_many_topics" };
 
-/** `keep` leaves an existing topic as it is. With `limits`, the caller does not care about its number of partitions. */
+/** `keep` leaves an existing topic unchanged. `limits` means that the caller did not specify a number of partitions. */
 export type PutMode = "change" | "limits" | "keep";
 
 /** Creates a topic, or changes its limits. */
@@ -67,7 +67,7 @@ export const runDeleteTopic = defineScript<
   return kind === "deleted" || kind === "has_groups" ? { kind } : staleOrExpired(reply);
 });
 
-/** Names of topics in order; null if their index is outdated. */
+/** Lists topic names in order. Returns null if the index is outdated. */
 export const runListTopics = defineScript<
   [topics: string, names: string],
   [from: string, to: string, limit: number],
