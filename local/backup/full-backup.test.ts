@@ -24,7 +24,7 @@ import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
 import { findService } from "../command/find-service.ts";
 import { clearApp } from "../dev/app-file.ts";
-import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
+import { devVarsFile } from "../supervisor/worker/worker-bindings.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
 import { startWorkerProcesses } from "../testing/worker-processes.ts";
 import { type Backup, exportAll, importAll } from "./full-backup.ts";
@@ -262,7 +262,7 @@ describe("a backup", () => {
   });
 
   it("fails if Redis has a token but no URL", async ({ expect }) => {
-    const bindings = parseEnv(readFileSync(devVarsOf(join(folder, "data")), "utf8"));
+    const bindings = parseEnv(readFileSync(devVarsFile(join(folder, "data")), "utf8"));
     const { API_KEYS = "" } = bindings;
     const workers = await startWorkerProcesses({ API_KEYS, UPSTASH_REDIS_REST_TOKEN: "token" }, [
       {},

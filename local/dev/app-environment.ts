@@ -7,7 +7,7 @@ import { type Project, variable } from "../project/project.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { loadSecrets } from "../supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../supervisor/worker/dev-vars.ts";
-import { devVarsOf, workerBindings } from "../supervisor/worker/worker-bindings.ts";
+import { devVarsFile, workerBindings } from "../supervisor/worker/worker-bindings.ts";
 import { appInstance, hasObjectsOf, LEGACY_INSTANCE } from "./app-instance.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
@@ -125,7 +125,7 @@ async function ownStores(options: StoresOptions): Promise<StoreSource> {
 
 function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOptions): StoreSource {
   say(`Using the running stack's stores (pid ${running.pid}).`);
-  const parsed = Object.entries(parseEnv(readFileSync(devVarsOf(dataDir), "utf8")));
+  const parsed = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
   const ofStack = Object.fromEntries(parsed.map(([name, value = ""]) => [name, value]));
   const { INSTANCE: _, ...variables } = ofStack;
   // With `--dev-vars` the stack has lines in the same file. Ours replace them, so they are put back afterwards.

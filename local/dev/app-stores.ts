@@ -24,7 +24,7 @@ import { applyLocalSchema } from "../supervisor/schema.ts";
 import { planStack, type StackPlan } from "../supervisor/stack-plan.ts";
 import { StackProcesses } from "../supervisor/stack-processes.ts";
 import { portUses } from "../supervisor/topology.ts";
-import { databaseUrl, type Surroundings, sqlUrl } from "../supervisor/worker/worker-bindings.ts";
+import { databaseUrl, type StackConfig, sqlUrl } from "../supervisor/worker/worker-bindings.ts";
 
 /** The same as for `start`, so that addresses copied from there keep working. */
 const DEFAULT_BASES: PortBases = { port: 8787, redisPort: 7400 };
@@ -40,7 +40,7 @@ export interface StoresOptions {
 }
 
 export interface StartedStores {
-  readonly around: Surroundings;
+  readonly around: StackConfig;
   stop(): Promise<void>;
 }
 

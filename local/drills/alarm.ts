@@ -17,7 +17,7 @@ import { ROOT } from "../command/install-location.ts";
 import type { StackFile } from "../stack-file.ts";
 import { spawnStack } from "../supervisor/spawned-stack.ts";
 import { type HostedWorker, hostWorker } from "../supervisor/worker/hosted-worker.ts";
-import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
+import { devVarsFile } from "../supervisor/worker/worker-bindings.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 import { BackgroundTraffic, type Workload } from "./background-traffic.ts";
 import { type DrillContext, FAULTS, type Fault, injectTransientFault } from "./faults.ts";
@@ -208,7 +208,7 @@ async function withWorker(
 ): Promise<boolean> {
   runs += 1;
   const run = `drill-${runs}`;
-  const bindings = { ...parseEnv(readFileSync(devVarsOf(dataDir), "utf8")), INSTANCE: run };
+  const bindings = { ...parseEnv(readFileSync(devVarsFile(dataDir), "utf8")), INSTANCE: run };
   let worker: HostedWorker | null = null;
   const deploy: DrillContext["deploy"] = async (changed) => {
     await worker?.stop();

@@ -17,7 +17,7 @@ import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
 import { applyLocalSchema, sendSql } from "../supervisor/schema.ts";
 import { serveStack } from "../supervisor/stack.ts";
 import { hostWorker } from "../supervisor/worker/hosted-worker.ts";
-import { devVarsOf } from "../supervisor/worker/worker-bindings.ts";
+import { devVarsFile } from "../supervisor/worker/worker-bindings.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 
 const BUNDLE_TIMEOUT_MS = 120_000;
@@ -134,7 +134,7 @@ function serviceInstance({ name }: Run): string {
 }
 
 function readBindings(dataDir: string): Readonly<Record<string, string>> {
-  const variables = Object.entries(parseEnv(readFileSync(devVarsOf(dataDir), "utf8")));
+  const variables = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
   // An empty value counts as unset, and overrides any production value in the user's shell.
   const unsetClusters = { REDIS_NODES: "", REDIS_SHARDS: "" };
   return {

@@ -81,7 +81,7 @@ export async function resolveHost(
   if (address === LOOPBACK) return { name: host, addresses: [] };
   if (address !== ALL_INTERFACES) return { name: host, addresses: [address] };
   // Listen on each interface separately, because 0.0.0.0 cannot bind a port that is already bound on 127.0.0.1.
-  const all = Object.values(interfaces()).flatMap((ofOne = []) => ofOne);
+  const all = Object.values(interfaces()).flatMap((entries = []) => entries);
   const others = all.filter((one) => one.family === "IPv4" && one.address !== LOOPBACK);
   return { name: LOOPBACK, addresses: [...new Set(others.map((one) => one.address))] };
 }

@@ -11,7 +11,7 @@ import type { Launch } from "./processes/running-process.ts";
 import type { GatewayConfig } from "./redis-gateway.ts";
 import { allRedis } from "./topology.ts";
 import { databaseAfter, type NodeMove } from "./worker/node-move.ts";
-import { type Surroundings, workerBindings } from "./worker/worker-bindings.ts";
+import { type StackConfig, workerBindings } from "./worker/worker-bindings.ts";
 import type { WorkerHostConfig } from "./worker/worker-host.ts";
 
 /** A small young generation saves memory; these processes are idle most of the time. */
@@ -37,7 +37,7 @@ const SHORT_PAUSES =
   "--sqrt-allocation-limits-factor=30 --initial-old-space-size=1 --min-semi-space-size=4 --max-semi-space-size=4";
 
 export interface NodePlanSettings {
-  readonly around: Surroundings;
+  readonly around: StackConfig;
   readonly dataDir: string;
   /** The Worker's `INSTANCE`. Default: `local`. */
   readonly instance?: string;

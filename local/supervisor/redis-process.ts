@@ -19,7 +19,7 @@ import type { RedisNode, Replication } from "./topology.ts";
 
 const STOP_GRACE_MS = 2500;
 const PROBE_EVERY_MS = 20;
-const ASK_MS = 1_000;
+const COMMAND_TIMEOUT_MS = 1_000;
 const REPLICA_USER = "replica";
 
 export interface RedisSettings {
@@ -51,14 +51,14 @@ export function redisPlan(settings: RedisSettings): ProcessPlan {
         command: "redis-server",
         args: [configFile],
         logFile: join(dir, "redis.log"),
-        untilReady: (gone) => untilServes(node.respPort, password, gone),
+        untilReady: (gone) => untilRedisReady(node.respPort, password, gone),
       };
     },
     wipe: async () => {
       await rm(dataDir, { recursive: true, force: true });
       if (node.replication === null) return;
       await rm(configFile, { force: true });
-      await letReplicasIn(node.replication, settings);
+      await restoreReplicaLogin(node.replication, settings);
     },
   };
 }
@@ -71,22 +71,25 @@ function hasLine(configFile: string, name: string): boolean {
   return existsSync(configFile) && readFileSync(configFile, "utf8").includes(`\n${name} `);
 }
 
-const loginOf = (password: string) => `${REPLICA_USER} on >${password} +psync +replconf +ping`;
+const replicaAclRule = (password: string) =>
+  `${REPLICA_USER} on >${password} +psync +replconf +ping`;
 
 function writeLogin(dataDir: string, password: string): void {
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
-  writeFileSync(join(dataDir, "replicas.conf"), `user ${loginOf(password)}\n`, { mode: 0o600 });
+  writeFileSync(join(dataDir, "replicas.conf"), `user ${replicaAclRule(password)}\n`, {
+    mode: 0o600,
+  });
 }
 
 /** Restores the replicas' login on the primary: on disk for its next start, and immediately if it is running. */
-async function letReplicasIn(
+async function restoreReplicaLogin(
   { primaryId, primaryPort: port }: Replication,
   { redisDir, primaryPassword }: RedisSettings,
 ): Promise<void> {
   const password = primaryPassword ?? "";
   writeLogin(join(redisDir, primaryId, "data"), password);
-  const gone = AbortSignal.timeout(ASK_MS);
-  await askOnce({ port, password, gone }, `ACL SETUSER ${loginOf(password)}`);
+  const gone = AbortSignal.timeout(COMMAND_TIMEOUT_MS);
+  await sendCommand({ port, password, gone }, `ACL SETUSER ${replicaAclRule(password)}`);
 }
 
 /** Generates a redis.conf for Redis 7.0 or newer. */
@@ -119,9 +122,9 @@ export function redisConfig(
 /**
  * Resolves once Redis replies to PING. An open port is not enough, because Redis listens before it has loaded its data.
  */
-async function untilServes(port: number, password: string, gone: AbortSignal): Promise<void> {
+async function untilRedisReady(port: number, password: string, gone: AbortSignal): Promise<void> {
   while (!gone.aborted) {
-    if ((await askOnce({ port, password, gone }, "PING")).startsWith("+PONG")) return;
+    if ((await sendCommand({ port, password, gone }, "PING")).startsWith("+PONG")) return;
     await sleep(PROBE_EVERY_MS);
   }
 }
@@ -135,12 +138,12 @@ export async function isLinked(
   password: string,
   gone: AbortSignal,
 ): Promise<boolean> {
-  const said = await askOnce({ port, password, gone }, "INFO replication");
-  return said.includes("master_link_status:up");
+  const info = await sendCommand({ port, password, gone }, "INFO replication");
+  return info.includes("master_link_status:up");
 }
 
 /** Sends one command on a new connection. Returns the raw reply, or "" if there is none. */
-function askOnce(
+function sendCommand(
   {
     port,
     password,

@@ -40,7 +40,7 @@ export async function reserveStackPorts(): Promise<ReservedPorts> {
   );
 }
 
-const singlePorts = portsOfOwnBlocks();
+const singlePorts = generateReservedPorts();
 
 /** Reserves a free port. No other call, in any process, gets the same port until this process exits. */
 export async function reservePort(): Promise<number> {
@@ -50,7 +50,7 @@ export async function reservePort(): Promise<number> {
   return value;
 }
 
-async function* portsOfOwnBlocks(): AsyncGenerator<number, void> {
+async function* generateReservedPorts(): AsyncGenerator<number, void> {
   for (;;) {
     const first = (await reserveStackPorts()).bases.redisPort;
     for (let port = first; port < first + BLOCK_PORTS - 1; port += 1) {

@@ -84,8 +84,8 @@ async function bundledWorker(
   await rm(consoleDir, { recursive: true, force: true });
   if (IS_PACKAGE) {
     await cp(join(root, "console-local"), consoleDir, { recursive: true });
-    const ofBoth = join(root, "console", SWAGGER_UI);
-    await cp(ofBoth, join(consoleDir, SWAGGER_UI), { recursive: true });
+    const sharedSwaggerUi = join(root, "console", SWAGGER_UI);
+    await cp(sharedSwaggerUi, join(consoleDir, SWAGGER_UI), { recursive: true });
   } else await buildConsole(root, { dir: consoleDir, isLocal: true });
   await addFaults(consoleDir, controlUrl(around.bases));
   if (IS_PACKAGE) return workerPlan({ around, dataDir }, join(root, "worker"), consoleDir);

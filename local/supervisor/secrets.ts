@@ -28,13 +28,13 @@ const SECRET_BYTES = 24;
  */
 export function loadSecrets(dataDir: string, redisIds: readonly string[]): Secrets {
   const path = join(dataDir, "secrets.json");
-  const kept = readKept(path);
+  const saved = readSavedSecrets(path);
   const secrets: Secrets = {
-    key: kept.key ?? `local_${random()}`,
-    postgresPassword: kept.postgresPassword ?? random(),
-    sessionSecret: kept.sessionSecret ?? random(),
-    tokens: withEach(kept.tokens, redisIds),
-    readOnlyTokens: withEach(kept.readOnlyTokens, redisIds),
+    key: saved.key ?? `local_${random()}`,
+    postgresPassword: saved.postgresPassword ?? random(),
+    sessionSecret: saved.sessionSecret ?? random(),
+    tokens: withMissingTokens(saved.tokens, redisIds),
+    readOnlyTokens: withMissingTokens(saved.readOnlyTokens, redisIds),
   };
   const draft = `${path}.${process.pid}`;
   writeFileSync(draft, `${JSON.stringify(secrets, null, 2)}\n`, { mode: 0o600 });
@@ -47,7 +47,7 @@ export function keyHash(key: string): string {
   return createHash("sha256").update(key).digest("hex");
 }
 
-function readKept(path: string): Partial<Secrets> {
+function readSavedSecrets(path: string): Partial<Secrets> {
   if (!existsSync(path)) return {};
   const parsed = parseJson(readTextFile(path));
   if (parsed.kind === "json") return parsed.value as Partial<Secrets>;
@@ -56,11 +56,11 @@ function readKept(path: string): Partial<Secrets> {
   );
 }
 
-function withEach(
-  kept: Readonly<Record<string, string>> | undefined,
+function withMissingTokens(
+  saved: Readonly<Record<string, string>> | undefined,
   ids: readonly string[],
 ): Readonly<Record<string, string>> {
-  return { ...kept, ...Object.fromEntries(ids.map((id) => [id, kept?.[id] ?? random()])) };
+  return { ...saved, ...Object.fromEntries(ids.map((id) => [id, saved?.[id] ?? random()])) };
 }
 
 /** Hex, so that the secret needs no escaping in URLs, headers or redis.conf. */

@@ -15,13 +15,13 @@ import {
   controlUrl,
   databaseUrl,
   redisHttpUrl,
-  type Surroundings,
+  type StackConfig,
   sqlUrl,
   workerUrl,
 } from "./worker/worker-bindings.ts";
 
 export interface StackPlan {
-  readonly around: Surroundings;
+  readonly around: StackConfig;
   readonly redis: readonly ProcessPlan[];
   readonly gateway: ProcessPlan;
 }
@@ -69,8 +69,8 @@ export function planStack(
 
 /** Builds the contents of `stack.json`, with the pids from `getSnapshot`. */
 export function describeStack(
-  around: Surroundings,
-  snapshotOf: (id: string) => ProcessSnapshot,
+  around: StackConfig,
+  getSnapshot: (id: string) => ProcessSnapshot,
 ): StackFile {
   const { topology: shape, secrets, tenant, bases, isolates, host } = around;
   const redis = (node: RedisNode): StackRedis => ({
@@ -78,7 +78,7 @@ export function describeStack(
     url: redisHttpUrl(node, host),
     token: secrets.tokens[node.id] ?? "",
     port: node.respPort,
-    pid: snapshotOf(node.id).pid,
+    pid: getSnapshot(node.id).pid,
   });
   return {
     url: workerUrl(bases, host),
@@ -86,7 +86,7 @@ export function describeStack(
     key: secrets.key,
     tenant,
     pid: process.pid,
-    worker: { pid: snapshotOf("worker").workerPid },
+    worker: { pid: getSnapshot("worker").workerPid },
     redis: {
       main: redis(shape.main),
       nodes: shape.nodes.map(redis),

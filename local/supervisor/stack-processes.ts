@@ -51,7 +51,7 @@ export class StackProcesses {
       })),
       {
         gateway: this.#add(gateway),
-        postgres: postgres && this.#add(after(server ?? null, postgres.neonHttp)),
+        postgres: postgres && this.#add(launchAfter(server ?? null, postgres.neonHttp)),
       },
     );
     for (const plan of redis) this.#add(plan);
@@ -116,9 +116,9 @@ export class StackProcesses {
   }
 
   #add(plan: ProcessPlan): ManagedProcess {
-    const made = new ManagedProcess(plan, (process, event) => this.#onEvent(process, event));
-    this.#byId.set(plan.id, made);
-    return made;
+    const managed = new ManagedProcess(plan, (process, event) => this.#onEvent(process, event));
+    this.#byId.set(plan.id, managed);
+    return managed;
   }
 
   #onEvent(process: ManagedProcess, event: ProcessEvent): void {
@@ -166,13 +166,13 @@ export class StackProcesses {
 }
 
 /** Makes `plan` wait for `first` when both restart, because queries must work as soon as neon-http is up. */
-function after(first: ManagedProcess | null, plan: ProcessPlan): ProcessPlan {
-  const isComing = () => ["starting", "restarting"].includes(first?.snapshot().state ?? "");
+function launchAfter(first: ManagedProcess | null, plan: ProcessPlan): ProcessPlan {
+  const isStarting = () => ["starting", "restarting"].includes(first?.snapshot().state ?? "");
   return {
     ...plan,
     launch: async (stopped) => {
       const untilMs = performance.now() + FIRST_WAIT_MS;
-      while (isComing() && performance.now() < untilMs)
+      while (isStarting() && performance.now() < untilMs)
         await sleep(POLL_MS, undefined, { signal: stopped });
       return plan.launch(stopped);
     },

@@ -3,14 +3,14 @@ import { relative } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
 import { derivePageKey } from "./browser-api-key.ts";
-import { devVarsOf, LOOPBACK } from "./worker/worker-bindings.ts";
+import { devVarsFile, LOOPBACK } from "./worker/worker-bindings.ts";
 
-export function stackSummary(told: {
+export function stackSummary(options: {
   readonly file: StackFile;
   readonly dataDir: string;
   readonly tookMs: number;
 }): string {
-  const { file, dataDir, tookMs } = told;
+  const { file, dataDir, tookMs } = options;
   const { main, nodes, shards } = file.redis;
   const pairs = shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
   const folder = relative(".", dataDir);
@@ -63,12 +63,12 @@ export function ownWorkerVariables(
     readonly instance: string | null;
   },
 ): string {
-  const apart =
+  const intro =
     "URL is not your own Worker, which has its own port and data but accepts the same KEY.";
   if (written !== null)
-    return `${apart}\nFor your own Worker, the variables are in ${relative(".", written)} until the stack stops.\n`;
-  const file = relative(".", devVarsOf(dataDir));
-  return `${apart}
+    return `${intro}\nFor your own Worker, the variables are in ${relative(".", written)} until the stack stops.\n`;
+  const file = relative(".", devVarsFile(dataDir));
+  return `${intro}
 For your own Worker, copy these lines into its .dev.vars, or run: npx wrangler dev --env-file ${file}
 ${instance === null ? "" : `INSTANCE='${instance}'\n`}UPSTASH_REDIS_REST_URL='${redis.main.url}'
 UPSTASH_REDIS_REST_TOKEN='${redis.main.token}'

@@ -37,8 +37,8 @@ import { portUses } from "./topology.ts";
 import { addDevVars, removeDevVars } from "./worker/dev-vars.ts";
 import {
   databaseUrl,
-  devVarsOf,
-  type Surroundings,
+  devVarsFile,
+  type StackConfig,
   sqlUrl,
   workerBindings,
   workerUrl,
@@ -112,7 +112,11 @@ export async function serveStack(options: StackOptions): Promise<void> {
 }
 
 /** `advertised` is the configuration with the host name that users see. */
-async function serve(plan: StackPlan, told: Surroundings, options: StackOptions): Promise<void> {
+async function serve(
+  plan: StackPlan,
+  advertised: StackConfig,
+  options: StackOptions,
+): Promise<void> {
   const { root, dataDir, devVarsPath, stopped, say } = options;
   const { around } = plan;
   const untilStopped = once(stopped, "abort");
@@ -142,44 +146,44 @@ async function serve(plan: StackPlan, told: Surroundings, options: StackOptions)
         },
       }),
     });
-    const isWritten = leaveDevVars(told, options);
-    const tell = () => {
-      const file = describeStack(told, (id) => processes.snapshot(id));
+    const isWritten = writeDevVars(advertised, options);
+    const publishStackFile = () => {
+      const file = describeStack(advertised, (id) => processes.snapshot(id));
       writeStackFile(dataDir, file);
       return file;
     };
-    processes.watch({ say, onNewPid: tell });
-    options.onReady(tell(), isWritten);
+    processes.watch({ say, onNewPid: publishStackFile });
+    options.onReady(publishStackFile(), isWritten);
     await untilStopped;
   } finally {
     // Begin stopping before removing stack.json, because a process that restarts now would write it again.
     const stopping = processes.stop();
     removeStackFile(dataDir);
-    for (const path of [devVarsOf(dataDir), ...(devVarsPath === undefined ? [] : [devVarsPath])])
-      for (const note of removeDevVars(path, devBindings(told, options))) say(note);
+    for (const path of [devVarsFile(dataDir), ...(devVarsPath === undefined ? [] : [devVarsPath])])
+      for (const note of removeDevVars(path, devBindings(advertised, options))) say(note);
     await Promise.all([control?.close(), stopping]);
   }
 }
 
 /** Resolves when every replica is following its primary, or after 3 s, because the stack is usable without replicas. */
 async function untilAllLinked(
-  { topology, secrets }: Surroundings,
+  { topology, secrets }: StackConfig,
   ended: AbortSignal,
 ): Promise<void> {
-  const enough = AbortSignal.any([ended, AbortSignal.timeout(LINK_WAIT_MS)]);
+  const deadline = AbortSignal.any([ended, AbortSignal.timeout(LINK_WAIT_MS)]);
   const replicas = topology.shards.flatMap((shard) => shard.replicas);
   for (const { id, respPort } of replicas) {
-    while (!enough.aborted && !(await isLinked(respPort, secrets.tokens[id] ?? "", enough))) {
+    while (!deadline.aborted && !(await isLinked(respPort, secrets.tokens[id] ?? "", deadline))) {
       await sleep(LINK_POLL_MS);
     }
   }
 }
 
-function devBindings(around: Surroundings, { devInstance = "dev" }: StackOptions) {
+function devBindings(around: StackConfig, { devInstance = "dev" }: StackOptions) {
   return workerBindings(around, devInstance);
 }
 
-function leaveDevVars(around: Surroundings, options: StackOptions): boolean {
+function writeDevVars(around: StackConfig, options: StackOptions): boolean {
   const { dataDir, devVarsPath, say } = options;
   const bindings = devBindings(around, options);
   const add = (path: string) => {
@@ -187,6 +191,6 @@ function leaveDevVars(around: Surroundings, options: StackOptions): boolean {
     for (const note of notes) say(note);
     return isWritten;
   };
-  add(devVarsOf(dataDir));
+  add(devVarsFile(dataDir));
   return devVarsPath !== undefined && add(devVarsPath);
 }

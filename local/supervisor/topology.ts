@@ -58,7 +58,7 @@ export function topology(base: number, isSingleDatabase: boolean): Topology {
     fsync: RedisNode["fsync"],
     replication: Replication | null = null,
   ): RedisNode => {
-    const made = {
+    const created = {
       id,
       role,
       fsync,
@@ -67,7 +67,7 @@ export function topology(base: number, isSingleDatabase: boolean): Topology {
       httpPort: redisHttpPort(base, index),
     };
     index += 1;
-    return made;
+    return created;
   };
   const main = node("main", "main", "everysec");
   if (isSingleDatabase) return { main, nodes: [], shards: [] };

@@ -6,12 +6,12 @@
 import type { IncomingMessage } from "node:http";
 import { isListed } from "../../../shared/config/origins.ts";
 import { WORKER_PORTS } from "../ports.ts";
-import type { Surroundings } from "../worker/worker-bindings.ts";
+import type { StackConfig } from "../worker/worker-bindings.ts";
 
 const MAX_AGE_S = 600;
 
 /** Lists the allowed origins for `startControlServer`. */
-export function controlOrigins({ origins, bases }: Surroundings): readonly string[] {
+export function controlOrigins({ origins, bases }: StackConfig): readonly string[] {
   const ports = Array.from({ length: WORKER_PORTS }, (_, index) => bases.port + index);
   const workerOrigins = ports.flatMap((port) => [
     `http://127.0.0.1:${port}`,

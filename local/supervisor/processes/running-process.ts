@@ -15,7 +15,7 @@ import { signal } from "./process-identity.ts";
 const READY_TIMEOUT_MS = 60_000;
 /** A log file larger than this is truncated on the next start. */
 const LOG_MAX_BYTES = 1024 * 1024;
-const LOG_TOLD_LINES = 5;
+const LOG_TAIL_LINES = 5;
 
 export interface Launch {
   readonly command: string;
@@ -64,7 +64,7 @@ export class RunningProcess {
         launch.cleanUp?.();
         this.#gone.abort();
         const isExplained = isKilled && this.#failure === null;
-        resolve(`${this.#failure ?? cause}${isExplained ? "" : endOfLog(launch)}`);
+        resolve(`${this.#failure ?? cause}${isExplained ? "" : logTail(launch)}`);
       };
       this.#child.once("error", (error) => end(error.message));
       this.#child.once("exit", (code, name) =>
@@ -107,7 +107,7 @@ export class RunningProcess {
       readyTimeoutMs,
     );
     try {
-      await (untilReady?.(gone) ?? this.#untilSaid(onWorker));
+      await (untilReady?.(gone) ?? this.#untilReadyMessage(onWorker));
     } catch (error) {
       fail(error instanceof Error ? error.message : String(error));
     }
@@ -117,7 +117,7 @@ export class RunningProcess {
   }
 
   /** Waits for the child's `ready` message. Also resolves if the child exits. */
-  #untilSaid(onWorker: (pid: number) => void): Promise<unknown> {
+  #untilReadyMessage(onWorker: (pid: number) => void): Promise<unknown> {
     return new Promise((resolve) => {
       void this.exited.then(resolve);
       this.#child.on("message", (message: ChildMessage) => {
@@ -146,10 +146,10 @@ function spawnDetached(launch: Launch): ChildProcess {
   }
 }
 
-function endOfLog({ logFile }: Launch): string {
+function logTail({ logFile }: Launch): string {
   if (logFile === undefined || !existsSync(logFile)) return "";
-  const said = readFileSync(logFile, "utf8").trimEnd().split("\n").slice(-LOG_TOLD_LINES);
-  return `\nLast lines of ${logFile}:\n${said.join("\n")}`;
+  const lines = readFileSync(logFile, "utf8").trimEnd().split("\n").slice(-LOG_TAIL_LINES);
+  return `\nLast lines of ${logFile}:\n${lines.join("\n")}`;
 }
 
 function openLog(path: string): number {

@@ -55,7 +55,7 @@ export function addDevVars(path: string, bindings: Bindings): AddedDevVars {
 export function removeDevVars(path: string, bindings: Bindings | null): readonly string[] {
   try {
     const content = fs.statSync(path, { throwIfNoEntry: false })?.isFile() ? read(path) : null;
-    const own = bindings && linesOf(bindings).map(checksum);
+    const own = bindings && formatLines(bindings).map(checksum);
     const user = userContent(content, (listed) =>
       listed.every((sum) => own?.includes(sum) ?? true),
     );
@@ -81,7 +81,7 @@ export function userVariables(path: string): Bindings {
 function add(path: string, bindings: Bindings): readonly string[] {
   const content = read(path);
   const user = userContent(content, () => true);
-  const text = withoutLegacyLines(user.text, linesOf(bindings));
+  const text = withoutLegacyLines(user.text, formatLines(bindings));
   const isAbsent = user.isAbsent || (user.text !== "" && text === "");
   const { entries, skipped } = scanEnvFile(Buffer.from(text, ENCODING).toString());
   if (text.includes("\0"))
@@ -90,7 +90,7 @@ function add(path: string, bindings: Bindings): readonly string[] {
     throw new Error("it has no NAME=value lines. Pass a file such as .dev.vars.");
 
   const userValues = new Map(entries.map(({ name, rawValue }) => [name, unquoted(rawValue)]));
-  const lines = linesOf(bindings, (name) => !userValues.get(name));
+  const lines = formatLines(bindings, (name) => !userValues.get(name));
   const action = isAbsent ? "created this file" : "added lines";
   const header = `# The local stack ${action} and removes its own lines when it stops: ${lines.map(checksum).join(" ")}`;
   const added = lines.length === 0 ? [] : [header, ...lines];
@@ -143,9 +143,12 @@ function userContent(
   return { bom, text, isAbsent: isCreated && text === "" };
 }
 
-function linesOf(bindings: Bindings, isWanted = (_name: string) => true): readonly string[] {
+function formatLines(
+  bindings: Bindings,
+  shouldInclude = (_name: string) => true,
+): readonly string[] {
   return Object.entries(bindings)
-    .filter(([name]) => isWanted(name))
+    .filter(([name]) => shouldInclude(name))
     .map(([name, value]) => Buffer.from(`${name}='${value}'`).toString(ENCODING));
 }
 

@@ -24,9 +24,9 @@ export interface HostedWorker {
 /** Starts the Worker on `port`, or on a free port. Throws with the Worker's error if it fails to start. */
 export async function hostWorker(
   config: Omit<WorkerHostConfig, "port">,
-  { port: wantedPort, ...log }: { readonly port?: number; readonly logFile?: string } = {},
+  { port: requestedPort, ...log }: { readonly port?: number; readonly logFile?: string } = {},
 ): Promise<HostedWorker> {
-  const port = wantedPort ?? (await reservePort());
+  const port = requestedPort ?? (await reservePort());
   const WORKER_HOST = JSON.stringify({ ...config, port } satisfies WorkerHostConfig);
   const host = new RunningProcess({
     command: process.execPath,

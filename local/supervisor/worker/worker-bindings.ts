@@ -11,7 +11,7 @@ import type { Isolate } from "./worker-host.ts";
 
 export const LOOPBACK = "127.0.0.1";
 
-export interface Surroundings {
+export interface StackConfig {
   readonly topology: Topology;
   readonly secrets: Secrets;
   /** The tenant of the API key. */
@@ -35,7 +35,7 @@ export const controlUrl = ({ redisPort }: PortBases, host = LOOPBACK): string =>
   `http://${host}:${controlPort(redisPort)}`;
 
 /** The connection string for a Neon client. Its port is that of neon-http. */
-export function databaseUrl({ bases, secrets, host = LOOPBACK }: Surroundings): string {
+export function databaseUrl({ bases, secrets, host = LOOPBACK }: StackConfig): string {
   return `postgres://local:${secrets.postgresPassword}@${host}:${sqlPort(bases.redisPort)}/local${plainHttpMark(host)}`;
 }
 
@@ -54,20 +54,20 @@ export const plainHttpMark = (host: string): string =>
  * @param databaseFor returns the database behind a node's ID
  */
 export function workerBindings(
-  around: Surroundings,
+  around: StackConfig,
   instance: string | null,
   client: string | null = null,
   databaseFor = (node: RedisNode): RedisNode => node,
 ): Readonly<Record<string, string>> {
   const { topology, secrets } = around;
-  const urlOf = (node: RedisNode) =>
+  const nodeUrl = (node: RedisNode) =>
     redisHttpUrl(node, around.host) + (client === null ? "" : `/~${client}`);
   const database = (node: RedisNode) => ({
     id: node.id,
-    url: urlOf(node),
+    url: nodeUrl(node),
     token: secrets.tokens[node.id] ?? "",
   });
-  const spread = {
+  const clusterBindings = {
     REDIS_NODES: JSON.stringify(
       topology.nodes.map((node) => ({
         ...database(databaseFor(node)),
@@ -85,9 +85,9 @@ export function workerBindings(
   };
   return {
     ...(instance === null ? {} : { INSTANCE: instance }),
-    UPSTASH_REDIS_REST_URL: urlOf(topology.main),
+    UPSTASH_REDIS_REST_URL: nodeUrl(topology.main),
     UPSTASH_REDIS_REST_TOKEN: secrets.tokens[topology.main.id] ?? "",
-    ...(topology.nodes.length > 0 ? spread : {}),
+    ...(topology.nodes.length > 0 ? clusterBindings : {}),
     DATABASE_URL: databaseUrl(around),
     API_KEYS: JSON.stringify([
       {
@@ -111,4 +111,4 @@ export function workerBindings(
 }
 
 /** The file in which every stack writes its bindings for `wrangler dev`. */
-export const devVarsOf = (dataDir: string): string => join(dataDir, "dev.vars");
+export const devVarsFile = (dataDir: string): string => join(dataDir, "dev.vars");

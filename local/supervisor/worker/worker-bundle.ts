@@ -63,10 +63,10 @@ export async function bundleWorker(
 }
 
 /** Removes all bundles and drafts in the same folder as `keep`, except `keep` itself. */
-export async function removeOtherBundles(kept: string): Promise<void> {
-  for (const name of await readdir(dirname(kept))) {
-    const path = join(dirname(kept), name);
-    if (path !== kept && BUNDLE_NAME.test(name)) await rm(path, { recursive: true, force: true });
+export async function removeOtherBundles(keep: string): Promise<void> {
+  for (const name of await readdir(dirname(keep))) {
+    const path = join(dirname(keep), name);
+    if (path !== keep && BUNDLE_NAME.test(name)) await rm(path, { recursive: true, force: true });
   }
 }
 

@@ -73,7 +73,7 @@ attachToSupervisor({
 });
 try {
   await miniflare.ready;
-  await sayReady();
+  await reportReady();
 } catch (error) {
   failStart(error);
 }
@@ -119,7 +119,7 @@ function miniflareOptions(host: WorkerHostConfig) {
     logRequests: false,
     handleStructuredLogs: print,
     resourcePersistencePath: persistDir,
-    unsafeHandleRuntimeRestart: sayReady,
+    unsafeHandleRuntimeRestart: reportReady,
   });
 }
 
@@ -169,7 +169,7 @@ function read(dir: string, name: string): string {
   return readFileSync(join(dir, name), "utf8");
 }
 
-async function sayReady(): Promise<void> {
+async function reportReady(): Promise<void> {
   const [workerPid] = childPids(process.pid);
   await miniflare.ready;
   notifySupervisor({ type: "ready", ...(workerPid === undefined ? {} : { workerPid }) });

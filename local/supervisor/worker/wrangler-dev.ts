@@ -15,9 +15,9 @@ import type { ProcessPlan } from "../processes/managed-process.ts";
 import { addDevVars } from "./dev-vars.ts";
 import {
   controlUrl,
-  devVarsOf,
+  devVarsFile,
   LOOPBACK,
-  type Surroundings,
+  type StackConfig,
   workerBindings,
 } from "./worker-bindings.ts";
 
@@ -35,13 +35,13 @@ export interface WranglerDev {
 
 /** Returns a plan that runs `wrangler dev` as the stack's Worker. */
 export function wranglerDevPlan(
-  dev: Omit<WranglerDev, "faultsUrl"> & { readonly around: Surroundings },
+  dev: Omit<WranglerDev, "faultsUrl"> & { readonly around: StackConfig },
 ): ProcessPlan {
   return {
     id: "worker",
     kind: "worker",
     launch: () => {
-      addDevVars(devVarsOf(dev.dataDir), workerBindings(dev.around, "dev"));
+      addDevVars(devVarsFile(dev.dataDir), workerBindings(dev.around, "dev"));
       const [command, ...args] = commandLine(dev);
       return {
         command,
@@ -97,7 +97,7 @@ function commandLine({
     "--persist-to",
     persistDir,
     "--env-file",
-    devVarsOf(dataDir),
+    devVarsFile(dataDir),
     "--show-interactive-dev-session=false",
     ...passedOn,
   ];
