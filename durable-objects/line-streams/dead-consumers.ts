@@ -49,8 +49,8 @@ export function parseTopicSettings(text: string): TopicSettings | null {
   const [, partitions, maxLength, retentionMs] =
     /^1 \S+ \d+ (\d+) (\d+|-) (\d+|-)$/.exec(text) ?? [];
   if (partitions === undefined) return null;
-  const parseLimit = (written: string | undefined) =>
-    written === undefined || written === "-" ? null : Number(written);
+  const parseLimit = (value: string | undefined) =>
+    value === undefined || value === "-" ? null : Number(value);
   return {
     partitions: Number(partitions),
     maxLength: parseLimit(maxLength),

@@ -192,17 +192,17 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
     const { sql } = storage;
     const watched = this.#watched();
     if (watched === undefined) return;
-    const done = await this.#runRound(watched);
-    if (done === null) {
+    const outcome = await this.#runRound(watched);
+    if (outcome === null) {
       // If an alarm is set, the topic was recreated during the round.
       if ((await storage.getAlarm()) === null) sql.exec("DELETE FROM watched");
       return;
     }
-    const isFailed = done === "failed";
+    const isFailed = outcome === "failed";
     // Doubles without a cap, so that old messages are eventually deleted, and a store that stays down is rarely called.
     const everyMs = isFailed ? 2 * watched.everyMs : MAINTENANCE_MS_MIN;
     if (everyMs !== watched.everyMs) sql.exec("UPDATE watched SET everyMs = ?", everyMs);
-    const nextInMs = isFailed ? everyMs : done.nextInMs;
+    const nextInMs = isFailed ? everyMs : outcome.nextInMs;
     if (nextInMs !== null) await this.#scheduleAlarm(nextInMs);
   }
 
@@ -233,13 +233,13 @@ export class StreamMonitor extends DurableObject<WorkerEnv> implements MonitorOb
       const redis = this.#stores.redisNamed("redis", deadline);
       const { kv } = this.ctx.storage;
       const unexpired = kv.get<NextExpiry>(UNEXPIRED);
-      const done = await maintainTopic(
+      const outcome = await maintainTopic(
         { redis, attempts, unexpired, newId: () => crypto.randomUUID() },
         watched,
       );
-      if (done?.unexpired) kv.put(UNEXPIRED, done.unexpired);
-      for (const group of done?.dueGroups ?? []) this.#polls.wakeOne(group);
-      return done;
+      if (outcome?.unexpired) kv.put(UNEXPIRED, outcome.unexpired);
+      for (const group of outcome?.dueGroups ?? []) this.#polls.wakeOne(group);
+      return outcome;
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       return "failed";

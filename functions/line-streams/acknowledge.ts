@@ -19,10 +19,10 @@ import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
-  keysOf,
+  getTopicKeys,
   type NoSuchGroup,
-  type StreamsAccess,
-  tell,
+  notifyMonitor,
+  type StreamsContext,
   withGroup,
 } from "./context.ts";
 import type { Group } from "./group-config.ts";
@@ -35,7 +35,7 @@ import { countAcks } from "./retention-warning.ts";
 export const RECEIPTS_MAX = 100;
 export const DELAY_MS_MAX = 3_600_000;
 /** How long after a call's deadline a retry still gets the first result. */
-const SETTLED_ANSWER_MS = 30_000;
+const SETTLED_RESULT_TTL_MS = 30_000;
 
 export type Settlement =
   | { readonly kind: "ack" }
@@ -59,38 +59,40 @@ export type Settled =
 
 /** Settles 1 to 100 receipts, and returns a status for each. One round trip if the group is cached. */
 export async function settle(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: groupName }: GroupName,
   receipts: readonly Receipt[],
   settlement: Settlement,
 ): Promise<Settled> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(groupName);
   const touched = [...new Set(receipts.map(({ partition }) => partition))];
-  const once = workerOperationId(access.newId());
-  const operationIn = (group: string) =>
-    keys.operation(settlement.kind === "extend" ? once : operationId(group, receipts, settlement));
+  const extendOperationId = workerOperationId(context.newId());
+  const operationKey = (group: string) =>
+    keys.operation(
+      settlement.kind === "extend" ? extendOperationId : operationId(group, receipts, settlement),
+    );
   const failure = settlement.kind === "nack" ? settlement.failure : undefined;
-  let known: Group | undefined;
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    withGroup(access, topic, groupName, attempt, (group) => {
-      known = group;
+  let usedGroup: Group | undefined;
+  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
+    withGroup(context, topic, groupName, attempt, (group) => {
+      usedGroup = group;
       return runSettle(
-        evenIfFull(access.redis),
+        evenIfFull(context.redis),
         [
-          operationIn(group.revision),
+          operationKey(group.revision),
           groupKeys.group,
           ...partitionKeys(keys, groupKeys, touched),
           ...(failure ? [groupKeys.dead, groupKeys.letters] : []),
           // Legacy operation key. The first version keyed operations by the group's name rather than its revision.
-          operationIn(groupName),
+          operationKey(groupName),
         ],
         [
           group.text,
           attempt.expiresAtMs,
-          attempt.expiresAtMs + answerMsOf(settlement),
+          attempt.expiresAtMs + resultTtlMs(settlement),
           settlement.kind,
-          durationOf(settlement),
+          settlementDurationMs(settlement),
           group.ordered ? 1 : 0,
           groupName,
           failure ? (failure.permanent ? "permanent" : "failed") : "",
@@ -109,21 +111,21 @@ export async function settle(
   );
   if (reply.kind === "no_such_group") return reply;
   const silentMs = settlement.kind === "extend" ? settlement.visibilityMs : 0;
-  access.note(topic, { kind: "settled", group: groupName, silentMs });
+  context.note(topic, { kind: "settled", group: groupName, silentMs });
   const { statuses, deadLetters } = reply;
   for (const id of deadLetters) console.warn(deadLetterNotice({ topic, group: groupName }, id));
-  if (known && settlement.kind === "ack")
-    countAcks(access, { topic, group: known, count: receipts.length });
-  const isOrdered = known?.ordered ?? false;
+  if (usedGroup && settlement.kind === "ack")
+    countAcks(context, { topic, group: usedGroup, count: receipts.length });
+  const isOrdered = usedGroup?.ordered ?? false;
   // A dead letter no longer blocks its partition.
   const dueInMs = isOrdered && deadLetters.length > 0 ? 0 : dueAfter(settlement, isOrdered);
   if (reply.isAwaited && dueInMs !== null && statuses.includes("ok")) {
-    await tell(access, (monitor) => monitor.due(topic, groupName, dueInMs));
+    await notifyMonitor(context, (monitor) => monitor.due(topic, groupName, dueInMs));
   }
   return { kind: "settled", statuses, deadLetters };
 }
 
-function durationOf(settlement: Settlement): number {
+function settlementDurationMs(settlement: Settlement): number {
   switch (settlement.kind) {
     case "ack":
       return 0;
@@ -144,7 +146,7 @@ function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
   switch (settlement.kind) {
     case "nack":
     case "return":
-      return durationOf(settlement);
+      return settlementDurationMs(settlement);
     case "ack":
       return isOrdered ? 0 : null;
     case "extend":
@@ -157,13 +159,13 @@ function dueAfter(settlement: Settlement, isOrdered: boolean): number | null {
  * for `extend`, which takes effect on every call.
  */
 function operationId(group: string, receipts: readonly Receipt[], settlement: Settlement): string {
-  const asked = receipts.map(encodeReceipt).join(" ");
+  const encoded = receipts.map(encodeReceipt).join(" ");
   const isPermanent = settlement.kind === "nack" && settlement.failure?.permanent;
-  const what = `${group} ${isPermanent ? "permanent" : settlement.kind} ${durationOf(settlement)} ${asked}`;
+  const description = `${group} ${isPermanent ? "permanent" : settlement.kind} ${settlementDurationMs(settlement)} ${encoded}`;
   // The id is part of a key that the store keeps for a while, so a long one is hashed.
-  return `settle-${receipts.length === 1 ? what : shortHash(what)}`;
+  return `settle-${receipts.length === 1 ? description : shortHash(description)}`;
 }
 
-function answerMsOf({ kind }: Settlement): number {
-  return kind === "extend" ? RESULT_MARGIN_MS : SETTLED_ANSWER_MS;
+function resultTtlMs({ kind }: Settlement): number {
+  return kind === "extend" ? RESULT_MARGIN_MS : SETTLED_RESULT_TTL_MS;
 }

@@ -15,25 +15,25 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Waiter, Wake } from "../../shared/protocols/waiting/monitor.ts";
 import { settle } from "./acknowledge.ts";
-import type { GroupName, StreamsAccess } from "./context.ts";
+import type { GroupName, StreamsContext } from "./context.ts";
 import {
   type Delivery,
   type FetchOptions,
   type FetchResult,
-  lookForMessages,
-  lookUnlessIdle,
+  fetchMessages,
+  fetchUnlessIdle,
 } from "./poll.ts";
-import { withPlace } from "./reassignments.ts";
+import { withConsumerSlot } from "./reassignments.ts";
 
 /** Deadline of a fetch after a wake-up. */
-const LOOK_MS = 2_000;
+const FETCH_MS = 2_000;
 /** Minimum deadline of a fetch. */
-const LOOK_MS_MIN = 300;
+const FETCH_MS_MIN = 300;
 /**
  * How long before the end of a wait the last fetch starts. Randomly increased to up to twice this value, so that polls
  * that started together do not fetch together, and capped at half of the wait.
  */
-const LAST_LOOK_MS = 1_000;
+const LAST_FETCH_LEAD_MS = 1_000;
 /** Minimum duration of an empty wait after which a consumer becomes idle. */
 const IDLE_MS_MIN = 5_000;
 /** Maximum number of registrations per poll. A poll registers again when the monitor has lost track of it. */
@@ -42,9 +42,9 @@ const REGISTRATIONS_MAX = 10;
 /** Minimum pause before fetching again. In an ordered group, a message can be due but blocked by an earlier message. */
 const DUE_MS_MIN = 250;
 /** Maximum number of fetches per poll. */
-const LOOKS_MAX = 200;
+const FETCHES_MAX = 200;
 
-export type Consumed = FetchResult | { readonly kind: "too_many_waiters" };
+export type ConsumeResult = FetchResult | { readonly kind: "too_many_waiters" };
 
 /**
  * Receives messages, waiting up to `options.waitMs` for them. The context's deadline must include the wait.
@@ -52,19 +52,19 @@ export type Consumed = FetchResult | { readonly kind: "too_many_waiters" };
  * @param signal aborted when the caller disconnects, which ends the wait and returns any fetched messages to the group
  */
 export async function consume(
-  access: StreamsAccess,
-  look: FetchOptions,
+  context: StreamsContext,
+  options: FetchOptions,
   signal: AbortSignal,
-): Promise<Consumed> {
+): Promise<ConsumeResult> {
   const found =
-    look.waitMs === 0
-      ? await lookFor(access, look, access.attempts)
-      : await waitForMessages(access, look, signal);
+    options.waitMs === 0
+      ? await fetchWithSlot(context, options, context.attempts)
+      : await waitForMessages(context, options, signal);
   if (found.kind !== "messages" || found.messages.length === 0) return found;
-  const { topic, group } = look;
-  if (signal.aborted) giveBack(access, look, found.messages);
+  const { topic, group } = options;
+  if (signal.aborted) giveBack(context, options, found.messages);
   else if (found.isAwaited) {
-    access.afterReply(({ monitor }) => monitor.due(topic, group, found.visibilityMs));
+    context.afterReply(({ monitor }) => monitor.due(topic, group, found.visibilityMs));
   }
   return found;
 }
@@ -74,36 +74,36 @@ export async function consume(
  * count.
  */
 export function giveBack(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group }: GroupName,
   messages: readonly Delivery[],
 ): void {
-  access.afterReply((later) => settle(later, { topic, group }, messages, { kind: "return" }));
+  context.afterReply((later) => settle(later, { topic, group }, messages, { kind: "return" }));
 }
 
-function lookFor(
-  access: StreamsAccess,
-  look: FetchOptions,
+function fetchWithSlot(
+  context: StreamsContext,
+  options: FetchOptions,
   attempts: Attempts,
-  how = lookForMessages,
+  fetcher = fetchMessages,
 ): Promise<FetchResult> {
-  return withPlace(access, look, attempts, () => how(access, look, attempts));
+  return withConsumerSlot(context, options, attempts, () => fetcher(context, options, attempts));
 }
 
 async function waitForMessages(
-  access: StreamsAccess,
-  look: FetchOptions,
+  context: StreamsContext,
+  options: FetchOptions,
   signal: AbortSignal,
-): Promise<Consumed> {
-  const waiter = { topic: look.topic, group: look.group, waiter: access.newId() };
-  const endsAtMs = access.attempts.clock() + look.waitMs;
-  let found: Consumed | "unknown" = "unknown";
+): Promise<ConsumeResult> {
+  const waiter = { topic: options.topic, group: options.group, waiter: context.newId() };
+  const endsAtMs = context.attempts.clock() + options.waitMs;
+  let found: ConsumeResult | "unknown" = "unknown";
   try {
     for (let registrations = 0; registrations < REGISTRATIONS_MAX; registrations += 1) {
-      const registered = await access.monitor.register(waiter, look.consumer);
+      const registered = await context.monitor.register(waiter, options.consumer);
       if (registered === "too_many_waiters") return { kind: registered };
       const hasWaited = registrations > 0;
-      found = await lookUntil(access, look, { waiter, endsAtMs, signal, hasWaited });
+      found = await fetchUntil(context, options, { waiter, endsAtMs, signal, hasWaited });
       if (found !== "unknown") return found;
     }
     throw new UpstreamError({
@@ -114,7 +114,7 @@ async function waitForMessages(
   } finally {
     const last = found !== "unknown" && found.kind === "messages" ? found : null;
     const wakesNext = last?.hasMore === true || signal.aborted;
-    access.afterReply(({ monitor }) => monitor.done(waiter, wakesNext), last?.rest === "goes_on");
+    context.afterReply(({ monitor }) => monitor.done(waiter, wakesNext), last?.rest === "goes_on");
   }
 }
 
@@ -126,59 +126,61 @@ interface Wait {
   readonly hasWaited: boolean;
 }
 
-async function lookUntil(
-  access: StreamsAccess,
-  look: FetchOptions,
+async function fetchUntil(
+  context: StreamsContext,
+  options: FetchOptions,
   { waiter, endsAtMs, signal, hasWaited }: Wait,
 ): Promise<FetchResult | "unknown"> {
-  const leftMs = () => Math.max(0, endsAtMs - access.attempts.clock());
-  const lastLookMs = Math.min(LAST_LOOK_MS * (1 + access.random()), look.waitMs / 2);
-  let attempts = within(access, access.attempts.deadline.remainingMs() - look.waitMs);
+  const leftMs = () => Math.max(0, endsAtMs - context.attempts.clock());
+  const lastFetchLeadMs = Math.min(LAST_FETCH_LEAD_MS * (1 + context.random()), options.waitMs / 2);
+  let attempts = withTimeout(context, context.attempts.deadline.remainingMs() - options.waitMs);
   let isLast = false;
-  let nothing: FetchResult | null = null;
-  for (let looks = 1; ; looks += 1) {
-    const options: FetchOptions = {
-      ...look,
+  let emptyResult: FetchResult | null = null;
+  for (let fetches = 1; ; fetches += 1) {
+    const fetchOptions: FetchOptions = {
+      ...options,
       waitMs: leftMs() + 1,
-      mayRest: isLast && look.waitMs >= IDLE_MS_MIN,
+      mayRest: isLast && options.waitMs >= IDLE_MS_MIN,
     };
-    const how = looks === 1 ? lookUnlessIdle : lookForMessages;
-    const found: FetchResult = await lookFor(access, options, attempts, how).catch(
+    const fetcher = fetches === 1 ? fetchUnlessIdle : fetchMessages;
+    const found: FetchResult = await fetchWithSlot(context, fetchOptions, attempts, fetcher).catch(
       (error: unknown) => {
         // The poll ran out of subrequests because other consumers kept taking the messages that woke it. The caller
         // will poll again.
-        if (nothing !== null && isUpstreamSubrequestLimit(error)) return nothing;
+        if (emptyResult !== null && isUpstreamSubrequestLimit(error)) return emptyResult;
         throw error;
       },
     );
-    if (found === nothing) return found;
-    nothing = found;
+    if (found === emptyResult) return found;
+    emptyResult = found;
     if (found.kind !== "messages") return found;
-    if (found.messages.length > 0 || looks === LOOKS_MAX) {
-      return { ...found, hasWaited: hasWaited || looks > 1 };
+    if (found.messages.length > 0 || fetches === FETCHES_MAX) {
+      return { ...found, hasWaited: hasWaited || fetches > 1 };
     }
     // An idle consumer needs no last fetch, because the next poll's check finds anything that a wake-up missed.
     const isFinal: boolean = isLast || found.rest !== undefined;
-    const waitMs: number = leftMs() - (isFinal ? 0 : lastLookMs);
+    const waitMs: number = leftMs() - (isFinal ? 0 : lastFetchLeadMs);
     const dueInMs: number | null =
       found.dueInMs === null ? null : Math.max(DUE_MS_MIN, found.dueInMs);
     const wake: Wake =
-      waitMs <= 0 ? "over" : await orDisconnected(signal, wakeOf(access, waiter, waitMs, dueInMs));
+      waitMs <= 0
+        ? "over"
+        : await orDisconnected(signal, waitForWakeup(context, waiter, waitMs, dueInMs));
     if (signal.aborted || wake === "dismissed" || (wake === "over" && isFinal)) return found;
     if (wake === "unknown") return wake;
     isLast ||= wake === "over";
-    attempts = within(access, wake === "over" ? leftMs() : LOOK_MS);
+    attempts = withTimeout(context, wake === "over" ? leftMs() : FETCH_MS);
   }
 }
 
-function within({ attempts }: StreamsAccess, ms: number): Attempts {
-  const boundMs = Math.max(LOOK_MS_MIN, Math.min(ms, attempts.deadline.remainingMs()));
+function withTimeout({ attempts }: StreamsContext, ms: number): Attempts {
+  const boundMs = Math.max(FETCH_MS_MIN, Math.min(ms, attempts.deadline.remainingMs()));
   return { ...attempts, deadline: deadlineAfter(attempts.clock, boundMs) };
 }
 
 /** Waits for a wake-up. Also returns `unknown` if the Durable Object restarted during the wait. */
-async function wakeOf(
-  { monitor }: StreamsAccess,
+async function waitForWakeup(
+  { monitor }: StreamsContext,
   waiter: Waiter,
   waitMs: number,
   dueInMs: number | null,
@@ -195,12 +197,12 @@ async function wakeOf(
 async function orDisconnected(signal: AbortSignal, wake: Promise<Wake>): Promise<Wake> {
   if (signal.aborted) return "over";
   let stop = () => {};
-  const gone = new Promise<Wake>((resolve) => {
+  const disconnected = new Promise<Wake>((resolve) => {
     stop = () => resolve("over");
     signal.addEventListener("abort", stop);
   });
   try {
-    return await Promise.race([wake, gone]);
+    return await Promise.race([wake, disconnected]);
   } finally {
     signal.removeEventListener("abort", stop);
   }

@@ -19,10 +19,10 @@ import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
 import { type CachedConfig, type Stale, withConfig } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Group, parseGroup } from "./group-config.ts";
-import { type CarriedTopic, parseTopic, type Topic } from "./topic-config.ts";
+import { type DeclaredTopicSettings, parseTopic, type Topic } from "./topic-config.ts";
 
 /** The pattern's dependencies for one request. */
-export interface StreamsAccess {
+export interface StreamsContext {
   readonly redis: RedisPort;
   /** Returns the number of store requests sent through this context. */
   readonly sent: () => number;
@@ -37,7 +37,7 @@ export interface StreamsAccess {
    * The topic definition that the caller declared, or null if it is invalid. A caller with a definition creates the
    * topic itself.
    */
-  readonly definition?: CarriedTopic | null | undefined;
+  readonly definition?: DeclaredTopicSettings | null | undefined;
   /** The groups that have idle consumers (`idle-poll.ts`), by Redis key. */
   readonly idle: BoundedCache<IdleState>;
   readonly random: Random;
@@ -55,18 +55,18 @@ export interface StreamsAccess {
    * hub.
    */
   readonly afterReply: (
-    work: (access: StreamsAccess) => Promise<unknown>,
+    work: (context: StreamsContext) => Promise<unknown>,
     isIdle?: boolean,
   ) => void;
 }
 
 /** The TTL can be long, because scripts never act on an outdated configuration. It only evicts unused entries. */
-const KNOWN_MS = 10 * 60_000;
-export const KNOWN_TOPICS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: KNOWN_MS };
-export const KNOWN_GROUPS: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: KNOWN_MS };
+const CACHE_TTL_MS = 10 * 60_000;
+export const TOPIC_CACHE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: CACHE_TTL_MS };
+export const GROUP_CACHE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: CACHE_TTL_MS };
 
 /** The TTL exceeds an idle period, so that a single fetch can start the next period. */
-export const KNOWN_IDLE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 2 * KNOWN_MS };
+export const IDLE_CACHE: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 2 * CACHE_TTL_MS };
 
 /** Records that a fetch found the group idle. */
 export interface IdleState {
@@ -91,33 +91,33 @@ export interface NoSuchGroup {
   readonly kind: "no_such_group";
 }
 
-export function keysOf({ space }: StreamsAccess, topic: string): TopicKeys {
+export function getTopicKeys({ space }: StreamsContext, topic: string): TopicKeys {
   return topicKeys(space, topic);
 }
 
-export function topicConfig(access: StreamsAccess, topic: string): CachedConfig<Topic> {
-  const key = keysOf(access, topic).topic;
-  return { cache: access.topics, key, command: ["HGET", key, "config"], parse: parseTopic };
+export function topicConfig(context: StreamsContext, topic: string): CachedConfig<Topic> {
+  const key = getTopicKeys(context, topic).topic;
+  return { cache: context.topics, key, command: ["HGET", key, "config"], parse: parseTopic };
 }
 
 export function groupConfig(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   group: string,
 ): CachedConfig<Group> {
-  const key = keysOf(access, topic).group(group).group;
-  return { cache: access.groups, key, command: ["HGET", key, "config"], parse: parseGroup };
+  const key = getTopicKeys(context, topic).group(group).group;
+  return { cache: context.groups, key, command: ["HGET", key, "config"], parse: parseGroup };
 }
 
 /** Calls `send` with the cached group, and retries with the stored group if the cache is stale. */
 export async function withGroup<Reply extends { readonly kind: string }>(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   name: string,
   options: RedisCallOptions,
   send: (group: Group) => Promise<Reply | Stale>,
 ): Promise<Reply | NoSuchGroup> {
-  const reply = await withConfig(access, groupConfig(access, topic, name), options, send);
+  const reply = await withConfig(context, groupConfig(context, topic, name), options, send);
   return reply ?? { kind: "no_such_group" };
 }
 
@@ -132,14 +132,14 @@ interface GroupWrite {
 
 /** Sends a write for a group, and retries until the cached group is current and the store has reported the outcome. */
 export async function writeToGroup<Reply extends { readonly kind: string }>(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   name: string,
   send: (group: Group, write: GroupWrite) => Promise<Reply | Stale | Expired>,
 ): Promise<Reply | NoSuchGroup> {
-  const operation = keysOf(access, topic).operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
-    withGroup(access, topic, name, { timeoutMs }, (group) => {
+  const operation = getTopicKeys(context, topic).operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
+    withGroup(context, topic, name, { timeoutMs }, (group) => {
       const until = [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS] as const;
       return send(group, { operation, until, timeoutMs });
     }),
@@ -151,15 +151,15 @@ export async function writeToGroup<Reply extends { readonly kind: string }>(
  * Notifies the monitor of a change in the store. A failed notification is retried after the response, because the
  * change itself has succeeded.
  */
-export async function tell(
-  access: StreamsAccess,
+export async function notifyMonitor(
+  context: StreamsContext,
   call: (monitor: Monitor) => Promise<void>,
 ): Promise<void> {
   try {
-    await call(access.monitor);
+    await call(context.monitor);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    access.afterReply(({ monitor }) => call(monitor));
+    context.afterReply(({ monitor }) => call(monitor));
   }
 }
 
@@ -167,25 +167,25 @@ export async function tell(
  * The time until which no further maintenance request is needed. Keyed by the cached configuration, and evicted with
  * it.
  */
-const toldUntilMs = new WeakMap<Topic | Group, number>();
+const scheduledUntilMs = new WeakMap<Topic | Group, number>();
 
 /**
  * Requests a maintenance round in `inMs`, after the response. Sends at most one request per half of that time, because
  * the monitor's alarm is still set until then.
  */
 export function scheduleMaintenance(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   { of, inMs }: { readonly of: Topic | Group; readonly inMs: number },
 ): void {
-  const nowMs = access.attempts.clock();
-  if (nowMs < (toldUntilMs.get(of) ?? 0)) return;
-  toldUntilMs.set(of, nowMs + Math.max(MAINTENANCE_MS_MIN, inMs) / 2);
-  access.afterReply(async ({ monitor }) => {
+  const nowMs = context.attempts.clock();
+  if (nowMs < (scheduledUntilMs.get(of) ?? 0)) return;
+  scheduledUntilMs.set(of, nowMs + Math.max(MAINTENANCE_MS_MIN, inMs) / 2);
+  context.afterReply(async ({ monitor }) => {
     try {
       await monitor.watch(topic, inMs);
     } catch (error) {
-      toldUntilMs.delete(of);
+      scheduledUntilMs.delete(of);
       throw error;
     }
   });
@@ -195,6 +195,8 @@ export function scheduleMaintenance(
  * Adjusts the error of a multi-step call. If any step has completed, the outcome is `unknown`, whatever the failed step
  * reported.
  */
-export function afterSteps(error: unknown, done: number): unknown {
-  return done > 0 && error instanceof UpstreamError ? error.withOutcome("unknown") : error;
+export function toPartialFailure(error: unknown, completedSteps: number): unknown {
+  return completedSteps > 0 && error instanceof UpstreamError
+    ? error.withOutcome("unknown")
+    : error;
 }

@@ -12,17 +12,17 @@ import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { Stale } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
-  afterSteps,
   type GroupName,
-  keysOf,
+  getTopicKeys,
   type NoSuchGroup,
-  type StreamsAccess,
-  tell,
+  notifyMonitor,
+  type StreamsContext,
+  toPartialFailure,
   withGroup,
   writeToGroup,
 } from "./context.ts";
-import { type Cursor, cursorOf, isCursorOf } from "./identifiers/cursor.ts";
-import { messageId, positionOf, producedAtOf } from "./message-id.ts";
+import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
+import { messageId, parseMessageId, parseProducedAt } from "./message-id.ts";
 import {
   type DeadLetter,
   runDiscard,
@@ -53,28 +53,28 @@ export type LettersPage =
 
 /** Reads one page, the oldest message first, in one round trip. A page with large payloads ends early. */
 export async function readLetters(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name }: GroupName,
   { limit, after }: { readonly limit: number; readonly after: Cursor | null },
 ): Promise<LettersPage> {
-  const { group: groupKey, dead, letters } = keysOf(access, topic).group(name);
+  const { group: groupKey, dead, letters } = getTopicKeys(context, topic).group(name);
   const id = after === null ? "" : messageId(after);
-  const age = after === null ? "" : producedAtOf(after.streamId);
-  return await attemptRead(access.attempts, (timeoutMs) =>
-    withGroup(access, topic, name, { timeoutMs }, async (group): Promise<LettersPage | Stale> => {
+  const age = after === null ? "" : parseProducedAt(after.streamId);
+  return await attemptRead(context.attempts, (timeoutMs) =>
+    withGroup(context, topic, name, { timeoutMs }, async (group): Promise<LettersPage | Stale> => {
       const args = [group.text, limit, id, age] as const;
-      const found = await runLetters(access.redis, [groupKey, dead, letters], [...args], {
+      const found = await runLetters(context.redis, [groupKey, dead, letters], [...args], {
         timeoutMs,
       });
       if (found.kind !== "found") return found;
       if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
       const page = withinBytes(found.letters);
-      const isWhole = page.length < limit && page.length === found.letters.length;
-      const last = isWhole ? null : positionOf(page.at(-1)?.id ?? "");
+      const isLastPage = page.length < limit && page.length === found.letters.length;
+      const last = isLastPage ? null : parseMessageId(page.at(-1)?.id ?? "");
       return {
         kind: "letters",
         letters: page,
-        cursor: last === null ? null : cursorOf(last, group),
+        cursor: last === null ? null : encodeCursor(last, group),
       };
     }),
   );
@@ -82,14 +82,14 @@ export async function readLetters(
 
 function withinBytes(letters: readonly DeadLetter[]): readonly DeadLetter[] {
   let bytes = 0;
-  const end = letters.findIndex(({ payload, lastError = "" }, which) => {
+  const end = letters.findIndex(({ payload, lastError = "" }, index) => {
     bytes += new TextEncoder().encode(payload + JSON.stringify(lastError)).byteLength;
-    return which > 0 && bytes > PAGE_BYTES_MAX;
+    return index > 0 && bytes > PAGE_BYTES_MAX;
   });
   return end < 0 ? letters : letters.slice(0, end);
 }
 
-export type Redriven =
+export type RedriveResult =
   | { readonly kind: "redriven"; readonly redriven: number }
   /** Nothing was redriven, because a partition has reached its size limit. */
   | { readonly kind: "partition_full" }
@@ -97,19 +97,19 @@ export type Redriven =
 
 /** Redrives the dead letters with these ids, and ignores unknown ids. One round trip. */
 export async function redriveIds(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name }: GroupName,
   ids: readonly string[],
-): Promise<Redriven> {
+): Promise<RedriveResult> {
   if (ids.length === 0) return { kind: "redriven", redriven: 0 };
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const { group: groupKey, dead, letters } = keys.group(name);
-  const partitions = ids.map((id) => positionOf(id)?.partition ?? 0);
+  const partitions = ids.map((id) => parseMessageId(id)?.partition ?? 0);
   const touched = [...new Set(partitions)];
-  const reply = await access.announced(topic, () =>
-    writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
+  const reply = await context.announced(topic, () =>
+    writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
       runRedrive(
-        access.redis,
+        context.redis,
         [
           operation,
           groupKey,
@@ -123,7 +123,7 @@ export async function redriveIds(
           ...until,
           name,
           CALLS_LISTED_MAX,
-          ...ids.flatMap((id, which) => [touched.indexOf(partitions[which] ?? 0) + 1, id]),
+          ...ids.flatMap((id, index) => [touched.indexOf(partitions[index] ?? 0) + 1, id]),
         ],
         { timeoutMs },
       ),
@@ -131,60 +131,65 @@ export async function redriveIds(
   );
   if (reply === null || reply.kind === "no_such_group") return { kind: "no_such_group" };
   const { redriven, isAwaited, isFull } = reply;
-  if (isAwaited && redriven > 0) await tell(access, (monitor) => monitor.appended(topic));
+  if (isAwaited && redriven > 0) await notifyMonitor(context, (monitor) => monitor.appended(topic));
   return isFull && redriven === 0 ? { kind: "partition_full" } : { kind: "redriven", redriven };
 }
 
 /** Redrives the oldest dead letters, up to `REDRIVE_MAX`. Two round trips per hundred. */
-export async function redriveAll(access: StreamsAccess, of: GroupName): Promise<Redriven> {
+export async function redriveAll(
+  context: StreamsContext,
+  groupName: GroupName,
+): Promise<RedriveResult> {
   let redriven = 0;
   try {
     while (redriven < REDRIVE_MAX) {
-      const page = await readLetters(access, of, { limit: LETTERS_PAGE_MAX, after: null });
+      const page = await readLetters(context, groupName, { limit: LETTERS_PAGE_MAX, after: null });
       assert(page.kind !== "bad_cursor", "the first page needs no cursor");
       if (page.kind !== "letters") return page;
       const ids = page.letters.map(({ id }) => id);
       if (ids.length === 0) break;
-      const done = await redriveIds(access, of, ids);
-      if (done.kind === "partition_full" && redriven > 0) break;
-      if (done.kind !== "redriven") return done;
-      redriven += done.redriven;
+      const result = await redriveIds(context, groupName, ids);
+      if (result.kind === "partition_full" && redriven > 0) break;
+      if (result.kind !== "redriven") return result;
+      redriven += result.redriven;
       if (page.cursor === null) break;
     }
   } catch (error) {
-    throw afterSteps(error, redriven);
+    throw toPartialFailure(error, redriven);
   }
   return { kind: "redriven", redriven };
 }
 
-export type Discarded = { readonly kind: "discarded"; readonly discarded: number } | NoSuchGroup;
+export type DiscardResult =
+  | { readonly kind: "discarded"; readonly discarded: number }
+  | NoSuchGroup;
 
 /** Permanently deletes the dead letters with these ids, and ignores unknown ids. One round trip. */
 export async function discardIds(
-  access: StreamsAccess,
-  of: GroupName,
+  context: StreamsContext,
+  groupName: GroupName,
   ids: readonly string[],
-): Promise<Discarded> {
+): Promise<DiscardResult> {
   if (ids.length === 0) return { kind: "discarded", discarded: 0 };
-  return await discard(access, of, ["some", ...ids]);
+  return await discard(context, groupName, ["some", ...ids]);
 }
 
 /** Permanently deletes all dead letters of a group. One round trip, regardless of their number. */
-export function discardAll(access: StreamsAccess, of: GroupName): Promise<Discarded> {
-  return discard(access, of, ["all"]);
+export function discardAll(context: StreamsContext, groupName: GroupName): Promise<DiscardResult> {
+  return discard(context, groupName, ["all"]);
 }
 
 async function discard(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name }: GroupName,
-  which: readonly ["all" | "some", ...string[]],
-): Promise<Discarded> {
-  const { group: groupKey, dead, letters } = keysOf(access, topic).group(name);
-  return await writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
+  index: readonly ["all" | "some", ...string[]],
+): Promise<DiscardResult> {
+  const { group: groupKey, dead, letters } = getTopicKeys(context, topic).group(name);
+  return await writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
     runDiscard(
-      evenIfFull(access.redis),
+      evenIfFull(context.redis),
       [operation, groupKey, dead, letters],
-      [group.text, ...until, ...which],
+      [group.text, ...until, ...index],
       { timeoutMs },
     ),
   );

@@ -41,7 +41,7 @@ export function isDelayed(messages: readonly NewMessage[]): boolean {
 }
 
 /** Stored with the result of a send, so it must never change for the same messages. */
-export function fingerprintOf(messages: readonly NewMessage[]): string {
+export function fingerprintMessages(messages: readonly NewMessage[]): string {
   const hasDelays = isDelayed(messages);
   const parts = messages.map(({ key, payload, delayMs = 0, deliverAtMs }) => {
     if (!hasDelays) return [key, payload];
@@ -51,18 +51,18 @@ export function fingerprintOf(messages: readonly NewMessage[]): string {
 }
 
 export function isRetryOf(earlier: EarlierSend, messages: readonly NewMessage[]): boolean {
-  const dueAtMs = (which: number) => Number.parseInt(earlier.places[which]?.streamId ?? "", 10);
-  const relative = messages.flatMap(({ deliverAtMs }, which) =>
-    deliverAtMs === undefined ? dueAtMs(which) : [],
+  const dueAtMs = (index: number) => Number.parseInt(earlier.places[index]?.streamId ?? "", 10);
+  const relative = messages.flatMap(({ deliverAtMs }, index) =>
+    deliverAtMs === undefined ? dueAtMs(index) : [],
   );
   const sentAtMs = Math.max(...relative) - earlier.longestDelayMs;
-  const original = messages.map((message, which) => ({
+  const original = messages.map((message, index) => ({
     ...message,
-    delayMs: dueAtMs(which) - sentAtMs,
+    delayMs: dueAtMs(index) - sentAtMs,
   }));
-  const isSameTime = ({ delayMs = 0, deliverAtMs }: NewMessage, which: number) =>
+  const isSameTime = ({ delayMs = 0, deliverAtMs }: NewMessage, index: number) =>
     deliverAtMs !== undefined ||
-    (sentAtMs + delayMs < dueAtMs(which) + GROWTH_MS_MAX &&
-      earlier.nowMs + delayMs >= dueAtMs(which) - EARLIER_MS_MAX);
-  return fingerprintOf(original) === earlier.fingerprint && messages.every(isSameTime);
+    (sentAtMs + delayMs < dueAtMs(index) + GROWTH_MS_MAX &&
+      earlier.nowMs + delayMs >= dueAtMs(index) - EARLIER_MS_MAX);
+  return fingerprintMessages(original) === earlier.fingerprint && messages.every(isSameTime);
 }

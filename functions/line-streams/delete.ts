@@ -10,51 +10,51 @@ import { partitionKeys } from "../../shared/protocols/line-streams/keys.ts";
 import { withConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
-  afterSteps,
-  keysOf,
-  type StreamsAccess,
-  tell,
+  getTopicKeys,
+  notifyMonitor,
+  type StreamsContext,
+  toPartialFailure,
   topicConfig,
   writeToGroup,
 } from "./context.ts";
 import { runDeleteGroup } from "./redis/group-scripts.ts";
 import { runDeleteTopic } from "./redis/topics/topic-scripts.ts";
-import { partitionsOf } from "./topic-config.ts";
-import { readRegistered } from "./topics.ts";
+import { listPartitions } from "./topic-config.ts";
+import { readTopicWithGroups } from "./topics.ts";
 
 /** Maximum number of attempts to delete a topic while new groups keep being created. */
 const ROUNDS_MAX = 3;
 
 /** Deletes a group with its pending messages and dead letters. Succeeds if the group does not exist. One round trip. */
 export async function removeGroup(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   name: string,
 ): Promise<void> {
-  await deleteGroup(access, topic, name);
+  await deleteGroup(context, topic, name);
   // Old messages that only this group still needed can now be trimmed.
-  await tell(access, (monitor) => monitor.watch(topic, 0));
+  await notifyMonitor(context, (monitor) => monitor.watch(topic, 0));
 }
 
-async function deleteGroup(access: StreamsAccess, topic: string, name: string): Promise<void> {
-  const keys = keysOf(access, topic);
+async function deleteGroup(context: StreamsContext, topic: string, name: string): Promise<void> {
+  const keys = getTopicKeys(context, topic);
   const group = keys.group(name);
-  await writeToGroup(access, topic, name, (known, { operation, until, timeoutMs }) =>
+  await writeToGroup(context, topic, name, (known, { operation, until, timeoutMs }) =>
     runDeleteGroup(
-      evenIfFull(access.redis),
+      evenIfFull(context.redis),
       [
         operation,
         keys.topic,
         group.group,
         group.dead,
         group.letters,
-        ...partitionKeys(keys, group, partitionsOf(known)),
+        ...partitionKeys(keys, group, listPartitions(known)),
       ],
       [known.text, name, ...until],
       { timeoutMs },
     ),
   );
-  access.groups.delete(group.group);
+  context.groups.delete(group.group);
 }
 
 /**
@@ -63,36 +63,36 @@ async function deleteGroup(access: StreamsAccess, topic: string, name: string): 
  *
  * @throws UpstreamError with outcome `unknown` if only some groups were deleted. Calling again deletes the rest
  */
-export async function removeTopic(access: StreamsAccess, name: string): Promise<void> {
+export async function removeTopic(context: StreamsContext, name: string): Promise<void> {
   let groups = 0;
   try {
     for (let rounds = 0; rounds < ROUNDS_MAX; rounds += 1) {
-      const registered = await attemptRead(access.attempts, (timeoutMs) =>
-        readRegistered(access, name, { timeoutMs }),
+      const registered = await attemptRead(context.attempts, (timeoutMs) =>
+        readTopicWithGroups(context, name, { timeoutMs }),
       );
       if (registered === null) return;
       for (const group of registered.groups) {
-        await deleteGroup(access, name, group);
+        await deleteGroup(context, name, group);
         groups += 1;
       }
-      if (await removeEmpty(access, name)) return;
+      if (await deleteEmptyTopic(context, name)) return;
     }
   } catch (error) {
-    throw afterSteps(error, groups);
+    throw toPartialFailure(error, groups);
   }
   throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" });
 }
 
 /** Deletes a topic that has no groups. Returns false if a group was created in the meantime. */
-async function removeEmpty(access: StreamsAccess, name: string): Promise<boolean> {
-  const keys = keysOf(access, name);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, async (attempt) => {
-    const config = topicConfig(access, name);
-    const deleted = await withConfig(access, config, attempt, (known) => {
-      const partitions = partitionsOf(known);
+async function deleteEmptyTopic(context: StreamsContext, name: string): Promise<boolean> {
+  const keys = getTopicKeys(context, name);
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, async (attempt) => {
+    const config = topicConfig(context, name);
+    const deleted = await withConfig(context, config, attempt, (known) => {
+      const partitions = listPartitions(known);
       return runDeleteTopic(
-        evenIfFull(access.redis),
+        evenIfFull(context.redis),
         [
           operation,
           keys.topics,
@@ -109,6 +109,6 @@ async function removeEmpty(access: StreamsAccess, name: string): Promise<boolean
     });
     return deleted ?? { kind: "deleted" as const };
   });
-  access.topics.delete(keys.topic);
+  context.topics.delete(keys.topic);
   return reply.kind === "deleted";
 }

@@ -43,7 +43,7 @@ export interface StoredGroup extends Group {
 
 const FORMAT = "1";
 
-export function groupText(definition: GroupDefinition): string {
+export function encodeGroup(definition: GroupDefinition): string {
   const { from, visibilityMs, maxDeliveries, ordered } = definition;
   return [from, visibilityMs, maxDeliveries, ordered ? 1 : 0].join(" ");
 }
@@ -77,9 +77,9 @@ export interface Difference {
 }
 
 /** Lists the fields in which the group differs from the requested definition. */
-export function differences(group: GroupDefinition, wanted: GroupDefinition): Difference[] {
+export function differences(group: GroupDefinition, requested: GroupDefinition): Difference[] {
   const fields = ["from", "visibilityMs", "maxDeliveries", "ordered"] as const;
   return fields
-    .filter((field) => group[field] !== wanted[field])
+    .filter((field) => group[field] !== requested[field])
     .map((field) => ({ field, present: JSON.stringify(group[field]) }));
 }

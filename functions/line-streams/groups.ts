@@ -8,20 +8,26 @@ import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempot
 import { rememberConfig } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { decodedRead, integer, list, nullable, text } from "../../shared/redis/reply.ts";
-import { groupConfig, keysOf, type NoSuchTopic, type StreamsAccess, tell } from "./context.ts";
 import {
+  getTopicKeys,
+  groupConfig,
+  type NoSuchTopic,
+  notifyMonitor,
+  type StreamsContext,
+} from "./context.ts";
+import {
+  encodeGroup,
   GROUPS_MAX,
   type GroupDefinition,
-  groupText,
   type StoredGroup,
   storedGroup,
 } from "./group-config.ts";
-import { streamIdBefore, streamIdOf } from "./identifiers/start-position.ts";
+import { streamIdBefore, toStreamId } from "./identifiers/start-position.ts";
 import { runPutGroup } from "./redis/group-scripts.ts";
-import { partitionsOf } from "./topic-config.ts";
+import { listPartitions } from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
 
-export type GroupPut =
+export type PutGroupResult =
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly group: StoredGroup;
@@ -51,38 +57,40 @@ interface PutGroupOptions {
  * omitted, the stored revision is kept
  */
 export async function putGroup(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   name: string,
   definition: GroupDefinition,
   definitionRevision?: number,
   { createdAtMs, ifAbsent = false }: PutGroupOptions = {},
-): Promise<GroupPut> {
-  const keys = keysOf(access, topic);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const revision = access.newId();
+): Promise<PutGroupResult> {
+  const keys = getTopicKeys(context, topic);
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const revision = context.newId();
   const { group, due, held } = keys.group(name);
   const sinceMs = definition.from === "latest" ? (createdAtMs ?? 0) : 0;
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    withTopic(access, topic, attempt, (known) =>
+  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
+    withTopic(context, topic, attempt, (topicConfig) =>
       runPutGroup(
-        evenIfFull(access.redis),
+        evenIfFull(context.redis),
         [
           operation,
           keys.topic,
           group,
           keys.delayed,
           keys.delayedMessages,
-          ...partitionsOf(known).map(keys.stream),
-          ...(sinceMs > 0 ? partitionsOf(known).flatMap((one) => [due(one), held(one)]) : []),
+          ...listPartitions(topicConfig).map(keys.stream),
+          ...(sinceMs > 0
+            ? listPartitions(topicConfig).flatMap((partition) => [due(partition), held(partition)])
+            : []),
         ],
         [
-          known.text,
+          topicConfig.text,
           name,
           revision,
-          known.partitions,
-          groupText(definition),
-          sinceMs > 0 ? streamIdBefore(sinceMs) : streamIdOf(definition.from),
+          topicConfig.partitions,
+          encodeGroup(definition),
+          sinceMs > 0 ? streamIdBefore(sinceMs) : toStreamId(definition.from),
           attempt.expiresAtMs,
           attempt.expiresAtMs + RESULT_MARGIN_MS,
           GROUPS_MAX,
@@ -95,27 +103,27 @@ export async function putGroup(
     ),
   );
   if (!("group" in reply)) return reply;
-  rememberConfig(access, groupConfig(access, topic, name), reply.group.text);
+  rememberConfig(context, groupConfig(context, topic, name), reply.group.text);
   // A poll may still be waiting on a deleted group with this name. It must fetch again, because the new group has no
   // record of it. A group that is no longer ordered may also have messages for waiting polls.
   if (reply.kind === "created" || reply.kind === "changed") {
-    await tell(access, (monitor) => monitor.due(topic, name, 0));
+    await notifyMonitor(context, (monitor) => monitor.due(topic, name, 0));
   }
   return reply;
 }
 
 /** Reads the group from the store, not from the cache. One round trip. */
 export async function readGroup(
-  access: StreamsAccess,
+  context: StreamsContext,
   topic: string,
   name: string,
 ): Promise<StoredGroup | null> {
-  const cached = groupConfig(access, topic, name);
-  return await attemptRead(access.attempts, (timeoutMs) =>
+  const cached = groupConfig(context, topic, name);
+  return await attemptRead(context.attempts, (timeoutMs) =>
     decodedRead(async () => {
       const read = ["HMGET", cached.key, "config", "defined"] as const;
-      const [config, defined] = list(await access.redis.command(read, { timeoutMs }));
-      const group = rememberConfig(access, cached, nullable(config, text));
+      const [config, defined] = list(await context.redis.command(read, { timeoutMs }));
+      const group = rememberConfig(context, cached, nullable(config, text));
       return group && storedGroup(group, integer(defined ?? 0));
     }),
   );

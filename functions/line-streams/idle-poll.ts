@@ -12,12 +12,12 @@
 import { type Attempts, attemptRead } from "../../shared/kernel/attempts.ts";
 import { integer } from "../../shared/redis/reply.ts";
 import { defineScript } from "../../shared/redis/script.ts";
-import { type GroupName, type IdleState, keysOf, type StreamsAccess } from "./context.ts";
-import { storedConsumer } from "./identifiers/consumer-name.ts";
+import { type GroupName, getTopicKeys, type IdleState, type StreamsContext } from "./context.ts";
+import { encodeConsumer } from "./identifiers/consumer-name.ts";
 import isIdleSource from "./redis/is-idle.lua";
-import { partitionsOf } from "./topic-config.ts";
+import { listPartitions } from "./topic-config.ts";
 
-export const REST_MS = 10 * 60_000;
+export const IDLE_PERIOD_MS = 10 * 60_000;
 /** Tolerates small backward adjustments of the store's clock. */
 const MARGIN_MS = 1_000;
 
@@ -28,18 +28,18 @@ interface Check extends GroupName {
 
 /** Whether the consumer has nothing to receive, and nothing becomes due during its wait. One round trip, three commands. */
 export async function isStillIdle(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name, consumer, waitMs }: Check,
   { group, sinceMs, storeAheadMs }: IdleState,
   attempts: Attempts,
 ): Promise<boolean> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const untilMs = Math.ceil(attempts.clock() + storeAheadMs + waitMs + MARGIN_MS);
   return await attemptRead(attempts, (timeoutMs) =>
     runIsIdle(
-      access.redis,
-      [keys.group(name).group, ...partitionsOf(group).map(keys.stream)],
-      [group.text, storedConsumer(consumer), untilMs, sinceMs - MARGIN_MS],
+      context.redis,
+      [keys.group(name).group, ...listPartitions(group).map(keys.stream)],
+      [group.text, encodeConsumer(consumer), untilMs, sinceMs - MARGIN_MS],
       { timeoutMs },
     ),
   );

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
-import { lagOf, redrivenOf } from "./lag.ts";
+import { computeLag, parseRedriven } from "./lag.ts";
 
 const GROUP = { name: "mails", revision: "r1" };
 
 function lagBehind(lastId: string, behind: number, mark: string, { isCut = false } = {}) {
-  return lagOf(GROUP, [{ partition: 0, lastId, behind, isCut }], [redrivenOf(mark, "5-0")]);
+  return computeLag(GROUP, [{ partition: 0, lastId, behind, isCut }], [parseRedriven(mark, "5-0")]);
 }
 
 describe("the lag of a group", () => {
@@ -15,11 +15,11 @@ describe("the lag of a group", () => {
       behind: 3,
       isCut: false,
     }));
-    expect(lagOf(GROUP, reads, [])).toEqual({ lag: 6, lagIsExact: true });
+    expect(computeLag(GROUP, reads, [])).toEqual({ lag: 6, lagIsExact: true });
     const [first] = reads;
     if (!first) throw new Error("two partitions");
     const cut = { ...first, behind: 1_000, isCut: true };
-    expect(lagOf(GROUP, [first, cut], [])).toEqual({ lag: 1_003, lagIsExact: false });
+    expect(computeLag(GROUP, [first, cut], [])).toEqual({ lag: 1_003, lagIsExact: false });
   });
 
   it("counts its own redriven messages, and not those of others", ({ expect }) => {

@@ -28,7 +28,7 @@ export interface PartitionRead {
 type Position = readonly [ms: number, sequence: number];
 
 /** The entries that one redrive call appended. */
-interface Run {
+interface RedrivenRange {
   readonly first: Position;
   readonly last: Position;
   readonly count: number;
@@ -37,8 +37,8 @@ interface Run {
 }
 
 /** The redriven entries of a partition. */
-export interface Redriven {
-  readonly runs: readonly Run[];
+export interface RedrivenEntries {
+  readonly runs: readonly RedrivenRange[];
   /** All entries up to this position have been deleted. */
   readonly deleted: Position;
 }
@@ -49,34 +49,34 @@ export interface Redriven {
  * @param mark empty if nothing was redriven
  * @param firstId the id of the partition's first entry, or empty if it has none
  */
-export function redrivenOf(mark: string, firstId: string): Redriven {
+export function parseRedriven(mark: string, firstId: string): RedrivenEntries {
   if (mark === "" || firstId === "") return { runs: [], deleted: [0, 0] };
   const [unlisted = "", ...listed] = mark.split(";");
-  const runs = [`0-0 ${unlisted}`, ...listed].map((text): Run => {
+  const runs = [`0-0 ${unlisted}`, ...listed].map((text): RedrivenRange => {
     const [first = "", last = "", count, ...group] = text.split(" ");
     return {
-      first: positionOf(first),
-      last: positionOf(last),
+      first: parseStreamId(first),
+      last: parseStreamId(last),
       count: integer(count),
       group: group.join(" "),
     };
   });
-  const [ms, sequence] = positionOf(firstId);
+  const [ms, sequence] = parseStreamId(firstId);
   return { runs, deleted: [ms, sequence - 1] };
 }
 
 /** Sums the lag over all partitions. `redriven` is indexed by partition. */
-export function lagOf(
+export function computeLag(
   group: { readonly name: string; readonly revision: string },
   reads: readonly PartitionRead[],
-  redriven: readonly Redriven[],
+  redriven: readonly RedrivenEntries[],
 ): Lag {
   const own = `${group.name} ${group.revision}`;
   let lag = 0;
   let lagIsExact = true;
   for (const { partition, lastId, behind, isCut } of reads) {
-    const { runs, deleted } = redriven[partition] ?? redrivenOf("", "");
-    const read = positionOf(lastId);
+    const { runs, deleted } = redriven[partition] ?? parseRedriven("", "");
+    const read = parseStreamId(lastId);
     const from = isAfter(deleted, read) ? deleted : read;
     const others = runs.filter((run) => run.group !== own).map((run) => entriesAfter(run, from));
     lag += Math.max(0, behind - others.reduce((sum, { most }) => sum + most, 0));
@@ -85,7 +85,7 @@ export function lagOf(
   return { lag, lagIsExact };
 }
 
-function entriesAfter({ first, last, count }: Run, from: Position) {
+function entriesAfter({ first, last, count }: RedrivenRange, from: Position) {
   if (!isAfter(last, from)) return { most: 0, isExact: true };
   if (isAfter(first, from)) return { most: count, isExact: true };
   // Redis gives the entries of one script consecutive ids, unless its clock was previously set back.
@@ -99,7 +99,7 @@ function isAfter([ms, sequence]: Position, [otherMs, otherSequence]: Position): 
   return ms > otherMs || (ms === otherMs && sequence > otherSequence);
 }
 
-function positionOf(id: string): Position {
+function parseStreamId(id: string): Position {
   const [ms, sequence] = id.split("-");
   return [Number(ms), Number(sequence)];
 }

@@ -15,12 +15,12 @@ export function messageId({ partition, streamId }: MessagePosition): string {
 }
 
 /** Returns null for text that `messageId` cannot have produced. */
-export function positionOf(id: string): MessagePosition | null {
+export function parseMessageId(id: string): MessagePosition | null {
   const [, streamId, partition] = MESSAGE_ID.exec(id) ?? [];
   return streamId === undefined ? null : { streamId, partition: Number(partition) };
 }
 
 /** When the store appended the message, by its own clock. */
-export function producedAtOf(streamId: string): number {
+export function parseProducedAt(streamId: string): number {
   return Number(streamId.slice(0, streamId.indexOf("-")));
 }

@@ -9,16 +9,16 @@ import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, MalformedReply, text } from "../../shared/redis/reply.ts";
 import {
   type GroupName,
-  keysOf,
+  getTopicKeys,
   type NoSuchGroup,
-  type StreamsAccess,
+  type StreamsContext,
   withGroup,
 } from "./context.ts";
-import { consumerOf, storedConsumer } from "./identifiers/consumer-name.ts";
-import { type Cursor, cursorOf, isCursorOf } from "./identifiers/cursor.ts";
+import { decodeConsumer, encodeConsumer } from "./identifiers/consumer-name.ts";
+import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
 import type { MessagePosition } from "./message-id.ts";
 import { runPending } from "./redis/pending-script.ts";
-import { partitionsOf } from "./topic-config.ts";
+import { listPartitions } from "./topic-config.ts";
 
 export const PENDING_PAGE_MAX = 1_000;
 
@@ -49,22 +49,22 @@ export interface PendingQuery {
 
 /** Reads one page. One round trip if the group is cached. */
 export async function readPending(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name }: GroupName,
   { consumer, limit, after }: PendingQuery,
 ): Promise<PendingPage> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const { group: groupKey, held } = keys.group(name);
-  return await attemptRead(access.attempts, (timeoutMs) =>
-    withGroup(access, topic, name, { timeoutMs }, async (group): Promise<PendingPage | Stale> => {
-      const partitions = partitionsOf(group).slice(after?.partition ?? 0);
+  return await attemptRead(context.attempts, (timeoutMs) =>
+    withGroup(context, topic, name, { timeoutMs }, async (group): Promise<PendingPage | Stale> => {
+      const partitions = listPartitions(group).slice(after?.partition ?? 0);
       const found = await runPending(
-        access.redis,
+        context.redis,
         [groupKey, ...partitions.flatMap((partition) => [keys.stream(partition), held(partition)])],
         [
           group.text,
           name,
-          consumer === null ? "" : storedConsumer(consumer),
+          consumer === null ? "" : encodeConsumer(consumer),
           limit,
           after === null ? "-" : `(${after.streamId}`,
         ],
@@ -72,27 +72,27 @@ export async function readPending(
       );
       if (found.kind !== "found") return found;
       if (after !== null && !isCursorOf(after, group)) return { kind: "bad_cursor" };
-      const pending = found.rows.map((row) => pendingOf(row, partitions));
+      const pending = found.rows.map((row) => decodePending(row, partitions));
       const last = pending.length === limit ? pending.at(-1) : undefined;
       return {
         kind: "pending",
         pending,
-        cursor: last === undefined ? null : cursorOf(last, group),
+        cursor: last === undefined ? null : encodeCursor(last, group),
       };
     }),
   );
 }
 
-function pendingOf(
-  [which, id, consumer, deliveries, idleMs]: readonly RedisReply[],
+function decodePending(
+  [index, id, consumer, deliveries, idleMs]: readonly RedisReply[],
   partitions: readonly number[],
 ): PendingMessage {
-  const partition = partitions[integer(which) - 1];
+  const partition = partitions[integer(index) - 1];
   if (partition === undefined) throw new MalformedReply();
   return {
     partition,
     streamId: text(id),
-    consumer: text(consumer).startsWith(NOBODY) ? null : consumerOf(text(consumer)),
+    consumer: text(consumer).startsWith(NOBODY) ? null : decodeConsumer(text(consumer)),
     deliveries: integer(deliveries),
     idleMs: integer(idleMs),
   };

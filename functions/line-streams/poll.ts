@@ -33,22 +33,22 @@ import {
 import type { Stale } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
-  keysOf,
+  getTopicKeys,
   type NoSuchGroup,
-  type StreamsAccess,
+  type StreamsContext,
   scheduleMaintenance,
   withGroup,
 } from "./context.ts";
 import type { Group } from "./group-config.ts";
-import { storedConsumer } from "./identifiers/consumer-name.ts";
-import { isStillIdle, REST_MS } from "./idle-poll.ts";
+import { encodeConsumer } from "./identifiers/consumer-name.ts";
+import { IDLE_PERIOD_MS, isStillIdle } from "./idle-poll.ts";
 import { type DeliveredMessage, type PollResult, runPoll } from "./redis/poll-script.ts";
-import { PARTITIONS_MAX, partitionsOf } from "./topic-config.ts";
+import { listPartitions, PARTITIONS_MAX } from "./topic-config.ts";
 
 /** Maximum number of messages per poll. */
 export const POLL_MAX = 100;
 /** Number of partitions that one script call checks. An empty poll takes one round trip per eight partitions. */
-const PARTITIONS_A_SCRIPT = 8;
+const PARTITIONS_PER_SCRIPT = 8;
 /** Keeps a response within 4 MiB, including JSON overhead. */
 const REPLY_BYTES_MAX = 3_500_000;
 /**
@@ -60,7 +60,7 @@ export const WAIT_MS_MAX = 20_000;
 /**
  * A special `waitMs` for push consumers: do not wait, but report when the next message is due, however far off that is.
  */
-export const SLEEPS = -1;
+export const REPORT_NEXT_DUE = -1;
 
 export interface Delivery extends DeliveredMessage {
   /** Identifies this delivery in its receipt. */
@@ -101,95 +101,95 @@ export type FetchResult =
   | NoSuchGroup;
 
 /** Performs the first fetch of a long poll. For an idle consumer, a cheap check replaces the fetch. */
-export async function lookUnlessIdle(
-  access: StreamsAccess,
-  look: FetchOptions,
+export async function fetchUnlessIdle(
+  context: StreamsContext,
+  options: FetchOptions,
   attempts: Attempts,
 ): Promise<FetchResult> {
-  const key = keysOf(access, look.topic).group(look.group).group;
-  const idle = access.idle.get(key, attempts.clock());
-  if (idle === undefined || (look.revision ?? idle.group.revision) !== idle.group.revision) {
-    return await lookForMessages(access, look, attempts);
+  const key = getTopicKeys(context, options.topic).group(options.group).group;
+  const idle = context.idle.get(key, attempts.clock());
+  if (idle === undefined || (options.revision ?? idle.group.revision) !== idle.group.revision) {
+    return await fetchMessages(context, options, attempts);
   }
-  if (!(await isStillIdle(access, look, idle, attempts))) {
-    return await lookForMessages(access, { ...look, mayRest: true }, attempts);
+  if (!(await isStillIdle(context, options, idle, attempts))) {
+    return await fetchMessages(context, { ...options, mayRest: true }, attempts);
   }
   const { visibilityMs } = idle.group;
-  const nothing = { messages: [], dueInMs: null, visibilityMs, claimedAtMs: idle.sinceMs };
-  return { kind: "messages", ...nothing, isAwaited: true, hasMore: false, rest: "goes_on" };
+  const empty = { messages: [], dueInMs: null, visibilityMs, claimedAtMs: idle.sinceMs };
+  return { kind: "messages", ...empty, isAwaited: true, hasMore: false, rest: "goes_on" };
 }
 
 /**
  * Checks the partitions, eight per round trip, until it finds messages. Starts at a random partition, so that no
  * partition is always served first.
  */
-export async function lookForMessages(
-  access: StreamsAccess,
-  look: FetchOptions,
+export async function fetchMessages(
+  context: StreamsContext,
+  options: FetchOptions,
   attempts: Attempts,
 ): Promise<FetchResult> {
   const nonces = new Map<number, string>();
-  const first = Math.floor(access.random() * PARTITIONS_MAX);
+  const first = Math.floor(context.random() * PARTITIONS_MAX);
   let isOrdered = false;
-  const { topic, group: groupName, mayRest = false } = look;
-  const key = keysOf(access, topic).group(groupName).group;
+  const { topic, group: groupName, mayRest = false } = options;
+  const key = getTopicKeys(context, topic).group(groupName).group;
   const startedAtMs = attempts.clock();
   const { reply } = await attemptWrite("redis", attempts, (attempt) =>
     withGroup(
-      access,
+      context,
       topic,
       groupName,
       attempt,
       async (group): Promise<FetchResult | Stale | Expired> => {
-        const { revision = group.revision, config = group.text } = look;
+        const { revision = group.revision, config = group.text } = options;
         if (revision !== group.revision || config !== group.text) return { kind: "no_such_group" };
         isOrdered = group.ordered;
-        scheduleMaintenance(access, topic, { of: group, inMs: deadAfterMs(group.visibilityMs) });
+        scheduleMaintenance(context, topic, { of: group, inMs: deadAfterMs(group.visibilityMs) });
         let dueInMs: number | null = null;
         let isAwaited = false;
         let claimedAtMs = 0;
-        let refused: FetchResult | null = null;
+        let rejection: FetchResult | null = null;
         let sinceMs: number | null = null;
         let isIdle = true;
-        const chunks = chunksOf(rotated(partitionsOf(group), first));
-        for (const [which, partitions] of chunks.entries()) {
-          const nonce = nonces.get(which) ?? access.newId();
-          nonces.set(which, nonce);
-          const found = await lookAt(
-            access,
-            { ...look, group, groupName, partitions, nonce },
+        const chunks = toChunks(rotated(listPartitions(group), first));
+        for (const [index, partitions] of chunks.entries()) {
+          const nonce = nonces.get(index) ?? context.newId();
+          nonces.set(index, nonce);
+          const found = await fetchPartitions(
+            context,
+            { ...options, group, groupName, partitions, nonce },
             attempt,
           );
-          isIdle &&= found.kind === "messages" && isIdleBy(found);
-          if (!isIdle) access.idle.delete(key);
+          isIdle &&= found.kind === "messages" && showsIdle(found);
+          if (!isIdle) context.idle.delete(key);
           if (found.kind === "too_many_pending") {
-            refused = found;
+            rejection = found;
             continue;
           }
           if (found.kind !== "messages") return found;
           if (found.messages.length > 0) {
-            return { ...found, hasMore: found.hasMore || which + 1 < chunks.length };
+            return { ...found, hasMore: found.hasMore || index + 1 < chunks.length };
           }
           dueInMs = earlier(dueInMs, found.dueInMs);
           isAwaited ||= found.isAwaited;
           claimedAtMs = found.claimedAtMs;
           sinceMs ??= claimedAtMs;
         }
-        if (refused !== null) return refused;
+        if (rejection !== null) return rejection;
         const { visibilityMs } = group;
-        const nothing = { messages: [], dueInMs, isAwaited, visibilityMs, claimedAtMs };
+        const empty = { messages: [], dueInMs, isAwaited, visibilityMs, claimedAtMs };
         if (!mayRest || !isIdle || sinceMs === null) {
-          return { kind: "messages", ...nothing, hasMore: false };
+          return { kind: "messages", ...empty, hasMore: false };
         }
-        access.idle.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
-        return { kind: "messages", ...nothing, hasMore: false, rest: "begins" };
+        context.idle.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
+        return { kind: "messages", ...empty, hasMore: false, rest: "begins" };
       },
     ),
   );
   if (reply.kind === "messages") {
     const { claimedAtMs: atMs, visibilityMs: silentMs, messages, dueInMs, hasMore } = reply;
     const isBusy = messages.length > 0 || (dueInMs !== null && isOrdered);
-    access.note(topic, { kind: "read", group: groupName, atMs, silentMs, isBusy, hasMore });
+    context.note(topic, { kind: "read", group: groupName, atMs, silentMs, isBusy, hasMore });
   }
   return reply;
 }
@@ -198,7 +198,7 @@ export async function lookForMessages(
  * An empty result with `hasMore` is the stored result of an earlier copy of the call, and does not prove that the group
  * is idle.
  */
-function isIdleBy({ messages, dueInMs, hasMore }: PollResult): boolean {
+function showsIdle({ messages, dueInMs, hasMore }: PollResult): boolean {
   return messages.length === 0 && dueInMs === null && !hasMore;
 }
 
@@ -209,17 +209,17 @@ interface PartitionFetch extends Omit<FetchOptions, "group"> {
   readonly nonce: string;
 }
 
-async function lookAt(
-  access: StreamsAccess,
+async function fetchPartitions(
+  context: StreamsContext,
   { topic, group, groupName, consumer, max, partitions, nonce, ...wait }: PartitionFetch,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<FetchResult | Stale | Expired> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(groupName);
-  const waitMs = wait.mayRest ? REST_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
-  const marks = waitMs > 0 ? partitionsOf(group).map(keys.mark) : [];
+  const waitMs = wait.mayRest ? IDLE_PERIOD_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
+  const marks = waitMs > 0 ? listPartitions(group).map(keys.mark) : [];
   const { result: reply, deadLetters } = await runPoll(
-    evenIfFull(access.redis),
+    evenIfFull(context.redis),
     [
       keys.operation(workerOperationId(nonce)),
       groupKeys.group,
@@ -235,7 +235,7 @@ async function lookAt(
       expiresAtMs,
       expiresAtMs + RESULT_MARGIN_MS,
       nonce,
-      storedConsumer(consumer),
+      encodeConsumer(consumer),
       max,
       waitMs,
       group.visibilityMs,
@@ -262,15 +262,15 @@ function rotated(partitions: readonly number[], first: number): number[] {
   return [...partitions.slice(from), ...partitions.slice(0, from)];
 }
 
-function chunksOf(partitions: readonly number[]): number[][] {
+function toChunks(partitions: readonly number[]): number[][] {
   const chunks: number[][] = [];
-  for (let from = 0; from < partitions.length; from += PARTITIONS_A_SCRIPT) {
-    chunks.push(partitions.slice(from, from + PARTITIONS_A_SCRIPT));
+  for (let from = 0; from < partitions.length; from += PARTITIONS_PER_SCRIPT) {
+    chunks.push(partitions.slice(from, from + PARTITIONS_PER_SCRIPT));
   }
   return chunks;
 }
 
-function earlier(one: number | null, other: number | null): number | null {
-  if (one === null || other === null) return one ?? other;
-  return Math.min(one, other);
+function earlier(a: number | null, b: number | null): number | null {
+  if (a === null || b === null) return a ?? b;
+  return Math.min(a, b);
 }

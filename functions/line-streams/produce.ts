@@ -33,22 +33,22 @@ import {
 import type { Again, Stale } from "../../shared/redis/cached-config.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
-  keysOf,
+  getTopicKeys,
   type NoSuchTopic,
-  type StreamsAccess,
+  notifyMonitor,
+  type StreamsContext,
   scheduleMaintenance,
-  tell,
 } from "./context.ts";
-import { fingerprintOf, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
-import { type MessagePosition, producedAtOf } from "./message-id.ts";
+import { fingerprintMessages, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
+import { type MessagePosition, parseProducedAt } from "./message-id.ts";
 import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
 import { type Appended, runProduce } from "./redis/produce-script.ts";
 import {
   hasLimits,
   isGuess,
   LENGTH_MAX,
+  listPartitions,
   partitionOfKey,
-  partitionsOf,
   type Topic,
 } from "./topic-config.ts";
 import { withTopic } from "./topics.ts";
@@ -85,7 +85,7 @@ export interface Delayed {
   readonly isReplay: boolean;
 }
 
-export type Produced = Appended | Delayed | NoSuchTopic | { readonly kind: "too_many_topics" };
+export type ProduceResult = Appended | Delayed | NoSuchTopic | { readonly kind: "too_many_topics" };
 
 /**
  * Appends 1 to 100 messages atomically. One round trip, whether or not the topic is cached. If any message has a delay,
@@ -94,25 +94,25 @@ export type Produced = Appended | Delayed | NoSuchTopic | { readonly kind: "too_
  * @param idempotencyKey null if the caller sent none, in which case its retries are not recognized
  */
 export async function produce(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
   messages: readonly NewMessage[],
   idempotencyKey: string | null,
-): Promise<Produced> {
+): Promise<ProduceResult> {
   const caller = idempotencyKey === null ? null : { idempotencyKey, scope: SCOPE };
   const hasDelays = isDelayed(messages);
-  const operation = createOperation(access.newId(), caller, () => fingerprintOf(messages));
-  const keyless = Math.floor(access.random() * SPREAD);
+  const operation = createOperation(context.newId(), caller, () => fingerprintMessages(messages));
+  const keylessHash = Math.floor(context.random() * SPREAD);
   const send = hasDelays ? delay : append;
-  const startedAtMs = access.attempts.clock();
+  const startedAtMs = context.attempts.clock();
   // Allow for upload time, or a large batch would time out and be resent while it is still in flight.
   const sendingMs = uploadMs(messages.reduce((sum, { payload }) => sum + payload.length, 0));
-  const written = await access.announced(name, () =>
-    attemptWrite("redis", access.attempts, (attempt) =>
-      withTopic(access, name, { timeoutMs: attempt.timeoutMs, mayGuess: true }, (topic) =>
+  const written = await context.announced(name, () =>
+    attemptWrite("redis", context.attempts, (attempt) =>
+      withTopic(context, name, { timeoutMs: attempt.timeoutMs, mayGuess: true }, (topic) =>
         send(
-          access,
-          { name, topic, messages, operation, keyless, startedAtMs },
+          context,
+          { name, topic, messages, operation, keyless: keylessHash, startedAtMs },
           { ...attempt, timeoutMs: attempt.timeoutMs + sendingMs },
         ),
       ),
@@ -129,15 +129,15 @@ export async function produce(
     if (earlier === undefined || !isRetryOf(earlier, messages)) return { kind };
     if (earlier.isCancelled) return { kind: "already_cancelled" };
     // The original send may have died before it could wake the waiting polls.
-    await tell(access, (monitor) => monitor.appended(name));
+    await notifyMonitor(context, (monitor) => monitor.appended(name));
     return { kind: "delayed", places: earlier.places, isReplay: true };
   }
   if (reply.kind !== "appended") return reply;
   // Waiting polls fetch again. For a delayed message, that tells them when it is due.
-  if (reply.isAwaited) await tell(access, (monitor) => monitor.appended(name));
+  if (reply.isAwaited) await notifyMonitor(context, (monitor) => monitor.appended(name));
   const { places, isReplay } = reply;
   if (!hasDelays && !isReplay) {
-    access.note(name, { kind: "sent", atMs: producedAtOf(places[0]?.streamId ?? "0-0") });
+    context.note(name, { kind: "sent", atMs: parseProducedAt(places[0]?.streamId ?? "0-0") });
   }
   return hasDelays ? { kind: "delayed", places, isReplay } : reply;
 }
@@ -147,17 +147,17 @@ export async function produce(
  * Later calls get the same result for as long as the key is retained. One round trip.
  */
 export async function cancel(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
   idempotencyKey: string,
 ): Promise<Cancelled | NoSuchTopic> {
-  if (access.definition === null) return { kind: "no_such_topic" };
-  const keys = keysOf(access, name);
-  const operation = keys.operation(workerOperationId(access.newId()));
+  if (context.definition === null) return { kind: "no_such_topic" };
+  const keys = getTopicKeys(context, name);
+  const operation = keys.operation(workerOperationId(context.newId()));
   const sent = keys.operation(callerOperationId(SCOPE, idempotencyKey));
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
     runCancel(
-      evenIfFull(access.redis),
+      evenIfFull(context.redis),
       [operation, sent, keys.topic, keys.delayed, keys.delayedMessages],
       [expiresAtMs, expiresAtMs + RESULT_MARGIN_MS],
       { timeoutMs },
@@ -177,22 +177,23 @@ interface Append {
 }
 
 async function append(
-  access: StreamsAccess,
-  { name, topic, messages, operation, keyless }: Append,
+  context: StreamsContext,
+  { name, topic, messages, operation, keyless: keylessHash }: Append,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<Appended | Stale | Expired> {
-  const keys = keysOf(access, name);
-  const { partitions, touched } = partitionsFor(messages, topic, keyless);
-  const maintain = (of: Topic) => {
-    if (of.retentionMs !== null) scheduleMaintenance(access, name, { of, inMs: of.retentionMs });
+  const keys = getTopicKeys(context, name);
+  const { partitions, touched } = partitionsFor(messages, topic, keylessHash);
+  const maintain = (config: Topic) => {
+    if (config.retentionMs !== null)
+      scheduleMaintenance(context, name, { of: config, inMs: config.retentionMs });
   };
   maintain(topic);
-  const nowMs = access.attempts.clock();
+  const nowMs = context.attempts.clock();
   const isIdle = touched.every(
     (partition) => nowMs < (idleUntilMs.get(topic)?.get(partition) ?? 0),
   );
   const reply = await runProduce(
-    access.redis,
+    context.redis,
     [
       keys.operation(operation.id),
       ...touched.flatMap((partition) => [keys.stream(partition), keys.mark(partition)]),
@@ -208,45 +209,46 @@ async function append(
       isIdle ? 0 : (topic.maxLength ?? LENGTH_MAX),
       topic.retentionMs ?? 0,
       TRIM_MAX,
-      ...messages.flatMap(({ key, payload }, which) => {
-        const partition = partitions[which] ?? 0;
+      ...messages.flatMap(({ key, payload }, index) => {
+        const partition = partitions[index] ?? 0;
         return [touched.indexOf(partition) + 1, partition, key ?? "", payload];
       }),
     ],
     { timeoutMs },
   );
   if (reply.kind === "stale" || reply.kind === "expired") return reply;
-  const { idleMs, adopted, ...answer } = reply;
-  const stored = adopted ? rememberTopic(access, name, adopted) : topic;
+  const { idleMs, adopted, ...result } = reply;
+  const stored = adopted ? rememberTopic(context, name, adopted) : topic;
   if (adopted) maintain(stored);
-  if (idleMs !== null && answer.kind === "appended") {
+  if (idleMs !== null && result.kind === "appended") {
     const idle = idleUntilMs.get(stored) ?? new Map<number, number>();
     idleUntilMs.set(stored, idle);
-    for (const { partition } of answer.places) idle.set(partition, nowMs + idleMs);
+    for (const { partition } of result.places) idle.set(partition, nowMs + idleMs);
   }
-  return answer;
+  return result;
 }
 
 async function delay(
-  access: StreamsAccess,
-  { name, topic, messages, operation, keyless, startedAtMs }: Append,
+  context: StreamsContext,
+  { name, topic, messages, operation, keyless: keylessHash, startedAtMs }: Append,
   { timeoutMs, expiresAtMs }: WriteAttempt,
 ): Promise<Appended | Stale | Expired | Again> {
-  const keys = keysOf(access, name);
-  const { partitions, touched } = partitionsFor(messages, topic, keyless);
+  const keys = getTopicKeys(context, name);
+  const { partitions, touched } = partitionsFor(messages, topic, keylessHash);
   // The poll that later appends these messages does not trim, so maintenance has to.
-  const maintain = (of: Topic) => {
-    if (hasLimits(of)) scheduleMaintenance(access, name, { of, inMs: of.retentionMs ?? 0 });
+  const maintain = (config: Topic) => {
+    if (hasLimits(config))
+      scheduleMaintenance(context, name, { of: config, inMs: config.retentionMs ?? 0 });
   };
   maintain(topic);
   const groups = groupNames.get(topic) ?? "";
   // A caller-supplied key can cancel the messages, so its result is retained for the duration of the delay as well.
-  const isOwn = operation.resultTtlMs === CALLER_RESULT_TTL_MS;
+  const hasCallerKey = operation.resultTtlMs === CALLER_RESULT_TTL_MS;
   const longestDelayMs = Math.max(...messages.map(({ delayMs = 0 }) => delayMs));
   const lastAtMs = Math.max(...messages.map(({ deliverAtMs = 0 }) => deliverAtMs));
-  const waitsMs = isOwn ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs)) : 0;
+  const waitsMs = hasCallerKey ? Math.max(longestDelayMs, Math.ceil(lastAtMs - startedAtMs)) : 0;
   const reply = await runDelay(
-    access.redis,
+    context.redis,
     [
       keys.operation(operation.id),
       keys.delayed,
@@ -268,8 +270,8 @@ async function delay(
       `delayed:${waitsMs}:${longestDelayMs}:${operation.nonce}`,
       DELAYED_MAX,
       groups,
-      ...messages.flatMap(({ key, payload, delayMs = 0, deliverAtMs }, which) => {
-        const partition = partitions[which] ?? 0;
+      ...messages.flatMap(({ key, payload, delayMs = 0, deliverAtMs }, index) => {
+        const partition = partitions[index] ?? 0;
         const when = deliverAtMs === undefined ? delayMs : `@${deliverAtMs}`;
         return [touched.indexOf(partition) + 1, partition, when, key ?? "", payload];
       }),
@@ -281,24 +283,24 @@ async function delay(
     groupNames.set(topic, reply.names);
     return { kind: "again" };
   }
-  const { adopted, ...answer } = reply;
+  const { adopted, ...result } = reply;
   if (adopted) {
-    const stored = rememberTopic(access, name, adopted);
+    const stored = rememberTopic(context, name, adopted);
     groupNames.set(stored, groups);
     maintain(stored);
   }
-  return answer;
+  return result;
 }
 
 /**
  * Caches the stored topic that a script returned in response to a guess. Concurrent sends end up sharing one object, so
  * its maintenance is scheduled only once.
  */
-function rememberTopic(access: StreamsAccess, name: string, topic: Topic): Topic {
-  const [key, nowMs] = [keysOf(access, name).topic, access.attempts.clock()];
-  const cached = access.topics.get(key, nowMs);
+function rememberTopic(context: StreamsContext, name: string, topic: Topic): Topic {
+  const [key, nowMs] = [getTopicKeys(context, name).topic, context.attempts.clock()];
+  const cached = context.topics.get(key, nowMs);
   if (cached?.text === topic.text) return cached;
-  access.topics.set(key, topic, nowMs);
+  context.topics.set(key, topic, nowMs);
   return topic;
 }
 
@@ -306,13 +308,13 @@ function rememberTopic(access: StreamsAccess, name: string, topic: Topic): Topic
  * Returns each message's partition, and the distinct partitions touched. For a guessed topic, returns hashes, which the
  * script reduces modulo the stored partition count, and all partitions.
  */
-function partitionsFor(messages: readonly NewMessage[], topic: Topic, keyless: number) {
+function partitionsFor(messages: readonly NewMessage[], topic: Topic, keylessHash: number) {
   if (isGuess(topic)) {
-    const hashes = messages.map(({ key }) => (key === null ? keyless : hash32(key)));
-    return { partitions: hashes, touched: partitionsOf(topic) };
+    const hashes = messages.map(({ key }) => (key === null ? keylessHash : hash32(key)));
+    return { partitions: hashes, touched: listPartitions(topic) };
   }
   const partitions = messages.map(({ key }) =>
-    key === null ? keyless % topic.partitions : partitionOfKey(key, topic.partitions),
+    key === null ? keylessHash % topic.partitions : partitionOfKey(key, topic.partitions),
   );
   return { partitions, touched: [...new Set(partitions)] };
 }

@@ -19,16 +19,16 @@ import {
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type GroupName,
-  keysOf,
+  getTopicKeys,
   type NoSuchGroup,
-  type StreamsAccess,
-  tell,
+  notifyMonitor,
+  type StreamsContext,
   withGroup,
   writeToGroup,
 } from "./context.ts";
-import { storedConsumer } from "./identifiers/consumer-name.ts";
+import { encodeConsumer } from "./identifiers/consumer-name.ts";
 import { runRemoveIdle } from "./redis/group-scripts.ts";
-import { partitionsOf } from "./topic-config.ts";
+import { listPartitions } from "./topic-config.ts";
 
 export interface Reassignment {
   readonly from: string;
@@ -42,13 +42,13 @@ export interface Reassignment {
  * their old receipts become stale. Creates the consumer `to` if necessary. One round trip.
  */
 export function reassign(
-  access: StreamsAccess,
-  of: GroupName,
+  context: StreamsContext,
+  groupName: GroupName,
   reassignment: Reassignment,
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
   const { from, to, minIdleMs } = reassignment;
-  const stored = { from: storedConsumer(from), to: storedConsumer(to), minIdleMs };
-  return move(access, of, stored, "keep");
+  const stored = { from: encodeConsumer(from), to: encodeConsumer(to), minIdleMs };
+  return move(context, groupName, stored, "keep");
 }
 
 /**
@@ -58,15 +58,15 @@ export function reassign(
  * @param then `leave` if the consumer has settled everything that it received
  */
 export function removeConsumer(
-  access: StreamsAccess,
-  of: GroupName,
+  context: StreamsContext,
+  groupName: GroupName,
   consumer: string,
   then: "remove" | "leave" = "remove",
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
-  const removal = { from: storedConsumer(consumer), to: NOBODY, minIdleMs: 0 };
+  const removal = { from: encodeConsumer(consumer), to: NOBODY, minIdleMs: 0 };
   // End the consumer's polls explicitly. A proxy may hide that the client has disconnected, and its poll would then
   // take the next message.
-  return move(access, of, removal, then, consumer);
+  return move(context, groupName, removal, then, consumer);
 }
 
 /**
@@ -74,19 +74,19 @@ export function removeConsumer(
  * is woken.
  */
 async function move(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name }: GroupName,
   { from, to, minIdleMs }: Reassignment,
   then: AfterReassign,
   dismissed?: string,
 ): Promise<Moved | TooManyConsumers | NoSuchGroup> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(name);
-  const reply = await withPlace(access, { topic, group: name }, access.attempts, () =>
-    writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
+  const reply = await withConsumerSlot(context, { topic, group: name }, context.attempts, () =>
+    writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
       runReassign(
-        evenIfFull(access.redis),
-        [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitionsOf(group))],
+        evenIfFull(context.redis),
+        [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, listPartitions(group))],
         [
           group.text,
           ...until,
@@ -106,13 +106,13 @@ async function move(
   );
   if (reply.kind !== "moved" || !reply.isAwaited) return reply;
   if (dismissed !== undefined)
-    await tell(access, (monitor) => monitor.dismiss(topic, name, dismissed));
-  if (reply.moved > 0) await tell(access, (monitor) => monitor.due(topic, name, 0));
+    await notifyMonitor(context, (monitor) => monitor.dismiss(topic, name, dismissed));
+  if (reply.moved > 0) await notifyMonitor(context, (monitor) => monitor.due(topic, name, 0));
   return reply;
 }
 
 /** Number of slots that are freed at once, so that only one new consumer in a hundred has to wait for an eviction. */
-const PLACES = 100;
+const SLOTS_TO_FREE = 100;
 /** Maximum number of evictions per call, since other consumers may take all freed slots first. */
 const ROUNDS_MAX = 5;
 
@@ -120,21 +120,21 @@ const ROUNDS_MAX = 5;
  * Sends a call that may need a slot for a new consumer. If the group is full, evicts consumers without messages and
  * retries.
  */
-export async function withPlace<Reply extends { readonly kind: string }>(
-  access: StreamsAccess,
+export async function withConsumerSlot<Reply extends { readonly kind: string }>(
+  context: StreamsContext,
   { topic, group: name }: GroupName,
   attempts: Attempts,
   send: () => Promise<Reply>,
 ): Promise<Reply> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   let reply = await send();
   for (let rounds = 0; reply.kind === "too_many_consumers" && rounds < ROUNDS_MAX; rounds += 1) {
     const freed = await attemptRead(attempts, (timeoutMs) =>
-      withGroup(access, topic, name, { timeoutMs }, (group) =>
+      withGroup(context, topic, name, { timeoutMs }, (group) =>
         runRemoveIdle(
-          evenIfFull(access.redis),
-          [keys.group(name).group, ...partitionsOf(group).map(keys.stream)],
-          [group.text, name, CONSUMERS_MAX, PLACES],
+          evenIfFull(context.redis),
+          [keys.group(name).group, ...listPartitions(group).map(keys.stream)],
+          [group.text, name, CONSUMERS_MAX, SLOTS_TO_FREE],
           { timeoutMs },
         ),
       ),

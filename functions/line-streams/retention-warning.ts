@@ -8,7 +8,7 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { warnOnce } from "../../shared/kernel/warn-once.ts";
 import { readConfig } from "../../shared/redis/cached-config.ts";
-import { type StreamsAccess, topicConfig } from "./context.ts";
+import { type StreamsContext, topicConfig } from "./context.ts";
 import type { Group } from "./group-config.ts";
 import { readStats } from "./stats.ts";
 import { hasLimits } from "./topic-config.ts";
@@ -26,25 +26,25 @@ const NEW_GROUP_MS = 3_600_000;
 const acks = new WeakMap<Group, number>();
 
 export function countAcks(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group, count }: { topic: string; group: Group; count: number },
 ): void {
-  const total = (acks.get(group) ?? initialCount(access, group)) + count;
+  const total = (acks.get(group) ?? initialCount(context, group)) + count;
   acks.set(group, total % ACKS_PER_CHECK);
-  if (total >= ACKS_PER_CHECK) access.afterReply((later) => warnIfRetaining(later, topic));
+  if (total >= ACKS_PER_CHECK) context.afterReply((later) => warnIfRetaining(later, topic));
 }
 
 /** Starting at a random count gives short-lived isolates the same check rate as long-lived ones. */
-function initialCount({ attempts, random }: StreamsAccess, { createdAtMs }: Group): number {
+function initialCount({ attempts, random }: StreamsContext, { createdAtMs }: Group): number {
   return attempts.clock() - createdAtMs < NEW_GROUP_MS ? 0 : Math.floor(random() * ACKS_PER_CHECK);
 }
 
-async function warnIfRetaining(access: StreamsAccess, name: string): Promise<void> {
-  const topic = await attemptRead(access.attempts, (timeoutMs) =>
-    readConfig(access, topicConfig(access, name), { timeoutMs }),
+async function warnIfRetaining(context: StreamsContext, name: string): Promise<void> {
+  const topic = await attemptRead(context.attempts, (timeoutMs) =>
+    readConfig(context, topicConfig(context, name), { timeoutMs }),
   );
   if (topic === null || hasLimits(topic)) return;
-  const { length = 0, groups = [] } = (await readStats(access, name)) ?? {};
+  const { length = 0, groups = [] } = (await readStats(context, name)) ?? {};
   const needed = Math.max(0, ...groups.map(({ lag, pending }) => lag + pending));
   if (length - needed < RETAINED_MAX) return;
   warnOnce(

@@ -8,15 +8,15 @@ import { deadAfterMs } from "../../shared/protocols/line-streams/limits.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, text } from "../../shared/redis/reply.ts";
-import { keysOf, type StreamsAccess } from "./context.ts";
+import { getTopicKeys, type StreamsContext } from "./context.ts";
 import { type Group, parseGroup } from "./group-config.ts";
-import { consumerOf } from "./identifiers/consumer-name.ts";
-import { lagOf } from "./lag.ts";
-import { producedAtOf } from "./message-id.ts";
-import { rowsOf } from "./redis/reply-rows.ts";
-import { readsOf, runStats, type StatsReply } from "./redis/stats-script.ts";
-import { partitionsOf } from "./topic-config.ts";
-import { readRegistered } from "./topics.ts";
+import { decodeConsumer } from "./identifiers/consumer-name.ts";
+import { computeLag } from "./lag.ts";
+import { parseProducedAt } from "./message-id.ts";
+import { toRows } from "./redis/reply-rows.ts";
+import { decodeReads, runStats, type StatsReply } from "./redis/stats-script.ts";
+import { listPartitions } from "./topic-config.ts";
+import { readTopicWithGroups } from "./topics.ts";
 
 /**
  * Redis does not know the lag of a group that started in the middle of a stream, so its messages are counted, up to
@@ -55,67 +55,72 @@ export interface TopicStats {
 }
 
 /** Returns null if the topic does not exist. Takes two round trips, the first of which lists the groups. */
-export async function readStats(access: StreamsAccess, name: string): Promise<TopicStats | null> {
-  if (access.definition === null) return null;
-  const keys = keysOf(access, name);
-  return await attemptRead(access.attempts, async (timeoutMs) => {
+export async function readStats(context: StreamsContext, name: string): Promise<TopicStats | null> {
+  if (context.definition === null) return null;
+  const keys = getTopicKeys(context, name);
+  return await attemptRead(context.attempts, async (timeoutMs) => {
     for (let rounds = 0; rounds < ROUNDS_MAX; rounds += 1) {
-      const registered = await readRegistered(access, name, { timeoutMs });
+      const registered = await readTopicWithGroups(context, name, { timeoutMs });
       if (registered === null) return null;
       const { topic, groups } = registered;
       const found = await runStats(
-        access.redis,
+        context.redis,
         [
           keys.topic,
-          ...partitionsOf(topic).map(keys.stream),
-          ...partitionsOf(topic).map(keys.mark),
+          ...listPartitions(topic).map(keys.stream),
+          ...listPartitions(topic).map(keys.mark),
           ...groups.map(keys.group).flatMap(({ group, dead }) => [group, dead]),
           keys.delayed,
         ],
         [topic.text, topic.partitions, LAG_COUNTED_MAX, ...groups],
         { timeoutMs },
       );
-      if (found.kind === "stats") return topicStatsOf(found, groups);
+      if (found.kind === "stats") return toTopicStats(found, groups);
     }
     throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
   });
 }
 
-function topicStatsOf(found: StatsReply, groups: readonly string[]): TopicStats {
+function toTopicStats(found: StatsReply, groups: readonly string[]): TopicStats {
   const lengths = found.partitions.map(({ length }) => length);
   return {
     length: lengths.reduce((sum, length) => sum + length, 0),
     partitions: lengths,
     delayed: found.delayed,
-    groups: groups.map((group, which) => groupStatsOf(group, found.rows[which] ?? [], found)),
+    groups: groups.map((group, index) => toGroupStats(group, found.rows[index] ?? [], found)),
   };
 }
 
-function groupStatsOf(
+function toGroupStats(
   name: string,
   row: readonly RedisReply[],
   { nowMs, partitions, due }: StatsReply,
 ): GroupStats {
   const [reads, pending, oldest, dead, fields] = row;
   const stored = new Map(
-    rowsOf(list(fields), 2).map(([field, value]) => [text(field), text(value)] as const),
+    toRows(list(fields), 2).map(([field, value]) => [text(field), text(value)] as const),
   );
   const group = parseGroup(stored.get("config") ?? "");
   const redriven = partitions.map((partition) => partition.redriven);
-  const { lag, lagIsExact } = lagOf({ name, revision: group.revision }, readsOf(reads), redriven);
+  const { lag, lagIsExact } = computeLag(
+    { name, revision: group.revision },
+    decodeReads(reads),
+    redriven,
+  );
   return {
     group: name,
     // Include due messages that no poll has appended yet, because autoscalers start consumers based on the lag.
     lag: lag + due,
     lagIsExact,
     pending: integer(pending),
-    oldestPendingMs: text(oldest) === "" ? null : Math.max(0, nowMs - producedAtOf(text(oldest))),
+    oldestPendingMs:
+      text(oldest) === "" ? null : Math.max(0, nowMs - parseProducedAt(text(oldest))),
     dead: integer(dead),
-    consumers: consumersOf(stored, group, nowMs),
+    consumers: toConsumerStats(stored, group, nowMs),
   };
 }
 
-function consumersOf(
+function toConsumerStats(
   stored: ReadonlyMap<string, string>,
   group: Group,
   nowMs: number,
@@ -128,7 +133,7 @@ function consumersOf(
     const idleMs = Math.max(0, nowMs - integer(stored.get(`s ${consumer}`) ?? 0));
     const alive = idleMs < deadAfterMs(group.visibilityMs);
     return {
-      consumer: consumerOf(consumer),
+      consumer: decodeConsumer(consumer),
       pending: integer(stored.get(`c ${consumer}`) ?? 0),
       idleMs,
       alive,

@@ -34,7 +34,7 @@ export interface TopicDefinition extends TopicLimits {
 }
 
 /** The topic definition that the caller declared and sent along with a call. */
-export interface CarriedTopic extends TopicLimits {
+export interface DeclaredTopicSettings extends TopicLimits {
   readonly partitions: number | undefined;
   /**
    * Whether the caller has already stored this definition, in which case different stored limits take precedence.
@@ -63,7 +63,7 @@ const FORMAT = "1";
 const NONE = "-";
 
 /** Encodes the limits, which are the only part of the stored text that can change. */
-export function limitsText({ maxLength, retentionMs }: TopicLimits): string {
+export function encodeLimits({ maxLength, retentionMs }: TopicLimits): string {
   return `${maxLength ?? NONE} ${retentionMs ?? NONE}`;
 }
 
@@ -88,9 +88,9 @@ const GUESS = "?";
  * Builds the placeholder that a send uses when the isolate has not cached the topic. The send passes the keys of all
  * these partitions, and `produce.lua` chooses among them.
  */
-export function guessTopic(carried: CarriedTopic | undefined): Topic {
-  const partitions = carried?.partitions ?? PARTITIONS_MAX;
-  const limits = carried === undefined || carried.isStored ? "" : limitsText(carried);
+export function guessTopic(declared: DeclaredTopicSettings | undefined): Topic {
+  const partitions = declared?.partitions ?? PARTITIONS_MAX;
+  const limits = declared === undefined || declared.isStored ? "" : encodeLimits(declared);
   const text = `${GUESS} ${partitions} ${limits}`;
   return { revision: GUESS, createdAtMs: 0, partitions, maxLength: null, retentionMs: null, text };
 }
@@ -108,11 +108,11 @@ export function hasLimits({ maxLength, retentionMs }: TopicLimits): boolean {
   return maxLength !== null || retentionMs !== null;
 }
 
-export function limitDifferences(one: TopicLimits, other: TopicLimits): (keyof TopicLimits)[] {
-  return (["maxLength", "retentionMs"] as const).filter((field) => one[field] !== other[field]);
+export function limitDifferences(a: TopicLimits, b: TopicLimits): (keyof TopicLimits)[] {
+  return (["maxLength", "retentionMs"] as const).filter((field) => a[field] !== b[field]);
 }
 
-export function partitionsOf({ partitions }: Pick<TopicDefinition, "partitions">): number[] {
+export function listPartitions({ partitions }: Pick<TopicDefinition, "partitions">): number[] {
   return Array.from({ length: partitions }, (_, partition) => partition);
 }
 

@@ -16,23 +16,29 @@ import {
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisCallOptions, RedisReply } from "../../shared/redis/port.ts";
 import { decodedRead, integer, list, text } from "../../shared/redis/reply.ts";
-import { keysOf, type NoSuchTopic, type StreamsAccess, tell, topicConfig } from "./context.ts";
-import { rowsOf } from "./redis/reply-rows.ts";
+import {
+  getTopicKeys,
+  type NoSuchTopic,
+  notifyMonitor,
+  type StreamsContext,
+  topicConfig,
+} from "./context.ts";
+import { toRows } from "./redis/reply-rows.ts";
 import {
   type PutMode,
+  type PutTopicResult,
   runIndexTopics,
   runListTopics,
   runPutTopic,
-  type TopicPut,
 } from "./redis/topics/topic-scripts.ts";
 import {
+  encodeLimits,
   guessTopic,
   hasLimits,
   isGuess,
   limitDifferences,
-  limitsText,
+  listPartitions,
   PARTITIONS_DEFAULT,
-  partitionsOf,
   type StoredTopic,
   storedTopic,
   TOPICS_MAX,
@@ -56,16 +62,16 @@ export interface TopicSettings extends TopicLimits {
  * omitted, the stored revision is kept
  */
 export async function putTopic(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
   settings: TopicSettings,
   definitionRevision = 0,
-): Promise<TopicPut> {
+): Promise<PutTopicResult> {
   const mode = settings.partitions === undefined ? "limits" : "change";
   const putWith = (partitions: number) =>
-    put(access, name, { ...settings, partitions }, { mode, definitionRevision });
+    put(context, name, { ...settings, partitions }, { mode, definitionRevision });
   if (settings.partitions !== undefined) return await putWith(settings.partitions);
-  const cached = access.topics.get(keysOf(access, name).topic, access.attempts.clock());
+  const cached = context.topics.get(getTopicKeys(context, name).topic, context.attempts.clock());
   const first = await putWith(cached?.partitions ?? PARTITIONS_DEFAULT);
   return first.kind === "differs" ? await putWith(first.topic.partitions) : first;
 }
@@ -84,35 +90,35 @@ interface TopicCallOptions extends RedisCallOptions {
  * definition. The same happens if the topic does not have the definition's limits yet.
  */
 export async function withTopic<Reply extends { readonly kind: string }>(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
   { mayGuess, ...options }: TopicCallOptions,
   send: (topic: Topic) => Promise<Reply | Stale | Again>,
 ): Promise<Reply | NoSuchTopic | { readonly kind: "too_many_topics" }> {
-  const { definition } = access;
+  const { definition } = context;
   if (definition === null) return NO_SUCH_TOPIC;
   const config = {
-    ...topicConfig(access, name),
+    ...topicConfig(context, name),
     guess: mayGuess && (() => guessTopic(definition)),
   };
   const lacksLimits = (topic: Topic) =>
     definition?.isStored === false &&
     !isGuess(topic) &&
     limitDifferences(topic, definition).length > 0;
-  const cached = access.topics.get(config.key, access.attempts.clock());
+  const cached = context.topics.get(config.key, context.attempts.clock());
   // Confirm the mismatch with the store, because the definition may have just been stored.
-  if (cached && lacksLimits(cached)) access.topics.delete(config.key);
+  if (cached && lacksLimits(cached)) context.topics.delete(config.key);
   for (let creations = 0; creations <= CREATIONS_MAX; creations += 1) {
     const reply = await withConfig<Topic, Reply | NoSuchTopic>(
-      access,
+      context,
       config,
       options,
       async (topic) => (lacksLimits(topic) ? NO_SUCH_TOPIC : await send(topic)),
     );
     if (reply !== null) return reply;
     if (definition !== undefined) return NO_SUCH_TOPIC;
-    const made = await ensureTopic(access, name);
-    if (made.kind === "too_many_topics") return made;
+    const created = await ensureTopic(context, name);
+    if (created.kind === "too_many_topics") return created;
   }
   throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
 }
@@ -120,23 +126,23 @@ export async function withTopic<Reply extends { readonly kind: string }>(
 const NO_SUCH_TOPIC: NoSuchTopic = { kind: "no_such_topic" };
 
 /** Creates a topic with default settings, unless it exists. */
-function ensureTopic(access: StreamsAccess, name: string): Promise<TopicPut> {
+function ensureTopic(context: StreamsContext, name: string): Promise<PutTopicResult> {
   const definition = { partitions: PARTITIONS_DEFAULT, maxLength: null, retentionMs: null };
-  return put(access, name, definition, { mode: "keep", definitionRevision: 0 });
+  return put(context, name, definition, { mode: "keep", definitionRevision: 0 });
 }
 
 async function put(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
   definition: TopicDefinition,
   { mode, definitionRevision }: { mode: PutMode; definitionRevision: number },
-): Promise<TopicPut> {
-  const keys = keysOf(access, name);
-  const operation = keys.operation(workerOperationId(access.newId()));
-  const revision = access.newId();
-  const { reply } = await attemptWrite("redis", access.attempts, ({ timeoutMs, expiresAtMs }) =>
+): Promise<PutTopicResult> {
+  const keys = getTopicKeys(context, name);
+  const operation = keys.operation(workerOperationId(context.newId()));
+  const revision = context.newId();
+  const { reply } = await attemptWrite("redis", context.attempts, ({ timeoutMs, expiresAtMs }) =>
     runPutTopic(
-      evenIfFull(access.redis),
+      evenIfFull(context.redis),
       [
         operation,
         keys.topics,
@@ -144,13 +150,13 @@ async function put(
         keys.delayed,
         keys.delayedMessages,
         keys.topic,
-        ...partitionsOf(definition).map(keys.mark),
+        ...listPartitions(definition).map(keys.mark),
       ],
       [
         name,
         revision,
         definition.partitions,
-        limitsText(definition),
+        encodeLimits(definition),
         expiresAtMs,
         expiresAtMs + RESULT_MARGIN_MS,
         TOPICS_MAX,
@@ -161,13 +167,13 @@ async function put(
     ),
   );
   if (!("topic" in reply)) return reply;
-  rememberConfig(access, topicConfig(access, name), reply.topic.text);
+  rememberConfig(context, topicConfig(context, name), reply.topic.text);
   if (reply.kind === "created" || !hasLimits(reply.topic)) return reply;
   // Request maintenance even if nothing changed, because the call that made the change may have failed to. Clients
   // store their definition again every minute, and those calls do not wait for the monitor.
   if (reply.kind !== "changed" && definitionRevision > 0) {
-    access.afterReply(({ monitor }) => monitor.watch(name, 0));
-  } else await tell(access, (monitor) => monitor.watch(name, 0));
+    context.afterReply(({ monitor }) => monitor.watch(name, 0));
+  } else await notifyMonitor(context, (monitor) => monitor.watch(name, 0));
   return reply;
 }
 
@@ -175,23 +181,23 @@ async function put(
  * Reads a topic and its number of delayed messages, or returns null if it does not exist. Three commands in parallel.
  */
 export async function readTopic(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
 ): Promise<{ readonly topic: StoredTopic; readonly delayed: number } | null> {
-  const keys = keysOf(access, name);
-  return await attemptRead(access.attempts, async (timeoutMs) => {
-    const numberOf = (reply: Promise<RedisReply>) =>
+  const keys = getTopicKeys(context, name);
+  return await attemptRead(context.attempts, async (timeoutMs) => {
+    const readNumber = (reply: Promise<RedisReply>) =>
       decodedRead(async () => integer((await reply) ?? 0));
     const [topic, delayed, defined] = await Promise.all([
-      readConfig(access, topicConfig(access, name), { timeoutMs }),
-      numberOf(access.redis.command(["ZCARD", keys.delayed], { timeoutMs, mayBeBehind: true })),
-      numberOf(access.redis.command(["HGET", keys.mark(0), "defined"], { timeoutMs })),
+      readConfig(context, topicConfig(context, name), { timeoutMs }),
+      readNumber(context.redis.command(["ZCARD", keys.delayed], { timeoutMs, mayBeBehind: true })),
+      readNumber(context.redis.command(["HGET", keys.mark(0), "defined"], { timeoutMs })),
     ]);
     return topic === null ? null : { topic: storedTopic(topic, defined), delayed };
   });
 }
 
-export interface Registered {
+export interface TopicWithGroups {
   readonly topic: Topic;
   /** The names of the topic's groups, sorted. */
   readonly groups: readonly string[];
@@ -200,17 +206,20 @@ export interface Registered {
 const GROUP_FIELD = "g ";
 
 /** Reads a topic with the names of its groups, or returns null if it does not exist. One round trip. */
-export async function readRegistered(
-  access: StreamsAccess,
+export async function readTopicWithGroups(
+  context: StreamsContext,
   name: string,
   options: RedisCallOptions,
-): Promise<Registered | null> {
+): Promise<TopicWithGroups | null> {
   return await decodedRead(async () => {
-    const reply = await access.redis.command(["HGETALL", keysOf(access, name).topic], options);
-    const rows = rowsOf(list(reply), 2).map(([field, value]) => [text(field), value] as const);
+    const reply = await context.redis.command(
+      ["HGETALL", getTopicKeys(context, name).topic],
+      options,
+    );
+    const rows = toRows(list(reply), 2).map(([field, value]) => [text(field), value] as const);
     const config = rows.find(([field]) => field === "config")?.[1];
     if (config === undefined) return null;
-    const topic = rememberConfig(access, topicConfig(access, name), text(config));
+    const topic = rememberConfig(context, topicConfig(context, name), text(config));
     if (topic === null) return null;
     const groups = rows
       .filter(([field]) => field.startsWith(GROUP_FIELD))
@@ -235,19 +244,21 @@ const LAST = "\x7f";
  * rebuilds the index after its response.
  */
 export async function listTopics(
-  access: StreamsAccess,
+  context: StreamsContext,
   { prefix, limit, after }: NamesPage,
 ): Promise<{ readonly topics: readonly string[]; readonly next: string | null }> {
-  const { topics, topicNames } = keysOf(access, "");
+  const { topics, topicNames } = getTopicKeys(context, "");
   const from = after >= prefix && after !== "" ? `(${after}` : `[${prefix}`;
   const to = prefix === "" ? "+" : `(${prefix}${LAST}`;
-  const found = await attemptRead(access.attempts, async (timeoutMs) => {
+  const found = await attemptRead(context.attempts, async (timeoutMs) => {
     const page = [from, to, limit + 1] as const;
-    const names = await runListTopics(access.redis, [topics, topicNames], [...page], { timeoutMs });
+    const names = await runListTopics(context.redis, [topics, topicNames], [...page], {
+      timeoutMs,
+    });
     if (names !== null) return names;
-    access.afterReply(({ redis }) => runIndexTopics(redis, [topics, topicNames], []));
+    context.afterReply(({ redis }) => runIndexTopics(redis, [topics, topicNames], []));
     const all = await decodedRead(async () =>
-      list(await access.redis.command(["SMEMBERS", topics], { timeoutMs })).map(text),
+      list(await context.redis.command(["SMEMBERS", topics], { timeoutMs })).map(text),
     );
     return all.filter((name) => name.startsWith(prefix) && name > after).sort();
   });

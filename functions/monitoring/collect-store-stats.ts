@@ -14,7 +14,7 @@ import { askStore, CorruptStore } from "../bloom-sstable/store-calls.ts";
 import type { GaugeName } from "../http/metrics/prometheus.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { readGroup } from "../line-streams/groups.ts";
-import { accessFor } from "../line-streams/http/request-context.ts";
+import { createContextWithDeadline } from "../line-streams/http/request-context.ts";
 import { readStats } from "../line-streams/stats.ts";
 import { quorumWith } from "../quorum-consistency/http/request-context.ts";
 import { hintsOf } from "../quorum-consistency/replica-status.ts";
@@ -126,11 +126,11 @@ async function collectGroups(
   signs: Sign[],
 ): Promise<Gauge[]> {
   const [tenant = "", topic = ""] = path.split("/");
-  const context = accessFor({ deps, principal: { tenant } }, 5_000);
+  const context = createContextWithDeadline({ deps, principal: { tenant } }, 5_000);
   const atMs = deps.clock();
   const found = (await readStats(context, topic))?.groups ?? [];
   for (const group of knownGroups) {
-    const { lag, pending } = found.find((one) => one.group === group) ?? {};
+    const { lag, pending } = found.find((candidate) => candidate.group === group) ?? {};
     if (lag === undefined) signs.push({ kind: "gone", of: path, group });
     else if (lag === 0) signs.push({ kind: "received", of: path, group, atMs });
     // In an ordered group, messages may be blocked behind a message that is waiting for its retry.

@@ -5,7 +5,7 @@
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
-import type { StreamsAccess } from "../context.ts";
+import type { StreamsContext } from "../context.ts";
 import { limitDifferences } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
 
@@ -14,15 +14,15 @@ import { putTopic } from "../topics.ts";
  * topic does not exist and the tenant has reached its topic limit.
  */
 export async function defineTopic(
-  access: StreamsAccess,
+  context: StreamsContext,
   name: string,
   { partitions, maxLength, retentionMs, revision }: TopicOptions,
 ): Promise<boolean> {
   const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
-  let put = await putTopic(access, name, { ...limits, partitions }, revision);
+  let put = await putTopic(context, name, { ...limits, partitions }, revision);
   if (put.kind === "differs") {
     warnOnce(partitionsWarning(name, partitions));
-    put = await putTopic(access, name, limits, revision);
+    put = await putTopic(context, name, limits, revision);
   }
   if (put.kind === "too_many_topics") return false;
   // The stored limits win if their revision is equal or higher, as after a rollback.

@@ -8,17 +8,17 @@ import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { warnOnce } from "../../../shared/kernel/warn-once.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
-import type { StreamsAccess } from "../context.ts";
-import { differences, type Group, groupText, parseGroup } from "../group-config.ts";
+import type { StreamsContext } from "../context.ts";
+import { differences, encodeGroup, type Group, parseGroup } from "../group-config.ts";
 import { putGroup, readGroup } from "../groups.ts";
-import { messageText } from "../http/message-json.ts";
+import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
-import { type Delivery, lookForMessages, SLEEPS } from "../poll.ts";
-import { withPlace } from "../reassignments.ts";
+import { type Delivery, fetchMessages, REPORT_NEXT_DUE } from "../poll.ts";
+import { withConsumerSlot } from "../reassignments.ts";
 import { readTopic } from "../topics.ts";
 import { defineTopic } from "./define-topic.ts";
 import { KeyLimit } from "./key-concurrency.ts";
-import { type ConsumerDefinition, topicOptionsOf } from "./registry.ts";
+import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { SubrequestBudget } from "./subrequest-budget.ts";
 
@@ -61,10 +61,10 @@ interface StoredDefinition {
 
 const DEFINED = "defined";
 
-export interface SourceHost {
+export interface FetcherHost {
   readonly storage: SyncKvStorage;
   /** Creates a context with a fresh deadline. */
-  access(): StreamsAccess;
+  access(): StreamsContext;
   /** Sets an immediate alarm, and resolves when it has fired. */
   nextAlarm(): Promise<void>;
 }
@@ -72,11 +72,11 @@ export interface SourceHost {
 export class MessageFetcher {
   readonly declared: ConsumerDefinition;
   readonly budget: SubrequestBudget;
-  readonly #of: ConsumedGroup;
-  readonly #host: SourceHost;
+  readonly #group: ConsumedGroup;
+  readonly #host: FetcherHost;
   readonly #deliveries = new WeakMap<Message, Delivery>();
   /** Index of the consumer name in use. */
-  #name = 0;
+  #nameIndex = 0;
   /** Number of consecutive consumer names that were at their limit of pending messages. */
   #fullNames = 0;
   /** The group configuration that this run assumes. Cleared once the first fetch has confirmed it. */
@@ -84,11 +84,11 @@ export class MessageFetcher {
   #isOrdered = false;
   #limit: KeyLimit | null = null;
 
-  constructor(of: ConsumedGroup, declared: ConsumerDefinition, host: SourceHost) {
+  constructor(consumedGroup: ConsumedGroup, declared: ConsumerDefinition, host: FetcherHost) {
     const calls = "handle" in declared ? FUNCTION_CALLS : WEBHOOK_CALLS;
     this.budget = new SubrequestBudget(Math.max(calls, declared.parallel));
     this.declared = declared;
-    this.#of = of;
+    this.#group = consumedGroup;
     this.#host = host;
   }
 
@@ -103,8 +103,8 @@ export class MessageFetcher {
   async define(): Promise<boolean> {
     const { from } = this.declared;
     const mustPrecedeSend =
-      from === "latest" || topicOptionsOf(this.declared)?.partitions !== undefined;
-    const { topic, group } = this.#of;
+      from === "latest" || getTopicOptions(this.declared)?.partitions !== undefined;
+    const { topic, group } = this.#group;
     const config = this.#definedConfig();
     const isStored =
       config !== undefined &&
@@ -118,7 +118,7 @@ export class MessageFetcher {
    */
   async begin(): Promise<Group | null> {
     const config = this.#definedConfig();
-    if (config === undefined && (await readTopic(this.#host.access(), this.#of.topic)) === null)
+    if (config === undefined && (await readTopic(this.#host.access(), this.#group.topic)) === null)
       return null;
     const group = config === undefined ? await this.#put() : parseGroup(config);
     if (group === null) return null;
@@ -132,9 +132,9 @@ export class MessageFetcher {
   }
 
   async #put(): Promise<Group | null> {
-    const { topic, group: name } = this.#of;
+    const { topic, group: name } = this.#group;
     const { revision } = this.declared;
-    const options = topicOptionsOf(this.declared);
+    const options = getTopicOptions(this.declared);
     if (options && !(await defineTopic(this.#host.access(), topic, options))) return null;
     const put = await putGroup(this.#host.access(), topic, name, this.declared, revision);
     if (put.kind === "too_many_topics") return null;
@@ -157,9 +157,9 @@ export class MessageFetcher {
 
   #declaration(): string {
     const { declared } = this;
-    const { partitions, maxLength, retentionMs, revision } = topicOptionsOf(declared) ?? {};
+    const { partitions, maxLength, retentionMs, revision } = getTopicOptions(declared) ?? {};
     return [
-      groupText(declared),
+      encodeGroup(declared),
       declared.revision,
       partitions,
       maxLength,
@@ -180,14 +180,21 @@ export class MessageFetcher {
    * Fetches at most `room` messages. Returns `changed` if the group differs from what `begin` returned, in which case
    * the run must restart.
    */
-  async take(room: number, isEmptyHanded: boolean): Promise<FetchedBatch | "changed"> {
-    const { topic, group } = this.#of;
+  async take(room: number, holdsNoMessages: boolean): Promise<FetchedBatch | "changed"> {
+    const { topic, group } = this.#group;
     const max = (await this.#limit?.prepare(room)) ?? room;
-    const consumer = this.#name === 0 ? CONSUMER : `${CONSUMER}-${this.#name + 1}`;
-    const look = { topic, group, consumer, max, waitMs: SLEEPS, config: this.#assumedConfig };
-    const found = await this.#send((access) =>
-      withPlace(access, look, access.attempts, () =>
-        lookForMessages(access, look, access.attempts),
+    const consumer = this.#nameIndex === 0 ? CONSUMER : `${CONSUMER}-${this.#nameIndex + 1}`;
+    const look = {
+      topic,
+      group,
+      consumer,
+      max,
+      waitMs: REPORT_NEXT_DUE,
+      config: this.#assumedConfig,
+    };
+    const found = await this.#send((context) =>
+      withConsumerSlot(context, look, context.attempts, () =>
+        fetchMessages(context, look, context.attempts),
       ),
     );
     if (found.kind === "no_such_group" && look.config !== undefined) {
@@ -196,7 +203,7 @@ export class MessageFetcher {
     }
     this.#assumedConfig = undefined;
     if (found.kind === "too_many_pending" && this.#fullNames < NAMES_MAX) {
-      this.#name = (this.#name + 1) % NAMES_MAX;
+      this.#nameIndex = (this.#nameIndex + 1) % NAMES_MAX;
       this.#fullNames += 1;
       return { messages: [], hasMore: true, dueInMs: Infinity, isDrained: false };
     }
@@ -207,17 +214,17 @@ export class MessageFetcher {
       );
     const admitted = (await this.#limit?.admit(found.messages, room)) ?? found.messages;
     // Messages that are blocked by a running handler are fetched when that handler finishes.
-    const blockedMs = this.#isOrdered && !isEmptyHanded ? Infinity : BLOCKED_MS;
+    const blockedMs = this.#isOrdered && !holdsNoMessages ? Infinity : BLOCKED_MS;
     return {
-      messages: admitted.map((delivery) => this.#messageOf(delivery)),
+      messages: admitted.map((delivery) => this.#toMessage(delivery)),
       hasMore: found.hasMore || admitted.length < found.messages.length,
       dueInMs: found.dueInMs === 0 ? blockedMs : (found.dueInMs ?? Infinity),
       isDrained: found.isDrained === true && found.dueInMs !== 0,
     };
   }
 
-  #messageOf(delivery: Delivery): Message {
-    const message: Message = JSON.parse(messageText(delivery));
+  #toMessage(delivery: Delivery): Message {
+    const message: Message = JSON.parse(serializeMessage(delivery));
     this.#deliveries.set(message, delivery);
     return message;
   }
@@ -239,24 +246,24 @@ export class MessageFetcher {
 
   /** Like `settle`, but fails if no subrequest is left. */
   async settleOnce(message: Message, settlement: Settlement): Promise<void> {
-    await settle(this.#host.access(), this.#of, [this.deliveryOf(message)], settlement);
+    await settle(this.#host.access(), this.#group, [this.deliveryOf(message)], settlement);
   }
 
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>
-    this.#send((access) => settle(access, this.#of, receipts, settlement));
+    this.#send((context) => settle(context, this.#group, receipts, settlement));
 
   /**
    * Sends a Redis request for the run. If the handlers have used up the subrequests, retries it after the next alarm.
    */
-  async #send<Reply>(request: (access: StreamsAccess) => Promise<Reply>): Promise<Reply> {
+  async #send<Reply>(request: (context: StreamsContext) => Promise<Reply>): Promise<Reply> {
     for (let attempt = 1; ; attempt += 1) {
-      const access = this.#host.access();
+      const context = this.#host.access();
       try {
-        return await request(access);
+        return await request(context);
       } catch (error) {
         if (!isUpstreamSubrequestLimit(error) || attempt === ALARMS_MAX) throw error;
       } finally {
-        this.budget.spend(access.sent());
+        this.budget.spend(context.sent());
       }
       await this.#host.nextAlarm();
     }

@@ -35,17 +35,17 @@ export interface HandlerHost {
 }
 
 export class Handler {
-  readonly #of: ConsumedGroup;
-  readonly #source: MessageFetcher;
+  readonly #group: ConsumedGroup;
+  readonly #fetcher: MessageFetcher;
   readonly #host: HandlerHost;
   readonly #watchdog: Watchdog;
   readonly #calls = new WeakMap<Message, BudgetedCall>();
 
-  constructor(of: ConsumedGroup, source: MessageFetcher, host: HandlerHost) {
-    this.#of = of;
-    this.#source = source;
+  constructor(of: ConsumedGroup, fetcher: MessageFetcher, host: HandlerHost) {
+    this.#group = of;
+    this.#fetcher = fetcher;
     this.#host = host;
-    const { timeoutMs } = source.declared;
+    const { timeoutMs } = fetcher.declared;
     this.#watchdog = new Watchdog({
       ...of,
       timeoutMs,
@@ -55,19 +55,19 @@ export class Handler {
   }
 
   async handle(message: Message, signal: AbortSignal): Promise<void> {
-    const { declared, budget } = this.#source;
+    const { declared, budget } = this.#fetcher;
     const { env, clock } = this.#host;
     const { receipt: _, ...fields } = message;
-    const leave = this.#source.enter(message.key);
+    const leave = this.#fetcher.enter(message.key);
     const call = budget.startCall();
     this.#calls.set(message, call);
     try {
       if ("handle" in declared) {
-        const consumed = this.#consumed(message);
+        const consumed = this.#toConsumedMessage(message);
         await this.#watchdog.run((aborted) => declared.handle(consumed, env, aborted), signal);
       } else {
         // Send the stored text, because parsing would round large numbers.
-        const { payload } = this.#source.deliveryOf(message);
+        const { payload } = this.#fetcher.deliveryOf(message);
         await post(declared, { ...fields, payload }, { clock, after, signal });
       }
     } finally {
@@ -87,23 +87,23 @@ export class Handler {
   }
 
   report(error: unknown, message?: Message, advice = ""): void {
-    const { topic, group } = this.#of;
+    const { topic, group } = this.#group;
     console.error(`${topic}.${group}: message ${message?.id} has failed.${advice}`, error);
   }
 
   /** Reports what the handler threw. */
   #reportThrown(error: unknown, message: Message, advice = ""): void {
-    const { declared } = this.#source;
+    const { declared } = this.#fetcher;
     const onError = "handle" in declared ? declared.onError : undefined;
     if (onError === undefined || advice !== "") this.report(error, message, advice);
     // An error from `onError`, even an asynchronous one, must not prevent the message from being returned.
-    void (async () => onError?.(error, this.#consumed(message)))().catch((thrown: unknown) =>
-      this.report(thrown, message, " Its onError has thrown too."),
+    void (async () => onError?.(error, this.#toConsumedMessage(message)))().catch(
+      (thrown: unknown) => this.report(thrown, message, " Its onError has thrown too."),
     );
   }
 
-  #consumed({ receipt: _, ...fields }: Message): ConsumedMessage {
-    return { ...fields, tenant: this.#of.tenant };
+  #toConsumedMessage({ receipt: _, ...fields }: Message): ConsumedMessage {
+    return { ...fields, tenant: this.#group.tenant };
   }
 
   async #retryWebhook(message: Message, error: WebhookError): Promise<void> {
@@ -111,27 +111,27 @@ export class Handler {
     const failure = { ...failureOf(error), permanent: isPermanent };
     this.report(error, message);
     if (pauseMs > 0) this.#host.pause(pauseMs);
-    const backoffMs = retryDelayMs(this.#source.declared.retryMs, message.deliveries);
+    const backoffMs = retryDelayMs(this.#fetcher.declared.retryMs, message.deliveries);
     const delayMs = Math.max(backoffMs, retryAfterMs) * (1 + JITTER * this.#host.random());
     // If the webhook is disabled, the delivery does not count and the message waits until it is enabled again.
     const settlement: Settlement =
       pauseMs === Infinity
         ? { kind: "return" }
         : { kind: "nack", delayMs: Math.round(delayMs), failure };
-    await this.#source.settle(message, settlement);
+    await this.#fetcher.settle(message, settlement);
   }
 
   async #retryCall(message: Message, error: unknown): Promise<void> {
-    const source = this.#source;
+    const fetcher = this.#fetcher;
     const call = this.#calls.get(message);
-    const delayMs = retryDelayMs(source.declared.retryMs, message.deliveries);
+    const delayMs = retryDelayMs(fetcher.declared.retryMs, message.deliveries);
     const nack: Settlement = { kind: "nack", delayMs, failure: failureOf(error) };
-    if (call === undefined) return await source.settle(message, nack);
-    if (!reportsSubrequestLimit(error) && !source.budget.wasLoweredDuring(call)) {
+    if (call === undefined) return await fetcher.settle(message, nack);
+    if (!reportsSubrequestLimit(error) && !fetcher.budget.wasLoweredDuring(call)) {
       // A handler may hide the subrequest limit behind its own error. In that case this request fails too, which
       // reveals the limit.
       try {
-        await source.settleOnce(message, nack);
+        await fetcher.settleOnce(message, nack);
         return this.#reportThrown(error, message);
       } catch (failure) {
         if (!isUpstreamSubrequestLimit(failure)) {
@@ -140,16 +140,16 @@ export class Handler {
         }
       }
     }
-    source.budget.lowerAfter(call, this.#host.clock());
+    fetcher.budget.lowerAfter(call, this.#host.clock());
     if (call.callsPerAlarm === 1) {
       const advice =
         " It needs more subrequests than the Workers plan allows. Split the work, or change to the Paid plan.";
       this.#reportThrown(error, message, advice);
-      return await source.settle(message, nack);
+      return await fetcher.settle(message, nack);
     }
     warnOnce(
-      `${this.#of.topic}.${this.#of.group} ran out of subrequests (50 on the Workers Free plan) and now runs fewer calls at a time. The interrupted messages are redelivered, and that delivery does not count.`,
+      `${this.#group.topic}.${this.#group.group} ran out of subrequests (50 on the Workers Free plan) and now runs fewer calls at a time. The interrupted messages are redelivered, and that delivery does not count.`,
     );
-    await source.settle(message, { kind: "return" });
+    await fetcher.settle(message, { kind: "return" });
   }
 }

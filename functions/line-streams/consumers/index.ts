@@ -59,8 +59,8 @@ export function consumers<Env = object>(handlers: Handlers<Env>): typeof StreamM
 class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
   readonly #pushConsumer = new PushConsumer(this.ctx, this.env);
 
-  async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
-    return await this.#pushConsumer.expect(of, forMs);
+  async expect(group: ConsumedGroup, forMs: number): Promise<WakeupResult> {
+    return await this.#pushConsumer.expect(group, forMs);
   }
 
   async wake(): Promise<void> {

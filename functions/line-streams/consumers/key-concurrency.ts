@@ -17,7 +17,7 @@ const PARKED_MS = 60_000;
  * Additional delay for each message that is already parked, so that re-parking never takes up all of the consumer's
  * time.
  */
-const PARKED_MS_EACH = 20;
+const PARKED_MS_PER_MESSAGE = 20;
 /**
  * Maximum number of parked messages that are tracked. Further messages are redelivered only when their delay expires.
  */
@@ -63,7 +63,7 @@ export class KeyLimit {
     const receipts = this.#freed.splice(0).flatMap((key) => {
       const [first] = this.#parked.get(key)?.values() ?? [];
       if (first === undefined) return [];
-      this.#forget(key, first);
+      this.#untrack(key, first);
       return [{ ...first, nonce: RETURNED }];
     });
     if (receipts.length > 0) {
@@ -81,10 +81,10 @@ export class KeyLimit {
     const [admitted, parked, surplus]: [Delivery[], Delivery[], Delivery[]] = [[], [], []];
     for (const message of found) {
       const { key } = message;
-      if (key !== null) this.#forget(key, message);
+      if (key !== null) this.#untrack(key, message);
       if (key !== null && (calls.get(key) ?? 0) >= this.#perKey) {
         parked.push(message);
-        this.#remember(key, message);
+        this.#track(key, message);
       } else if (admitted.length < room) {
         admitted.push(message);
         if (key !== null) calls.set(key, (calls.get(key) ?? 0) + 1);
@@ -93,21 +93,21 @@ export class KeyLimit {
     this.#isSkipping = parked.length > 0 && admitted.length < room;
     const giveBack = (messages: readonly Delivery[], delayMs: number) =>
       messages.length > 0 && this.#settle(messages, { kind: "return", delayMs });
-    const parkedMs = PARKED_MS + PARKED_MS_EACH * this.#parkedCount;
+    const parkedMs = PARKED_MS + PARKED_MS_PER_MESSAGE * this.#parkedCount;
     await Promise.all([giveBack(parked, parkedMs), giveBack(surplus, 0)]);
     return admitted;
   }
 
-  #remember(key: string, { partition, streamId }: MessagePosition): void {
+  #track(key: string, { partition, streamId }: MessagePosition): void {
     if (this.#parkedCount >= PARKED_MAX) return;
-    const place = { partition, streamId };
-    this.#parked.set(key, (this.#parked.get(key) ?? new Map()).set(messageId(place), place));
+    const position = { partition, streamId };
+    this.#parked.set(key, (this.#parked.get(key) ?? new Map()).set(messageId(position), position));
     this.#parkedCount += 1;
   }
 
-  #forget(key: string, place: MessagePosition): void {
-    const ofKey = this.#parked.get(key);
-    if (ofKey?.delete(messageId(place))) this.#parkedCount -= 1;
-    if (ofKey?.size === 0) this.#parked.delete(key);
+  #untrack(key: string, position: MessagePosition): void {
+    const parkedForKey = this.#parked.get(key);
+    if (parkedForKey?.delete(messageId(position))) this.#parkedCount -= 1;
+    if (parkedForKey?.size === 0) this.#parked.delete(key);
   }
 }

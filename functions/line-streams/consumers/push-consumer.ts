@@ -23,15 +23,15 @@ import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { serviceOf } from "../../direct/patterns-of.ts";
 import { logFailure } from "../../http/log.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
-import { accessOf } from "../http/request-context.ts";
+import { createContext } from "../http/request-context.ts";
 import { lineStreams } from "../index.ts";
 import { CONSUMER, MessageFetcher } from "./fetch-messages.ts";
 import { Handler } from "./handler.ts";
-import { consumersOf } from "./registry.ts";
+import { listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
 import { WebhookPause } from "./webhook-pause.ts";
 
-interface Stored {
+interface StoredState {
   readonly of: ConsumedGroup;
   /** The time until which announced sends may still append messages. */
   readonly expectedUntilMs: number;
@@ -41,28 +41,28 @@ interface Stored {
 
 const STORED = "consumed";
 /** Maximum time between two alarms during a run. */
-const WATCH_MS = 10_000;
-const FAILED_MS_FIRST = 1_000;
-const FAILED_MS_MAX = 300_000;
+const ALARM_INTERVAL_MS = 10_000;
+const BACKOFF_MS_FIRST = 1_000;
+const BACKOFF_MS_MAX = 300_000;
 /** Deadline of a fetch. */
-const LOOK_MS = 10_000;
+const FETCH_MS = 10_000;
 const OPERATION = "line-streams.deliver";
 
-const serviceIn = serviceOf([lineStreams]);
+const createService = serviceOf([lineStreams]);
 
 export class PushConsumer {
   readonly #ctx: DurableObjectState;
   readonly #env: WorkerEnv;
   readonly #pause: WebhookPause;
-  #source: MessageFetcher | undefined;
+  #fetcher: MessageFetcher | undefined;
   /** Stops the current run. Null between runs. */
   #stop: AbortController | null = null;
   /** Set when something has happened since the last fetch started. */
-  #shallLook = true;
+  #shouldFetch = true;
   /** Set while the last fetch is known to have drained the group. */
   #drained: { readonly fetchedAtMs: number; readonly dueAtMs: number } | null = null;
   /** Resumes a run that is waiting. */
-  #goOn = () => {};
+  #resume = () => {};
   /** Requests that wait for the next alarm. */
   readonly #awaitingAlarm: (() => void)[] = [];
 
@@ -79,7 +79,7 @@ export class PushConsumer {
   async expect(of: ConsumedGroup, forMs: number): Promise<WakeupResult> {
     // Define the group first. If that fails, the send fails too, and there is nothing to fetch.
     try {
-      if ((await this.#sourceOf(of)?.define()) === false) return "too_many_topics";
+      if ((await this.#getFetcher(of)?.define()) === false) return "too_many_topics";
     } catch (error) {
       // Log the cause here, because it does not reach the sender.
       logFailure({
@@ -98,15 +98,15 @@ export class PushConsumer {
   }
 
   async wake(): Promise<void> {
-    this.#shallLook = true;
-    await this.#ringNow();
+    this.#shouldFetch = true;
+    await this.#setAlarmNow();
   }
 
   async alarm(): Promise<void> {
-    await this.#ctx.storage.setAlarm(this.#deps().clock() + WATCH_MS);
-    this.#source?.budget.renew(this.#deps().clock());
+    await this.#ctx.storage.setAlarm(this.#deps().clock() + ALARM_INTERVAL_MS);
+    this.#fetcher?.budget.renew(this.#deps().clock());
     for (const resume of this.#awaitingAlarm.splice(0)) resume();
-    this.#stir();
+    this.#requestFetch();
     const stored = this.#stored();
     if (this.#stop !== null || stored === undefined) return;
     this.#stop = new AbortController();
@@ -116,25 +116,25 @@ export class PushConsumer {
   async #run(of: ConsumedGroup, stop: AbortSignal): Promise<void> {
     try {
       const beganAtMs = this.#deps().clock();
-      this.#shallLook = false;
+      this.#shouldFetch = false;
       this.#drained = null;
       // Undefined if the consumer was removed from the code, or if the deployment that adds it reached the sender
       // before this object.
-      const source = this.#sourceOf(of);
-      const pausedUntilMs = source ? this.#pause.untilMs(source.declared) : 0;
+      const fetcher = this.#getFetcher(of);
+      const pausedUntilMs = fetcher ? this.#pause.untilMs(fetcher.declared) : 0;
       if (pausedUntilMs > beganAtMs)
         return await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
-      const group = await source?.begin();
-      if (!source || !group) {
-        const untilMs = this.#shallLook ? beganAtMs : this.#expectedAfter(beganAtMs);
+      const group = await fetcher?.begin();
+      if (!fetcher || !group) {
+        const untilMs = this.#shouldFetch ? beganAtMs : this.#expectedAfter(beganAtMs);
         return await this.#sleep({ untilMs, failures: 0 });
       }
       const { visibilityMs, ordered: isOrdered } = group;
-      const service = this.#serviceOf(of);
+      const service = this.#createSettleService(of);
       const dispatch: Dispatch = async (route, input) => {
         if (route.endsWith("/poll")) {
           const { max } = input.body as { readonly max: number };
-          return { data: { messages: await this.#poll(source, max) } };
+          return { data: { messages: await this.#poll(fetcher, max) } };
         }
         // After a failed extension, a message can be lost without `onError` being called.
         if (route.endsWith("/extend")) this.#drained = null;
@@ -142,8 +142,8 @@ export class PushConsumer {
       };
       const path = { topic: of.topic, group: of.group };
       const { clock, random } = this.#deps();
-      const pause = (forMs: number) => this.#pause.set(source.declared, clock() + forMs);
-      const handler = new Handler(of, source, {
+      const pause = (forMs: number) => this.#pause.set(fetcher.declared, clock() + forMs);
+      const handler = new Handler(of, fetcher, {
         env: this.#env,
         clock,
         random,
@@ -157,19 +157,19 @@ export class PushConsumer {
           leaves: false,
           isOrdered,
           isOnePerPartition: true,
-          parallel: source.declared.parallel,
-          retryMs: source.declared.retryMs,
+          parallel: fetcher.declared.parallel,
+          retryMs: fetcher.declared.retryMs,
           work: (message, signal) => handler.handle(message, signal),
-          retry: (message, error) => handler.retry(message, error).then(() => this.#stir()),
+          retry: (message, error) => handler.retry(message, error).then(() => this.#requestFetch()),
           onError: (error, message) => {
-            this.#stir();
+            this.#requestFetch();
             handler.report(error, message);
           },
-          onReleased: () => (this.#drained === null ? this.#stir() : this.#goOn()),
+          onReleased: () => (this.#drained === null ? this.#requestFetch() : this.#resume()),
         },
       ).run(stop);
     } catch (error) {
-      await this.#failed(error, !stop.aborted);
+      await this.#handleFailure(error, !stop.aborted);
     }
   }
 
@@ -177,14 +177,14 @@ export class PushConsumer {
    * Creates the service that acknowledges and extends messages. An attempt may fail for lack of subrequests, so an
    * alarm is set before its retry.
    */
-  #serviceOf({ tenant }: ConsumedGroup): Service {
-    const service = serviceIn(this.#env, { tenant });
+  #createSettleService({ tenant }: ConsumedGroup): Service {
+    const service = createService(this.#env, { tenant });
     return {
       ...service,
       perform: async (request, timeoutMs, signal) => {
-        const answer = await send(service, request, { timeoutMs, signal });
-        if (answer.error?.retryable) await this.#ringNow();
-        return answer;
+        const response = await send(service, request, { timeoutMs, signal });
+        if (response.error?.retryable) await this.#setAlarmNow();
+        return response;
       },
     };
   }
@@ -192,52 +192,52 @@ export class PushConsumer {
   /**
    * Handles a poll from the `Consumer`. After an empty result, the `Consumer` polls again with its current capacity.
    */
-  async #poll(source: MessageFetcher, free: number): Promise<readonly Message[]> {
+  async #poll(fetcher: MessageFetcher, free: number): Promise<readonly Message[]> {
     const { storage } = this.#ctx;
     const { clock } = this.#deps();
-    const { budget, declared } = source;
-    const isEmptyHanded = free === declared.parallel;
+    const { budget, declared } = fetcher;
+    const holdsNoMessages = free === declared.parallel;
     const pausedUntilMs = this.#pause.untilMs(declared);
     const isPaused = pausedUntilMs > clock();
-    if (isPaused && isEmptyHanded) {
+    if (isPaused && holdsNoMessages) {
       await this.#sleep({ untilMs: pausedUntilMs, failures: 0 });
       return [];
     }
-    if (isEmptyHanded && !this.#shallLook && this.#drained !== null) {
+    if (holdsNoMessages && !this.#shouldFetch && this.#drained !== null) {
       const { dueAtMs, fetchedAtMs } = this.#drained;
       const untilMs = Math.min(dueAtMs, this.#expectedAfter(fetchedAtMs));
       await this.#sleep({ untilMs, failures: 0 });
       return [];
     }
-    const wantsLook = !isPaused && (this.#shallLook || isEmptyHanded);
+    const needsFetch = !isPaused && (this.#shouldFetch || holdsNoMessages);
     const room = Math.min(free, budget.room);
-    if (!wantsLook || room === 0) {
-      const stirred = new Promise<void>((resolve) => {
-        this.#goOn = resolve;
+    if (!needsFetch || room === 0) {
+      const resumed = new Promise<void>((resolve) => {
+        this.#resume = resolve;
       });
-      if (wantsLook && budget.isRenewable) await this.#ringNow();
+      if (needsFetch && budget.isRenewable) await this.#setAlarmNow();
       else if (isPaused && pausedUntilMs < Infinity) await wakeBy(storage, pausedUntilMs);
-      await stirred;
+      await resumed;
       return [];
     }
-    this.#shallLook = false;
+    this.#shouldFetch = false;
     this.#drained = null;
     const fetchedAtMs = clock();
     try {
-      const batch = await source.take(room, isEmptyHanded);
+      const batch = await fetcher.take(room, holdsNoMessages);
       if (batch === "changed") {
         await this.#sleep({ untilMs: clock(), failures: this.#stored()?.failures ?? 0 });
         return [];
       }
       const { messages, hasMore, dueInMs, isDrained } = batch;
-      this.#shallLook ||= hasMore;
+      this.#shouldFetch ||= hasMore;
       const dueAtMs = clock() + dueInMs;
-      if (isDrained || (messages.length === 0 && isEmptyHanded))
+      if (isDrained || (messages.length === 0 && holdsNoMessages))
         this.#drained = { fetchedAtMs, dueAtMs };
       if (dueAtMs < Infinity) await wakeBy(storage, dueAtMs);
       return messages;
     } catch (error) {
-      await this.#failed(error, isEmptyHanded);
+      await this.#handleFailure(error, holdsNoMessages);
       return [];
     }
   }
@@ -249,34 +249,34 @@ export class PushConsumer {
   }
 
   /** Sets an immediate alarm. No further handler call starts until it fires. */
-  #ringNow(): Promise<void> {
-    this.#source?.budget.suspend();
+  #setAlarmNow(): Promise<void> {
+    this.#fetcher?.budget.suspend();
     return wakeBy(this.#ctx.storage, this.#deps().clock());
   }
 
   async #nextAlarm(): Promise<void> {
-    const rung = new Promise<void>((resolve) => this.#awaitingAlarm.push(resolve));
-    await this.#ringNow();
-    await rung;
+    const fired = new Promise<void>((resolve) => this.#awaitingAlarm.push(resolve));
+    await this.#setAlarmNow();
+    await fired;
   }
 
-  #stir(): void {
-    this.#shallLook = true;
-    this.#goOn();
+  #requestFetch(): void {
+    this.#shouldFetch = true;
+    this.#resume();
   }
 
   /**
    * Logs a failure, and backs off if it ends the run. A run that continues fetches again when a message finishes or at
    * its next alarm.
    */
-  async #failed(error: unknown, endsRun: boolean): Promise<void> {
+  async #handleFailure(error: unknown, endsRun: boolean): Promise<void> {
     const { requestId, clock } = this.#deps();
     logFailure({ requestId, operation: OPERATION, code: "look_failed", error });
     if (!endsRun) return;
     const { failures = 0 } = this.#stored() ?? {};
     const pauseMs = exponentialDelayMs(failures, {
-      firstMs: FAILED_MS_FIRST,
-      maxMs: FAILED_MS_MAX,
+      firstMs: BACKOFF_MS_FIRST,
+      maxMs: BACKOFF_MS_MAX,
     });
     await this.#sleep({ untilMs: clock() + pauseMs, failures: failures + 1 });
   }
@@ -292,26 +292,30 @@ export class PushConsumer {
   }
 
   /** Returns undefined if the Worker does not declare this consumer. */
-  #sourceOf(of: ConsumedGroup): MessageFetcher | undefined {
-    const declared = consumersOf(this.#deps().config, of).find(({ group }) => group === of.group);
-    const access = () => accessOf({ deps: this.#deps(), principal: of });
+  #getFetcher(of: ConsumedGroup): MessageFetcher | undefined {
+    const declared = listConsumers(this.#deps().config, of).find(({ group }) => group === of.group);
+    const createStreamsContext = () => createContext({ deps: this.#deps(), principal: of });
     const nextAlarm = () => this.#nextAlarm();
-    this.#source ??=
+    this.#fetcher ??=
       declared &&
-      new MessageFetcher(of, declared, { access, nextAlarm, storage: this.#ctx.storage.kv });
-    return this.#source;
+      new MessageFetcher(of, declared, {
+        access: createStreamsContext,
+        nextAlarm,
+        storage: this.#ctx.storage.kv,
+      });
+    return this.#fetcher;
   }
 
   #deps(): Deps {
     const waitUntil = (work: Promise<unknown>) => this.#ctx.waitUntil(work);
-    return depsFor(this.#env, { deadlineMs: LOOK_MS, waitUntil, operation: () => OPERATION });
+    return depsFor(this.#env, { deadlineMs: FETCH_MS, waitUntil, operation: () => OPERATION });
   }
 
-  #stored(): Stored | undefined {
+  #stored(): StoredState | undefined {
     return this.#ctx.storage.kv.get(STORED);
   }
 
-  #store(stored: Stored): void {
+  #store(stored: StoredState): void {
     this.#ctx.storage.kv.put(STORED, stored);
   }
 }

@@ -67,13 +67,13 @@ interface Config {
 
 const TOPIC_SETTINGS = ["retentionMs", "maxLength", "partitions", "revision"];
 
-const inCode = new Map<string, readonly ConsumerDefinition[]>();
+const declaredConsumers = new Map<string, readonly ConsumerDefinition[]>();
 
 /**
  * The group names of `declaredConsumers` by topic, shared with senders in every copy of the package. A handler is
  * called only by the copy that declared it.
  */
-const groupsInCode = /* @__PURE__ */ isolateWide(
+const declaredGroups = /* @__PURE__ */ isolateWide(
   "consumer-groups@1",
   () => new Map<string, readonly string[]>(),
 );
@@ -82,8 +82,8 @@ const groupsInCode = /* @__PURE__ */ isolateWide(
 export function declare(handlers: Handlers<unknown>): void {
   for (const [topic, groups] of Object.entries(handlers)) {
     const declared = parseTopic(topic, groups);
-    inCode.set(topic, declared);
-    groupsInCode.set(
+    declaredConsumers.set(topic, declared);
+    declaredGroups.set(
       topic,
       declared.map(({ group }) => group),
     );
@@ -109,27 +109,27 @@ function parseTopic(topic: string, entries: Handlers<unknown>[string]): Consumer
       `The topic ${topic} has a definition but no consumer. Add one, or pass the definition to kv.topic().`,
     );
   }
-  return groups.map(([group, given]) => {
+  return groups.map(([group, input]) => {
     const { handle, onError, ...rest }: Handling<unknown> =
-      typeof given === "function" ? { handle: given } : { ...given };
-    const what = `The consumer ${topic}.${group}`;
+      typeof input === "function" ? { handle: input } : { ...input };
+    const subject = `The consumer ${topic}.${group}`;
     if (typeof handle !== "function")
-      throw new TypeError(`${what}: it must be a function, or have one as handle.`);
+      throw new TypeError(`${subject}: it must be a function, or have one as handle.`);
     if (definesTopic(rest)) {
       throw new TypeError(
-        `${what}: retentionMs, maxLength and partitions belong to the topic. Put them beside its groups.`,
+        `${subject}: retentionMs, maxLength and partitions belong to the topic. Put them beside its groups.`,
       );
     }
-    const parsed = parse(DeclaredConsumer, { ...rest, topic, group }, what);
+    const parsed = parse(DeclaredConsumer, { ...rest, topic, group }, subject);
     return { ...parsed, group, handle, ...(onError && { onError }), topicOptions };
   });
 }
 
-function parse<Value>(rule: Rule<Value>, given: object, what: string): Value {
-  const parsed = rule.safeParse(given);
+function parse<Value>(rule: Rule<Value>, input: object, subject: string): Value {
+  const parsed = rule.safeParse(input);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
-  throw new TypeError(`${[what, ...(issue?.path ?? []), issue?.message].join(": ")}.`);
+  throw new TypeError(`${[subject, ...(issue?.path ?? []), issue?.message].join(": ")}.`);
 }
 
 function definesTopic({ retentionMs, maxLength, partitions }: Partial<TopicOptions>): boolean {
@@ -137,7 +137,7 @@ function definesTopic({ retentionMs, maxLength, partitions }: Partial<TopicOptio
 }
 
 /** Returns the topic definition that comes with a consumer, or undefined if it has none. */
-export function topicOptionsOf(consumer: ConsumerDefinition): TopicOptions | undefined {
+export function getTopicOptions(consumer: ConsumerDefinition): TopicOptions | undefined {
   const options = "handle" in consumer ? consumer.topicOptions : consumer;
   return definesTopic(options) ? options : undefined;
 }
@@ -148,14 +148,17 @@ export function topicOptionsOf(consumer: ConsumerDefinition): TopicOptions | und
  *
  * @throws NotConfigured if `WEBHOOKS` is malformed, because the topic's consumers are then unknown
  */
-export function consumersOf(
+export function listConsumers(
   config: Config,
   { tenant, topic }: TopicName,
 ): readonly ConsumerDefinition[] {
   if (config.faults.webhooks !== null) throw new NotConfigured(config.faults.webhooks);
-  const webhooks = config.webhooks.filter((one) => one.tenant === tenant && one.topic === topic);
-  const isLeft = ({ group }: ConsumerDefinition) => !webhooks.some((one) => one.group === group);
-  return [...webhooks, ...(inCode.get(topic) ?? []).filter(isLeft)];
+  const webhooks = config.webhooks.filter(
+    (webhook) => webhook.tenant === tenant && webhook.topic === topic,
+  );
+  const hasNoWebhook = ({ group }: ConsumerDefinition) =>
+    !webhooks.some((webhook) => webhook.group === group);
+  return [...webhooks, ...(declaredConsumers.get(topic) ?? []).filter(hasNoWebhook)];
 }
 
 /**
@@ -164,6 +167,6 @@ export function consumersOf(
  * @throws NotConfigured if `WEBHOOKS` is malformed
  */
 export function groupsToWake(config: Config, name: TopicName): readonly string[] {
-  const known = consumersOf(config, name).map(({ group }) => group);
-  return [...new Set([...known, ...(groupsInCode.get(name.topic) ?? [])])];
+  const known = listConsumers(config, name).map(({ group }) => group);
+  return [...new Set([...known, ...(declaredGroups.get(name.topic) ?? [])])];
 }

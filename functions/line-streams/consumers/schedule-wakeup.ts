@@ -50,7 +50,7 @@ export async function withWakeup<Reply>(
   // Checked here, because an error thrown by the Durable Object would not reach the caller.
   if (deps.isolate.redis === null) throw missingStore(deps.config, "redis");
   const topic = `${deps.config.instance}/${of.tenant}/${of.topic}`;
-  const tellAll = <Result>(
+  const callAll = <Result>(
     { traffic, attempts: { deadline } }: Stores,
     call: (stub: ConsumerObject, group: string) => Promise<Result>,
   ) =>
@@ -70,13 +70,13 @@ export async function withWakeup<Reply>(
   if ((coveredUntilMs.get(topic, nowMs) ?? 0) < expiresAtMs) {
     const untilMs = expiresAtMs + SHARED_MS;
     const forMs = untilMs - nowMs + MARGIN_MS;
-    const told = await tellAll(stores, (stub, group) => stub.expect({ ...of, group }, forMs));
-    if (told.includes("too_many_topics")) return null;
+    const results = await callAll(stores, (stub, group) => stub.expect({ ...of, group }, forMs));
+    if (results.includes("too_many_topics")) return null;
     coveredUntilMs.set(topic, untilMs, nowMs);
   }
   try {
     return await write();
   } finally {
-    deps.afterReply((later) => tellAll(later, (stub) => stub.wake()));
+    deps.afterReply((later) => callAll(later, (stub) => stub.wake()));
   }
 }

@@ -10,7 +10,7 @@ import { GONE_ADVICE } from "./webhook.ts";
 
 const KEY = "paused";
 
-interface Stored {
+interface StoredPause {
   /** A hash, because the URL may contain a token. */
   readonly endpoint: string;
   readonly untilMs: number;
@@ -29,8 +29,8 @@ export class WebhookPause {
    */
   untilMs(declared: ConsumerDefinition): number {
     if ("handle" in declared) return 0;
-    const stored = this.#kv.get<Stored>(KEY);
-    if (stored === undefined || stored.endpoint !== endpointOf(declared)) return 0;
+    const stored = this.#kv.get<StoredPause>(KEY);
+    if (stored === undefined || stored.endpoint !== hashEndpoint(declared)) return 0;
     if (stored.untilMs === Infinity)
       warnOnce(`${declared.topic}.${declared.group}: ${GONE_ADVICE}`);
     return stored.untilMs;
@@ -39,11 +39,11 @@ export class WebhookPause {
   /** Starts or extends a pause, but never shortens one. */
   set(declared: ConsumerDefinition, untilMs: number): void {
     if ("handle" in declared || untilMs <= this.untilMs(declared)) return;
-    this.#kv.put<Stored>(KEY, { endpoint: endpointOf(declared), untilMs });
+    this.#kv.put<StoredPause>(KEY, { endpoint: hashEndpoint(declared), untilMs });
   }
 }
 
-function endpointOf({
+function hashEndpoint({
   url,
   revision,
 }: {

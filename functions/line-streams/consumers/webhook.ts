@@ -79,11 +79,11 @@ export async function post(
 ): Promise<void> {
   const request = signedRequest(endpoint, message, clock());
   // Not `AbortSignal.timeout`: its timer would keep the object awake, which is billed.
-  const late = new AbortController();
+  const timeout = new AbortController();
   const { timeoutMs = TIMEOUT_MS } = endpoint;
-  const timer = after(timeoutMs, () => late.abort());
+  const timer = after(timeoutMs, () => timeout.abort());
   try {
-    const init = { ...request, signal: AbortSignal.any([signal, late.signal]) };
+    const init = { ...request, signal: AbortSignal.any([signal, timeout.signal]) };
     const response = await fetch(endpoint.url, init).catch((error: unknown) => {
       if (isSubrequestLimit(error)) throw error;
       throw new WebhookError(
@@ -93,7 +93,8 @@ export async function post(
     const reader = response.body?.getReader();
     const first = SAME_ZONE.includes(response.status) ? await reader?.read().catch(() => {}) : null;
     await reader?.cancel().catch(() => {});
-    if (!response.ok) throw errorOf(response, new TextDecoder().decode(first?.value), clock());
+    if (!response.ok)
+      throw toWebhookError(response, new TextDecoder().decode(first?.value), clock());
   } finally {
     timer.cancel();
   }
@@ -111,7 +112,7 @@ function signedRequest(
   const seconds = String(Math.floor(nowMs / 1_000));
   const signed = utf8ToBytes(`${id}.${seconds}.${body}`);
   const signatures = (previousSecret === undefined ? [secret] : [secret, previousSecret])
-    .map((one) => fromBase64(one.replace("whsec_", "")))
+    .map((text) => fromBase64(text.replace("whsec_", "")))
     .map((key) => `v1,${toBase64(hmac(sha256, key, signed))}`);
   const headers = {
     accept: "*/*",
@@ -124,14 +125,18 @@ function signedRequest(
   return { method: "POST", headers, body, redirect: "manual" };
 }
 
-function errorOf({ status, headers }: Response, bodyStart: string, nowMs: number): WebhookError {
+function toWebhookError(
+  { status, headers }: Response,
+  bodyStart: string,
+  nowMs: number,
+): WebhookError {
   if (headers.get(PERMANENT)?.toLowerCase() === "true") {
     return new WebhookError(`The webhook responded with ${status} and ${PERMANENT}.`, {
       isPermanent: true,
     });
   }
   if (status === 410) return new WebhookError(GONE_ADVICE, { pauseMs: Infinity });
-  const retryAfterMs = retryAfterMsOf(headers.get("retry-after") ?? "", nowMs);
+  const retryAfterMs = parseRetryAfter(headers.get("retry-after") ?? "", nowMs);
   const throttleMs = OVERLOADED.includes(status) ? retryAfterMs || THROTTLE_MS : 0;
   const pauseMs = status === 503 ? retryAfterMs : throttleMs;
   const message = `The webhook responded with ${status}. ${adviceFor(status, bodyStart)}`;
@@ -150,7 +155,7 @@ function adviceFor(status: number, bodyStart: string): string {
  * Parses a number of seconds or an HTTP date (RFC 9110, section 10.2.3). Returns 0 if the header is invalid or in the
  * past.
  */
-function retryAfterMsOf(header: string, nowMs: number): number {
+function parseRetryAfter(header: string, nowMs: number): number {
   const ms = /^\d+(?:\.\d+)?$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
   return ms > 0 ? Math.ceil(Math.min(ms, RETRY_AFTER_MS_MAX)) : 0;
 }

@@ -7,22 +7,22 @@ import { STORE_PROBLEMS } from "./endpoints.ts";
 import {
   ConsumerParams,
   DiscardBody,
-  DiscardedReply,
+  DiscardResponse,
   GroupParams,
   LettersQuery,
-  LettersReply,
-  MovedReply,
+  LettersResponse,
   PendingQuery,
-  PendingReply,
+  PendingResponse,
   ReassignBody,
+  ReassignResponse,
   RedriveBody,
-  RedrivenReply,
+  RedriveResponse,
   RemovalQuery,
-  StatsReply,
+  RemoveConsumerResponse,
+  StatsResponse,
   TopicParams,
   TopicsQuery,
-  TopicsReply,
-  TransferredReply,
+  TopicsResponse,
 } from "./schema.ts";
 
 const GROUP_PROBLEMS = { 404: ["no_such_group"], ...STORE_PROBLEMS } as const;
@@ -34,7 +34,7 @@ export const LIST_TOPICS = {
   scope: "read",
   mutates: false,
   query: TopicsQuery,
-  replies: { 200: { description: "One page", schema: TopicsReply } },
+  replies: { 200: { description: "One page", schema: TopicsResponse } },
   problems: STORE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -56,7 +56,7 @@ export const STATS = {
   scope: "read",
   mutates: false,
   params: TopicParams,
-  replies: { 200: { description: "A consistent snapshot", schema: StatsReply } },
+  replies: { 200: { description: "A consistent snapshot", schema: StatsResponse } },
   problems: { 404: ["no_such_topic"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -78,7 +78,7 @@ export const PENDING = {
   mutates: false,
   params: GroupParams,
   query: PendingQuery,
-  replies: { 200: { description: "Ordered by partition and id", schema: PendingReply } },
+  replies: { 200: { description: "Ordered by partition and id", schema: PendingResponse } },
   problems: PAGE_PROBLEMS,
 } as const satisfies EndpointSpec;
 
@@ -94,7 +94,7 @@ export const REASSIGN = {
   replies: {
     200: {
       description: "How many messages were moved. They are due at once, for whoever polls first",
-      schema: MovedReply,
+      schema: ReassignResponse,
     },
   },
   problems: { ...GROUP_PROBLEMS, 409: ["too_many_consumers"] },
@@ -110,7 +110,7 @@ export const REMOVE_CONSUMER = {
   replies: {
     200: {
       description: "How many unacknowledged messages it had. Its waiting polls end",
-      schema: TransferredReply,
+      schema: RemoveConsumerResponse,
     },
   },
   problems: GROUP_PROBLEMS,
@@ -125,7 +125,7 @@ export const DEAD_LETTERS = {
   params: GroupParams,
   query: LettersQuery,
   replies: {
-    200: { description: "Oldest message first", schema: LettersReply },
+    200: { description: "Oldest message first", schema: LettersResponse },
   },
   problems: PAGE_PROBLEMS,
 } as const satisfies EndpointSpec;
@@ -141,7 +141,7 @@ export const REDRIVE = {
   replies: {
     200: {
       description: "How many were redriven. After a 503, call again to redrive the rest",
-      schema: RedrivenReply,
+      schema: RedriveResponse,
     },
   },
   problems: {
@@ -162,7 +162,7 @@ export const DISCARD = {
   replies: {
     200: {
       description: "How many were deleted. Unknown ids are ignored",
-      schema: DiscardedReply,
+      schema: DiscardResponse,
     },
   },
   problems: GROUP_PROBLEMS,

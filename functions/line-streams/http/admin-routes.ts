@@ -24,27 +24,27 @@ import {
   REMOVE_CONSUMER,
   STATS,
 } from "./admin-endpoints.ts";
-import { letterText } from "./message-json.ts";
-import { refuse } from "./problems.ts";
-import { accessOf } from "./request-context.ts";
+import { serializeDeadLetter } from "./message-json.ts";
+import { reject } from "./problems.ts";
+import { createContext } from "./request-context.ts";
 
-export const manageRoutes = [
+export const adminRoutes = [
   endpoint("GET /topics", LIST_TOPICS, async (call) => {
     const { cursor: after, ...query } = call.query;
-    const { topics, next } = await listTopics(accessOf(call), { ...query, after });
+    const { topics, next } = await listTopics(createContext(call), { ...query, after });
     return json({ topics: topics.map((topic) => ({ topic })), cursor: next }, 200);
   }),
   endpoint("GET /topics/{topic}/stats", STATS, async (call) => {
-    const stats = await readStats(accessOf(call), call.params.topic);
-    return stats === null ? refuse("no_such_topic") : json(stats, 200);
+    const stats = await readStats(createContext(call), call.params.topic);
+    return stats === null ? reject("no_such_topic") : json(stats, 200);
   }),
   endpoint("GET /topics/{topic}/groups/{group}/pending", PENDING, async (call) => {
     const { consumer = null, limit, cursor } = call.query;
     const after = cursor === undefined ? null : decodeCursor(cursor);
-    if (cursor !== undefined && after === null) return refuse("bad_cursor");
+    if (cursor !== undefined && after === null) return reject("bad_cursor");
     const query = { consumer, limit, after };
-    const page = await readPending(accessOf(call), call.params, query);
-    if (page.kind !== "pending") return refuse(page.kind);
+    const page = await readPending(createContext(call), call.params, query);
+    if (page.kind !== "pending") return reject(page.kind);
     const pending = page.pending.map(({ streamId, partition, ...rest }) => ({
       id: messageId({ streamId, partition }),
       partition,
@@ -53,8 +53,8 @@ export const manageRoutes = [
     return json({ pending, cursor: page.cursor }, 200);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/reassign", REASSIGN, async (call) => {
-    const done = await reassign(accessOf(call), call.params, call.body);
-    return done.kind === "moved" ? json({ moved: done.moved }, 200) : refuse(done.kind);
+    const result = await reassign(createContext(call), call.params, call.body);
+    return result.kind === "moved" ? json({ moved: result.moved }, 200) : reject(result.kind);
   }),
   endpoint(
     "DELETE /topics/{topic}/groups/{group}/consumers/{consumer}",
@@ -62,45 +62,55 @@ export const manageRoutes = [
     async (call) => {
       const { topic, group, consumer } = call.params;
       const then = call.query.settled === "true" ? "leave" : "remove";
-      const done = await removeConsumer(accessOf(call), { topic, group }, consumer, then);
-      return done.kind === "moved" ? json({ transferred: done.moved }, 200) : refuse(done.kind);
+      const result = await removeConsumer(createContext(call), { topic, group }, consumer, then);
+      return result.kind === "moved"
+        ? json({ transferred: result.moved }, 200)
+        : reject(result.kind);
     },
   ),
   endpoint("DELETE /topics/{topic}/groups/{group}", DELETE_GROUP, async (call) => {
     const { topic, group } = call.params;
-    const access = accessOf(call);
-    await removeGroup(access, topic, group);
-    access.note(topic, { kind: "gone", group });
+    const context = createContext(call);
+    await removeGroup(context, topic, group);
+    context.note(topic, { kind: "gone", group });
     return empty(204);
   }),
   endpoint("DELETE /topics/{topic}", DELETE_TOPIC, async (call) => {
-    const access = accessOf(call);
-    await removeTopic(access, call.params.topic);
-    access.note(call.params.topic, { kind: "gone" });
+    const context = createContext(call);
+    await removeTopic(context, call.params.topic);
+    context.note(call.params.topic, { kind: "gone" });
     return empty(204);
   }),
   endpoint("GET /topics/{topic}/groups/{group}/dead-letters", DEAD_LETTERS, async (call) => {
     const { limit, cursor } = call.query;
     const after = cursor === undefined ? null : decodeCursor(cursor);
-    if (cursor !== undefined && after === null) return refuse("bad_cursor");
-    const page = await readLetters(accessOf(call), call.params, { limit, after });
-    if (page.kind !== "letters") return refuse(page.kind);
-    const letters = page.letters.map(letterText).join(",");
+    if (cursor !== undefined && after === null) return reject("bad_cursor");
+    const page = await readLetters(createContext(call), call.params, { limit, after });
+    if (page.kind !== "letters") return reject(page.kind);
+    const letters = page.letters.map(serializeDeadLetter).join(",");
     return jsonText(`{"deadLetters":[${letters}],"cursor":${JSON.stringify(page.cursor)}}`);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/dead-letters/redrive", REDRIVE, async (call) => {
     const { ids } = call.body;
-    const of = call.params;
-    const access = accessOf(call);
-    const done =
-      ids === undefined ? await redriveAll(access, of) : await redriveIds(access, of, ids);
-    return done.kind === "redriven" ? json({ redriven: done.redriven }, 200) : refuse(done.kind);
+    const groupName = call.params;
+    const context = createContext(call);
+    const result =
+      ids === undefined
+        ? await redriveAll(context, groupName)
+        : await redriveIds(context, groupName, ids);
+    return result.kind === "redriven"
+      ? json({ redriven: result.redriven }, 200)
+      : reject(result.kind);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/dead-letters/discard", DISCARD, async (call) => {
     const { ids } = call.body;
-    const of = call.params;
-    const access = accessOf(call);
-    const done = await (ids === undefined ? discardAll(access, of) : discardIds(access, of, ids));
-    return done.kind === "discarded" ? json({ discarded: done.discarded }, 200) : refuse(done.kind);
+    const groupName = call.params;
+    const context = createContext(call);
+    const result = await (ids === undefined
+      ? discardAll(context, groupName)
+      : discardIds(context, groupName, ids));
+    return result.kind === "discarded"
+      ? json({ discarded: result.discarded }, 200)
+      : reject(result.kind);
   }),
 ];

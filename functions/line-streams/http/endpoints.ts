@@ -8,13 +8,13 @@ import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { queryInteger } from "../../http/request/names.ts";
-import { GroupBody, GroupReply } from "./group-schema.ts";
+import { GroupBody, GroupResponse } from "./group-schema.ts";
 import {
   CancelBody,
-  CancelledReply,
+  CancelResponse,
   MESSAGES_BYTES_MAX,
   MessagesBody,
-  ProducedReply,
+  ProduceResponse,
 } from "./message-schema.ts";
 import {
   AckBody,
@@ -22,15 +22,15 @@ import {
   GroupParams,
   NackBody,
   PollBody,
-  PollReply,
-  SettledReply,
-  StoredTopicReply,
+  PollResponse,
+  SettleResponse,
+  StoredTopicResponse,
   SubscribeQuery,
   TicketBody,
-  TicketReply,
+  TicketResponse,
   TopicBody,
   TopicParams,
-  TopicReply,
+  TopicResponse,
 } from "./schema.ts";
 import { TICKET } from "./tickets.ts";
 
@@ -46,8 +46,11 @@ export const PUT_TOPIC = {
   body: TopicBody,
   example: { partitions: 4, retentionMs: 604_800_000 },
   replies: {
-    200: { description: "The topic already existed, and now has these limits", schema: TopicReply },
-    201: { description: "The topic was created", schema: TopicReply },
+    200: {
+      description: "The topic already existed, and now has these limits",
+      schema: TopicResponse,
+    },
+    201: { description: "The topic was created", schema: TopicResponse },
   },
   problems: { 409: ["topic_differs", "same_revision", "too_many_topics"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
@@ -58,7 +61,7 @@ export const GET_TOPIC = {
   scope: "read",
   mutates: false,
   params: TopicParams,
-  replies: { 200: { description: "Its configuration", schema: StoredTopicReply } },
+  replies: { 200: { description: "Its configuration", schema: StoredTopicResponse } },
   problems: { 404: ["no_such_topic"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -76,7 +79,7 @@ export const PRODUCE = {
   replies: {
     201: {
       description: "The id and partition of each message, in the order of the request",
-      schema: ProducedReply,
+      schema: ProduceResponse,
       headers: {
         "Idempotency-Replayed":
           "`true` if this is the stored response to an earlier request with the same Idempotency-Key",
@@ -101,7 +104,7 @@ export const CANCEL = {
   params: TopicParams,
   body: CancelBody,
   example: { idempotencyKey: "remind-4" },
-  replies: { 200: { description: "A retry returns the same counts", schema: CancelledReply } },
+  replies: { 200: { description: "A retry returns the same counts", schema: CancelResponse } },
   problems: { 404: ["no_such_message"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -126,9 +129,9 @@ export const PUT_GROUP = {
   replies: {
     200: {
       description: "The group already existed, and now has these settings",
-      schema: GroupReply,
+      schema: GroupResponse,
     },
-    201: { description: "The group was created", schema: GroupReply },
+    201: { description: "The group was created", schema: GroupResponse },
   },
   problems: {
     409: ["group_differs", "same_revision", "too_many_groups", "too_many_topics"],
@@ -142,7 +145,7 @@ export const GET_GROUP = {
   scope: "read",
   mutates: false,
   params: GroupParams,
-  replies: { 200: { description: "Its configuration", schema: GroupReply } },
+  replies: { 200: { description: "Its configuration", schema: GroupResponse } },
   problems: { 404: ["no_such_group"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 
@@ -158,7 +161,7 @@ export const POLL = {
     200: {
       description:
         "Messages. No other consumer receives them during the group's visibilityMs. The list is empty when the wait ends without messages. A response holds at most 4 MiB. If the client disconnects before there are messages, they go to other consumers at once and the delivery does not count. If the response is lost, they are redelivered after visibilityMs and it does count. A waiting poll survives a restart of the Durable Object and the recreation of its group",
-      schema: PollReply,
+      schema: PollResponse,
     },
   },
   problems: {
@@ -178,7 +181,7 @@ const SETTLE = {
     200: {
       description:
         "The status of each receipt: `ok`; `stale` if the message has been redelivered; `gone` if it was acknowledged or became a dead letter. A retried ack or nack returns the same statuses until 30 s after its deadline. In an ordered group, a nack also returns the messages behind it, and a failing message is retried alone before it becomes a dead letter",
-      schema: SettledReply,
+      schema: SettleResponse,
     },
   },
   problems: {
@@ -226,7 +229,7 @@ export const CREATE_TICKET = {
     200: {
       description:
         "Open `…/subscribe?ticket=…` with it. It is valid for this subscription only, until it expires or the group is deleted. The page passes receipts to your server, which acknowledges them. `EventSource` reconnects by itself until the ticket expires; when its `readyState` is `CLOSED`, request another ticket. Tickets are signed with `SESSION_SECRETS`, and the page's origin must be in `CORS_ORIGINS`",
-      schema: TicketReply,
+      schema: TicketResponse,
     },
   },
   problems: STORE_PROBLEMS,

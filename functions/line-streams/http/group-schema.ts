@@ -58,7 +58,7 @@ export const GroupBody = z.strictObject({
   ordered: Ordered.default(false),
 });
 
-export const GroupReply = z.strictObject({
+export const GroupResponse = z.strictObject({
   topic: Name,
   group: Name,
   from: z.string().meta({ description: FROM }),

@@ -4,28 +4,28 @@
  */
 
 import { encodeReceipt } from "../identifiers/receipt.ts";
-import { messageId, producedAtOf } from "../message-id.ts";
+import { messageId, parseProducedAt } from "../message-id.ts";
 import type { Delivery } from "../poll.ts";
 import type { DeadLetter } from "../redis/dead-letters/dead-letter-scripts.ts";
 
-export function messagesText(messages: readonly Delivery[]): string {
-  return `[${messages.map(messageText).join(",")}]`;
+export function serializeMessages(messages: readonly Delivery[]): string {
+  return `[${messages.map(serializeMessage).join(",")}]`;
 }
 
-export function messageText(message: Delivery): string {
+export function serializeMessage(message: Delivery): string {
   const { partition, deliveries, key, payload, streamId } = message;
-  const producedAt = producedAtOf(streamId);
-  return around({ id: messageId(message), partition, key }, payload, {
+  const producedAt = parseProducedAt(streamId);
+  return withRawPayload({ id: messageId(message), partition, key }, payload, {
     deliveries,
     receipt: encodeReceipt(message),
     producedAt,
   });
 }
 
-export function letterText(letter: DeadLetter): string {
+export function serializeDeadLetter(letter: DeadLetter): string {
   const { id, partition, key, payload, deliveries, consumer, producedAtMs, diedAtMs } = letter;
   const times = { producedAt: producedAtMs, diedAt: diedAtMs };
-  return around({ id, partition, key }, payload, {
+  return withRawPayload({ id, partition, key }, payload, {
     deliveries,
     consumer,
     cause: "max_deliveries",
@@ -35,6 +35,6 @@ export function letterText(letter: DeadLetter): string {
   });
 }
 
-function around(head: object, payload: string, tail: object): string {
+function withRawPayload(head: object, payload: string, tail: object): string {
   return `${JSON.stringify(head).slice(0, -1)},"payload":${payload},${JSON.stringify(tail).slice(1)}`;
 }

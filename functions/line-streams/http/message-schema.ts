@@ -116,7 +116,7 @@ const SentMessage = z.strictObject({
     .meta({ description: "When a delayed message is due, by the clock of the store" }),
 });
 
-export const ProducedReply = z.union([
+export const ProduceResponse = z.union([
   SentMessage,
   z.strictObject({ results: z.array(SentMessage) }),
 ]);
@@ -128,7 +128,7 @@ export const CancelBody = z.strictObject({
     .meta({ description: "The idempotency key of the send to cancel" }),
 });
 
-export const CancelledReply = z.strictObject({
+export const CancelResponse = z.strictObject({
   cancelled: z.int().min(0).meta({ description: "Messages that no group will receive" }),
   tooLate: z
     .int()

@@ -14,7 +14,7 @@ import { limitDifferences, TOPICS_MAX, type Topic, type TopicLimits } from "../t
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
 /** The problems specific to line-streams. */
-export const refuse = problemsOf({
+export const reject = problemsOf({
   no_such_topic: {
     status: 404,
     title: "No such topic",
@@ -151,13 +151,24 @@ export const LARGE_BATCH: ProblemDetails = {
 };
 
 /** Details of `same_revision` for a group. */
-export function otherGroup(of: GroupName, present: Group, wanted: GroupDefinition): ProblemDetails {
-  return sameRevision(`group "${of.group}" of the topic "${of.topic}"`, differing(present, wanted));
+export function groupRevisionConflict(
+  name: GroupName,
+  present: Group,
+  requested: GroupDefinition,
+): ProblemDetails {
+  return sameRevision(
+    `group "${name.group}" of the topic "${name.topic}"`,
+    describeDifferences(present, requested),
+  );
 }
 
 /** Details of `same_revision` for a topic. */
-export function otherTopic(topic: string, present: Topic, wanted: TopicLimits): ProblemDetails {
-  const errors = limitDifferences(present, wanted).map((field) => ({
+export function topicRevisionConflict(
+  topic: string,
+  present: Topic,
+  requested: TopicLimits,
+): ProblemDetails {
+  const errors = limitDifferences(present, requested).map((field) => ({
     at: `body.${field}`,
     message: `is ${present[field]} on the topic`,
   }));
@@ -165,8 +176,8 @@ export function otherTopic(topic: string, present: Topic, wanted: TopicLimits): 
 }
 
 /** Returns an error for each field in which the group differs from the requested definition. */
-export function differing(present: Group, wanted: GroupDefinition): FieldError[] {
-  return differences(present, wanted).map(({ field, present }) => ({
+export function describeDifferences(present: Group, requested: GroupDefinition): FieldError[] {
+  return differences(present, requested).map(({ field, present }) => ({
     at: `body.${field}`,
     message: `is ${present} on the group`,
   }));

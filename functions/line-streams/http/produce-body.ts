@@ -10,41 +10,41 @@ import { payloadTexts } from "./raw-payloads.ts";
 /** "In exactly seven days" must pass even if the caller's clock is ahead. */
 const CLOCK_SKEW_MS = 60_000;
 
-interface GivenMessage {
+interface MessageInput {
   readonly key?: string | undefined;
   readonly delayMs?: number | undefined;
   readonly deliverAt?: number | string | undefined;
 }
 
-export type ReadMessages =
+export type ParsedMessages =
   | { readonly kind: "messages"; readonly messages: readonly NewMessage[] }
   /** `at` is the path of the first payload that is too large, or of the first `deliverAt` that is too far ahead. */
   | { readonly kind: "too_large" | "too_late"; readonly at: string };
 
 /** Extracts and validates the messages of a request. `json` is the text from which `body` was parsed. */
-export function newMessages(
-  body: GivenMessage & { readonly messages?: readonly GivenMessage[] | undefined },
+export function parseMessages(
+  body: MessageInput & { readonly messages?: readonly MessageInput[] | undefined },
   json: string,
   nowMs: number,
-): ReadMessages {
-  const given = body.messages ?? [body];
+): ParsedMessages {
+  const inputs = body.messages ?? [body];
   const payloads = payloadTexts(json);
-  const messages = given.map(({ key, delayMs = 0, deliverAt }, which) => ({
+  const messages = inputs.map(({ key, delayMs = 0, deliverAt }, index) => ({
     key: key ?? null,
-    payload: payloads[which] ?? "null",
+    payload: payloads[index] ?? "null",
     delayMs,
-    deliverAtMs: deliverAt === undefined ? undefined : timeOf(deliverAt),
+    deliverAtMs: deliverAt === undefined ? undefined : toTimeMs(deliverAt),
   }));
-  const pathOf = (which: number) => (body.messages ? `body.messages.${which}` : "body");
+  const messagePath = (index: number) => (body.messages ? `body.messages.${index}` : "body");
   const large = messages.findIndex(({ payload }) => isTooLarge(payload));
-  if (large >= 0) return { kind: "too_large", at: `${pathOf(large)}.payload` };
+  if (large >= 0) return { kind: "too_large", at: `${messagePath(large)}.payload` };
   const latestMs = nowMs + DELAYED_MS_MAX + CLOCK_SKEW_MS;
   const late = messages.findIndex(({ deliverAtMs = 0 }) => deliverAtMs > latestMs);
-  if (late >= 0) return { kind: "too_late", at: `${pathOf(late)}.deliverAt` };
+  if (late >= 0) return { kind: "too_late", at: `${messagePath(late)}.deliverAt` };
   return { kind: "messages", messages };
 }
 
-function timeOf(time: number | string): number {
+function toTimeMs(time: number | string): number {
   return typeof time === "string" ? Date.parse(time) : Math.ceil(time);
 }
 
@@ -55,12 +55,12 @@ function isTooLarge(text: string): boolean {
   return new TextEncoder().encode(text).byteLength > PAYLOAD_BYTES_MAX;
 }
 
-export function sentReply(place: MessagePosition) {
-  return { id: messageId(place), partition: place.partition };
+export function toSentJson(position: MessagePosition) {
+  return { id: messageId(position), partition: position.partition };
 }
 
 /** The response for a delayed message, whose `streamId` consists of its due time and its number in the topic. */
-export function delayedReply({ partition, streamId }: MessagePosition) {
+export function toDelayedJson({ partition, streamId }: MessagePosition) {
   const [dueMs, number] = streamId.split("-");
   return { id: `delayed-${number}-${partition}`, partition, deliverAt: Number(dueMs) };
 }

@@ -8,11 +8,11 @@ import type { Deps, Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
 import { withWakeup } from "../consumers/schedule-wakeup.ts";
 import {
+  GROUP_CACHE,
+  IDLE_CACHE,
   type IdleState,
-  KNOWN_GROUPS,
-  KNOWN_IDLE,
-  KNOWN_TOPICS,
-  type StreamsAccess,
+  type StreamsContext,
+  TOPIC_CACHE,
 } from "../context.ts";
 import type { Group } from "../group-config.ts";
 import type { Topic } from "../topic-config.ts";
@@ -27,23 +27,23 @@ interface Caller {
 }
 
 /** Creates the context for a request. */
-export function accessOf(call: Caller): StreamsAccess {
+export function createContext(call: Caller): StreamsContext {
   const { deps } = call;
-  return new RequestAccess(call, deps);
+  return new RequestContext(call, deps);
 }
 
 /** Creates a context with its own deadline, for work that outlives the request's deadline. */
-export function accessFor(call: Caller, deadlineMs: number): StreamsAccess {
+export function createContextWithDeadline(call: Caller, deadlineMs: number): StreamsContext {
   const { deps } = call;
-  return new RequestAccess(call, deps.storesFor(deadlineMs));
+  return new RequestContext(call, deps.storesFor(deadlineMs));
 }
 
 /** A class with getters, so that each request creates only what it uses. */
-class RequestAccess implements StreamsAccess {
+class RequestContext implements StreamsContext {
   readonly #caller: Caller;
   readonly #deps: Deps;
   readonly #stores: Stores;
-  readonly space: StreamsAccess["space"];
+  readonly space: StreamsContext["space"];
 
   constructor(caller: Caller, stores: Stores) {
     this.#caller = caller;
@@ -58,27 +58,27 @@ class RequestAccess implements StreamsAccess {
 
   readonly sent = (): number => this.#stores.traffic.spent().requests;
 
-  get attempts(): StreamsAccess["attempts"] {
+  get attempts(): StreamsContext["attempts"] {
     return this.#stores.attempts;
   }
 
-  get newId(): StreamsAccess["newId"] {
+  get newId(): StreamsContext["newId"] {
     return this.#deps.newId;
   }
 
-  get random(): StreamsAccess["random"] {
+  get random(): StreamsContext["random"] {
     return this.#deps.random;
   }
 
   get topics(): BoundedCache<Topic> {
-    return this.#deps.caches.named("line-streams.topics", KNOWN_TOPICS);
+    return this.#deps.caches.named("line-streams.topics", TOPIC_CACHE);
   }
 
   get groups(): BoundedCache<Group> {
-    return this.#deps.caches.named("line-streams.groups", KNOWN_GROUPS);
+    return this.#deps.caches.named("line-streams.groups", GROUP_CACHE);
   }
 
-  get definition(): StreamsAccess["definition"] {
+  get definition(): StreamsContext["definition"] {
     if (this.#caller.definition === undefined) return undefined;
     const { body, isStored } = this.#caller.definition;
     const { data } = TopicBody.safeParse(body);
@@ -88,7 +88,7 @@ class RequestAccess implements StreamsAccess {
   }
 
   get idle(): BoundedCache<IdleState> {
-    return this.#deps.caches.named("line-streams.calm", KNOWN_IDLE);
+    return this.#deps.caches.named("line-streams.calm", IDLE_CACHE);
   }
 
   get monitor(): Monitor {
@@ -112,7 +112,7 @@ class RequestAccess implements StreamsAccess {
     if (sign.kind !== "read" || sign.isBusy) isolate.flush?.plan(waitUntil);
   }
 
-  readonly afterReply: StreamsAccess["afterReply"] = (work, isIdle) => {
-    this.#deps.afterReply((stores) => work(new RequestAccess(this.#caller, stores)), isIdle);
+  readonly afterReply: StreamsContext["afterReply"] = (work, isIdle) => {
+    this.#deps.afterReply((stores) => work(new RequestContext(this.#caller, stores)), isIdle);
   };
 }

@@ -22,7 +22,7 @@ import { messageId } from "../message-id.ts";
 import { cancel, produce } from "../produce.ts";
 import type { StoredTopic } from "../topic-config.ts";
 import { putTopic, readTopic } from "../topics.ts";
-import { manageRoutes } from "./admin-routes.ts";
+import { adminRoutes } from "./admin-routes.ts";
 import {
   ACK,
   CANCEL,
@@ -37,72 +37,74 @@ import {
   PUT_TOPIC,
   SUBSCRIBE,
 } from "./endpoints.ts";
-import { messagesText } from "./message-json.ts";
+import { serializeMessages } from "./message-json.ts";
 import {
-  differing,
+  describeDifferences,
+  groupRevisionConflict,
   LARGE_BATCH,
   largePayload,
-  otherGroup,
-  otherTopic,
-  refuse,
+  reject,
+  topicRevisionConflict,
 } from "./problems.ts";
-import { delayedReply, newMessages, sentReply } from "./produce-body.ts";
-import { accessFor, accessOf } from "./request-context.ts";
+import { parseMessages, toDelayedJson, toSentJson } from "./produce-body.ts";
+import { createContext, createContextWithDeadline } from "./request-context.ts";
 import { decodeEventId } from "./sse-resume-id.ts";
-import { eventsOf, resume } from "./subscribe.ts";
-import { issueTicket, ticketOf } from "./tickets.ts";
+import { resume, streamEvents } from "./subscribe.ts";
+import { getTicket, issueTicket } from "./tickets.ts";
 
 export const lineStreamsRoutes = [
   endpoint("PUT /topics/{topic}", PUT_TOPIC, async (call) => {
     const { topic } = call.params;
     const { partitions, maxLength = null, retentionMs = null } = call.body;
-    const wanted = { partitions, maxLength, retentionMs };
-    const put = await putTopic(accessOf(call), topic, wanted, call.query.revision);
+    const requested = { partitions, maxLength, retentionMs };
+    const put = await putTopic(createContext(call), topic, requested, call.query.revision);
     switch (put.kind) {
       case "created":
-        return json(topicReply(topic, put.topic), 201);
+        return json(toTopicJson(topic, put.topic), 201);
       case "changed":
       case "unchanged":
-        return json(topicReply(topic, put.topic), 200);
+        return json(toTopicJson(topic, put.topic), 200);
       case "differs":
-        return refuse("topic_differs", {
+        return reject("topic_differs", {
           errors: [{ at: "body.partitions", message: `is ${put.topic.partitions} on the topic` }],
         });
       case "same_revision":
-        return refuse(put.kind, otherTopic(topic, put.topic, wanted));
+        return reject(put.kind, topicRevisionConflict(topic, put.topic, requested));
       case "too_many_topics":
-        return refuse(put.kind);
+        return reject(put.kind);
     }
   }),
   endpoint("GET /topics/{topic}", GET_TOPIC, async (call) => {
     const { topic } = call.params;
-    const found = await readTopic(accessOf(call), topic);
-    if (found === null) return refuse("no_such_topic");
-    return json({ ...topicReply(topic, found.topic), delayed: found.delayed }, 200);
+    const found = await readTopic(createContext(call), topic);
+    if (found === null) return reject("no_such_topic");
+    return json({ ...toTopicJson(topic, found.topic), delayed: found.delayed }, 200);
   }),
   endpoint("POST /topics/{topic}/messages", PRODUCE, async (call) => {
     const { topic } = call.params;
     const { body } = call;
     if (body.messages?.length === 0) return json({ results: [] }, 201);
-    const read = newMessages(body, call.bodyText, call.deps.clock());
+    const read = parseMessages(body, call.bodyText, call.deps.clock());
     if (read.kind !== "messages") {
-      if (read.kind === "too_large") return refuse("too_large", largePayload(read.at));
+      if (read.kind === "too_large") return reject("too_large", largePayload(read.at));
       return invalid("bad_body", [{ at: read.at, message: "must be at most 7 days ahead" }]);
     }
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
-    const produced = await produce(accessOf(call), topic, read.messages, idempotencyKey);
+    const produced = await produce(createContext(call), topic, read.messages, idempotencyKey);
     switch (produced.kind) {
       case "appended":
       case "delayed": {
         if (produced.isReplay) call.setHeader("Idempotency-Replayed", "true");
-        const results = produced.places.map(produced.kind === "delayed" ? delayedReply : sentReply);
+        const results = produced.places.map(
+          produced.kind === "delayed" ? toDelayedJson : toSentJson,
+        );
         if (body.messages !== undefined) return json({ results }, 201);
         const [result] = results;
         assert(result !== undefined, "each message has a place");
         return json(result, 201);
       }
       case "beyond_length":
-        return refuse("too_large", LARGE_BATCH);
+        return reject("too_large", LARGE_BATCH);
       case "idempotency_mismatch":
         return idempotencyMismatch();
       case "already_cancelled":
@@ -111,42 +113,42 @@ export const lineStreamsRoutes = [
       case "no_such_topic":
       case "partition_full":
       case "too_many_topics":
-        return refuse(produced.kind);
+        return reject(produced.kind);
     }
   }),
   endpoint("POST /topics/{topic}/cancel", CANCEL, async (call) => {
-    const done = await cancel(accessOf(call), call.params.topic, call.body.idempotencyKey);
-    if (done.kind !== "cancelled") return refuse(done.kind);
+    const done = await cancel(createContext(call), call.params.topic, call.body.idempotencyKey);
+    if (done.kind !== "cancelled") return reject(done.kind);
     return json({ cancelled: done.cancelled, tooLate: done.tooLate }, 200);
   }),
   endpoint("PUT /topics/{topic}/groups/{group}", PUT_GROUP, async (call) => {
     const { topic, group } = call.params;
-    const wanted = call.body;
+    const requested = call.body;
     const { revision, createdAt, ifAbsent } = call.query;
-    const put = await putGroup(accessOf(call), topic, group, wanted, revision, {
+    const put = await putGroup(createContext(call), topic, group, requested, revision, {
       createdAtMs: createdAt && Math.min(createdAt, call.deps.clock()),
       ifAbsent: ifAbsent !== undefined,
     });
     switch (put.kind) {
       case "created":
-        return json(groupReply(topic, group, put.group), 201);
+        return json(toGroupJson(topic, group, put.group), 201);
       case "changed":
       case "unchanged":
-        return json(groupReply(topic, group, put.group), 200);
+        return json(toGroupJson(topic, group, put.group), 200);
       case "differs":
-        return refuse("group_differs", { errors: differing(put.group, wanted) });
+        return reject("group_differs", { errors: describeDifferences(put.group, requested) });
       case "same_revision":
-        return refuse(put.kind, otherGroup({ topic, group }, put.group, wanted));
+        return reject(put.kind, groupRevisionConflict({ topic, group }, put.group, requested));
       case "no_such_topic":
       case "too_many_groups":
       case "too_many_topics":
-        return refuse(put.kind);
+        return reject(put.kind);
     }
   }),
   endpoint("GET /topics/{topic}/groups/{group}", GET_GROUP, async (call) => {
     const { topic, group } = call.params;
-    const found = await readGroup(accessOf(call), topic, group);
-    return found === null ? refuse("no_such_group") : json(groupReply(topic, group, found), 200);
+    const found = await readGroup(createContext(call), topic, group);
+    return found === null ? reject("no_such_group") : json(toGroupJson(topic, group, found), 200);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/poll", POLL, async (call) => {
     const { topic, group } = call.params;
@@ -154,101 +156,105 @@ export const lineStreamsRoutes = [
     const { deps } = call;
     const startedAtMs = deps.clock();
     deps.extendDeadline(waitMs);
-    const access = accessOf(call);
-    const look = { topic, group, consumer, max, waitMs };
-    const polled = await outliving(call.deps, consume(access, look, call.signal()));
-    if (polled.kind !== "messages") return refuse(polled.kind);
+    const context = createContext(call);
+    const options = { topic, group, consumer, max, waitMs };
+    const polled = await outliving(call.deps, consume(context, options, call.signal()));
+    if (polled.kind !== "messages") return reject(polled.kind);
     const { messages, hasWaited = false } = polled;
-    const text = `{"messages":${messagesText(messages)}}`;
+    const text = `{"messages":${serializeMessages(messages)}}`;
     const tookMs = deps.clock() - startedAtMs;
     return messages.length > 0 && waitMs > 0 && mayHaveGone({ hasWaited, tookMs })
-      ? unlessGone({ json: () => text, giveBack: () => giveBack(access, look, messages) })
+      ? unlessGone({ json: () => text, giveBack: () => giveBack(context, options, messages) })
       : jsonText(text);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/ack", ACK, (call) =>
-    settled(call, call.params, call.body.receipts, { kind: "ack" }),
+    handleSettle(call, call.params, call.body.receipts, { kind: "ack" }),
   ),
   endpoint("POST /topics/{topic}/groups/{group}/nack", NACK, (call) => {
     const { receipts, delayMs, error, permanent } = call.body;
     const failure = error === undefined && !permanent ? undefined : { error, permanent };
-    return settled(call, call.params, receipts, { kind: "nack", delayMs, failure });
+    return handleSettle(call, call.params, receipts, { kind: "nack", delayMs, failure });
   }),
   endpoint("POST /topics/{topic}/groups/{group}/extend", EXTEND, (call) => {
     const { receipts, visibilityMs } = call.body;
-    return settled(call, call.params, receipts, { kind: "extend", visibilityMs });
+    return handleSettle(call, call.params, receipts, { kind: "extend", visibilityMs });
   }),
   endpoint("POST /topics/{topic}/groups/{group}/tickets", CREATE_TICKET, async (call) =>
     json(await issueTicket(call, call.params, call.body), 200),
   ),
   endpoint("GET /topics/{topic}/groups/{group}/subscribe", SUBSCRIBE, async (call) => {
     const { topic, group } = call.params;
-    const ticket = ticketOf(call);
+    const ticket = getTicket(call);
     const consumer = ticket?.consumer ?? call.query.consumer ?? "";
     const subscriber = { topic, group, consumer };
-    const access = accessOf(call);
-    const known = await attemptRead(access.attempts, (timeoutMs) =>
-      readConfig(access, groupConfig(access, topic, group), { timeoutMs }),
+    const context = createContext(call);
+    const config = await attemptRead(context.attempts, (timeoutMs) =>
+      readConfig(context, groupConfig(context, topic, group), { timeoutMs }),
     );
-    if (known === null) return refuse("no_such_group");
-    if (ticket !== null && !isTicketFor(known, ticket)) return refuse("bad_ticket");
+    if (config === null) return reject("no_such_group");
+    if (ticket !== null && !isTicketFor(config, ticket)) return reject("bad_ticket");
     const last = call.header(LAST_EVENT_ID.name);
-    const heard = last === undefined ? null : decodeEventId(last);
-    if (last !== undefined && heard === null) {
+    const lastEvent = last === undefined ? null : decodeEventId(last);
+    if (last !== undefined && lastEvent === null) {
       return badHeader({ at: `header.${LAST_EVENT_ID.name}`, message: LAST_EVENT_ID.rule });
     }
-    if (heard !== null) await resume(access, subscriber, heard);
+    if (lastEvent !== null) await resume(context, subscriber, lastEvent);
     const endsAtMs = ticket?.expiresAtMs ?? Number.POSITIVE_INFINITY;
-    const subscription = { ...subscriber, revision: known.revision, endsAtMs };
+    const subscription = { ...subscriber, revision: config.revision, endsAtMs };
     return eventStream((signal) =>
-      eventsOf(subscription, (deadlineMs) => accessFor(call, deadlineMs), signal),
+      streamEvents(
+        subscription,
+        (deadlineMs) => createContextWithDeadline(call, deadlineMs),
+        signal,
+      ),
     );
   }),
-  ...manageRoutes,
+  ...adminRoutes,
 ];
 
-async function settled(
+async function handleSettle(
   call: Call,
-  of: GroupName,
-  given: readonly string[],
+  groupName: GroupName,
+  receiptTexts: readonly string[],
   settlement: Settlement,
 ) {
-  if (given.length === 0) return json({ results: [] }, 200);
+  if (receiptTexts.length === 0) return json({ results: [] }, 200);
   const receipts: Receipt[] = [];
-  for (const [which, text] of given.entries()) {
+  for (const [index, text] of receiptTexts.entries()) {
     const receipt = decodeReceipt(text);
     if (receipt === null) {
       const error = {
-        at: `body.receipts.${which}`,
+        at: `body.receipts.${index}`,
         message: "must be a receipt, exactly as you received it",
       };
       return invalid("bad_receipt", [error]);
     }
     receipts.push(receipt);
   }
-  const reply = await settle(accessOf(call), of, receipts, settlement);
-  if (reply.kind === "no_such_group") return refuse("no_such_group");
+  const reply = await settle(createContext(call), groupName, receipts, settlement);
+  if (reply.kind === "no_such_group") return reject("no_such_group");
   const { statuses, deadLetters } = reply;
   if (!statuses.includes("ok")) {
-    const errors = statuses.map((status, which) => ({
-      at: `body.receipts.${which}`,
+    const errors = statuses.map((status, index) => ({
+      at: `body.receipts.${index}`,
       message: status,
     }));
-    return refuse("stale_receipt", { errors });
+    return reject("stale_receipt", { errors });
   }
-  const results = statuses.map((status, which) => {
-    const receipt = receipts[which];
+  const results = statuses.map((status, index) => {
+    const receipt = receipts[index];
     const isDead = status === "ok" && receipt && deadLetters.includes(messageId(receipt));
-    return { receipt: given[which] ?? "", status, ...(isDead && { dead: true as const }) };
+    return { receipt: receiptTexts[index] ?? "", status, ...(isDead && { dead: true as const }) };
   });
   return json({ results }, 200);
 }
 
-function topicReply(topic: string, stored: StoredTopic) {
+function toTopicJson(topic: string, stored: StoredTopic) {
   const { partitions, maxLength, retentionMs, createdAtMs, definitionRevision } = stored;
   return { topic, partitions, maxLength, retentionMs, createdAt: createdAtMs, definitionRevision };
 }
 
-function groupReply(topic: string, group: string, stored: StoredGroup) {
+function toGroupJson(topic: string, group: string, stored: StoredGroup) {
   const { from, visibilityMs, maxDeliveries, ordered, createdAtMs, definitionRevision } = stored;
   const settings = { from, visibilityMs, maxDeliveries, ordered };
   return { topic, group, ...settings, createdAt: createdAtMs, definitionRevision };

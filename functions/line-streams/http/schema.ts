@@ -12,7 +12,7 @@ import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { ForeignId, Name, NextNames, namesPage, queryInteger } from "../../http/request/names.ts";
 import { DELAY_MS_MAX, RECEIPTS_MAX } from "../acknowledge.ts";
 import { LETTERS_PAGE_MAX } from "../dead-letters.ts";
-import { positionOf } from "../message-id.ts";
+import { parseMessageId } from "../message-id.ts";
 import { PENDING_PAGE_MAX } from "../pending.ts";
 import { POLL_MAX, WAIT_MS_MAX } from "../poll.ts";
 import { LENGTH_MAX, PARTITIONS_MAX, RETENTION_MS_MAX } from "../topic-config.ts";
@@ -49,7 +49,7 @@ export const TopicBody = z.strictObject({
   retentionMs: duration({ min: 1, max: RETENTION_MS_MAX }).optional().meta(RETENTION),
 });
 
-export const TopicReply = z.strictObject({
+export const TopicResponse = z.strictObject({
   topic: Name,
   partitions: Partitions,
   maxLength: MaxLength.nullable(),
@@ -63,11 +63,11 @@ const Delayed = z.int().min(0).meta({
     "Delayed messages that are not in the topic yet. The first poll after they are due appends them",
 });
 
-export const StoredTopicReply = TopicReply.extend({ delayed: Delayed });
+export const StoredTopicResponse = TopicResponse.extend({ delayed: Delayed });
 
 export const TopicsQuery = namesPage((cursor) => NAME.test(cursor));
 
-export const TopicsReply = z.strictObject({
+export const TopicsResponse = z.strictObject({
   topics: z.array(z.strictObject({ topic: Name })),
   cursor: NextNames,
 });
@@ -80,7 +80,7 @@ export const PollBody = z.strictObject({
 
 const Receipt = z.string().meta({ description: "Opaque. Valid for this delivery only" });
 
-export const PollReply = z.strictObject({
+export const PollResponse = z.strictObject({
   messages: z.array(
     z.strictObject({
       id: MessageId,
@@ -113,7 +113,7 @@ export const NackBody = z.strictObject({
 });
 export const ExtendBody = z.strictObject({ receipts: Receipts, visibilityMs: VisibilityMs });
 
-export const SettledReply = z.strictObject({
+export const SettleResponse = z.strictObject({
   results: z.array(
     z.strictObject({
       receipt: Receipt,
@@ -141,7 +141,7 @@ export const PendingQuery = z.strictObject({
   cursor: Cursor.optional(),
 });
 
-export const PendingReply = z.strictObject({
+export const PendingResponse = z.strictObject({
   pending: z.array(
     z.strictObject({
       id: MessageId,
@@ -167,15 +167,15 @@ export const ReassignBody = z
     path: ["to"],
   });
 
-export const MovedReply = z.strictObject({ moved: Count });
-export const TransferredReply = z.strictObject({ transferred: Count });
+export const ReassignResponse = z.strictObject({ moved: Count });
+export const RemoveConsumerResponse = z.strictObject({ transferred: Count });
 
 export const LettersQuery = z.strictObject({
   limit: queryInteger({ min: 1, max: LETTERS_PAGE_MAX }).default(LETTERS_PAGE_MAX),
   cursor: Cursor.optional(),
 });
 
-export const LettersReply = z.strictObject({
+export const LettersResponse = z.strictObject({
   deadLetters: z.array(
     z.strictObject({
       id: MessageId,
@@ -201,7 +201,7 @@ export const LettersReply = z.strictObject({
 
 const LetterIds = z
   .array(
-    MessageId.refine((id) => positionOf(id) !== null, {
+    MessageId.refine((id) => parseMessageId(id) !== null, {
       error: "must be the id of a message",
     }).meta(implicitConstraint({ pattern: "^\\d{1,15}-\\d{1,15}-\\d{1,2}$" })),
   )
@@ -213,7 +213,7 @@ export const RedriveBody = z.strictObject({
   }),
 });
 
-export const RedrivenReply = z.strictObject({ redriven: Count });
+export const RedriveResponse = z.strictObject({ redriven: Count });
 
 /** Deleting all dead letters requires an explicit `all`, so that a forgotten field cannot cause it. */
 export const DiscardBody = z
@@ -233,9 +233,9 @@ export const DiscardBody = z
   })
   .meta(implicitConstraint({ anyOf: [{ required: ["ids"] }, { required: ["all"] }] }));
 
-export const DiscardedReply = z.strictObject({ discarded: Count });
+export const DiscardResponse = z.strictObject({ discarded: Count });
 
-export const StatsReply = z.strictObject({
+export const StatsResponse = z.strictObject({
   length: Count.meta({ description: "Messages in the topic" }),
   partitions: z.array(Count).meta({ description: "Messages in each partition" }),
   delayed: Delayed,
@@ -299,7 +299,7 @@ export const TicketBody = z.strictObject({
   }),
 });
 
-export const TicketReply = z.strictObject({
+export const TicketResponse = z.strictObject({
   ticket: z.string().meta({ description: "Opaque and URL-safe" }),
   expiresAt: z.int(),
 });

@@ -31,9 +31,9 @@ export function decodeEventId(text: string): EventId | null {
   if (nonce === undefined || rest === undefined) return null;
   const unsent = rest
     .split(",")
-    .filter((place) => place !== "")
-    .map((place) => {
-      const [partition, streamId = ""] = place.split(":");
+    .filter((position) => position !== "")
+    .map((position) => {
+      const [partition, streamId = ""] = position.split(":");
       return { partition: Number(partition), streamId };
     });
   return { claimedAtMs: Number(claimedAt), nonce, unsent };

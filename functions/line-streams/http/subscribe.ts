@@ -19,19 +19,19 @@ import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { isStillThere, mayHaveGone, PROBES } from "../../http/client-disconnect.ts";
-import { type Consumed, consume, giveBack } from "../consume.ts";
+import { type ConsumeResult, consume, giveBack } from "../consume.ts";
 import {
   type GroupName,
-  keysOf,
+  getTopicKeys,
   type NoSuchGroup,
-  type StreamsAccess,
+  type StreamsContext,
   writeToGroup,
 } from "../context.ts";
-import { storedConsumer } from "../identifiers/consumer-name.ts";
+import { encodeConsumer } from "../identifiers/consumer-name.ts";
 import { type Delivery, type Messages, WAIT_MS_MAX } from "../poll.ts";
 import { type Resumed, runResume } from "../redis/resume-script.ts";
-import { partitionsOf } from "../topic-config.ts";
-import { messageText } from "./message-json.ts";
+import { listPartitions } from "../topic-config.ts";
+import { serializeMessage } from "./message-json.ts";
 import { type EventId, encodeEventId } from "./sse-resume-id.ts";
 
 const SUBSCRIPTION_MS = 5 * 60_000;
@@ -39,22 +39,22 @@ const SUBSCRIPTION_MS = 5 * 60_000;
 const HEARTBEAT_MS = WAIT_MS_MAX / 2;
 const HEARTBEAT = ": still here\n\n";
 /** Maximum number of messages per poll. */
-const LOOK_MESSAGES_MAX = 20;
+const POLL_MESSAGES_MAX = 20;
 /** Time that a poll may take in addition to its wait. */
-const LOOK_MS = 2_000;
+const POLL_MARGIN_MS = 2_000;
 /** Pause after a rejection such as `too_many_pending`. */
-const FULL_MS = 1_000;
+const REJECTED_PAUSE_MS = 1_000;
 /** How long a browser waits before it reconnects. */
 const RETRY_MS = 1_000;
 /** The reconnection delay after the stream has ended normally. */
-const NEXT_MS = 10;
+const RETRY_AFTER_END_MS = 10;
 /** Subrequests reserved for returning messages to the group. */
-const SENT_SPARE = 5;
+const SUBREQUESTS_RESERVED = 5;
 /**
  * Lower bound for the learned limit. The smallest plan allows 50 subrequests, so hitting the limit sooner means that
  * the enclosing app has used some.
  */
-const SENT_MIN = 40;
+const SUBREQUEST_LIMIT_MIN = 40;
 
 /** The plan's subrequest limit, which this isolate learns by hitting it. */
 const plan = { sentMax: Number.POSITIVE_INFINITY };
@@ -72,21 +72,21 @@ export interface Subscription extends Subscriber {
 
 /** Makes the messages that were sent after the consumer's last event due immediately. One round trip. */
 export async function resume(
-  access: StreamsAccess,
+  context: StreamsContext,
   { topic, group: name, consumer }: Subscriber,
   { claimedAtMs, nonce, unsent }: EventId,
 ): Promise<Resumed | NoSuchGroup> {
-  const keys = keysOf(access, topic);
+  const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(name);
-  return await writeToGroup(access, topic, name, (group, { operation, until, timeoutMs }) =>
+  return await writeToGroup(context, topic, name, (group, { operation, until, timeoutMs }) =>
     runResume(
-      evenIfFull(access.redis),
-      [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, partitionsOf(group))],
+      evenIfFull(context.redis),
+      [operation, groupKeys.group, ...partitionKeys(keys, groupKeys, listPartitions(group))],
       [
         group.text,
         ...until,
         name,
-        storedConsumer(consumer),
+        encodeConsumer(consumer),
         PENDING_MAX,
         claimedAtMs,
         nonce,
@@ -102,40 +102,43 @@ export async function resume(
  *
  * @param createContext creates a context with the given deadline
  */
-export async function* eventsOf(
+export async function* streamEvents(
   subscription: Subscription,
-  accessFor: (deadlineMs: number) => StreamsAccess,
+  createContext: (deadlineMs: number) => StreamsContext,
   signal: AbortSignal,
 ): AsyncGenerator<string> {
-  const { clock, sleep } = accessFor(LOOK_MS).attempts;
+  const { clock, sleep } = createContext(POLL_MARGIN_MS).attempts;
   const { endsAtMs = Number.POSITIVE_INFINITY } = subscription;
   const lastAtMs = Math.min(endsAtMs, clock() + SUBSCRIPTION_MS);
-  const back = (messages: readonly Delivery[]) =>
-    giveBack(accessFor(LOOK_MS), subscription, messages);
+  const returnUnsent = (messages: readonly Delivery[]) =>
+    giveBack(createContext(POLL_MARGIN_MS), subscription, messages);
   let sent = 0;
   yield `retry: ${RETRY_MS}\n\n`;
-  while (clock() < lastAtMs && sent < plan.sentMax - SENT_SPARE && !signal.aborted) {
+  while (clock() < lastAtMs && sent < plan.sentMax - SUBREQUESTS_RESERVED && !signal.aborted) {
     const waitMs = Math.min(WAIT_MS_MAX, lastAtMs - clock());
-    const look = { ...subscription, max: LOOK_MESSAGES_MAX, waitMs };
+    const pollOptions = { ...subscription, max: POLL_MESSAGES_MAX, waitMs };
     const startedAtMs = clock();
-    const access = accessFor(LOOK_MS + waitMs);
-    const found = yield* withHeartbeat(consumeWithinPlan(access, look, signal), back);
-    sent += access.sent();
+    const context = createContext(POLL_MARGIN_MS + waitMs);
+    const found = yield* withHeartbeat(
+      consumeWithinPlan(context, pollOptions, signal),
+      returnUnsent,
+    );
+    sent += context.sent();
     if (found === null) {
-      plan.sentMax = Math.max(sent, SENT_MIN);
+      plan.sentMax = Math.max(sent, SUBREQUEST_LIMIT_MIN);
       break;
     }
     if (found.kind === "no_such_group" || signal.aborted) return;
     if (found.kind !== "messages") {
       yield `: ${found.kind}\n\n`;
-      await sleep(FULL_MS);
+      await sleep(REJECTED_PAUSE_MS);
     } else if (found.messages.length === 0) yield HEARTBEAT;
     else {
       const tookMs = clock() - startedAtMs;
-      yield* eventTexts(found, { tookMs, signal }, back);
+      yield* eventTexts(found, { tookMs, signal }, returnUnsent);
     }
   }
-  if (sent > SENT_SPARE) yield `retry: ${NEXT_MS}\n\n`;
+  if (sent > SUBREQUESTS_RESERVED) yield `retry: ${RETRY_AFTER_END_MS}\n\n`;
 }
 
 /**
@@ -143,9 +146,9 @@ export async function* eventsOf(
  * are returned to the group.
  */
 async function* withHeartbeat(
-  poll: Promise<Consumed | null>,
-  back: (unsent: readonly Delivery[]) => void,
-): AsyncGenerator<string, Consumed | null> {
+  poll: Promise<ConsumeResult | null>,
+  returnUnsent: (unsent: readonly Delivery[]) => void,
+): AsyncGenerator<string, ConsumeResult | null> {
   try {
     return await within(after, HEARTBEAT_MS, poll);
   } catch (error) {
@@ -157,13 +160,15 @@ async function* withHeartbeat(
     isRead = true;
   } finally {
     const found = isRead ? null : await poll.catch(() => null);
-    if (found?.kind === "messages" && found.messages.length > 0) back(found.messages);
+    if (found?.kind === "messages" && found.messages.length > 0) returnUnsent(found.messages);
   }
   return await poll;
 }
 
 /** Like `consume`, but returns null if the request has run out of subrequests. In that case it holds no messages. */
-async function consumeWithinPlan(...options: Parameters<typeof consume>): Promise<Consumed | null> {
+async function consumeWithinPlan(
+  ...options: Parameters<typeof consume>
+): Promise<ConsumeResult | null> {
   try {
     return await consume(...options);
   } catch (error) {
@@ -181,7 +186,7 @@ interface Client {
 async function* eventTexts(
   { messages, claimedAtMs, hasWaited = false }: Messages,
   { tookMs, signal }: Client,
-  back: (unsent: readonly Delivery[]) => void,
+  returnUnsent: (unsent: readonly Delivery[]) => void,
 ): AsyncGenerator<string> {
   let unsent = messages;
   try {
@@ -195,12 +200,12 @@ async function* eventTexts(
       yield eventText(message, { claimedAtMs, nonce: message.nonce, unsent });
     }
   } finally {
-    if (unsent.length > 0) back(unsent);
+    if (unsent.length > 0) returnUnsent(unsent);
   }
 }
 
 /** A line break in JSON text is always between tokens, so a `data:` line can end there. */
 function eventText(message: Delivery, id: EventId): string {
-  const data = messageText(message).replace(/\r\n?|\n/g, "\ndata: ");
+  const data = serializeMessage(message).replace(/\r\n?|\n/g, "\ndata: ");
   return `id: ${encodeEventId(id)}\nevent: message\ndata: ${data}\n\n`;
 }

@@ -12,8 +12,8 @@ import { Refusal } from "../../http/problems/problem.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
 import { type GroupName, withGroup } from "../context.ts";
 import { openTicket, sealTicket, type Ticket } from "../identifiers/ticket.ts";
-import { refuse } from "./problems.ts";
-import { accessOf } from "./request-context.ts";
+import { reject } from "./problems.ts";
+import { createContext } from "./request-context.ts";
 
 /**
  * Issues a ticket for the caller's subscription to a group, which need not exist yet. Takes no round trip if the group
@@ -29,14 +29,14 @@ export async function issueTicket(
   const expiresAt = clock() + ttlMs;
   const { tenant } = call.principal;
   const scope = { instance: config.instance, topic, group };
-  const access = accessOf(call);
-  const known = await attemptRead(access.attempts, (timeoutMs) =>
-    withGroup(access, topic, group, { timeoutMs }, async ({ revision }) => ({
+  const context = createContext(call);
+  const lookup = await attemptRead(context.attempts, (timeoutMs) =>
+    withGroup(context, topic, group, { timeoutMs }, async ({ revision }) => ({
       kind: "known" as const,
       revision,
     })),
   );
-  const issued = known.kind === "known" ? { revision: known.revision, atMs: clock() } : null;
+  const issued = lookup.kind === "known" ? { revision: lookup.revision, atMs: clock() } : null;
   const ticket = { tenant, consumer, expiresAtMs: expiresAt, issued };
   return { ticket: sealTicket(ticket, scope, newest), expiresAt };
 }
@@ -51,21 +51,21 @@ export const TICKET: GuestSpec = {
     const { topic = "", group = "" } = params;
     const scope = { instance: config.instance, topic, group };
     const ticket = openTicket(text, scope, signingSecretsOf(config));
-    if (ticket === null) return refuse("bad_ticket");
-    if (clock() >= ticket.expiresAtMs) return refuse("ticket_expired");
+    if (ticket === null) return reject("bad_ticket");
+    if (clock() >= ticket.expiresAtMs) return reject("ticket_expired");
     const principal = { keyId: "ticket", tenant: ticket.tenant, scopes: new Set<never>() };
-    return { principal, credential: new Admitted(ticket) };
+    return { principal, credential: new TicketCredential(ticket) };
   },
 };
 
 /** Returns the ticket with which the caller was admitted, or null if it used an API key. */
-export function ticketOf(call: Call): Ticket | null {
+export function getTicket(call: Call): Ticket | null {
   const admitted = call.credential;
-  return admitted instanceof Admitted ? admitted.ticket : null;
+  return admitted instanceof TicketCredential ? admitted.ticket : null;
 }
 
 /** A class, so that `getTicket` can distinguish it from another pattern's credential. */
-class Admitted {
+class TicketCredential {
   readonly ticket: Ticket;
 
   constructor(ticket: Ticket) {

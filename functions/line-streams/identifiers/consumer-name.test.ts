@@ -1,23 +1,23 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { NOBODY } from "../../../shared/protocols/line-streams/reassign.ts";
-import { consumerOf, storedConsumer } from "./consumer-name.ts";
+import { decodeConsumer, encodeConsumer } from "./consumer-name.ts";
 
 describe("the stored name of a consumer", () => {
   it("is the name itself if it is plain, as in everything stored before", ({ expect }) => {
     for (const name of ["ann", "worker-1.eu~2:a@b", "_"]) {
-      expect([storedConsumer(name), consumerOf(name)]).toEqual([name, name]);
+      expect([encodeConsumer(name), decodeConsumer(name)]).toEqual([name, name]);
     }
   });
 
   it("has no space and no parenthesis, and gives back any name", ({ expect }) => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (name) => {
-        expect(storedConsumer(name)).toMatch(/^[A-Za-z0-9._~:@%-]+$/);
-        expect(consumerOf(storedConsumer(name))).toBe(name);
+        expect(encodeConsumer(name)).toMatch(/^[A-Za-z0-9._~:@%-]+$/);
+        expect(decodeConsumer(encodeConsumer(name))).toBe(name);
       }),
     );
-    expect(storedConsumer("auth0|62 é%")).toBe("auth0%7C62%20%C3%A9%25");
-    expect(storedConsumer(NOBODY)).not.toBe(NOBODY);
+    expect(encodeConsumer("auth0|62 é%")).toBe("auth0%7C62%20%C3%A9%25");
+    expect(encodeConsumer(NOBODY)).not.toBe(NOBODY);
   });
 });

@@ -7,13 +7,13 @@ const ENCODED = /[^A-Za-z0-9._~:@-]+/g;
 
 const encoder = new TextEncoder();
 
-export function storedConsumer(name: string): string {
+export function encodeConsumer(name: string): string {
   return name.replace(ENCODED, (characters) =>
     Array.from(encoder.encode(characters), percentEncoded).join(""),
   );
 }
 
-export function consumerOf(stored: string): string {
+export function decodeConsumer(stored: string): string {
   return decodeURIComponent(stored);
 }
 

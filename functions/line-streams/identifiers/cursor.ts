@@ -8,7 +8,7 @@
  * The first version wrote `<partition>.<stream id>` for pending messages, and the id of the message for dead letters.
  */
 import type { Group } from "../group-config.ts";
-import { type MessagePosition, positionOf } from "../message-id.ts";
+import { type MessagePosition, parseMessageId } from "../message-id.ts";
 
 export interface Cursor extends MessagePosition {
   /** The prefix of the group's revision, or null in a cursor from the first version. */
@@ -17,23 +17,23 @@ export interface Cursor extends MessagePosition {
 
 const CURSOR = /^(\d{1,2})\.(\d{1,15}-\d{1,15})(?:\.([A-Za-z0-9_-]{8}))?$/;
 
-export function cursorOf({ partition, streamId }: MessagePosition, group: Group): string {
-  return `${partition}.${streamId}.${beginningOf(group)}`;
+export function encodeCursor({ partition, streamId }: MessagePosition, group: Group): string {
+  return `${partition}.${streamId}.${revisionPrefix(group)}`;
 }
 
 /** Returns null for text that no version can have produced. */
 export function decodeCursor(text: string): Cursor | null {
   const [, partition, streamId, group = null] = CURSOR.exec(text) ?? [];
   if (streamId !== undefined) return { partition: Number(partition), streamId, group };
-  const place = positionOf(text);
-  return place === null ? null : { ...place, group: null };
+  const position = parseMessageId(text);
+  return position === null ? null : { ...position, group: null };
 }
 
 /** Whether the cursor belongs to this group rather than an earlier group with the same name. */
-export function isCursorOf({ group }: Cursor, now: Group): boolean {
-  return group === null || group === beginningOf(now);
+export function isCursorOf({ group }: Cursor, current: Group): boolean {
+  return group === null || group === revisionPrefix(current);
 }
 
-function beginningOf({ revision }: Group): string {
+function revisionPrefix({ revision }: Group): string {
   return revision.slice(0, 8);
 }

@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { groupText, parseGroup } from "../group-config.ts";
+import { encodeGroup, parseGroup } from "../group-config.ts";
 import { decodeEventId, encodeEventId } from "../http/sse-resume-id.ts";
-import { messageId, positionOf, producedAtOf } from "../message-id.ts";
-import { limitsText, parseTopic, partitionOfKey } from "../topic-config.ts";
-import { cursorOf, decodeCursor, isCursorOf } from "./cursor.ts";
+import { messageId, parseMessageId, parseProducedAt } from "../message-id.ts";
+import { encodeLimits, parseTopic, partitionOfKey } from "../topic-config.ts";
+import { decodeCursor, encodeCursor, isCursorOf } from "./cursor.ts";
 import { decodeReceipt, encodeReceipt } from "./receipt.ts";
 
 const place = fc.record({
@@ -19,8 +19,8 @@ describe("a text that others store for us", () => {
   it("can be read again: message ids, receipts, cursors, event ids", ({ expect }) => {
     fc.assert(
       fc.property(place, nonce, fc.array(place, { maxLength: 20 }), (at, nonce, unsent) => {
-        expect(positionOf(messageId(at))).toEqual(at);
-        const cursor = decodeCursor(cursorOf(at, GROUP));
+        expect(parseMessageId(messageId(at))).toEqual(at);
+        const cursor = decodeCursor(encodeCursor(at, GROUP));
         expect(cursor).toEqual({ ...at, group: "revision" });
         expect(cursor !== null && isCursorOf(cursor, GROUP)).toBe(true);
         expect(decodeReceipt(encodeReceipt({ ...at, nonce }))).toEqual({ ...at, nonce });
@@ -32,7 +32,7 @@ describe("a text that others store for us", () => {
 
   it("is refused if it has another format", ({ expect }) => {
     for (const text of NOT_WRITTEN) {
-      expect([positionOf(text), decodeReceipt(text), decodeEventId(text)], text).toEqual([
+      expect([parseMessageId(text), decodeReceipt(text), decodeEventId(text)], text).toEqual([
         null,
         null,
         null,
@@ -51,18 +51,18 @@ describe("a text that others store for us", () => {
   });
 
   it("tells when a message was produced", ({ expect }) => {
-    expect(producedAtOf("1795400000000-3")).toBe(1_795_400_000_000);
+    expect(parseProducedAt("1795400000000-3")).toBe(1_795_400_000_000);
   });
 
   it("can hold a configuration", ({ expect }) => {
     const topic = { partitions: 4, maxLength: null, retentionMs: 5 };
-    expect(parseTopic(`1 r 9 4 ${limitsText(topic)}`)).toMatchObject({
+    expect(parseTopic(`1 r 9 4 ${encodeLimits(topic)}`)).toMatchObject({
       ...topic,
       revision: "r",
       createdAtMs: 9,
     });
     const group = { from: "latest", visibilityMs: 1_000, maxDeliveries: 3, ordered: true };
-    expect(parseGroup(`1 r 9 4 ${groupText(group)}`)).toMatchObject({ ...group, partitions: 4 });
+    expect(parseGroup(`1 r 9 4 ${encodeGroup(group)}`)).toMatchObject({ ...group, partitions: 4 });
     expect(() => parseTopic("2 r 9 4 - -")).toThrow();
     expect(() => parseGroup("2 r 9 4 latest 1 1 1")).toThrow();
   });

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { isStart, streamIdOf } from "./start-position.ts";
+import { isStart, toStreamId } from "./start-position.ts";
 
 const EVE_MS = Date.UTC(2026, 11, 24);
 const justBefore = (ms: number) => `${ms - 1}-999999999999999`;
@@ -19,7 +19,7 @@ describe("where a group starts", () => {
   ];
   for (const [text, behind] of read) {
     it(`is read from ${text}`, ({ expect }) => {
-      expect([isStart(text), streamIdOf(text)]).toEqual([true, behind]);
+      expect([isStart(text), toStreamId(text)]).toEqual([true, behind]);
     });
   }
 

@@ -23,17 +23,17 @@ export const START_PATTERN = new RegExp(
 );
 
 export function isStart(text: string): boolean {
-  return START_PATTERN.test(text) && (!TIME.test(text) || timeOf(text) !== null);
+  return START_PATTERN.test(text) && (!TIME.test(text) || parseTime(text) !== null);
 }
 
 /** More messages than Redis can append in a millisecond, and small enough to be exact in a script. */
 const SEQUENCE_MAX = 999_999_999_999_999;
 
 /** Returns the stream id after which the group starts, on every partition. */
-export function streamIdOf(from: string): string {
+export function toStreamId(from: string): string {
   if (from === "earliest") return "0";
   if (from === "latest") return "$";
-  const atMs = timeOf(from);
+  const atMs = parseTime(from);
   if (atMs !== null) return streamIdBefore(atMs);
   const [ms, sequence] = from.split("-");
   return `${ms}-${sequence}`;
@@ -45,7 +45,7 @@ export function streamIdBefore(atMs: number): string {
 }
 
 /** Returns null if the text is not a valid time. */
-function timeOf(text: string): number | null {
+function parseTime(text: string): number | null {
   if (MILLISECONDS.test(text)) return Number(text);
   const [, date] = TIME.exec(text) ?? [];
   if (date === undefined) return null;

@@ -40,7 +40,7 @@ export function sealTicket(
   const name = toBase64Url(new TextEncoder().encode(consumer));
   const version = issued === null ? "1" : `2.${issued.revision}.${issued.atMs}`;
   const head = [version, kid, expiresAtMs, name].join(".");
-  return `${head}.${sealOf(head, tenant, scope, secret)}.${tenant}`;
+  return `${head}.${computeMac(head, tenant, scope, secret)}.${tenant}`;
 }
 
 /** Returns null unless the text was signed with one of the secrets for this scope. Does not check expiry. */
@@ -55,7 +55,8 @@ export function openTicket(
   if (secret === null) return null;
   const head = [version, kid, expiresAt, name].join(".");
   const bytes = fromBase64Url(name);
-  if (bytes === null || !isTimingSafeEqual(sealOf(head, tenant, scope, secret), seal)) return null;
+  if (bytes === null || !isTimingSafeEqual(computeMac(head, tenant, scope, secret), seal))
+    return null;
   const consumer = new TextDecoder().decode(bytes);
   const issued = revision === undefined ? null : { revision, atMs: Number(issuedAt) };
   return { tenant, consumer, expiresAtMs: Number(expiresAt), issued };
@@ -71,7 +72,7 @@ export function isTicketFor(
   return issued === null || issued.revision === revision || issued.atMs > createdAtMs;
 }
 
-function sealOf(head: string, tenant: string, scope: TicketScope, secret: string): string {
+function computeMac(head: string, tenant: string, scope: TicketScope, secret: string): string {
   const { instance, topic, group } = scope;
   return mac(secret, ["line-streams-ticket", instance, tenant, topic, group, head].join("\n"));
 }

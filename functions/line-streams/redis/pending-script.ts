@@ -3,7 +3,7 @@ import type { RedisReply } from "../../../shared/redis/port.ts";
 import { list, MalformedReply } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import pendingSource from "./pending.lua";
-import { rowsOf } from "./reply-rows.ts";
+import { toRows } from "./reply-rows.ts";
 
 /** Reads unacknowledged messages, ordered by partition and id. */
 export const runPending = defineScript<
@@ -12,7 +12,7 @@ export const runPending = defineScript<
   { readonly kind: "found"; readonly rows: readonly RedisReply[][] } | Stale
 >(pendingSource, (reply) => {
   const [kind, flat] = list(reply);
-  if (kind === "pending") return { kind: "found", rows: rowsOf(list(flat), 5) };
+  if (kind === "pending") return { kind: "found", rows: toRows(list(flat), 5) };
   const correction = staleOrExpired(reply);
   if (correction.kind === "expired") throw new MalformedReply();
   return correction;

@@ -11,7 +11,7 @@ import pollSource from "./poll/poll.lua";
 import newSource from "./poll/poll-new.lua";
 import againSource from "./poll/poll-redeliver.lua";
 import waitSource from "./poll/poll-wait.lua";
-import { rowsOf } from "./reply-rows.ts";
+import { toRows } from "./reply-rows.ts";
 
 const POLL_SOURCE = withPendingLimit(
   addLetterSource,
@@ -83,12 +83,12 @@ export const runPoll = defineScript<
   ],
   { readonly result: PollReply; readonly deadLetters: readonly string[] }
 >(POLL_SOURCE, (reply) => {
-  const result = resultOf(reply);
+  const result = decodePollReply(reply);
   const hasLetters = result.kind === "messages" || result.kind === "too_many_pending";
   return { result, deadLetters: hasLetters ? list(list(reply).at(-1)).map(text) : [] };
 });
 
-function resultOf(reply: RedisReply): PollReply {
+function decodePollReply(reply: RedisReply): PollReply {
   const [kind, dueInMs, isAwaited, flat, nowMs, hasMore, isDrained] = list(reply);
   if (kind === "too_many_pending" || kind === "too_many_consumers") return { kind };
   if (kind !== "messages") return staleOrExpired(reply);
@@ -99,11 +99,11 @@ function resultOf(reply: RedisReply): PollReply {
     claimedAtMs: integer(nowMs),
     hasMore: integer(hasMore) === 1,
     isDrained: integer(isDrained) === 1,
-    messages: rowsOf(list(flat), 5).map(messageOf),
+    messages: toRows(list(flat), 5).map(decodeMessage),
   };
 }
 
-function messageOf(row: readonly RedisReply[]): DeliveredMessage {
+function decodeMessage(row: readonly RedisReply[]): DeliveredMessage {
   const [partition, id, deliveries, key, payload] = row;
   return {
     partition: integer(partition),

@@ -39,7 +39,7 @@ export interface Adopted {
   readonly adopted: Topic | null;
 }
 
-interface IdleState {
+interface TrimState {
   /** How long the partitions will have nothing to trim, or null if the script did not check. */
   readonly idleMs: number | null;
 }
@@ -62,32 +62,33 @@ export const runProduce = defineScript<
     trimMax: number,
     ...messages: (string | number)[],
   ],
-  (Appended & Adopted & IdleState) | Stale | Expired
+  (Appended & Adopted & TrimState) | Stale | Expired
 >(PRODUCE_SOURCE, (reply) => {
-  const produced = producedOf(reply);
+  const produced = decodeProduceReply(reply);
   if (produced.kind === "stale" || produced.kind === "expired") return produced;
   const [, , , , idleMs] = list(reply);
   return { ...produced, idleMs: produced.kind === "appended" ? nullable(idleMs, integer) : null };
 });
 
 /** Decodes the reply of a script that is built on `produce.lua`. */
-export function producedOf(reply: RedisReply): (Appended & Adopted) | Stale | Expired {
-  const outcome = outcomeOf(reply);
+export function decodeProduceReply(reply: RedisReply): (Appended & Adopted) | Stale | Expired {
+  const outcome = decodeOutcome(reply);
   if (outcome.kind === "stale" || outcome.kind === "expired") return outcome;
   const [, , , , , topic] = list(reply);
   return { ...outcome, adopted: topic ? parseTopic(text(topic)) : null };
 }
 
-function outcomeOf(reply: RedisReply): Appended | Stale | Expired {
-  const [kind, answer, isReplay, isAwaited] = list(reply);
-  if (kind === "mismatch") return { kind: "idempotency_mismatch", earlier: earlierSendOf(reply) };
+function decodeOutcome(reply: RedisReply): Appended | Stale | Expired {
+  const [kind, result, isReplay, isAwaited] = list(reply);
+  if (kind === "mismatch")
+    return { kind: "idempotency_mismatch", earlier: decodeEarlierSend(reply) };
   if (kind === "already_cancelled") return { kind };
   if (kind !== "answer") return staleOrExpired(reply);
-  const answered = text(answer);
-  if (isRefusal(answered)) return { kind: answered };
+  const resultText = text(result);
+  if (isRejection(resultText)) return { kind: resultText };
   return {
     kind: "appended",
-    places: answered.split(";").map(placeIn),
+    places: resultText.split(";").map(parsePosition),
     isReplay: integer(isReplay) === 1,
     isAwaited: integer(isAwaited) === 1,
   };
@@ -99,27 +100,27 @@ function outcomeOf(reply: RedisReply): Appended | Stale | Expired {
  */
 const DELAYED_RESULT = /^(\S+) delayed:(\d+):(?:(\d+):)?[^, ]+(,\d+)? (.+)$/;
 
-function earlierSendOf(reply: RedisReply): EarlierSend | undefined {
+function decodeEarlierSend(reply: RedisReply): EarlierSend | undefined {
   const [, stored, nowMs] = list(reply);
   const [, fingerprint, keptMs, delayMs, cancelled, places] =
     DELAYED_RESULT.exec(text(stored)) ?? [];
   if (fingerprint === undefined || places === undefined) return undefined;
   return {
     fingerprint,
-    places: places.split(";").map(placeIn),
+    places: places.split(";").map(parsePosition),
     longestDelayMs: integer(delayMs ?? keptMs),
     isCancelled: cancelled !== undefined,
     nowMs: integer(nowMs),
   };
 }
 
-const REFUSALS = ["backlog_full", "partition_full", "beyond_length", "delayed_full"] as const;
+const REJECTIONS = ["backlog_full", "partition_full", "beyond_length", "delayed_full"] as const;
 
-function isRefusal(answer: string): answer is (typeof REFUSALS)[number] {
-  return REFUSALS.some((refusal) => refusal === answer);
+function isRejection(result: string): result is (typeof REJECTIONS)[number] {
+  return REJECTIONS.some((rejection) => rejection === result);
 }
 
-function placeIn(text: string): MessagePosition {
+function parsePosition(text: string): MessagePosition {
   const [partition, streamId] = text.split(" ");
   if (!streamId) throw new MalformedReply();
   return { partition: integer(partition), streamId };

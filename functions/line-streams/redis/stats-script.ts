@@ -1,14 +1,14 @@
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { type PartitionRead, type Redriven, redrivenOf } from "../lag.ts";
-import { rowsOf } from "./reply-rows.ts";
+import { type PartitionRead, parseRedriven, type RedrivenEntries } from "../lag.ts";
+import { toRows } from "./reply-rows.ts";
 import statsSource from "./stats.lua";
 
 export interface PartitionReply {
   readonly length: number;
   /** The redriven entries, each of which belongs to only one group. */
-  readonly redriven: Redriven;
+  readonly redriven: RedrivenEntries;
 }
 
 export interface StatsReply {
@@ -41,20 +41,20 @@ export const runStats = defineScript<
   return {
     kind,
     nowMs: integer(nowMs),
-    partitions: rowsOf(list(partitions), 3).map(([length, firstId, redriven]) => ({
+    partitions: toRows(list(partitions), 3).map(([length, firstId, redriven]) => ({
       length: integer(length),
-      redriven: redrivenOf(text(redriven), text(firstId)),
+      redriven: parseRedriven(text(redriven), text(firstId)),
     })),
-    rows: rowsOf(list(flat), 5),
+    rows: toRows(list(flat), 5),
     delayed: integer(delayed),
     due: integer(due),
   };
 });
 
 /** Decodes a group's progress on each partition. */
-export function readsOf(reply: RedisReply | undefined): PartitionRead[] {
-  return rowsOf(list(reply), 4).map(([which, lastId, behind, isCut]) => ({
-    partition: integer(which) - 1,
+export function decodeReads(reply: RedisReply | undefined): PartitionRead[] {
+  return toRows(list(reply), 4).map(([index, lastId, behind, isCut]) => ({
+    partition: integer(index) - 1,
     lastId: text(lastId),
     behind: integer(behind),
     isCut: integer(isCut) === 1,

@@ -4,12 +4,12 @@
  */
 
 import { type Settlement, settle } from "../acknowledge.ts";
-import { type Consumed, consume } from "../consume.ts";
+import { type ConsumeResult, consume } from "../consume.ts";
 import type { GroupDefinition } from "../group-config.ts";
 import { putGroup } from "../groups.ts";
 import type { ReceiptStatus } from "../identifiers/receipt.ts";
 import type { Delivery } from "../poll.ts";
-import { type NewMessage, type Produced, produce } from "../produce.ts";
+import { type NewMessage, type ProduceResult, produce } from "../produce.ts";
 import type { TopicDefinition } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";
 import type { Fixture } from "./fixture.ts";
@@ -29,11 +29,11 @@ export interface PollOptions {
 export type Short = string | readonly [key: string, payload: string];
 
 export function createCalls(fixture: Fixture) {
-  const poll = (topic: string, options: PollOptions = {}): Promise<Consumed> => {
+  const poll = (topic: string, options: PollOptions = {}): Promise<ConsumeResult> => {
     const { consumer = "ann", group = GROUP, max = 100, waitMs = 0, deadlineMs = 5_000 } = options;
-    const access = fixture.request({ deadlineMs: deadlineMs + waitMs });
+    const context = fixture.request({ deadlineMs: deadlineMs + waitMs });
     const { signal = new AbortController().signal } = options;
-    return consume(access, { topic, group, consumer, max, waitMs }, signal);
+    return consume(context, { topic, group, consumer, max, waitMs }, signal);
   };
   return {
     poll,
@@ -61,7 +61,7 @@ export function createCalls(fixture: Fixture) {
       topic: string,
       messages: readonly Short[],
       { key = null, deadlineMs = 5_000 }: { key?: string | null; deadlineMs?: number } = {},
-    ): Promise<Produced> {
+    ): Promise<ProduceResult> {
       return produce(fixture.request({ deadlineMs }), topic, messages.map(messageOf), key);
     },
 

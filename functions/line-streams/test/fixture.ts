@@ -15,16 +15,16 @@ import {
   type IsolateOptions,
 } from "../../runtime/test/isolate.ts";
 import {
+  GROUP_CACHE,
+  IDLE_CACHE,
   type IdleState,
-  KNOWN_GROUPS,
-  KNOWN_IDLE,
-  KNOWN_TOPICS,
-  type StreamsAccess,
+  type StreamsContext,
+  TOPIC_CACHE,
 } from "../context.ts";
 import type { Group } from "../group-config.ts";
 import type { Topic } from "../topic-config.ts";
 
-export interface Fixture extends Isolate<StreamsAccess> {
+export interface Fixture extends Isolate<StreamsContext> {
   keys(topic: string): TopicKeys;
   /** Another isolate of the same deployment, with empty caches and the same waiting polls. */
   another(): Fixture;
@@ -48,9 +48,9 @@ export const NEVER: After = () => ({ cancel: () => {} });
 export function createFixture(database: IsolateDatabase, options: FixtureOptions = {}): Fixture {
   const { rooms = createRooms(options), random = Math.random, registersLate = false } = options;
   const isolate = createIsolate(database, { ...options, random });
-  const topics = boundedCache<Topic>(KNOWN_TOPICS);
-  const groups = boundedCache<Group>(KNOWN_GROUPS);
-  const idle = boundedCache<IdleState>(KNOWN_IDLE);
+  const topics = boundedCache<Topic>(TOPIC_CACHE);
+  const groups = boundedCache<Group>(GROUP_CACHE);
+  const idle = boundedCache<IdleState>(IDLE_CACHE);
   const monitor = registersLate ? lateMonitor(rooms) : monitorOver(rooms);
   const later: Promise<unknown>[] = [];
   const request: Fixture["request"] = (timed) => ({

@@ -3,7 +3,7 @@ import { beforeEach, describe, inject, it } from "vitest";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { list } from "../../../shared/redis/reply.ts";
-import type { StreamsAccess } from "../context.ts";
+import type { StreamsContext } from "../context.ts";
 import { produce } from "../produce.ts";
 import { putTopic } from "../topics.ts";
 import { ACK, type Calls, createCalls, payloadsOf } from "./calls.ts";
@@ -231,13 +231,13 @@ describe("a send from a cold isolate", () => {
     const topic = await calls.newTopic({ retentionMs: 60_000 });
     const scheduled: number[] = [];
     const send = async (wrap: (port: RedisPort) => RedisPort) => {
-      const access = fixture.another().request();
+      const context = fixture.another().request();
       const watch = async (_: string, inMs = 0) => void scheduled.push(inMs);
-      const afterReply: StreamsAccess["afterReply"] = (work) =>
-        void work({ ...access, monitor: { ...access.monitor, watch } });
+      const afterReply: StreamsContext["afterReply"] = (work) =>
+        void work({ ...context, monitor: { ...context.monitor, watch } });
       const messages = [{ key: null, payload: "1" }];
       await produce(
-        { ...access, redis: wrap(access.redis), afterReply },
+        { ...context, redis: wrap(context.redis), afterReply },
         topic,
         messages,
         "order-1",
@@ -256,20 +256,20 @@ describe("a send from a cold isolate", () => {
     expect,
   }) => {
     const topic = await calls.newTopic();
-    const access = fixture.another().request();
+    const context = fixture.another().request();
     const redis: RedisPort = {
-      command: (...request) => access.redis.command(...request),
+      command: (...request) => context.redis.command(...request),
       async script(...request) {
-        const reply = await access.redis.script(...request);
+        const reply = await context.redis.script(...request);
         if (list(reply)[0] !== "answer") return reply;
         const [, keys] = request;
-        await access.redis.command(["DEL", ...keys]);
+        await context.redis.command(["DEL", ...keys]);
         throw new UpstreamError({ dependency: "redis", fault: "unreachable", outcome: "unknown" });
       },
     };
     const definition = { partitions: 1, maxLength: null, retentionMs: null, isStored: true };
     const sending = produce(
-      { ...access, redis, definition },
+      { ...context, redis, definition },
       topic,
       [{ key: null, payload: "1" }],
       null,

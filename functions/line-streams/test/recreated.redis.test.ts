@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it } from "vitest";
 import { readLetters, redriveAll } from "../dead-letters.ts";
 import { removeGroup, removeTopic } from "../delete.ts";
-import { eventsOf } from "../http/subscribe.ts";
+import { streamEvents } from "../http/subscribe.ts";
 import { decodeCursor } from "../identifiers/cursor.ts";
 import { encodeReceipt } from "../identifiers/receipt.ts";
 import { readPending } from "../pending.ts";
@@ -146,7 +146,7 @@ describe("a group that is created again under the name of a deleted one", () => 
     await calls.newGroup(topic);
     const { revision } = await groupOf(topic);
     const subscription = { ...OF, topic, consumer: "ann", revision };
-    const events = eventsOf(
+    const events = streamEvents(
       subscription,
       (deadlineMs) => fixture.request({ deadlineMs }),
       new AbortController().signal,

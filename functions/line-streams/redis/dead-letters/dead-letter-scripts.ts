@@ -3,9 +3,9 @@ import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-conf
 import type { RedisReply } from "../../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
-import { consumerOf } from "../../identifiers/consumer-name.ts";
-import { messageId, positionOf, producedAtOf } from "../../message-id.ts";
-import { rowsOf } from "../reply-rows.ts";
+import { decodeConsumer } from "../../identifiers/consumer-name.ts";
+import { messageId, parseMessageId, parseProducedAt } from "../../message-id.ts";
+import { toRows } from "../reply-rows.ts";
 import discardSource from "./discard.lua";
 import lettersSource from "./list.lua";
 import redriveSource from "./redrive.lua";
@@ -32,27 +32,28 @@ export const runLetters = defineScript<
   { readonly kind: "found"; readonly letters: readonly DeadLetter[] } | Stale
 >(lettersSource, (reply) => {
   const [kind, flat] = list(reply);
-  if (kind === "letters") return { kind: "found", letters: rowsOf(list(flat), 2).map(letterOf) };
+  if (kind === "letters")
+    return { kind: "found", letters: toRows(list(flat), 2).map(decodeDeadLetter) };
   const correction = staleOrExpired(reply);
   if (correction.kind === "expired") throw new MalformedReply();
   return correction;
 });
 
-function letterOf([name, letter]: readonly RedisReply[]): DeadLetter {
+function decodeDeadLetter([name, letter]: readonly RedisReply[]): DeadLetter {
   const id = text(name);
-  const place = positionOf(id);
+  const position = parseMessageId(id);
   const parts: unknown = JSON.parse(text(letter));
-  if (place === null || !Array.isArray(parts)) throw new MalformedReply();
+  if (position === null || !Array.isArray(parts)) throw new MalformedReply();
   const [deliveries, diedAtMs, consumer, key, payload, error = "", permanent = 0] =
     parts as RedisReply[];
   return {
-    id: messageId(place),
-    partition: place.partition,
+    id: messageId(position),
+    partition: position.partition,
     key: text(key) === "" ? null : text(key),
     payload: text(payload),
     deliveries: integer(deliveries),
-    consumer: consumerOf(text(consumer)),
-    producedAtMs: producedAtOf(place.streamId),
+    consumer: decodeConsumer(text(consumer)),
+    producedAtMs: parseProducedAt(position.streamId),
     diedAtMs: integer(diedAtMs),
     lastError: text(error) === "" ? undefined : text(error),
     isPermanent: integer(permanent) === 1,

@@ -3,7 +3,7 @@ import type { Stale } from "../../../../shared/redis/cached-config.ts";
 import { expired, integer, list, text } from "../../../../shared/redis/reply.ts";
 import { defineScript, joinedSource } from "../../../../shared/redis/script.ts";
 import produceSource from "../produce.lua";
-import { type Adopted, type Appended, producedOf } from "../produce-script.ts";
+import { type Adopted, type Appended, decodeProduceReply } from "../produce-script.ts";
 import appendDueSource from "./append-due.lua";
 import cancelSource from "./cancel.lua";
 import delaySource from "./delay.lua";
@@ -31,7 +31,7 @@ export const runDelay = defineScript<
   (Appended & Adopted) | OtherGroups | Stale | Expired
 >(joinedSource(appendDueSource, produceSource, delaySource), (reply) => {
   const [kind, names] = list(reply);
-  return kind === "groups" ? { kind, names: text(names) } : producedOf(reply);
+  return kind === "groups" ? { kind, names: text(names) } : decodeProduceReply(reply);
 });
 
 export type Cancelled =

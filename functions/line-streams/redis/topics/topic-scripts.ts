@@ -8,7 +8,7 @@ import indexSource from "./index-topics.lua";
 import listSource from "./list-topics.lua";
 import putSource from "./put-topic.lua";
 
-export type TopicPut =
+export type PutTopicResult =
   | {
       readonly kind: "created" | "changed" | "unchanged" | "differs" | "same_revision";
       readonly topic: StoredTopic;
@@ -40,7 +40,7 @@ export const runPutTopic = defineScript<
     mode: PutMode,
     definitionRevision: number,
   ],
-  TopicPut | Expired
+  PutTopicResult | Expired
 >(putSource, (reply) => {
   const [kind, defined, config] = list(reply);
   switch (kind) {

@@ -5,8 +5,8 @@ import { useDirectRedis, useTestStores } from "../../../../local/testing/use-tes
 import { consume } from "../../consume.ts";
 import { removeGroup } from "../../delete.ts";
 import { putGroup, readGroup } from "../../groups.ts";
-import { eventsOf } from "../../http/subscribe.ts";
-import { REST_MS } from "../../idle-poll.ts";
+import { streamEvents } from "../../http/subscribe.ts";
+import { IDLE_PERIOD_MS } from "../../idle-poll.ts";
 import { WAIT_MS_MAX } from "../../poll.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
@@ -69,7 +69,7 @@ describe("a consumer that has waited in vain", () => {
 
   onLink("begins its next rest with one look", async () => {
     const topic = await restingTopic();
-    const polls = REST_MS / WAIT_MS_MAX;
+    const polls = IDLE_PERIOD_MS / WAIT_MS_MAX;
     const { requests } = await spentOn(async () => {
       for (let poll = 0; poll < polls + 5; poll += 1) await wait(topic);
     });
@@ -82,7 +82,11 @@ describe("a consumer that has waited in vain", () => {
     const { revision = "" } = (await readGroup(fixture.request(), topic, GROUP)) ?? {};
     const subscription = { topic, group: GROUP, consumer: "ann", revision };
     const { signal } = new AbortController();
-    const texts = eventsOf(subscription, (deadlineMs) => fixture.request({ deadlineMs }), signal);
+    const texts = streamEvents(
+      subscription,
+      (deadlineMs) => fixture.request({ deadlineMs }),
+      signal,
+    );
     const spent = await spentOn(async () => {
       for await (const _ of texts);
     });
@@ -92,14 +96,14 @@ describe("a consumer that has waited in vain", () => {
   onLink("gives the metrics hub nothing to store until it looks again", async () => {
     const topic = await restingTopic();
     const isToldOfWait = async () => {
-      const access = fixture.request({ deadlineMs: 30_000 });
+      const context = fixture.request({ deadlineMs: 30_000 });
       let isTold = false;
-      const afterReply: typeof access.afterReply = (work, isIdle) => {
+      const afterReply: typeof context.afterReply = (work, isIdle) => {
         isTold ||= !isIdle;
-        access.afterReply(work);
+        context.afterReply(work);
       };
       const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: WAIT_MS_MAX };
-      await consume({ ...access, afterReply }, look, new AbortController().signal);
+      await consume({ ...context, afterReply }, look, new AbortController().signal);
       return isTold;
     };
     expect(await isToldOfWait()).toBe(false);
@@ -108,7 +112,7 @@ describe("a consumer that has waited in vain", () => {
   });
 
   onLink("counts as alive and is told of messages until its rest ends", async () => {
-    const restsUntilMs = Date.now() + REST_MS;
+    const restsUntilMs = Date.now() + IDLE_PERIOD_MS;
     const topic = await restingTopic();
     expect(await fieldOf(topic, "s ann")).toBeGreaterThanOrEqual(restsUntilMs);
     const marked = await direct.hget(fixture.keys(topic).mark(3), "waiting");
@@ -116,7 +120,7 @@ describe("a consumer that has waited in vain", () => {
   });
 
   onLink("is still told of messages after a consumer of another group has waited", async () => {
-    const restsUntilMs = Date.now() + REST_MS;
+    const restsUntilMs = Date.now() + IDLE_PERIOD_MS;
     const topic = await restingTopic();
     const settings = { from: "earliest", visibilityMs: 5_000, maxDeliveries: 3, ordered: false };
     await putGroup(fixture.request(), topic, "other", settings);

@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
-import { type StreamsAccess, scheduleMaintenance } from "../../context.ts";
+import { type StreamsContext, scheduleMaintenance } from "../../context.ts";
 import { parseGroup } from "../../group-config.ts";
 
 const newGroup = () => parseGroup("1 r 5 4 latest 30000 3 1");
 
 /** A request at a time; `told` has what the monitor was told after replies. */
-function access({ fails = false } = {}) {
+function context({ fails = false } = {}) {
   const told: [topic: string, inMs: number][] = [];
   const later: Promise<unknown>[] = [];
   const monitor = {
@@ -18,16 +18,16 @@ function access({ fails = false } = {}) {
     const parts: unknown = {
       attempts: { clock: () => nowMs },
       monitor,
-      afterReply: (work: (access: unknown) => Promise<unknown>) => later.push(work(parts)),
+      afterReply: (work: (context: unknown) => Promise<unknown>) => later.push(work(parts)),
     };
-    return parts as StreamsAccess;
+    return parts as StreamsContext;
   };
   return { at, told, later };
 }
 
 describe("the monitor of a topic in use", () => {
   it("is told once in half of the time until it has something to do", ({ expect }) => {
-    const { at, told } = access();
+    const { at, told } = context();
     const group = newGroup();
     for (let nowMs = 0; nowMs < 180_000; nowMs += 1_000) {
       scheduleMaintenance(at(nowMs), "a", { of: group, inMs: 90_000 });
@@ -36,7 +36,7 @@ describe("the monitor of a topic in use", () => {
   });
 
   it("is told again when it could not be reached", async ({ expect }) => {
-    const { at, later } = access({ fails: true });
+    const { at, later } = context({ fails: true });
     const group = newGroup();
     scheduleMaintenance(at(0), "a", { of: group, inMs: 90_000 });
     await expect(later[0]).rejects.toThrow("not reached");

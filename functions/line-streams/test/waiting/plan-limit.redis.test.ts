@@ -1,7 +1,7 @@
 import { describe, inject, it } from "vitest";
 import { consume } from "../../consume.ts";
 import { decodeEventId } from "../../http/sse-resume-id.ts";
-import { eventsOf, resume } from "../../http/subscribe.ts";
+import { resume, streamEvents } from "../../http/subscribe.ts";
 import { ACK, createCalls, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 import { invocation, SUBREQUESTS_MAX } from "./invocation.ts";
@@ -25,13 +25,13 @@ describe("on a plan that allows 50 subrequests", () => {
     while (next < 100) {
       const { wrap, sent } = invocation();
       const accessFor = (deadlineMs: number) => {
-        const access = fixture.request({ deadlineMs });
-        return { ...access, redis: wrap(access.redis) };
+        const context = fixture.request({ deadlineMs });
+        return { ...context, redis: wrap(context.redis) };
       };
       const heard = decodeEventId(last);
       if (heard !== null) await resume(accessFor(2_000), subscriber, heard);
       const { signal } = new AbortController();
-      for await (const text of eventsOf({ ...subscriber, revision }, accessFor, signal)) {
+      for await (const text of streamEvents({ ...subscriber, revision }, accessFor, signal)) {
         const [, id = last, payload] = /^id: (.*)\n.*\ndata: .*"payload":"(\d+)"/.exec(text) ?? [];
         last = id;
         if (payload !== undefined) seen.push(Number(payload));
@@ -53,11 +53,11 @@ describe("on a plan that allows 50 subrequests", () => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     const { wrap, sent } = invocation();
-    const access = fixture.request({ deadlineMs: 15_000 });
-    const monitor = { ...access.monitor, next: async () => "look" as const };
+    const context = fixture.request({ deadlineMs: 15_000 });
+    const monitor = { ...context.monitor, next: async () => "look" as const };
     const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 10_000 };
     const { signal } = new AbortController();
-    const found = await consume({ ...access, redis: wrap(access.redis), monitor }, look, signal);
+    const found = await consume({ ...context, redis: wrap(context.redis), monitor }, look, signal);
     expect(found).toMatchObject({ kind: "messages", messages: [] });
     expect(sent()).toBe(SUBREQUESTS_MAX + 1);
     await calls.produce(topic, ["a"]);

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeEach, describe, inject, it, vi } from "vitest";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { Monitor } from "../../../../shared/protocols/waiting/monitor.ts";
-import { type Consumed, consume } from "../../consume.ts";
-import type { StreamsAccess } from "../../context.ts";
+import { type ConsumeResult, consume } from "../../consume.ts";
+import type { StreamsContext } from "../../context.ts";
 import { produce } from "../../produce.ts";
 import { type Calls, createCalls, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture, type Fixture, NEVER } from "../fixture.ts";
@@ -33,17 +33,17 @@ async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
   fixture = createFixture(inject("redis"), { after: NEVER });
   calls = createCalls(fixture);
   const topic = await newTopic();
-  const access = fixture.request({ deadlineMs: 30_000 });
-  const monitor = { ...access.monitor, ...change(access.monitor) };
+  const context = fixture.request({ deadlineMs: 30_000 });
+  const monitor = { ...context.monitor, ...change(context.monitor) };
   const next = vi.spyOn(monitor, "next");
   const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 20_000 };
-  const waiting = consume({ ...access, monitor }, look, new AbortController().signal);
+  const waiting = consume({ ...context, monitor }, look, new AbortController().signal);
   await vi.waitUntil(() => next.mock.calls.length === 2, 10_000);
   await calls.produce(topic, ["a"]);
   return payloadsIn(await waiting);
 }
 
-function payloadsIn(found: Consumed): string[] {
+function payloadsIn(found: ConsumeResult): string[] {
   if (found.kind !== "messages") throw new Error(`cannot poll: ${found.kind}`);
   return payloadsOf(found.messages);
 }
@@ -78,10 +78,10 @@ describe("a waiting poll", () => {
   it("tells when the monitor is full or cannot be reached", async ({ expect }) => {
     const topic = await newTopic();
     const pollOf = (register: Monitor["register"]) => {
-      const access = fixture.request();
+      const context = fixture.request();
       const look = { topic, group: GROUP, consumer: "ann", max: 1, waitMs: 3_000 };
-      const monitor = { ...access.monitor, register };
-      return consume({ ...access, monitor }, look, new AbortController().signal);
+      const monitor = { ...context.monitor, register };
+      return consume({ ...context, monitor }, look, new AbortController().signal);
     };
     expect(await pollOf(async () => "too_many_waiters")).toEqual({ kind: "too_many_waiters" });
     await expect(pollOf(() => Promise.reject(unreachable))).rejects.toBe(unreachable);
@@ -92,24 +92,24 @@ describe("a produce", () => {
   it("succeeds without the monitor, and tells it again after the reply", async ({ expect }) => {
     const topic = await newTopic();
     await calls.take(topic, { waitMs: 50 });
-    const access = fixture.request();
-    const later: ((access: StreamsAccess) => Promise<unknown>)[] = [];
-    const deaf = { ...access.monitor, appended: () => Promise.reject(unreachable) };
+    const context = fixture.request();
+    const later: ((context: StreamsContext) => Promise<unknown>)[] = [];
+    const deaf = { ...context.monitor, appended: () => Promise.reject(unreachable) };
     const told: string[] = [];
     const asked = {
-      ...access,
+      ...context,
       monitor: deaf,
       afterReply: (work: (typeof later)[0]) => later.push(work),
     };
     const produced = await produce(asked, topic, [{ key: null, payload: "1" }], null);
     expect(produced).toMatchObject({ kind: "appended", isAwaited: true });
     const hearing = {
-      ...access.monitor,
+      ...context.monitor,
       appended: async (topic: string) => {
         told.push(topic);
       },
     };
-    for (const work of later) await work({ ...access, monitor: hearing });
+    for (const work of later) await work({ ...context, monitor: hearing });
     expect(told).toEqual([topic]);
   });
 
