@@ -42,7 +42,7 @@
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
-import { resolveLockStore } from "../../shared/config/lock-store.ts";
+import { resolveLockStore } from "../../shared/config/rate-limit-store.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";

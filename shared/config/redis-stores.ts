@@ -3,7 +3,7 @@
  * Reads the settings of all Redis databases. The Worker and its Durable Objects read the same bindings.
  */
 import * as z from "zod";
-import { type LockStoreChoice, readLockStore } from "./lock-store.ts";
+import { type LockStoreChoice, readLockStore } from "./rate-limit-store.ts";
 import { NAME_FORM, normalizeRedisUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
 import {
   type Bindings,

@@ -163,7 +163,7 @@ export class Waiter implements Wait {
     this.#calls.delete(call);
   }
 
-  answer(result: Acquired): void {
+  resolve(result: Acquired): void {
     this.timer.cancel();
     const { trips, hasWaited } = this;
     for (const { resolve } of this.#calls.values()) resolve({ ...result, trips, hasWaited });

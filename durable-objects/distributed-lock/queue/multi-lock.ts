@@ -89,7 +89,7 @@ export class MultiLock {
     try {
       const result = await this.#obtain(pending);
       end();
-      callers.answer(result);
+      callers.resolve(result);
     } catch (error) {
       end();
       callers.fail(error);

@@ -164,10 +164,10 @@ export const distributedLockRoutes = [
     const context = createLockContext(call);
     // Never retried, because a retry could end the next holder's lease.
     const { keyId } = call.principal;
-    const forcing = await context.callSpace((stub) => stub.force(context.space, name, keyId));
-    context.countTrips(forcing.trips);
-    if (forcing.kind === "ended") return empty(204);
-    return reject(forcing.kind, { ...planLimitDetails(forcing), outcome: forcing.outcome });
+    const forced = await context.callSpace((stub) => stub.force(context.space, name, keyId));
+    context.countTrips(forced.trips);
+    if (forced.kind === "ended") return empty(204);
+    return reject(forced.kind, { ...planLimitDetails(forced), outcome: forced.outcome });
   }),
   endpoint("GET /{space}/forced", FORCED, async (call) => {
     const { after, limit } = call.query;

@@ -228,7 +228,7 @@ class LockStory {
       await world.sleep(world.between(50, 900));
       const [lock, lease, ttlMs] = [world.pick(LOCKS), `f${turn}`, 700];
       const startedMs = world.clock();
-      const callSpace = (action: (id: string) => boolean) =>
+      const onAllNodes = (action: (id: string) => boolean) =>
         Promise.all(
           NODES.map((to) => {
             const call = { from: "foreigner", to, timeoutMs: 50, action: () => action(to) };
@@ -236,7 +236,7 @@ class LockStory {
           }),
         );
       const node = (id: string) => this.#space.nodes.get(id);
-      const set = await callSpace((id) => node(id)?.setForeign(lock, lease, ttlMs) ?? false);
+      const set = await onAllNodes((id) => node(id)?.setForeign(lock, lease, ttlMs) ?? false);
       const leftMs = validityMs(ttlMs) - (world.clock() - startedMs);
       if (set.filter(Boolean).length >= 2 && leftMs > 0) {
         this.answers.push("foreign");
@@ -244,7 +244,7 @@ class LockStory {
         await world.sleep(world.between(0, 900));
         this.witness.drops(lease);
       }
-      await callSpace((id) => {
+      await onAllNodes((id) => {
         node(id)?.deleteForeign(lock, lease);
         return true;
       });
