@@ -42,8 +42,8 @@
 import { DurableObject } from "cloudflare:workers";
 import { storeNodes } from "../../shared/config/databases.ts";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
-import { resolveLockStore } from "../../shared/config/rate-limit-store.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { resolveLockStore } from "../../shared/config/store-choice.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { after } from "../../shared/kernel/time.ts";
 import {
@@ -55,9 +55,9 @@ import { registerExportedClass } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
 import { objectStores } from "../redis-stores.ts";
 import { BatchScheduler } from "./batches/batch-scheduler.ts";
-import { GroupCommit } from "./batches/group-commit.ts";
 import type { FenceCheckResult } from "./fencing-token-rows.ts";
 import { type ForcedRelease, ForcedReleaseLog } from "./forced-release-log.ts";
+import { GroupCommit } from "./group-commit.ts";
 import { type LockNode, type SendSteps, WITHOUT_REDIS } from "./lock-node.ts";
 import { type LockPage, LockRows } from "./lock-rows.ts";
 import {

@@ -20,8 +20,8 @@ import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Question, Report, Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Batch, Totals } from "../../shared/protocols/metrics/totals.ts";
-import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./counter-rows.ts";
-import { Ledger } from "./counter-totals.ts";
+import { Ledger } from "./ledger.ts";
+import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./ledger-rows.ts";
 
 /** How long batches may remain only in memory while isolates keep delivering. */
 const STORE_EVERY_MS = 60_000;

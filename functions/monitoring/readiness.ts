@@ -5,7 +5,7 @@
  */
 import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
-import { resolveLockStore } from "../../shared/config/rate-limit-store.ts";
+import { resolveLockStore } from "../../shared/config/store-choice.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
 import { VERSION } from "../../shared/version.ts";

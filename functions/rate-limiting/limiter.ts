@@ -4,7 +4,6 @@ import {
   TOKEN_FORM,
   URL_FORM,
 } from "../../shared/config/main-redis.ts";
-import { readLimitStore } from "../../shared/config/rate-limit-store.ts";
 import {
   requiredFault,
   textRule,
@@ -12,6 +11,7 @@ import {
   valueOrNull,
   type WorkerEnv,
 } from "../../shared/config/read-binding.ts";
+import { readLimitStore } from "../../shared/config/store-choice.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";

@@ -13,7 +13,6 @@ import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
 import { readCookieDomain } from "./cookie-domain.ts";
 import { allowsLanHttp } from "./origins.ts";
-import { type LimitStoreChoice, readLimitStore } from "./rate-limit-store.ts";
 import {
   type Bindings,
   jsonListSetting,
@@ -33,6 +32,7 @@ import {
   type StoresFaults,
 } from "./redis-stores.ts";
 import { SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
+import { type LimitStoreChoice, readLimitStore } from "./store-choice.ts";
 import { type Webhook, Webhooks } from "./webhooks.ts";
 
 /** Whether a deployment survives the loss of a Redis database: `replicated` needs both REDIS_NODES and REDIS_SHARDS. */

@@ -3,7 +3,6 @@
  * Reads the settings of all Redis databases. The Worker and its Durable Objects read the same bindings.
  */
 import * as z from "zod";
-import { type LockStoreChoice, readLockStore } from "./rate-limit-store.ts";
 import { NAME_FORM, normalizeRedisUrl, readMainRedis, TOKEN_FORM, URL_FORM } from "./main-redis.ts";
 import {
   type Bindings,
@@ -14,6 +13,7 @@ import {
   type TextForm,
   valueOrNull,
 } from "./read-binding.ts";
+import { type LockStoreChoice, readLockStore } from "./store-choice.ts";
 
 const text = ({ form, message }: TextForm): z.ZodString =>
   z.string("it must be a string").regex(form, message);

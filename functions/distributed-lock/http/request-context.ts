@@ -1,5 +1,5 @@
 import { storeNodes } from "../../../shared/config/databases.ts";
-import { resolveLockStore } from "../../../shared/config/rate-limit-store.ts";
+import { resolveLockStore } from "../../../shared/config/store-choice.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import type { StoreTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
 import { after } from "../../../shared/kernel/time.ts";

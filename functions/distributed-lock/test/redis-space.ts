@@ -1,6 +1,6 @@
 import { BatchScheduler } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
-import { GroupCommit } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
 import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
+import { GroupCommit } from "../../../durable-objects/distributed-lock/group-commit.ts";
 import type { SendSteps } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";

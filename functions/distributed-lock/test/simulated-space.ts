@@ -5,8 +5,8 @@
  */
 
 import { BatchScheduler } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
-import { GroupCommit } from "../../../durable-objects/distributed-lock/batches/group-commit.ts";
 import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
+import { GroupCommit } from "../../../durable-objects/distributed-lock/group-commit.ts";
 import {
   type SendSteps,
   WITHOUT_REDIS,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { Ledger } from "../../../durable-objects/metrics/counter-totals.ts";
+import { Ledger } from "../../../durable-objects/metrics/ledger.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
 import { BATCH_KEPT_MS, BATCHES_MAX, delivery } from "./delivery.ts";
 import { metricsRegistry } from "./registry.ts";

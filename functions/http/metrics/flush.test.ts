@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { Ledger } from "../../../durable-objects/metrics/counter-totals.ts";
+import { Ledger } from "../../../durable-objects/metrics/ledger.ts";
 import { delivery } from "./delivery.ts";
 import { metricsFlush } from "./flush.ts";
 import { metricsRegistry } from "./registry.ts";

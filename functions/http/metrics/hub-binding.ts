@@ -1,4 +1,4 @@
-import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/counter-totals.ts";
+import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/ledger.ts";
 import type { MetricsHub } from "../../../durable-objects/metrics/metrics-hub.ts";
 import { type ObjectLookup, objectBinding } from "../../runtime/durable-object-call.ts";
 

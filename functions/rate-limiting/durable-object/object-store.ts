@@ -3,8 +3,9 @@
  * The limiter's store in Durable Objects. A tenant has one object for its policies, and `OBJECTS` for its counts. The hash of a key
  * says which of them has all that the key has used, so a check of one key is one call, by however many policies.
  */
-import type { LimitStoreChoice } from "../../../shared/config/rate-limit-store.ts";
+
 import { unsetFault } from "../../../shared/config/read-binding.ts";
+import type { LimitStoreChoice } from "../../../shared/config/store-choice.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";

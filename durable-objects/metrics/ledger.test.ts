@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { Ledger, SOURCES_MAX } from "./counter-totals.ts";
+import { Ledger, SOURCES_MAX } from "./ledger.ts";
 
 const HOUR_MS = 60 * 60_000;
 

@@ -2,8 +2,8 @@
  * @module
  * Group commit: leases stored within a few milliseconds of each other share one disk write.
  */
-import type { After } from "../../../shared/kernel/time.ts";
-import type { GroupCommitWindow } from "../../group-commit-window.ts";
+import type { After } from "../../shared/kernel/time.ts";
+import type { GroupCommitWindow } from "../group-commit-window.ts";
 
 export class GroupCommit {
   readonly #after: After;
