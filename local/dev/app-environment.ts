@@ -119,8 +119,8 @@ interface StoreSource {
 }
 
 async function ownStores(options: StoresOptions): Promise<StoreSource> {
-  const { around, stop } = await startStores(options);
-  return { key: around.secrets.key, variables: workerBindings(around, null), stop };
+  const { stackConfig, stop } = await startStores(options);
+  return { key: stackConfig.secrets.key, variables: workerBindings(stackConfig, null), stop };
 }
 
 function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOptions): StoreSource {

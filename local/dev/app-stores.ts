@@ -40,7 +40,7 @@ export interface StoresOptions {
 }
 
 export interface StartedStores {
-  readonly around: StackConfig;
+  readonly stackConfig: StackConfig;
   stop(): Promise<void>;
 }
 
@@ -53,7 +53,10 @@ export async function startStores(options: StoresOptions): Promise<StartedStores
     origins: [LOCALHOST],
   };
   if (stores.length === 0)
-    return { around: planStack(dataDir, DEFAULT_BASES, shape).around, stop: async () => {} };
+    return {
+      stackConfig: planStack(dataDir, DEFAULT_BASES, shape).stackConfig,
+      stop: async () => {},
+    };
   if (stores.includes("redis") && !(await ensureRedisServer(say)))
     throw new Error("The app was not started, because it needs Redis.");
   if (IS_PACKAGE)
@@ -69,7 +72,7 @@ export async function startStores(options: StoresOptions): Promise<StartedStores
       say(`Stopped processes left over from a killed run: ${leftovers.join(", ")}`);
     const plan = planStack(dataDir, await chooseBases(options), shape);
     const processes = await startProcesses(plan, options);
-    return { around: plan.around, stop: () => processes.stop().finally(lock.release) };
+    return { stackConfig: plan.stackConfig, stop: () => processes.stop().finally(lock.release) };
   } catch (error) {
     await lock.release();
     throw error;
@@ -94,14 +97,14 @@ async function chooseBases({ stores, redisPort, typed }: StoresOptions): Promise
 
 async function startProcesses(plan: StackPlan, options: StoresOptions): Promise<StackProcesses> {
   const { dataDir, stores, stopped, say } = options;
-  const { around } = plan;
+  const { stackConfig } = plan;
   // Its packages are installed only for apps that need them.
   const postgres = stores.includes("postgres")
-    ? (await import("../supervisor/postgres-plans.ts")).postgresPlans({ around, dataDir })
+    ? (await import("../supervisor/postgres-plans.ts")).postgresPlans({ stackConfig, dataDir })
     : null;
   throwIfStopped(stopped);
   const processes = new StackProcesses(plan, postgres, dataDir);
-  const address = { url: databaseUrl(around), sqlUrl: sqlUrl(around.bases) };
+  const address = { url: databaseUrl(stackConfig), sqlUrl: sqlUrl(stackConfig.bases) };
   try {
     const starting = Promise.all([
       stores.includes("redis") && processes.startRedis(),

@@ -43,7 +43,8 @@ if (running === null) {
     isSingleDatabase: options["single-database"],
     origins: parseOrigins(options.cors),
     typed: { usage: "npm run dev", argv: process.argv.slice(2) },
-    worker: async ({ around }) => wranglerDevPlan({ root: ROOT, dataDir, port, around, passedOn }),
+    worker: async ({ stackConfig }) =>
+      wranglerDevPlan({ root: ROOT, dataDir, port, stackConfig, passedOn }),
   });
 } else {
   const port = options.port ?? devPort(Number(new URL(running.url).port));

@@ -144,7 +144,7 @@ async function startAppStores({ name, dir, stopped, say }: Run): Promise<RunStac
   const needed = neededStores(projectSources(project), project);
   const stores = needed.filter((store) => store !== "redis-nodes");
   const { bases } = await reserveStackPorts();
-  const { around, stop } = await startStores({
+  const { stackConfig, stop } = await startStores({
     dataDir: dir,
     stores,
     redisPort: bases.redisPort,
@@ -156,6 +156,6 @@ async function startAppStores({ name, dir, stopped, say }: Run): Promise<RunStac
   const absent = Object.entries(STORE_VARIABLES)
     .filter(([store]) => !stores.some((one) => one === store))
     .flatMap(([, names]) => names.map((one) => [one, ""]));
-  const variables = { ...workerBindings(around, name), ...Object.fromEntries(absent) };
-  return { variables: { ...variables, KEY: around.secrets.key }, stop };
+  const variables = { ...workerBindings(stackConfig, name), ...Object.fromEntries(absent) };
+  return { variables: { ...variables, KEY: stackConfig.secrets.key }, stop };
 }

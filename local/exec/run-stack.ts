@@ -63,8 +63,8 @@ export async function startOwnStack(
       dataDir,
       bases,
       origins: [LOCALHOST],
-      worker: async ({ around }, ended) => {
-        const settings = { around, dataDir, instance: serviceInstance(run) };
+      worker: async ({ stackConfig }, ended) => {
+        const settings = { stackConfig, dataDir, instance: serviceInstance(run) };
         const plan = workerPlan(settings, await prepareBundle({ ...run, stopped: ended }));
         return {
           ...plan,

@@ -37,14 +37,14 @@ const SHORT_PAUSES =
   "--sqrt-allocation-limits-factor=30 --initial-old-space-size=1 --min-semi-space-size=4 --max-semi-space-size=4";
 
 export interface NodePlanSettings {
-  readonly around: StackConfig;
+  readonly stackConfig: StackConfig;
   readonly dataDir: string;
   /** The Worker's `INSTANCE`. Default: `local`. */
   readonly instance?: string;
 }
 
 export function gatewayPlan(settings: NodePlanSettings): ProcessPlan {
-  const { topology, secrets } = settings.around;
+  const { topology, secrets } = settings.stackConfig;
   const config: GatewayConfig = {
     nodes: allRedis(topology).map((node) => ({
       id: node.id,
@@ -74,11 +74,11 @@ export function workerPlan(
   bundleDir: string,
   consoleDir?: string,
 ): ProcessPlan {
-  const { around, instance = "local" } = settings;
+  const { stackConfig, instance = "local" } = settings;
   const persistDir = join(settings.dataDir, "worker");
   let move: NodeMove | null = null;
   const bindings = (isolate: number) =>
-    workerBindings(around, instance, isolate === 1 ? null : `isolate-${isolate}`, (node) =>
+    workerBindings(stackConfig, instance, isolate === 1 ? null : `isolate-${isolate}`, (node) =>
       databaseAfter(move, node, isolate),
     );
   return {
@@ -88,10 +88,10 @@ export function workerPlan(
       const config: WorkerHostConfig = {
         bundleDir,
         persistDir,
-        port: around.bases.port,
+        port: stackConfig.bases.port,
         bindings: bindings(1),
         ...(consoleDir === undefined ? {} : { consoleDir }),
-        isolates: around.isolates.map((isolate, index) => ({
+        isolates: stackConfig.isolates.map((isolate, index) => ({
           ...isolate,
           bindings: bindings(index + 2),
         })),

@@ -16,7 +16,7 @@ export interface PostgresPlans {
 
 /** Returns the plans for neon-http and, unless `LOCAL_POSTGRES_URL` names an external server, for the built-in one. */
 export function postgresPlans(settings: NodePlanSettings): PostgresPlans {
-  const { bases, secrets } = settings.around;
+  const { bases, secrets } = settings.stackConfig;
   const { LOCAL_POSTGRES_URL = "" } = process.env;
   const main = { user: "local", database: "local" };
   const folder = join(settings.dataDir, "postgres");

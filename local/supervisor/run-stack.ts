@@ -74,7 +74,7 @@ function checkoutDevVars(dataDir: string): string | null {
 
 async function bundledWorker(
   { root, dataDir }: RunStackOptions,
-  { around }: StackPlan,
+  { stackConfig }: StackPlan,
   stopped: AbortSignal,
   say: (line: string) => void,
 ): Promise<ProcessPlan> {
@@ -87,15 +87,15 @@ async function bundledWorker(
     const sharedSwaggerUi = join(root, "console", SWAGGER_UI);
     await cp(sharedSwaggerUi, join(consoleDir, SWAGGER_UI), { recursive: true });
   } else await buildConsole(root, { dir: consoleDir, isLocal: true });
-  await addFaults(consoleDir, controlUrl(around.bases));
-  if (IS_PACKAGE) return workerPlan({ around, dataDir }, join(root, "worker"), consoleDir);
+  await addFaults(consoleDir, controlUrl(stackConfig.bases));
+  if (IS_PACKAGE) return workerPlan({ stackConfig, dataDir }, join(root, "worker"), consoleDir);
   const bundle = await bundleWorker(root, dataDir, { stopped });
   say(
     bundle.isCached
       ? "The Worker has not changed: reusing the previous bundle."
       : "The Worker is bundled.",
   );
-  return workerPlan({ around, dataDir }, bundle.dir, consoleDir);
+  return workerPlan({ stackConfig, dataDir }, bundle.dir, consoleDir);
 }
 
 /** Returns a signal that is aborted on Ctrl-C, when npm exits, or on an uncaught exception. */

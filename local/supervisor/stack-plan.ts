@@ -21,7 +21,7 @@ import {
 } from "./worker/worker-bindings.ts";
 
 export interface StackPlan {
-  readonly around: StackConfig;
+  readonly stackConfig: StackConfig;
   readonly redis: readonly ProcessPlan[];
   readonly gateway: ProcessPlan;
 }
@@ -51,10 +51,10 @@ export function planStack(
     aheadMs,
   }));
   const tenant = resolveTenant(dataDir);
-  const around = { topology: shape, secrets, tenant, bases, isolates, origins };
-  const settings: NodePlanSettings = { around, dataDir };
+  const stackConfig = { topology: shape, secrets, tenant, bases, isolates, origins };
+  const settings: NodePlanSettings = { stackConfig, dataDir };
   return {
-    around,
+    stackConfig,
     redis: nodes.map((node) =>
       redisPlan({
         node,
@@ -69,10 +69,10 @@ export function planStack(
 
 /** Builds the contents of `stack.json`, with the pids from `getSnapshot`. */
 export function describeStack(
-  around: StackConfig,
+  stackConfig: StackConfig,
   getSnapshot: (id: string) => ProcessSnapshot,
 ): StackFile {
-  const { topology: shape, secrets, tenant, bases, isolates, host } = around;
+  const { topology: shape, secrets, tenant, bases, isolates, host } = stackConfig;
   const redis = (node: RedisNode): StackRedis => ({
     id: node.id,
     url: redisHttpUrl(node, host),
@@ -96,7 +96,7 @@ export function describeStack(
         replicas: replicas.map(redis),
       })),
     },
-    postgres: { url: databaseUrl(around), sqlUrl: sqlUrl(bases, host) },
+    postgres: { url: databaseUrl(stackConfig), sqlUrl: sqlUrl(bases, host) },
     faults: { url: controlUrl(bases, host) },
   };
 }

@@ -38,14 +38,14 @@ export class StackProcesses {
 
   /** Starts nothing. `postgres` is null for a stack without Postgres. */
   constructor(
-    { around, gateway, redis }: StackPlan,
+    { stackConfig, gateway, redis }: StackPlan,
     postgres: PostgresPlans | null,
     dataDir: string,
   ) {
     this.#dataDir = dataDir;
     const server = postgres?.server && this.#add(postgres.server);
     this.faults = new ActiveFaults(
-      allRedis(around.topology).map(({ id, replication }) => ({
+      allRedis(stackConfig.topology).map(({ id, replication }) => ({
         id,
         canLag: replication !== null,
       })),
@@ -112,7 +112,7 @@ export class StackProcesses {
 
   #each(action: "start" | "stop", ...kinds: readonly ProcessKind[]): Promise<unknown> {
     const chosen = [...this.#byId.values()].filter(({ plan }) => kinds.includes(plan.kind));
-    return Promise.all(chosen.map((one) => one[action]()));
+    return Promise.all(chosen.map((child) => child[action]()));
   }
 
   #add(plan: ProcessPlan): ManagedProcess {

@@ -104,7 +104,7 @@ export async function serveStack(options: StackOptions): Promise<void> {
     host = await openHost(options.host ?? null, ports);
     if (host.notice !== null) say(host.notice);
     const plan = planStack(dataDir, bases, { isSingleDatabase, isolatesAheadMs, origins });
-    await serve(plan, { ...plan.around, host: host.name }, options);
+    await serve(plan, { ...plan.stackConfig, host: host.name }, options);
   } finally {
     host?.close();
     await lock.release();
@@ -118,29 +118,29 @@ async function serve(
   options: StackOptions,
 ): Promise<void> {
   const { root, dataDir, devVarsPath, stopped, say } = options;
-  const { around } = plan;
+  const { stackConfig } = plan;
   const untilStopped = once(stopped, "abort");
-  const processes = new StackProcesses(plan, postgresPlans({ around, dataDir }), dataDir);
+  const processes = new StackProcesses(plan, postgresPlans({ stackConfig, dataDir }), dataDir);
   const applySchema = () =>
-    applyLocalSchema(root, { url: databaseUrl(around), sqlUrl: sqlUrl(around.bases) });
+    applyLocalSchema(root, { url: databaseUrl(stackConfig), sqlUrl: sqlUrl(stackConfig.bases) });
   let control: { readonly close: () => Promise<void> } | null = null;
   try {
     const starting = Promise.all([
       processes.startRedis(),
       processes.startPostgres().then(applySchema),
       options.worker(plan, processes.ended).then((worker) => processes.startWorker(worker)),
-    ]).then(() => untilAllLinked(around, processes.ended));
+    ]).then(() => untilAllLinked(stackConfig, processes.ended));
     await Promise.race([starting, untilStopped]);
     if (stopped.aborted) throw new Error(STOPPED_EARLY);
     control = await startControlServer({
-      port: controlPort(around.bases.redisPort),
-      key: around.secrets.key,
-      origins: controlOrigins(around),
+      port: controlPort(stackConfig.bases.redisPort),
+      key: stackConfig.secrets.key,
+      origins: controlOrigins(stackConfig),
       resultsDir: RESULTS_DIR,
       handle: controlRoutes({
         processes: processes.byId,
         faults: processes.faults,
-        topology: around.topology,
+        topology: stackConfig.topology,
         afterWipe: async ({ plan: { kind } }) => {
           if (kind === "postgres" || kind === "postgres-server") await applySchema();
         },
@@ -179,13 +179,13 @@ async function untilAllLinked(
   }
 }
 
-function devBindings(around: StackConfig, { devInstance = "dev" }: StackOptions) {
-  return workerBindings(around, devInstance);
+function devBindings(stackConfig: StackConfig, { devInstance = "dev" }: StackOptions) {
+  return workerBindings(stackConfig, devInstance);
 }
 
-function writeDevVars(around: StackConfig, options: StackOptions): boolean {
+function writeDevVars(stackConfig: StackConfig, options: StackOptions): boolean {
   const { dataDir, devVarsPath, say } = options;
-  const bindings = devBindings(around, options);
+  const bindings = devBindings(stackConfig, options);
   const add = (path: string) => {
     const { isWritten, notes } = addDevVars(path, bindings);
     for (const note of notes) say(note);

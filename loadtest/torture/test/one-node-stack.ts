@@ -25,8 +25,8 @@ await runStack({
   bases: { port: Number(values.port), redisPort: Number(values["redis-port"]) },
   isSingleDatabase: false,
   isolatesAheadMs: [skewMs, -skewMs],
-  worker: async ({ around }, stopped) => {
+  worker: async ({ stackConfig }, stopped) => {
     const { dir } = await bundleWorker(ROOT, dataDir, { entry: ENTRY, stopped });
-    return workerPlan({ around, dataDir }, dir);
+    return workerPlan({ stackConfig, dataDir }, dir);
   },
 });

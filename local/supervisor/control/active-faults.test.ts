@@ -10,7 +10,7 @@ function carrier() {
   let engine = new FaultEngine();
   let mirror = new FaultSync(engine);
   let isUp = true;
-  const ask = async (request: { readonly type: SupervisorRequest["type"] }) => {
+  const sendRequest = async (request: { readonly type: SupervisorRequest["type"] }) => {
     if (!isUp) throw new Error("it is down");
     if (request.type === "faults") {
       mirror.sync((request as Extract<SupervisorRequest, { readonly type: "faults" }>).faults);
@@ -18,7 +18,7 @@ function carrier() {
     return { type: request.type, id: 0, faults: mirror.list(), exhausted: mirror.exhausted() };
   };
   return {
-    process: { ask } as FaultCarrier,
+    process: { sendRequest } as FaultCarrier,
     hits: (target: string) => engine.decide(target, "GET") !== null,
     down: () => {
       isUp = false;

@@ -48,7 +48,7 @@ export class ActiveFaults {
   async list(): Promise<readonly Fault[]> {
     const replies = await Promise.all(
       [this.#gateway, this.#postgres].map((process) =>
-        process?.ask({ type: "list-faults" }).catch(() => null),
+        process?.sendRequest({ type: "list-faults" }).catch(() => null),
       ),
     );
     const listed = this.#faults.map((fault) => {
@@ -94,7 +94,7 @@ export class ActiveFaults {
     const faults = this.#faults.filter((fault) =>
       this.#isCarriedBy(fault, process === this.#postgres),
     );
-    await process.ask({ type: "faults", faults });
+    await process.sendRequest({ type: "faults", faults });
   }
 
   async #pushAll(): Promise<void> {

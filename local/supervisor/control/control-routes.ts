@@ -232,7 +232,7 @@ async function counterRoutes(
       );
     const counters: Record<string, TargetCounters> = {};
     for (const process of counting) {
-      const reply = await process.ask({ type: "counters" }).catch(() => null);
+      const reply = await process.sendRequest({ type: "counters" }).catch(() => null);
       Object.assign(counters, reply?.counters);
     }
     return { status: 200, body: { counters } };
@@ -240,6 +240,8 @@ async function counterRoutes(
   if (reset !== "reset" || more.length > 0)
     return problem(404, "Unknown path. Use /counters or /counters/reset.");
   if (method !== "POST") return problem(405, "Use POST to reset the counters.", ["POST"]);
-  await Promise.allSettled(counting.map((process) => process.ask({ type: "reset-counters" })));
+  await Promise.allSettled(
+    counting.map((process) => process.sendRequest({ type: "reset-counters" })),
+  );
   return { status: 200, body: {} };
 }

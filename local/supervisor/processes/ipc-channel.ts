@@ -64,7 +64,7 @@ export class Channel {
   }
 
   /** Sends a request and waits for the reply. Rejects on a timeout, or if the child dies. */
-  ask<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
+  sendRequest<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
     if (this.#waiting.size >= WAITING_MAX)
       return Promise.reject(
         new Error(`more than ${WAITING_MAX} requests are waiting for a response`),

@@ -189,7 +189,7 @@ describe("a managed process", () => {
     );
     await one.start();
     expect(one.snapshot().workerPid).toBe(11);
-    one.ask({ type: "counters" }).catch(() => undefined);
+    one.sendRequest({ type: "counters" }).catch(() => undefined);
     await expect.poll(() => one.snapshot().workerPid).toBe(12);
     expect(events.at(-1)).toEqual({ kind: "worker-replaced" });
   });
@@ -201,13 +201,13 @@ describe("a managed process", () => {
       `process.on("message",(m)=>{if(m.type==="counters")setTimeout(()=>process.send({type:"counters",id:m.id,counters:{x:{id:m.id}}}),20/m.id)
        else process.exit()});process.send({type:"ready"});`,
     );
-    await expect(one.ask({ type: "counters" })).rejects.toThrow(
+    await expect(one.sendRequest({ type: "counters" })).rejects.toThrow(
       "one is not running. Start it first.",
     );
     await one.start();
-    const answers = await Promise.all([1, 2, 3].map(() => one.ask({ type: "counters" })));
+    const answers = await Promise.all([1, 2, 3].map(() => one.sendRequest({ type: "counters" })));
     expect(answers.map(({ counters }) => counters)).toEqual([1, 2, 3].map((id) => ({ x: { id } })));
-    await expect(one.ask({ type: "list-faults" })).rejects.toThrow("died");
+    await expect(one.sendRequest({ type: "list-faults" })).rejects.toThrow("died");
   });
 
   it("can be checked from outside instead of reporting that it is ready", async ({ expect }) => {

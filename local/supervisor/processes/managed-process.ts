@@ -157,8 +157,8 @@ export class ManagedProcess {
   }
 
   /** Sends a request over the IPC channel. Rejects if the process is not running or does not reply in time. */
-  ask<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
-    const reply = this.#run?.channel?.ask(request);
+  sendRequest<Request extends SupervisorRequest>(request: Request): Promise<ReplyTo<Request>> {
+    const reply = this.#run?.channel?.sendRequest(request);
     return reply ?? Promise.reject(new Error(`${this.plan.id} is not running. Start it first.`));
   }
 

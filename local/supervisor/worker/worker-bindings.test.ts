@@ -15,7 +15,7 @@ function folder(): string {
   return dir;
 }
 
-function around(isSingleDatabase: boolean) {
+function stackConfig(isSingleDatabase: boolean) {
   const shape = topology(7400, isSingleDatabase);
   const ids = allRedis(shape).map(({ id }) => id);
   const secrets = loadSecrets(folder(), ids);
@@ -27,19 +27,19 @@ describe("the Worker's bindings", () => {
   it("have the name of the isolate in the Redis URLs, so that faults can select it", ({
     expect,
   }) => {
-    const plain = workerBindings(around(false), "local");
-    const named = workerBindings(around(false), "local", "isolate-2");
+    const plain = workerBindings(stackConfig(false), "local");
+    const named = workerBindings(stackConfig(false), "local", "isolate-2");
     expect(plain["UPSTASH_REDIS_REST_URL"]).toBe("http://127.0.0.1:7413");
     expect(named["UPSTASH_REDIS_REST_URL"]).toBe("http://127.0.0.1:7413/~isolate-2");
     expect(named["REDIS_NODES"]).toContain('"http://127.0.0.1:7414/~isolate-2"');
   });
 
   it("let a phone in the same network sign in", ({ expect }) => {
-    expect(allowsLanHttp(workerBindings(around(true), "local"))).toBe(true);
+    expect(allowsLanHttp(workerBindings(stackConfig(true), "local"))).toBe(true);
   });
 
   it("name three voters, a spare and four pairs, each with its own token", ({ expect }) => {
-    const { REDIS_NODES, REDIS_SHARDS } = workerBindings(around(false), "local");
+    const { REDIS_NODES, REDIS_SHARDS } = workerBindings(stackConfig(false), "local");
     const nodes = JSON.parse(REDIS_NODES ?? "") as { id: string; token: string; role: string }[];
     expect(nodes.map(({ id, role }) => `${id} ${role}`)).toEqual([
       "node-1 voter",
@@ -63,14 +63,14 @@ describe("the Worker's bindings", () => {
   });
 
   it("leave nodes and shards unset in single-database mode", ({ expect }) => {
-    const bindings = workerBindings(around(true), "local");
+    const bindings = workerBindings(stackConfig(true), "local");
     expect(Object.keys(bindings)).not.toContain("REDIS_NODES");
     expect(Object.keys(bindings)).not.toContain("REDIS_SHARDS");
     expect(bindings).toMatchObject({ UPSTASH_REDIS_REST_URL: "http://127.0.0.1:7413" });
   });
 
   it("contain only the hash of the API key", ({ expect }) => {
-    const stack = around(false);
+    const stack = stackConfig(false);
     const { API_KEYS } = workerBindings(stack, "dev");
     expect(API_KEYS).not.toContain(stack.secrets.key);
     const sha256 = createHash("sha256").update(stack.secrets.key).digest("hex");
@@ -88,7 +88,7 @@ describe("the Worker's bindings", () => {
 
 describe("the secret that signs session cookies", () => {
   it("is the data folder's, the same for the Worker and for wrangler dev", ({ expect }) => {
-    const stack = around(false);
+    const stack = stackConfig(false);
     for (const instance of ["local", "dev"] as const) {
       const { SESSION_SECRETS } = workerBindings(stack, instance);
       expect(JSON.parse(SESSION_SECRETS ?? "")).toEqual({ local: stack.secrets.sessionSecret });

@@ -54,14 +54,14 @@ export const plainHttpMark = (host: string): string =>
  * @param databaseFor returns the database behind a node's ID
  */
 export function workerBindings(
-  around: StackConfig,
+  stackConfig: StackConfig,
   instance: string | null,
   client: string | null = null,
   databaseFor = (node: RedisNode): RedisNode => node,
 ): Readonly<Record<string, string>> {
-  const { topology, secrets } = around;
+  const { topology, secrets } = stackConfig;
   const nodeUrl = (node: RedisNode) =>
-    redisHttpUrl(node, around.host) + (client === null ? "" : `/~${client}`);
+    redisHttpUrl(node, stackConfig.host) + (client === null ? "" : `/~${client}`);
   const database = (node: RedisNode) => ({
     id: node.id,
     url: nodeUrl(node),
@@ -88,24 +88,24 @@ export function workerBindings(
     UPSTASH_REDIS_REST_URL: nodeUrl(topology.main),
     UPSTASH_REDIS_REST_TOKEN: secrets.tokens[topology.main.id] ?? "",
     ...(topology.nodes.length > 0 ? clusterBindings : {}),
-    DATABASE_URL: databaseUrl(around),
+    DATABASE_URL: databaseUrl(stackConfig),
     API_KEYS: JSON.stringify([
       {
         id: "local",
         sha256: keyHash(secrets.key),
-        tenant: around.tenant,
+        tenant: stackConfig.tenant,
         scopes: ["read", "write", "admin", "operator"],
       },
       {
         id: "page",
         sha256: keyHash(derivePageKey(secrets.key)),
-        tenant: around.tenant,
+        tenant: stackConfig.tenant,
         scopes: PAGE_KEY_SCOPES,
       },
     ]),
     SESSION_SECRETS: JSON.stringify({ local: secrets.sessionSecret }),
-    CORS_ORIGINS: around.origins.join(" "),
-    SESSION_ORIGINS: around.origins.join(" "),
+    CORS_ORIGINS: stackConfig.origins.join(" "),
+    SESSION_ORIGINS: stackConfig.origins.join(" "),
     SESSION_LAN_HTTP: "true",
   };
 }

@@ -35,19 +35,23 @@ export interface WranglerDev {
 
 /** Returns a plan that runs `wrangler dev` as the stack's Worker. */
 export function wranglerDevPlan(
-  dev: Omit<WranglerDev, "faultsUrl"> & { readonly around: StackConfig },
+  dev: Omit<WranglerDev, "faultsUrl"> & { readonly stackConfig: StackConfig },
 ): ProcessPlan {
   return {
     id: "worker",
     kind: "worker",
     launch: () => {
-      addDevVars(devVarsFile(dev.dataDir), workerBindings(dev.around, "dev"));
+      addDevVars(devVarsFile(dev.dataDir), workerBindings(dev.stackConfig, "dev"));
       const [command, ...args] = commandLine(dev);
       return {
         command,
         args,
         cwd: dev.root,
-        env: { ...process.env, ...QUIET_WRANGLER, [FAULTS_VARIABLE]: controlUrl(dev.around.bases) },
+        env: {
+          ...process.env,
+          ...QUIET_WRANGLER,
+          [FAULTS_VARIABLE]: controlUrl(dev.stackConfig.bases),
+        },
         untilReady: (gone) => untilListens(dev.port, gone),
       };
     },
