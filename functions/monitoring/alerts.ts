@@ -27,15 +27,15 @@ export function evaluateAlerts(
   dependencies: readonly DependencyState[],
 ): Alert[] {
   const { failing = [], stopped = [], isEmptied = false } = watched ?? {};
-  const isConfirmed = (item: Failing) =>
-    needsProbe(item) &&
-    dependencies.some(({ name, state }) => state === "down" && isSuspect(name, item));
+  const isConfirmed = (failure: Failing) =>
+    needsProbe(failure) &&
+    dependencies.some(({ name, state }) => state === "down" && isSuspect(name, failure));
   const wrong = describeInvalidSettings(config).join(" ");
   const alerts: Alert[] = [
     ...(wrong === "" ? [] : [{ cause: "wrong_secret", detail: wrong, labels: {} }]),
     ...(isEmptied ? [dataLossAlert(config)] : []),
     ...failing
-      .filter((item) => item.isAlarm || isConfirmed(item))
+      .filter((failure) => failure.isAlarm || isConfirmed(failure))
       .map(({ pattern, cause }) => ({
         cause,
         detail: `Requests to ${pattern} are failing. See the Worker's log for the errors.`,
@@ -48,7 +48,7 @@ export function evaluateAlerts(
       labels: { ...toLabels(of, "topic"), group },
     })),
   ];
-  return [...new Map(alerts.map((item) => [JSON.stringify(item), item])).values()];
+  return [...new Map(alerts.map((alert) => [JSON.stringify(alert), alert])).values()];
 }
 
 /** Whether the failure becomes an alert if its store fails a probe now. */

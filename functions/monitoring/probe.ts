@@ -148,6 +148,6 @@ function sinceMs(startedAtMs: number): number {
 }
 
 function notConfigured(name: string, detail: string | undefined): DependencyState {
-  const describeLoss = detail === undefined ? {} : { detail };
-  return { name, state: "not_configured", latencyMs: null, ...describeLoss };
+  const details = detail === undefined ? {} : { detail };
+  return { name, state: "not_configured", latencyMs: null, ...details };
 }

@@ -113,10 +113,10 @@ async function probeHubAndPostgres(
   const query = async () =>
     results.push(await queryHub(deps, deps.storesFor(2 * PROBE_TIMEOUT_MS), false));
   const hub = isolate.metricsHub === null ? [] : [await probe("metrics-hub", query)];
-  const [cached] = results;
-  const hasFailed = cached?.failing.some((failure) => isSuspect("postgres", failure)) ?? false;
+  const [hubState] = results;
+  const hasFailed = hubState?.failing.some((failure) => isSuspect("postgres", failure)) ?? false;
   const [watched, probed] = await Promise.all([
-    cached === undefined ? null : checkMarker(deps, cached),
+    hubState === undefined ? null : checkMarker(deps, hubState),
     probeStores(deps, (name) => hasFailed && name === "postgres"),
   ]);
   const hasPostgres = config.databaseUrl !== null && config.faults.instance === null;
