@@ -54,7 +54,6 @@ import {
 import { registerExportedClass } from "../binding-fallback.ts";
 import { GroupCommitWindow } from "../group-commit-window.ts";
 import { objectStores } from "../redis-stores.ts";
-import { BatchScheduler } from "./batches/batch-scheduler.ts";
 import type { FenceCheckResult } from "./fencing-token-rows.ts";
 import { type ForcedRelease, ForcedReleaseLog } from "./forced-release-log.ts";
 import { GroupCommit } from "./group-commit.ts";
@@ -67,7 +66,7 @@ import {
   type Released,
 } from "./lock-space.ts";
 import type { HeldLocks, LockState } from "./lock-state.ts";
-import { NodeBatcher } from "./node-batcher.ts";
+import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
 import type { Acquired, AcquireRequest, CallRef, Effort } from "./queue/lock-queue.ts";
 import type { WaitEdge } from "./queue/lock-queues.ts";
 import { runStepsOnRedis } from "./redis-node.ts";

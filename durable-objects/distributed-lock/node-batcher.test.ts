@@ -1,7 +1,6 @@
 import { describe, it } from "vitest";
-import { BatchScheduler } from "./batches/batch-scheduler.ts";
 import type { Step, StepResult } from "./lock-node.ts";
-import { NodeBatcher } from "./node-batcher.ts";
+import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
 
 const DONE: StepResult = { isDone: true, leftMs: null, highest: 0 };
 const NODES = ["n1", "n2", "n3"];

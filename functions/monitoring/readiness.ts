@@ -4,7 +4,7 @@
  * provide.
  */
 import { type Config, settingFaults } from "../../shared/config/config.ts";
-import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
+import { duplicateDatabaseWarnings } from "../../shared/config/databases.ts";
 import { resolveLockStore } from "../../shared/config/store-choice.ts";
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";

@@ -20,7 +20,7 @@ import {
 import type { StoreTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
 import type { After, Clock } from "../../shared/kernel/time.ts";
-import { TimedOut } from "../../shared/kernel/timeout.ts";
+import { TimedOut } from "../../shared/kernel/time.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
 
 export interface ObjectCallScope {

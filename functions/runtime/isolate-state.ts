@@ -5,8 +5,7 @@
  */
 
 import { type Config, readConfig } from "../../shared/config/config.ts";
-import { redisDatabases } from "../../shared/config/databases.ts";
-import { duplicateDatabaseWarnings } from "../../shared/config/duplicate-databases.ts";
+import { duplicateDatabaseWarnings, redisDatabases } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { expandScopes } from "../../shared/config/scopes-and-tenants.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";

@@ -3,7 +3,7 @@
  * A read of a Durable Object that parallel calls all need, such as a map in a cold isolate.
  */
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
-import { TimedOut, within } from "../../shared/kernel/timeout.ts";
+import { TimedOut, within } from "../../shared/kernel/time.ts";
 import { failureOf, type ObjectCallScope } from "./durable-object-call.ts";
 
 /**

@@ -21,7 +21,7 @@ import { join } from "node:path";
 import { parseEnv, promisify } from "node:util";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
+import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
 import { findService } from "../command/find-service.ts";
 import { clearApp } from "../dev/app-file.ts";
 import { devVarsFile } from "../supervisor/worker/worker-bindings.ts";

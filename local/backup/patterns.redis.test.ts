@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, type ExpectStatic, inject, it, vi } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
+import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
 import { startTestRedis } from "../testing/stores.ts";
 import { startWorkerProcesses } from "../testing/worker-processes.ts";
 import { type CopiedPattern, copiedAt } from "./patterns/patterns.ts";

@@ -1,7 +1,7 @@
 /** @module What `export` and `import` share: options, the client for the target service, and exit handling. */
 import { resolve } from "node:path";
 import { type Client, createClient } from "../../shared/client/index.ts";
-import { readableTwice } from "../../shared/kernel/json/lossless-response.ts";
+import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Parsed } from "../command/command-line.ts";
 import {

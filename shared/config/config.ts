@@ -11,7 +11,6 @@
 
 import type * as z from "zod";
 import { ApiKeys, DatabaseUrl, Origins, SessionOrigins } from "./config-schema.ts";
-import { readCookieDomain } from "./cookie-domain.ts";
 import { allowsLanHttp } from "./origins.ts";
 import {
   type Bindings,
@@ -31,7 +30,7 @@ import {
   type StoresConfig,
   type StoresFaults,
 } from "./redis-stores.ts";
-import { SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
+import { readCookieDomain, SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
 import { type LimitStoreChoice, readLimitStore } from "./store-choice.ts";
 import { type Webhook, Webhooks } from "./webhooks.ts";
 

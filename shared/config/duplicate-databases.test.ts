@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { duplicateDatabaseWarnings } from "./duplicate-databases.ts";
+import { duplicateDatabaseWarnings } from "./databases.ts";
 import { readStores } from "./redis-stores.ts";
 
 const at = (host: string, token = "t0ken") => ({ url: `https://${host}`, token });

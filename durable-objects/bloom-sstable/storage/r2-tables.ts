@@ -3,8 +3,7 @@
  * Stores tables in R2, for stores that are too large for a Durable Object. R2 is strongly consistent: every
  * read after a confirmed write sees it (Cloudflare docs, "Consistency model").
  */
-import { after } from "../../../shared/kernel/time.ts";
-import { within } from "../../../shared/kernel/timeout.ts";
+import { after, within } from "../../../shared/kernel/time.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 /** How many objects one call can delete (Cloudflare docs, "Workers API reference"). */

@@ -11,7 +11,7 @@
  * applied, and the Worker sends it again until its deadline.
  */
 import type { After, Sleep } from "../../../shared/kernel/time.ts";
-import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
+import { TimedOut, within } from "../../../shared/kernel/time.ts";
 import { type Levels, levelFill } from "../compaction/levels.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import type { Shape } from "../size-settings.ts";

@@ -1,11 +1,10 @@
 import type { After } from "../../../shared/kernel/time.ts";
 import type { Sql } from "../../sql.ts";
-import { BatchScheduler } from "../batches/batch-scheduler.ts";
 import { ForcedReleaseLog } from "../forced-release-log.ts";
 import type { SendSteps } from "../lock-node.ts";
 import { LockRows } from "../lock-rows.ts";
 import { LockSpace } from "../lock-space.ts";
-import { NodeBatcher } from "../node-batcher.ts";
+import { BatchScheduler, NodeBatcher } from "../node-batcher.ts";
 import type { AcquireRequest } from "../queue/lock-queue.ts";
 
 interface Planned {

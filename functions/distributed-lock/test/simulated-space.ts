@@ -4,7 +4,6 @@
  * can be restarted at any moment. Then its work stops, open calls fail, and only its rows remain.
  */
 
-import { BatchScheduler } from "../../../durable-objects/distributed-lock/batches/batch-scheduler.ts";
 import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
 import { GroupCommit } from "../../../durable-objects/distributed-lock/group-commit.ts";
 import {
@@ -13,7 +12,10 @@ import {
 } from "../../../durable-objects/distributed-lock/lock-node.ts";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
 import { LockSpace } from "../../../durable-objects/distributed-lock/lock-space.ts";
-import { NodeBatcher } from "../../../durable-objects/distributed-lock/node-batcher.ts";
+import {
+  BatchScheduler,
+  NodeBatcher,
+} from "../../../durable-objects/distributed-lock/node-batcher.ts";
 import { ModelNode } from "../../../durable-objects/distributed-lock/test/model-node.ts";
 import { GroupCommitWindow } from "../../../durable-objects/group-commit-window.ts";
 import type { Sql } from "../../../durable-objects/sql.ts";

@@ -13,8 +13,7 @@
  */
 
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
-import { after } from "../../../shared/kernel/time.ts";
-import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
+import { after, TimedOut, within } from "../../../shared/kernel/time.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";

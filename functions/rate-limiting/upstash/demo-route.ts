@@ -6,8 +6,7 @@
 import { Ratelimit } from "@upstash/ratelimit";
 import { Hono } from "hono";
 import * as z from "zod";
-import { after } from "../../../shared/kernel/time.ts";
-import { TimedOut, within } from "../../../shared/kernel/timeout.ts";
+import { after, TimedOut, within } from "../../../shared/kernel/time.ts";
 import { storeKey } from "../../../shared/redis/keys.ts";
 import type { AppEnv } from "../../http/app-env.ts";
 import type { Call, EndpointSpec } from "../../http/endpoint.ts";

@@ -4,8 +4,8 @@
  * and the cookie and cache headers of the response.
  */
 import type { Context } from "hono";
-import { readCookieDomain } from "../../../shared/config/cookie-domain.ts";
 import { allowsLanHttp, parseOrigins } from "../../../shared/config/origins.ts";
+import { readCookieDomain } from "../../../shared/config/session-secrets.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/writable-headers.ts";

@@ -9,7 +9,7 @@
  */
 
 import type { Client } from "../../../shared/client/index.ts";
-import { exactData } from "../../../shared/kernel/json/lossless-response.ts";
+import { exactData } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { type Copied, type Page, type Part, ServiceFailed } from "../pattern-adapter.ts";
 import { createWrittenBoards, type WrittenBoards } from "./exported-boards.ts";
 

@@ -4,8 +4,7 @@
  */
 import * as z from "zod";
 import type { Client } from "../../../shared/client/index.ts";
-import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { exactData } from "../../../shared/kernel/json/lossless-response.ts";
+import { exactData, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {
   type Copied,

@@ -15,8 +15,7 @@ import { type Dependency, UpstreamError } from "../errors.ts";
 import type { RequestSlots } from "../store-calls/store-call-counter.ts";
 import type { StoreLink, Timeouts } from "../store-calls/store-link.ts";
 import { StoreTimer } from "../store-calls/store-timer.ts";
-import { after, type Timer } from "../time.ts";
-import { TimedOut } from "../timeout.ts";
+import { after, TimedOut, type Timer } from "../time.ts";
 import { collectInTick } from "./tick.ts";
 
 /** Timeouts that are at most this far apart fire together. */

@@ -24,8 +24,7 @@ import {
   UpstreamError,
   type UpstreamFault,
 } from "../errors.ts";
-import { type After, after, type Clock } from "../time.ts";
-import { TimedOut } from "../timeout.ts";
+import { type After, after, type Clock, TimedOut } from "../time.ts";
 import { type Breaker, SILENCE_MS } from "./circuit-breaker.ts";
 import { type RoundTripTime, roundTripEstimator, TIMEOUT_MAX_MS } from "./round-trip-time.ts";
 import { isFrozen, StoreTimer } from "./store-timer.ts";
