@@ -19,9 +19,12 @@ import { knownValues, toPlainValues } from "./deploy/binding-values.ts";
 import { leftoverParts, oversizedValues } from "./deploy/oversized-values.ts";
 import {
   type Deployment,
+  databaseName,
   deploymentNotes,
   deploymentProblems,
   type Problem,
+  type SchemaTarget,
+  schemaTarget,
   uncheckedSecrets,
   usablePatterns,
 } from "./deploy/preflight.ts";
@@ -31,7 +34,6 @@ import {
   findUnreachableDatabases,
   redisDatabases,
 } from "./deploy/redis-account.ts";
-import { databaseName, type SchemaTarget, schemaTarget } from "./deploy/schema-target.ts";
 import { readSecretsFile } from "./deploy/secrets-file.ts";
 import { unknownNames } from "./deploy/unknown-settings.ts";
 import { listSecrets, readWorkerConfig, upload } from "./deploy/wrangler.ts";

@@ -8,12 +8,49 @@
  */
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
+import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { extname, join } from "node:path";
 import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
 import { type Address, findTarget, type Target, TargetError } from "../command/find-target.ts";
+import { IS_PACKAGE, ROOT } from "../command/install-location.ts";
+import { buildConsole } from "./console-files.ts";
 import { type ConsoleResponse, forward, problem } from "./forward.ts";
-import { loadPages } from "./pages.ts";
+
+// The console's static files are held in memory, so a request can never name a file on disk.
+
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
+  ".css": "text/css; charset=utf-8",
+  ".html": "text/html; charset=utf-8",
+  ".js": "text/javascript; charset=utf-8",
+  ".svg": "image/svg+xml",
+};
+
+/** Loads the static files, keyed by URL path. The package ships them prebuilt; a checkout builds them first. */
+async function loadPages(): Promise<ReadonlyMap<string, ConsoleResponse>> {
+  if (IS_PACKAGE) return await readPages(join(ROOT, "console"));
+  const dir = await mkdtemp(join(tmpdir(), "console-pages-"));
+  try {
+    await buildConsole(ROOT, { dir, isLocal: false });
+    return await readPages(dir);
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+async function readPages(dir: string): Promise<ReadonlyMap<string, ConsoleResponse>> {
+  const pages = new Map<string, ConsoleResponse>();
+  for (const name of await readdir(join(dir, "console"))) {
+    const type = CONTENT_TYPES[extname(name)];
+    if (type === undefined) continue;
+    const body = await readFile(join(dir, "console", name));
+    const path = name === "viewer.html" ? "/" : `/console/${name}`;
+    pages.set(path, { status: 200, headers: { "Content-Type": type }, body });
+  }
+  return pages;
+}
 
 export interface ConsoleOptions extends Address {
   /** Default: any free port. */

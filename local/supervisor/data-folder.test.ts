@@ -3,8 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
 import { ROOT } from "../command/install-location.ts";
-import { checkDataFolder } from "./data-folder.ts";
-import { resolveTenant } from "./data-tenant.ts";
+import { checkDataFolder, resolveTenant } from "./data-folder.ts";
 import { loadSecrets } from "./secrets.ts";
 import { serveStack } from "./stack.ts";
 

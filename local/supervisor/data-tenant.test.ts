@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it, onTestFinished } from "vitest";
-import { resolveTenant } from "./data-tenant.ts";
+import { resolveTenant } from "./data-folder.ts";
 
 function folderWith(...names: readonly string[]): string {
   const dir = mkdtempSync(join(tmpdir(), "data-tenant-"));

@@ -3,11 +3,24 @@
  * The secrets of one data folder (`secrets.json`, mode 0600). They persist across restarts, so that a saved API key
  * keeps working. Secrets that a newer version needs are added to the file.
  */
-import { createHash, randomBytes } from "node:crypto";
+import { createHash, createHmac, randomBytes } from "node:crypto";
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { KeyScope } from "../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import { readTextFile } from "../command/text-file.ts";
+
+// The scopes of a local stack's second API key. It can only read leaderboards, so it is safe to embed in a web page.
+
+export const PAGE_KEY_SCOPES: readonly KeyScope[] = ["leaderboard:read"];
+
+/**
+ * Derives the page key from the stack's main key, so that it survives restarts. The result does not reveal the main
+ * key.
+ */
+export function derivePageKey(key: string): string {
+  return `page_${createHmac("sha256", key).update("page").digest("hex")}`;
+}
 
 export interface Secrets {
   /** The API key that has every scope. */

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { StackFile, StackRedis } from "../stack-file.ts";
-import { resolveTenant } from "./data-tenant.ts";
+import { resolveTenant } from "./data-folder.ts";
 import { gatewayPlan, type NodePlanSettings } from "./node-processes.ts";
 import { isolatePort, type PortBases } from "./ports.ts";
 import type { ProcessPlan, ProcessSnapshot } from "./processes/managed-process.ts";

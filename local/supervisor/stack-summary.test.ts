@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { StackFile } from "../stack-file.ts";
-import { derivePageKey } from "./browser-api-key.ts";
+import { derivePageKey } from "./secrets.ts";
 import { ownWorkerVariables, stackSummary } from "./stack-summary.ts";
 
 const FILE: StackFile = {

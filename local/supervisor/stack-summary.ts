@@ -2,7 +2,7 @@
 import { relative } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
 import type { StackFile, StackRedis } from "../stack-file.ts";
-import { derivePageKey } from "./browser-api-key.ts";
+import { derivePageKey } from "./secrets.ts";
 import { devVarsFile, LOOPBACK } from "./worker/worker-bindings.ts";
 
 export function stackSummary(options: {

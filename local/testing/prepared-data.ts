@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { cp, mkdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { copyPostgresTemplate } from "../neon-http/test/temporary-postgres.ts";
-import { resolveTenant } from "../supervisor/data-tenant.ts";
+import { resolveTenant } from "../supervisor/data-folder.ts";
 import { lockFolder } from "../supervisor/processes/folder-lock.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 

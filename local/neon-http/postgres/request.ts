@@ -5,8 +5,7 @@
  */
 import { Client, type PoolClient } from "pg";
 import { type SqlOutcome, type SqlRequest, type SqlResult, startTransaction } from "../database.ts";
-import { ResultBudget } from "../wire/result-budget.ts";
-import { runStatement, type StatementOutcome } from "./statement.ts";
+import { ResultBudget, runStatement, type StatementOutcome } from "./statement.ts";
 
 /** How long a cancelled query may take to end before its connection is closed. */
 const CANCEL_TIMEOUT_MS = 1_000;

@@ -6,9 +6,34 @@
  * silently ignores COPY and has no limit on the result size.
  */
 import type { Connection, FieldDef, PoolClient, Submittable } from "pg";
-import type { PostgresError, SqlField, SqlResult, SqlStatement, SqlText } from "../database.ts";
-import type { ResultBudget } from "../wire/result-budget.ts";
+import {
+  type PostgresError,
+  RESPONSE_MAX_BYTES,
+  type SqlField,
+  type SqlResult,
+  type SqlStatement,
+  type SqlText,
+} from "../database.ts";
 import { isErrorResponse, postgresError } from "./error.ts";
+
+/**
+ * Checks row by row whether a result still fits in a response, so that an oversized result is stopped early and its
+ * transaction rolled back. Rows are measured in the format that Neon's driver requests: JSON arrays, each followed by a
+ * comma.
+ */
+export class ResultBudget {
+  #leftBytes: number;
+
+  constructor(maxBytes: number = RESPONSE_MAX_BYTES) {
+    this.#leftBytes = maxBytes;
+  }
+
+  /** Counts a row. Returns false once the rows exceed the budget. */
+  take(row: readonly SqlText[]): boolean {
+    this.#leftBytes -= Buffer.byteLength(JSON.stringify(row)) + 1;
+    return this.#leftBytes >= 0;
+  }
+}
 
 export type StatementOutcome =
   | { readonly kind: "done"; readonly result: SqlResult }

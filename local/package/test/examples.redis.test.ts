@@ -13,7 +13,7 @@ import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
 import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/suggest-command.ts";
 import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts";
-import { derivePageKey } from "../../supervisor/browser-api-key.ts";
+import { derivePageKey } from "../../supervisor/secrets.ts";
 import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";

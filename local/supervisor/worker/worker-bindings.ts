@@ -3,9 +3,8 @@
  * The bindings of the Worker in a local stack: those of a deployment, with local URLs and tokens.
  */
 import { join } from "node:path";
-import { derivePageKey, PAGE_KEY_SCOPES } from "../browser-api-key.ts";
 import { controlPort, type PortBases, sqlPort } from "../ports.ts";
-import { keyHash, type Secrets } from "../secrets.ts";
+import { derivePageKey, keyHash, PAGE_KEY_SCOPES, type Secrets } from "../secrets.ts";
 import type { RedisNode, Topology } from "../topology.ts";
 import type { Isolate } from "./worker-host.ts";
 
