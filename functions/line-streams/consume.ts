@@ -140,7 +140,7 @@ async function fetchUntil(
     const fetchOptions: FetchOptions = {
       ...options,
       waitMs: leftMs() + 1,
-      mayRest: isLast && options.waitMs >= IDLE_MS_MIN,
+      mayBecomeIdle: isLast && options.waitMs >= IDLE_MS_MIN,
     };
     const fetcher = fetches === 1 ? fetchUnlessIdle : fetchMessages;
     const found: FetchResult = await fetchWithSlot(context, fetchOptions, attempts, fetcher).catch(

@@ -39,7 +39,7 @@ export async function removeGroup(
 async function deleteGroup(context: StreamsContext, topic: string, name: string): Promise<void> {
   const keys = getTopicKeys(context, topic);
   const group = keys.group(name);
-  await writeToGroup(context, topic, name, (known, { operation, until, timeoutMs }) =>
+  await writeToGroup(context, topic, name, (cached, { operation, until, timeoutMs }) =>
     runDeleteGroup(
       evenIfFull(context.redis),
       [
@@ -48,9 +48,9 @@ async function deleteGroup(context: StreamsContext, topic: string, name: string)
         group.group,
         group.dead,
         group.letters,
-        ...partitionKeys(keys, group, listPartitions(known)),
+        ...partitionKeys(keys, group, listPartitions(cached)),
       ],
-      [known.text, name, ...until],
+      [cached.text, name, ...until],
       { timeoutMs },
     ),
   );
@@ -89,8 +89,8 @@ async function deleteEmptyTopic(context: StreamsContext, name: string): Promise<
   const operation = keys.operation(workerOperationId(context.newId()));
   const { reply } = await attemptWrite("redis", context.attempts, async (attempt) => {
     const config = topicConfig(context, name);
-    const deleted = await withConfig(context, config, attempt, (known) => {
-      const partitions = listPartitions(known);
+    const deleted = await withConfig(context, config, attempt, (cached) => {
+      const partitions = listPartitions(cached);
       return runDeleteTopic(
         evenIfFull(context.redis),
         [
@@ -103,7 +103,7 @@ async function deleteEmptyTopic(context: StreamsContext, name: string): Promise<
           keys.delayed,
           keys.delayedMessages,
         ],
-        [known.text, name, attempt.expiresAtMs, attempt.expiresAtMs + RESULT_MARGIN_MS],
+        [cached.text, name, attempt.expiresAtMs, attempt.expiresAtMs + RESULT_MARGIN_MS],
         { timeoutMs: attempt.timeoutMs },
       );
     });

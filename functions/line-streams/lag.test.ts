@@ -3,8 +3,12 @@ import { computeLag, parseRedriven } from "./lag.ts";
 
 const GROUP = { name: "mails", revision: "r1" };
 
-function lagBehind(lastId: string, behind: number, mark: string, { isCut = false } = {}) {
-  return computeLag(GROUP, [{ partition: 0, lastId, behind, isCut }], [parseRedriven(mark, "5-0")]);
+function lagBehind(lastId: string, unread: number, mark: string, { isTruncated = false } = {}) {
+  return computeLag(
+    GROUP,
+    [{ partition: 0, lastId, unread, isTruncated }],
+    [parseRedriven(mark, "5-0")],
+  );
 }
 
 describe("the lag of a group", () => {
@@ -12,13 +16,13 @@ describe("the lag of a group", () => {
     const reads = [0, 1].map((partition) => ({
       partition,
       lastId: "9-0",
-      behind: 3,
-      isCut: false,
+      unread: 3,
+      isTruncated: false,
     }));
     expect(computeLag(GROUP, reads, [])).toEqual({ lag: 6, lagIsExact: true });
     const [first] = reads;
     if (!first) throw new Error("two partitions");
-    const cut = { ...first, behind: 1_000, isCut: true };
+    const cut = { ...first, unread: 1_000, isTruncated: true };
     expect(computeLag(GROUP, [first, cut], [])).toEqual({ lag: 1_003, lagIsExact: false });
   });
 

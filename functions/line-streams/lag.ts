@@ -20,9 +20,9 @@ export interface PartitionRead {
   /** The id of the last entry that the group has read. */
   readonly lastId: string;
   /** Number of entries after `lastId`. */
-  readonly behind: number;
+  readonly unread: number;
   /** Whether counting stopped at its limit, so that there may be more entries. */
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
 type Position = readonly [ms: number, sequence: number];
@@ -74,13 +74,13 @@ export function computeLag(
   const own = `${group.name} ${group.revision}`;
   let lag = 0;
   let lagIsExact = true;
-  for (const { partition, lastId, behind, isCut } of reads) {
+  for (const { partition, lastId, unread, isTruncated } of reads) {
     const { runs, deleted } = redriven[partition] ?? parseRedriven("", "");
     const read = parseStreamId(lastId);
     const from = isAfter(deleted, read) ? deleted : read;
     const others = runs.filter((run) => run.group !== own).map((run) => entriesAfter(run, from));
-    lag += Math.max(0, behind - others.reduce((sum, { most }) => sum + most, 0));
-    lagIsExact &&= !isCut && others.every(({ isExact }) => isExact);
+    lag += Math.max(0, unread - others.reduce((sum, { most }) => sum + most, 0));
+    lagIsExact &&= !isTruncated && others.every(({ isExact }) => isExact);
   }
   return { lag, lagIsExact };
 }

@@ -79,7 +79,7 @@ export interface FetchOptions {
   /** Fetch only if this is still the group's stored configuration. */
   readonly config?: string | undefined;
   /** Lets the consumer start an idle period if the group is idle (`idle-poll.ts`). */
-  readonly mayRest?: boolean;
+  readonly mayBecomeIdle?: boolean;
 }
 
 export interface Messages extends PollResult {
@@ -112,7 +112,7 @@ export async function fetchUnlessIdle(
     return await fetchMessages(context, options, attempts);
   }
   if (!(await isStillIdle(context, options, idle, attempts))) {
-    return await fetchMessages(context, { ...options, mayRest: true }, attempts);
+    return await fetchMessages(context, { ...options, mayBecomeIdle: true }, attempts);
   }
   const { visibilityMs } = idle.group;
   const empty = { messages: [], dueInMs: null, visibilityMs, claimedAtMs: idle.sinceMs };
@@ -131,7 +131,7 @@ export async function fetchMessages(
   const nonces = new Map<number, string>();
   const first = Math.floor(context.random() * PARTITIONS_MAX);
   let isOrdered = false;
-  const { topic, group: groupName, mayRest = false } = options;
+  const { topic, group: groupName, mayBecomeIdle = false } = options;
   const key = getTopicKeys(context, topic).group(groupName).group;
   const startedAtMs = attempts.clock();
   const { reply } = await attemptWrite("redis", attempts, (attempt) =>
@@ -178,7 +178,7 @@ export async function fetchMessages(
         if (rejection !== null) return rejection;
         const { visibilityMs } = group;
         const empty = { messages: [], dueInMs, isAwaited, visibilityMs, claimedAtMs };
-        if (!mayRest || !isIdle || sinceMs === null) {
+        if (!mayBecomeIdle || !isIdle || sinceMs === null) {
           return { kind: "messages", ...empty, hasMore: false };
         }
         context.idle.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
@@ -216,7 +216,7 @@ async function fetchPartitions(
 ): Promise<FetchResult | Stale | Expired> {
   const keys = getTopicKeys(context, topic);
   const groupKeys = keys.group(groupName);
-  const waitMs = wait.mayRest ? IDLE_PERIOD_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
+  const waitMs = wait.mayBecomeIdle ? IDLE_PERIOD_MS : Math.min(wait.waitMs, WAIT_MS_MAX);
   const marks = waitMs > 0 ? listPartitions(group).map(keys.mark) : [];
   const { result: reply, deadLetters } = await runPoll(
     evenIfFull(context.redis),

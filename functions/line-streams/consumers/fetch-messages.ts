@@ -64,7 +64,7 @@ const DEFINED = "defined";
 export interface FetcherHost {
   readonly storage: SyncKvStorage;
   /** Creates a context with a fresh deadline. */
-  access(): StreamsContext;
+  createContext(): StreamsContext;
   /** Sets an immediate alarm, and resolves when it has fired. */
   nextAlarm(): Promise<void>;
 }
@@ -108,7 +108,8 @@ export class MessageFetcher {
     const config = this.#definedConfig();
     const isStored =
       config !== undefined &&
-      (!mustPrecedeSend || (await readGroup(this.#host.access(), topic, group))?.text === config);
+      (!mustPrecedeSend ||
+        (await readGroup(this.#host.createContext(), topic, group))?.text === config);
     return isStored || (await this.#put()) !== null;
   }
 
@@ -118,7 +119,10 @@ export class MessageFetcher {
    */
   async begin(): Promise<Group | null> {
     const config = this.#definedConfig();
-    if (config === undefined && (await readTopic(this.#host.access(), this.#group.topic)) === null)
+    if (
+      config === undefined &&
+      (await readTopic(this.#host.createContext(), this.#group.topic)) === null
+    )
       return null;
     const group = config === undefined ? await this.#put() : parseGroup(config);
     if (group === null) return null;
@@ -135,8 +139,8 @@ export class MessageFetcher {
     const { topic, group: name } = this.#group;
     const { revision } = this.declared;
     const options = getTopicOptions(this.declared);
-    if (options && !(await defineTopic(this.#host.access(), topic, options))) return null;
-    const put = await putGroup(this.#host.access(), topic, name, this.declared, revision);
+    if (options && !(await defineTopic(this.#host.createContext(), topic, options))) return null;
+    const put = await putGroup(this.#host.createContext(), topic, name, this.declared, revision);
     if (put.kind === "too_many_topics") return null;
     if (!("group" in put))
       throw new NotConfigured(
@@ -184,7 +188,7 @@ export class MessageFetcher {
     const { topic, group } = this.#group;
     const max = (await this.#limit?.prepare(room)) ?? room;
     const consumer = this.#nameIndex === 0 ? CONSUMER : `${CONSUMER}-${this.#nameIndex + 1}`;
-    const look = {
+    const fetchOptions = {
       topic,
       group,
       consumer,
@@ -193,11 +197,11 @@ export class MessageFetcher {
       config: this.#assumedConfig,
     };
     const found = await this.#send((context) =>
-      withConsumerSlot(context, look, context.attempts, () =>
-        fetchMessages(context, look, context.attempts),
+      withConsumerSlot(context, fetchOptions, context.attempts, () =>
+        fetchMessages(context, fetchOptions, context.attempts),
       ),
     );
-    if (found.kind === "no_such_group" && look.config !== undefined) {
+    if (found.kind === "no_such_group" && fetchOptions.config !== undefined) {
       this.#host.storage.delete(DEFINED);
       return "changed";
     }
@@ -229,7 +233,7 @@ export class MessageFetcher {
     return message;
   }
 
-  deliveryOf(message: Message): Delivery {
+  getDelivery(message: Message): Delivery {
     const delivery = this.#deliveries.get(message);
     assert(delivery !== undefined, "each message was taken here");
     return delivery;
@@ -241,12 +245,12 @@ export class MessageFetcher {
   }
 
   async settle(message: Message, settlement: Settlement): Promise<void> {
-    await this.#settleAll([this.deliveryOf(message)], settlement);
+    await this.#settleAll([this.getDelivery(message)], settlement);
   }
 
   /** Like `settle`, but fails if no subrequest is left. */
   async settleOnce(message: Message, settlement: Settlement): Promise<void> {
-    await settle(this.#host.access(), this.#group, [this.deliveryOf(message)], settlement);
+    await settle(this.#host.createContext(), this.#group, [this.getDelivery(message)], settlement);
   }
 
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>
@@ -257,7 +261,7 @@ export class MessageFetcher {
    */
   async #send<Reply>(request: (context: StreamsContext) => Promise<Reply>): Promise<Reply> {
     for (let attempt = 1; ; attempt += 1) {
-      const context = this.#host.access();
+      const context = this.#host.createContext();
       try {
         return await request(context);
       } catch (error) {

@@ -67,7 +67,7 @@ export class Handler {
         await this.#watchdog.run((aborted) => declared.handle(consumed, env, aborted), signal);
       } else {
         // Send the stored text, because parsing would round large numbers.
-        const { payload } = this.#fetcher.deliveryOf(message);
+        const { payload } = this.#fetcher.getDelivery(message);
         await post(declared, { ...fields, payload }, { clock, after, signal });
       }
     } finally {

@@ -167,6 +167,6 @@ export function listConsumers(
  * @throws NotConfigured if `WEBHOOKS` is malformed
  */
 export function groupsToWake(config: Config, name: TopicName): readonly string[] {
-  const known = listConsumers(config, name).map(({ group }) => group);
-  return [...new Set([...known, ...(declaredGroups.get(name.topic) ?? [])])];
+  const localGroups = listConsumers(config, name).map(({ group }) => group);
+  return [...new Set([...localGroups, ...(declaredGroups.get(name.topic) ?? [])])];
 }

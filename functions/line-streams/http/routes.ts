@@ -117,9 +117,9 @@ export const lineStreamsRoutes = [
     }
   }),
   endpoint("POST /topics/{topic}/cancel", CANCEL, async (call) => {
-    const done = await cancel(createContext(call), call.params.topic, call.body.idempotencyKey);
-    if (done.kind !== "cancelled") return reject(done.kind);
-    return json({ cancelled: done.cancelled, tooLate: done.tooLate }, 200);
+    const outcome = await cancel(createContext(call), call.params.topic, call.body.idempotencyKey);
+    if (outcome.kind !== "cancelled") return reject(outcome.kind);
+    return json({ cancelled: outcome.cancelled, tooLate: outcome.tooLate }, 200);
   }),
   endpoint("PUT /topics/{topic}/groups/{group}", PUT_GROUP, async (call) => {
     const { topic, group } = call.params;

@@ -53,10 +53,10 @@ export const runStats = defineScript<
 
 /** Decodes a group's progress on each partition. */
 export function decodeReads(reply: RedisReply | undefined): PartitionRead[] {
-  return toRows(list(reply), 4).map(([index, lastId, behind, isCut]) => ({
+  return toRows(list(reply), 4).map(([index, lastId, unread, isTruncated]) => ({
     partition: integer(index) - 1,
     lastId: text(lastId),
-    behind: integer(behind),
-    isCut: integer(isCut) === 1,
+    unread: integer(unread),
+    isTruncated: integer(isTruncated) === 1,
   }));
 }
