@@ -4,38 +4,41 @@
  * that affect users.
  */
 
-/** A topic or a store of bloom-sstable: `<tenant>/<name>`. */
+/** A topic or a bloom-sstable store, as `<tenant>/<name>`. */
 export type ResourceName = string;
 
-/** What a request has seen of a topic. Times are by the clock of Redis where it is known. */
+/** An event that a request observed on a topic. Times use the Redis clock where it is known. */
 export type TopicSign =
-  /** A message was appended. With `group`: only this group is known to have one that it has not received. */
+  /** A message was appended. If `group` is set, only that group is known to have an undelivered message. */
   | { readonly kind: "sent"; readonly group?: string; readonly atMs: number }
-  /** A consumer has looked for messages, and may now be silent for `silentMs`. */
+  /** A consumer has polled for messages, and may now be silent for `silentMs`. */
   | {
       readonly kind: "read";
       readonly group: string;
       readonly atMs: number;
       readonly silentMs: number;
-      /** It has received messages, or some wait behind one that is not acknowledged. */
+      /** The consumer received messages, or messages are waiting behind an unacknowledged one. */
       readonly isBusy: boolean;
-      /** It may have left messages behind. */
+      /** The poll may have left messages undelivered. */
       readonly hasMore?: boolean;
     }
-  /** A consumer is at work: it has acknowledged or returned messages, or extended them by `silentMs`. */
+  /** A consumer is active: it has acknowledged or nacked messages, or extended their visibility by `silentMs`. */
   | { readonly kind: "settled"; readonly group: string; readonly silentMs: number }
-  /** The group has received all that was sent until then. */
+  /** The group has received every message that was sent up to `atMs`. */
   | { readonly kind: "received"; readonly group: string; readonly atMs: number }
-  /** The group is deleted; without `group`, the topic is. */
+  /** The group was deleted or, if `group` is absent, the topic was. */
   | { readonly kind: "gone"; readonly group?: string };
 
-/** `store`: a store of bloom-sstable was used. */
+/** A topic event, or `store` if a bloom-sstable store was used. */
 export type Sign = (TopicSign | { readonly kind: "store" }) & { readonly of: ResourceName };
 
-/** The counter `failure:<cause>` counts the requests that the service has failed. */
+/** The counter `failure:<cause>` counts requests that failed on the service's side. */
 export const FAILURE = "failure";
 
-/** Causes that never pass by themselves, so the first failure is an alarm. All others must go on for a while. */
+/**
+ * Causes that never resolve by themselves, so the first failure raises the alert. Other causes must persist for a
+ * while.
+ */
 export const LASTING: ReadonlySet<string> = new Set([
   "corrupt",
   "data_lost",
@@ -56,9 +59,9 @@ export const LASTING: ReadonlySet<string> = new Set([
 export interface Failing {
   readonly pattern: string;
   readonly cause: string;
-  /** Since the first failure. */
+  /** Time since the first failure. */
   readonly forMs: number;
-  /** The failures alone are enough for an alarm. */
+  /** These failures alone are enough to raise the alert. */
   readonly isAlarm: boolean;
 }
 
@@ -73,35 +76,40 @@ export type Gauge = readonly [
   value: number,
 ];
 
-/** What the stores shall be asked about. */
+/** The resources whose statistics a survey reads from the stores. */
 export interface StatsRequest {
-  /** Those that have used a store since the last survey. */
+  /** Patterns that have used a store since the last survey. */
   readonly patterns: readonly string[];
   readonly topics: readonly { readonly of: ResourceName; readonly groups: readonly string[] }[];
   readonly stores: readonly ResourceName[];
 }
 
 export interface Question {
-  /** The key that shows that the main Redis still has its data. Null without one. */
+  /** The key whose presence shows that the main Redis still has its data. Null if there is no such key. */
   readonly marker: string | null;
-  /** The caller shows gauges. For others a survey is due only while a consumer has stopped, or may have. */
+  /**
+   * Whether the caller displays gauges. If not, a survey is due only while a consumer has stopped or may have stopped.
+   */
   readonly showsGauges: boolean;
 }
 
-/** What is to do is given to one caller only, who reports what it has found. */
+/**
+ * The hub's health status, and the probes that are due. Each probe is assigned to a single caller, which reports the
+ * result.
+ */
 export interface Watched {
   readonly failing: readonly Failing[];
   readonly stopped: readonly StoppedGroup[];
   readonly isEmptied: boolean;
   readonly gauges: readonly Gauge[];
-  /** What to do with the marker. */
+  /** Whether the caller should set or read the marker key. */
   readonly marker: "set" | "read" | null;
   readonly survey: StatsRequest | null;
 }
 
 export interface Report {
   readonly marker?: { readonly key: string; readonly isThere: boolean };
-  /** By what was asked. They replace its earlier ones. */
+  /** Gauges by surveyed resource. They replace that resource's earlier gauges. */
   readonly gauges?: Readonly<Record<string, readonly Gauge[]>>;
   readonly signs?: readonly Sign[];
 }

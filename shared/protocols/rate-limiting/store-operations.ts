@@ -1,8 +1,8 @@
 /**
  * @module
- * The operations that the limiter needs from its store. Each step is atomic. Redis has a Lua script for each
- * (`functions/rate-limiting/redis/`), where its rules are explained, and the object `LimitCounter` has a function
- * (`durable-objects/rate-limiting/`).
+ * The operations that the limiter needs from its store. Each step is atomic. Redis implements each as a Lua script
+ * (`functions/rate-limiting/redis/`), which also documents its rules, and the `LimitCounter` object implements each as
+ * a function (`durable-objects/rate-limiting/`).
  */
 import type { Expired } from "../../kernel/attempts.ts";
 
@@ -14,19 +14,21 @@ export interface Steps {
   settleLevel: Step<SettleLevel, SettleReply<CheckResult> | StaleLevels | OtherClock | Expired>;
   settleCounter: Step<Counter & Settle, SettleReply<Counted & Then> | Expired>;
   settleBucket: Step<Bucket & Settle, SettleReply<Tokens & Then> | Expired>;
-  /** The names of levels, counters and buckets in one part of the store. */
+  /** Lists the names of levels, counters and buckets in one part of the store. */
   scanCounts: Step<
     CountsPart,
     { readonly names: readonly string[]; readonly next: ScanPosition | null }
   >;
-  /** In the order of the names: the value of a counter, or a bucket as it is stored. Null for what does not exist. */
+  /**
+   * Returns each counter's value or stored bucket, in the order of the names, with null for those that do not exist.
+   */
   readWindows: Step<ReadWindows, readonly (number | Tokens | null)[]>;
   reset: Step<Reset, { readonly kind: "reset" } | Expired>;
   putPolicy: Step<PutPolicy, PolicyPut | Expired>;
   deletePolicy: Step<Named & Once, { readonly kind: "deleted" } | Expired>;
-  /** One policy, or all if the name is empty. */
+  /** Reads one policy, or all policies if the name is empty. */
   readPolicies: Step<Named, readonly (Named & PolicyRow)[]>;
-  /** In the order of the names. With `mayBeBehind` the answer may be a moment old. */
+  /** Returns the policies' texts in the order of the names. With `mayBeBehind`, they may be slightly stale. */
   policyTexts: Step<PolicyNames, readonly (string | null)[]>;
 }
 
@@ -39,22 +41,24 @@ export type StepName = keyof Steps;
 export type CallOf<Name extends StepName> = Steps[Name]["call"];
 export type ReplyOf<Name extends StepName> = Steps[Name]["reply"];
 
-/** The stored policy as a check has guessed it. The store fills in a `revision` of 0, and its `since`. */
+/**
+ * A check's guess of the stored policy. If the guessed `revision` is 0, the store fills in the revision and `since`.
+ */
 export interface ExpectedPolicy extends Named {
   readonly definition: string;
-  /** Of a quota, else empty. */
+  /** The time zone of a quota. Empty for other policies. */
   readonly timeZone: string;
-  /** What the names of the call's counters contain, or 0. */
+  /** The `since` in the names of the call's counters, or 0. */
   readonly since: number;
 }
 
-/** A check that an object runs only if the stored policy is the expected one. */
+/** A check that a Durable Object runs only if the stored policy matches the expected one. */
 export interface GuessedStep<Name extends StepName> {
   readonly step: Name;
   readonly call: CallOf<Name>;
   readonly expected: ExpectedPolicy;
   readonly policiesObject: string;
-  /** How the names of the policy's counters start, without `since`. */
+  /** The prefix of the policy's counter names, without `since`. */
   readonly counters: string;
 }
 
@@ -65,13 +69,16 @@ export interface VerifiedReply<Name extends StepName> {
   readonly reply: ReplyOf<Name> | null;
 }
 
-/** A level is kept at least until every isolate knows the newest policy (`POLICY_TTL_MS`). */
+/** Minimum TTL of a level, which outlasts the time until every isolate has the newest policy (`POLICY_TTL_MS`). */
 export const KEEP_MS_MIN = 6_000;
 
-/** Integers are exact in a double up to here, with room to add a timestamp. The Lua scripts have the same number. */
+/**
+ * A double represents integers up to this value exactly, with room to add a timestamp. The Lua scripts use the same
+ * constant.
+ */
 export const EXACT_MAX = 9e15;
 
-/** Reservations that one level has at a time. gcra-decision.lua has the same number. */
+/** Maximum number of concurrent reservations on one level. gcra-decision.lua uses the same constant. */
 export const HOLDS_MAX = 1_000;
 
 /** The result of one check. */
@@ -79,15 +86,20 @@ export interface CheckResult {
   readonly allowed: boolean;
   /** Units per window. */
   readonly limit: number;
-  /** Units that may pass now. */
+  /** Units that are available now. */
   readonly remaining: number;
-  /** Until all units are back, if nothing more is used. With an algorithm other than `gcra`: until the window ends. */
+  /**
+   * Milliseconds until all units are available again, if no more are used. For algorithms other than `gcra`,
+   * milliseconds until the window ends.
+   */
   readonly resetMs: number;
-  /** Until the same check may pass, if nothing else passes before. 0 when it has passed. */
+  /**
+   * Milliseconds until the same check would be allowed, if no other check uses units first. 0 if the check was allowed.
+   */
   readonly retryAfterMs: number;
 }
 
-/** What a store needs to know of a policy that counts in levels. */
+/** The parameters that a store needs for a policy that counts in levels (`gcra` or a quota). */
 export interface Rate {
   readonly revision: number;
   readonly since?: number;
@@ -96,22 +108,24 @@ export interface Rate {
   readonly burst: number;
 }
 
-/** Whose count it is. All counts of one key are in one object. */
+/** The key that a count belongs to. All counts of one key are in the same Durable Object. */
 interface OfKey {
   readonly key: string;
 }
 
-/** What a key has used of a `gcra` policy or a quota: where the store has it, and by which rules it counts. */
+/** Identifies a level, which is a key's usage of a `gcra` policy or a quota, and the rules by which it is counted. */
 export interface LevelRules extends OfKey {
   readonly level: string;
   readonly rate: Rate;
-  /** Only of a quota: the number of a period, then the starts of this one and the following ones. */
+  /**
+   * For a quota, the number of a period, followed by the start times of that period and the next ones. Otherwise null.
+   */
   readonly periods: readonly number[] | null;
   /** `<limit> <windowMs> <burst>` of other policies with this name. */
   readonly others: readonly string[];
 }
 
-/** Units that are reserved: they count as used and do not drain, until they are settled or their time is over. */
+/** A reservation. Its units count as used and do not drain until it is settled or expires. */
 export interface Hold {
   readonly id: number;
   readonly ttlMs: number;
@@ -119,26 +133,26 @@ export interface Hold {
 
 export interface JudgeLevels {
   readonly checks: readonly (LevelRules & { readonly cost: number })[];
-  /** What happens when all pass: true charges them, a hold reserves their costs, and false does nothing. */
+  /** What happens if all checks pass: true charges their costs, a hold reserves them, and false does nothing. */
   readonly charges: boolean | Hold;
-  /** Only between objects: the id of a hold that ends. A level that still has it lets its check pass. */
+  /** The ID of a hold to end. A check passes if its level still has that hold. Used only between Durable Objects. */
   readonly ends?: number;
 }
 
 export interface LevelsJudged {
   readonly kind: "judged";
-  /** Whether all passed. */
+  /** Whether all checks passed. */
   readonly allowed: boolean;
   readonly verdicts: readonly Omit<CheckResult, "limit">[];
 }
 
-/** Nothing was done. `newer` has for each level the newer policy that it names, or null. */
+/** Nothing was changed. For each level, `newer` has the newer policy that the level refers to, or null. */
 interface StaleLevels {
   readonly kind: "stale";
   readonly newer: readonly (Rate | null)[];
 }
 
-/** Nothing was done: by the clock of the store it is none of the periods that the call has named. */
+/** Nothing was changed, because the store's current time is in none of the periods that the call listed. */
 interface OtherClock {
   readonly kind: "clock";
   readonly storeNowMs: number;
@@ -147,42 +161,48 @@ interface OtherClock {
 interface Window extends OfKey {
   readonly limit: number;
   readonly windowMs: number;
-  /** By the clock of the Worker. */
+  /** The current time by the Worker's clock. */
   readonly nowMs: number;
 }
 
 interface Counter extends Window {
   readonly counter: string;
-  /** Only with `sliding-window`: the counter of the window before. */
+  /** The previous window's counter. Only for `sliding-window`. */
   readonly previous?: string;
 }
 
 interface Bucket extends Window {
   readonly bucket: string;
   readonly burst: number;
-  /** The bucket stores its tokens minus this. With the burst as base, what is used stays used when the burst changes. */
+  /**
+   * The bucket stores its tokens minus this value. With the burst as the base, used tokens stay used when the burst
+   * changes.
+   */
   readonly base?: number;
 }
 
 interface ReadWindows {
-  /** All in one Durable Object. */
+  /** The counts to read, which must all be in the same Durable Object. */
   readonly checks: readonly (OfKey & { readonly name: string })[];
   readonly areBuckets: boolean;
 }
 
 interface Charge {
   readonly cost: number;
-  /** An object of an earlier version charges only with this. */
+  /** Always true. Durable Objects of an earlier version charge only if this is set. */
   readonly charges: true;
 }
 
 type Passed = Pick<CheckResult, "allowed">;
 type Counted = Readonly<Record<"used" | "usedBefore", number>>;
 export type Tokens = Readonly<Record<"tokens" | "refilledAtMs", number>>;
-/** As they were when the settlement was first answered. */
+/** The limit and the time when the settlement was first applied. */
 type Then = Pick<Window, "limit" | "nowMs">;
 
-/** A write that takes effect once: the store keeps its answer under `operation`, and refuses it after `expiresAtMs`. */
+/**
+ * A write that takes effect once. The store saves its result under `operation`, and rejects the write after
+ * `expiresAtMs`.
+ */
 export interface Once {
   readonly operation: string;
   readonly expiresAtMs: number;
@@ -190,47 +210,47 @@ export interface Once {
 }
 
 export interface Settle extends Once, OfKey {
-  /** Below 0 to give back. */
+  /** A negative number refunds units. */
   readonly units: number;
   readonly fingerprint: string;
   readonly nonce: string;
 }
 
 interface SettleLevel extends Settle, LevelRules {
-  /** The id of a hold that ends, or 0. */
+  /** The ID of a hold to end, or 0. */
   readonly ends: number;
 }
 
 export type SettleReply<State> =
   | {
       readonly kind: "settled";
-      /** The part that took effect. */
+      /** The units that were actually applied. */
       readonly units: number;
       readonly facts: State;
-      /** An earlier request with this idempotency key got this answer. */
+      /** This is the stored result of an earlier request with the same idempotency key. */
       readonly isReplay: boolean;
     }
-  /** The idempotency key was used with another body. */
+  /** The idempotency key was already used with a different body. */
   | { readonly kind: "idempotency_mismatch" };
 
-/** How many keys of the store one `scanCounts` looks at. */
+/** Number of store keys that one `scanCounts` call scans. */
 export const KEYS_LOOKED_AT = 1_000;
 
-/** Where a list of keys goes on. */
+/** The position at which a listing of keys resumes. */
 export interface ScanPosition {
-  /** Digits: the cursor of Redis, or the number of an object. The first is 0. */
+  /** The Redis cursor or the number of a Durable Object, as digits. Starts at 0. */
   readonly part: string;
-  /** Only in an object: the last key that was looked at, or empty. */
+  /** The last key that was scanned, or empty. Used only by Durable Objects. */
   readonly after: string;
 }
 
 interface CountsPart extends ScanPosition {
-  /** How the names start. */
+  /** The prefix of the names. */
   readonly prefix: string;
 }
 
 interface Reset extends Once, OfKey {
-  /** Levels, counters and buckets. */
+  /** The names of the levels, counters and buckets to reset. */
   readonly counts: readonly string[];
 }
 
@@ -245,19 +265,19 @@ interface PolicyNames {
 
 interface PutPolicy extends Named, Once {
   readonly definition: string;
-  /** What may not change. */
+  /** The part of the definition that must not change. */
   readonly continuity: string;
-  /** Of a quota, else empty. */
+  /** The time zone of a quota. Empty for other policies. */
   readonly timeZone: string;
-  /** 0 when the caller gave none. */
+  /** 0 if the caller specified no revision. */
   readonly definitionRevision: number;
   readonly policiesMax: number;
 }
 
-/** A policy as the store has it. */
+/** A policy as it is stored. */
 export interface PolicyRow {
   readonly text: string;
-  /** 0 when there is none. */
+  /** 0 if the definition has no revision. */
   readonly definitionRevision: number;
 }
 
@@ -267,12 +287,15 @@ type PolicyPut =
     })
   | { readonly kind: "too_many" };
 
-/** How many units the previous window of `sliding-window` counts, `sinceStartMs` after this one began. */
+/**
+ * Returns how many units of the previous window still count in `sliding-window`, `sinceStartMs` into the current
+ * window.
+ */
 export function weighted(usedBefore: number, sinceStartMs: number, windowMs: number): number {
   return Math.floor((1 - sinceStartMs / windowMs) * usedBefore);
 }
 
-/** A stored bucket with the refills up to now. One that does not exist is full. */
+/** Returns a stored bucket with all refills up to now applied. A bucket that does not exist is full. */
 export function refilled(
   stored: Tokens | undefined,
   { limit, windowMs, burst, base = 0, nowMs }: Omit<Bucket, "key" | "bucket">,
