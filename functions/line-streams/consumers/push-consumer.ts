@@ -299,7 +299,7 @@ export class PushConsumer {
     this.#fetcher ??=
       declared &&
       new MessageFetcher(of, declared, {
-        access: createStreamsContext,
+        createContext: createStreamsContext,
         nextAlarm,
         storage: this.#ctx.storage.kv,
       });
