@@ -26,7 +26,7 @@ import { nodesOf, publishedText } from "../../shared/protocols/coordinator-ring/
 import { PARTITIONS } from "../../shared/protocols/coordinator-ring/partition.ts";
 import {
   DELETED_REPORT_MS,
-  type RingNews,
+  type RingReportKind,
 } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { REPEATS_KEPT_MS } from "../../shared/protocols/records/write-conditions.ts";
 import { steadyAtMs } from "./failure-detector.ts";
@@ -174,7 +174,7 @@ export class Coordinator {
   }
 
   /** Handles a report from a Worker. After a failure, the next round probes the nodes. */
-  reported(partition: number, node: string, news: RingNews, inMs = 0): void {
+  reported(partition: number, node: string, news: RingReportKind, inMs = 0): void {
     const row = this.#parts.rows.partitions[partition];
     if (row === undefined) return;
     if (news === "deleted") this.#scheduleSweep(row, inMs);
@@ -186,7 +186,7 @@ export class Coordinator {
     if (next !== row) this.#parts.rows.savePartition(next);
   }
 
-  #nodeFailed(row: PartitionRow, node: string, failure: RingNews): void {
+  #nodeFailed(row: PartitionRow, node: string, failure: RingReportKind): void {
     const { rows } = this.#parts;
     const suspects =
       failure === "ahead" ? nodesOf(row.current) : failure === "absent" ? [node] : [];

@@ -5,7 +5,11 @@
  * is persisted before the next.
  */
 import type { Clock } from "../../shared/kernel/time.ts";
-import { assign, evenlyLed, REPLICAS } from "../../shared/protocols/coordinator-ring/assignment.ts";
+import {
+  assign,
+  REPLICAS,
+  withBalancedLeaders,
+} from "../../shared/protocols/coordinator-ring/assignment.ts";
 import { withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type {
   NodePartitionStatus,
@@ -98,7 +102,7 @@ function recover(
   const { rows, clock } = parts;
   for (const row of known) rows.savePartition(row);
   // Rebalance the leaders, because some nodes may lead only as the result of a failover.
-  const assignment = evenlyLed(
+  const assignment = withBalancedLeaders(
     known.map(({ current: { leader, members } }) => [
       leader,
       ...members.filter((node) => node !== leader),

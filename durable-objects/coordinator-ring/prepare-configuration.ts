@@ -13,7 +13,7 @@ import {
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type {
-  Configured,
+  PartitionConfiguration,
   PartitionReply,
   RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
@@ -146,7 +146,7 @@ async function clearPartition(
   return false;
 }
 
-const toConfigured = ({ partition, next }: Change): Configured => ({
+const toConfigured = ({ partition, next }: Change): PartitionConfiguration => ({
   partition,
   configuration: next,
 });

@@ -35,7 +35,7 @@ import { redisDatabases, storeNodes } from "../../shared/config/databases.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { sleep } from "../../shared/kernel/time.ts";
-import type { RingNews } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
+import type { RingReportKind } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { nodeKeys } from "../../shared/protocols/coordinator-ring/redis/node-keys.ts";
 import { redisMaintenance } from "../../shared/protocols/coordinator-ring/redis/redis-maintenance.ts";
 import { nodeGone } from "../../shared/protocols/coordinator-ring/redis/redis-nodes.ts";
@@ -76,7 +76,7 @@ export interface RingMapText {
 export interface FailureReport {
   readonly partition: number;
   readonly node: string;
-  readonly complaint: RingNews;
+  readonly complaint: RingReportKind;
   /** For `deleted`: the time until the key expires. */
   readonly inMs?: number;
 }

@@ -21,15 +21,15 @@ import {
   hasQuorum,
   minEpochOf,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
+import { removalDelayMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import {
   type InPartition,
-  type Keyed,
+  type KeyedRecord,
   type Listed,
   listRecords,
   type Mark,
-  type RecordsAsk,
-  type Refusal,
+  type NodeRejection,
+  type RecordsRequest,
   type RingKey,
   type RingMaintenance,
 } from "../../shared/protocols/coordinator-ring/node-interface.ts";
@@ -161,9 +161,9 @@ export function callTo({ partition, configuration }: Page, node: string): InPart
 function withNodeClocks({ nodes, clock }: CopyParts): RingMaintenance {
   const withClockRetry =
     <Reply extends { readonly kind: string }>(
-      send: (node: string, request: RecordsAsk) => Promise<Reply | Expired>,
+      send: (node: string, request: RecordsRequest) => Promise<Reply | Expired>,
     ) =>
-    (node: string, request: RecordsAsk) =>
+    (node: string, request: RecordsRequest) =>
       onNodeClock({ clock }, request.expiresAtMs, (expiresAtMs) =>
         send(node, { ...request, expiresAtMs }),
       );
@@ -248,7 +248,7 @@ function removableAtMs({ entries }: Row, nowMs: number): number {
 /** Returns when a tombstone or expiring record is worth sweeping, without the margin for late messages. */
 export function dueAtMs(entry: Mark): number {
   const goneMs = goneAtMs(entry) ?? entry.atMs;
-  return Math.max(goneMs + waitMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
+  return Math.max(goneMs + removalDelayMs(goneMs - entry.atMs), entry.endsAtMs ?? 0);
 }
 
 /**
@@ -332,7 +332,7 @@ async function readFullRecords(
   page: Page,
   node: string,
   keys: readonly RingKey[],
-): Promise<readonly Keyed[]> {
+): Promise<readonly KeyedRecord[]> {
   const { records } = assertAccepted(
     await nodes.read(node, { ...callTo(page, node), keys, isWhole: true }),
   );
@@ -362,10 +362,10 @@ async function collect({ nodes, clock }: CopyParts, page: Page, rows: readonly R
  * @throws UpstreamError if the node rejected the call.
  */
 export function assertAccepted<Reply extends { readonly kind: string }>(
-  reply: Reply | Refusal | Expired,
-): Exclude<Reply, Refusal | Expired> {
+  reply: Reply | NodeRejection | Expired,
+): Exclude<Reply, NodeRejection | Expired> {
   if (reply.kind === "stale" || reply.kind === "absent" || reply.kind === "expired") {
     throw new UpstreamError({ dependency: "redis", fault: "refused", outcome: "not_applied" });
   }
-  return reply as Exclude<Reply, Refusal | Expired>;
+  return reply as Exclude<Reply, NodeRejection | Expired>;
 }

@@ -12,7 +12,7 @@
  * a sweep every few minutes.
  */
 import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { waitMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
+import { removalDelayMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import type { RingKey } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
 import { orNull } from "./node-calls.ts";
@@ -51,7 +51,7 @@ export function withDeleted(
   { inMs = 0, ...times }: SweepTimes & { readonly inMs?: number },
 ): PartitionRow {
   const soonestMs = roundedUp(nowMs + times.deletedReportMs + times.collectAfterMs, times);
-  const dueMs = roundedUp(nowMs + inMs + waitMs(inMs) + times.collectAfterMs, times);
+  const dueMs = roundedUp(nowMs + inMs + removalDelayMs(inMs) + times.collectAfterMs, times);
   const atMs = Math.max(soonestMs, dueMs);
   const { sweepsAtMs } = row;
   // Each sweep schedules its successor. The new sweep is therefore unnecessary if an earlier one is late enough to

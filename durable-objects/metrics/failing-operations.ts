@@ -2,12 +2,16 @@
  * @module
  * Tracks failing operations, and decides when to raise an alert.
  *
- * A persistent cause (see `LASTING`) raises an alert on its first failure. Any other cause raises an alert when at
+ * A persistent cause (see `PERMANENT_CAUSES`) raises an alert on its first failure. Any other cause raises an alert when at
  * least 1% of an operation's requests have failed in three consecutive windows. A window starts with a request, so time
  * without requests neither extends nor breaks a streak.
  */
 
-import { FAILURE, type Failing, LASTING } from "../../shared/protocols/metrics/health-signals.ts";
+import {
+  FAILURE,
+  type Failing,
+  PERMANENT_CAUSES,
+} from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 
 const WINDOW_MS = 15_000;
@@ -48,7 +52,7 @@ export function addFailures(
     const [kind, label = ""] = name.split(":");
     if (kind === "status") requests += count;
     if (kind !== FAILURE) continue;
-    if (LASTING.has(label)) {
+    if (PERMANENT_CAUSES.has(label)) {
       streaks.set(`${operation} ${label}`, { ...fresh, cause: label, failed: count, requests: 0 });
     } else [failed, cause] = [failed + count, label];
   }
@@ -89,7 +93,7 @@ export function listFailing(streaks: Streaks, nowMs: number): Failing[] {
       return [];
     }
     const isSustained = badWindows + Number(isBad(streak)) >= BAD_WINDOWS_MIN;
-    const isAlarm = nowMs - lastAtMs < ALERT_MS && (isSustained || LASTING.has(cause));
+    const isAlarm = nowMs - lastAtMs < ALERT_MS && (isSustained || PERMANENT_CAUSES.has(cause));
     return [{ pattern: name.split(/[. ]/)[0] ?? "", cause, forMs: nowMs - firstAtMs, isAlarm }];
   });
 }

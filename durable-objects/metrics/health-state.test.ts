@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import type { Sign } from "../../shared/protocols/metrics/health-signals.ts";
+import type { HealthSignal } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counters } from "../../shared/protocols/metrics/totals.ts";
 import { HealthState } from "./health-state.ts";
 
@@ -21,7 +21,7 @@ function hub() {
     evaluate,
     count: (seconds: number, counters: Counters, subject = "leaderboard.top") =>
       at(seconds, (watch, nowMs) => watch.add({ delta: { [subject]: counters } }, nowMs)),
-    note: (seconds: number, ...signs: Sign[]) =>
+    note: (seconds: number, ...signs: HealthSignal[]) =>
       at(seconds, (watch, nowMs) => watch.add({ delta: {}, signs }, nowMs)),
     alarms: (seconds: number) =>
       evaluate(seconds).failing.flatMap(({ isAlarm, cause }) => (isAlarm ? [cause] : [])),
@@ -83,10 +83,10 @@ describe("failures", () => {
 
 describe("a group", () => {
   const of = "main/orders";
-  const read = (atMs: number, silentMs = 30_000): Sign => {
+  const read = (atMs: number, silentMs = 30_000): HealthSignal => {
     return { kind: "read", of, group: "mails", atMs, silentMs, isBusy: true };
   };
-  const sent = (atMs: number): Sign => ({ kind: "sent", of, atMs });
+  const sent = (atMs: number): HealthSignal => ({ kind: "sent", of, atMs });
 
   it("has stopped a minute after a message that it has not looked for", ({ expect }) => {
     const { note, stopped } = hub();
@@ -129,13 +129,13 @@ describe("a group", () => {
       (seconds) => evaluate(seconds).survey?.topics.length,
     );
     expect([collectStoreStats, stopped(61)]).toEqual([[1, undefined, 1, undefined], []]);
-    const signs: Sign[] = [{ kind: "sent", of, group: "mails", atMs: 2 }];
+    const signs: HealthSignal[] = [{ kind: "sent", of, group: "mails", atMs: 2 }];
     at(62, (watch, nowMs) => watch.report({ signs }, nowMs));
     expect(stopped(62)).toEqual(["mails"]);
   });
 
   it("has not stopped when it is deleted, or a survey finds no lag", ({ expect }) => {
-    const signs: Sign[] = [
+    const signs: HealthSignal[] = [
       { kind: "gone", of },
       { kind: "received", of, group: "mails", atMs: 3 },
     ];
@@ -166,7 +166,7 @@ describe("looks at the stores", () => {
   it("take ten topics at a time, the others next", ({ expect }) => {
     const { note, evaluate } = hub();
     const topics = Array.from({ length: 12 }, (_, which) => `main/${which}`);
-    note(0, ...topics.map((of): Sign => ({ kind: "sent", of, atMs: 1 })));
+    note(0, ...topics.map((of): HealthSignal => ({ kind: "sent", of, atMs: 1 })));
     const collectStoreStats = [0, 300].map((at) => evaluate(at).survey?.topics.map(({ of }) => of));
     expect(collectStoreStats).toEqual([topics.slice(0, 10), topics.slice(10)]);
   });

@@ -12,11 +12,11 @@
 
 import type {
   Gauge,
-  Question,
+  HealthQuery,
+  HealthSnapshot,
   Report,
   ResourceName,
   StatsRequest,
-  Watched,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Counted } from "../../shared/protocols/metrics/totals.ts";
 import { addFailures, listFailing, type Streaks } from "./failing-operations.ts";
@@ -104,7 +104,7 @@ export class HealthState {
     }
   }
 
-  evaluate({ marker, showsGauges }: Question, nowMs: number): Watched {
+  evaluate({ marker, showsGauges }: HealthQuery, nowMs: number): HealthSnapshot {
     const state = this.#state;
     const stopped = listStalled(state.groups, nowMs);
     const isEmptied = state.isEmptied && marker === state.marker;
@@ -132,7 +132,7 @@ export class HealthState {
     }
   }
 
-  #markerWork(key: string, isEmptied: boolean, nowMs: number): Watched["marker"] {
+  #markerWork(key: string, isEmptied: boolean, nowMs: number): HealthSnapshot["marker"] {
     const state = this.#state;
     if (nowMs - state.markerAtMs < MARKER_MS) return null;
     if (!state.isUsedSinceMarker && !isEmptied) return null;

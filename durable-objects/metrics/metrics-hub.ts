@@ -18,7 +18,11 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
-import type { Question, Report, Watched } from "../../shared/protocols/metrics/health-signals.ts";
+import type {
+  HealthQuery,
+  HealthSnapshot,
+  Report,
+} from "../../shared/protocols/metrics/health-signals.ts";
 import type { Batch, Totals } from "../../shared/protocols/metrics/totals.ts";
 import { Ledger } from "./ledger.ts";
 import { createLedgerRows, readLedger, readLegacyRows, writeLedger } from "./ledger-rows.ts";
@@ -63,7 +67,7 @@ export class MetricsHub extends DurableObject<WorkerEnv> {
    * Returns the health that requests have observed, and which store probes the caller should run. Includes the totals
    * if `showsGauges` is set.
    */
-  async check(question: Question): Promise<Watched & { readonly totals: Totals }> {
+  async check(question: HealthQuery): Promise<HealthSnapshot & { readonly totals: Totals }> {
     await this.ping();
     const nowMs = Date.now();
     const watched = this.#ledger.watch.evaluate(question, nowMs);

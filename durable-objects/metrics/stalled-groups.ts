@@ -8,8 +8,8 @@
  * determines whether it is stalled.
  */
 import type {
+  HealthSignal,
   ResourceName,
-  Sign,
   StoppedGroup,
 } from "../../shared/protocols/metrics/health-signals.ts";
 
@@ -37,7 +37,7 @@ interface Group extends StoppedGroup {
 /** Keyed by `<tenant>/<topic>/<group>`. */
 export type Groups = Map<string, Group>;
 
-export function addSign(groups: Groups, sign: Sign, nowMs: number): void {
+export function addSign(groups: Groups, sign: HealthSignal, nowMs: number): void {
   if (sign.kind === "store") return;
   if (sign.kind === "read") {
     const { of, group, atMs, silentMs } = sign;

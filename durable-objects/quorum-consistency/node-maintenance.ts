@@ -26,7 +26,7 @@ import { MAJORITY } from "../../shared/protocols/quorum-consistency/query-voters
 import {
   beginRecovery,
   continueRecovery,
-  type KeepingQuorum,
+  type MaintenanceQuorum,
 } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 import type { RedisNode } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import {
@@ -42,7 +42,7 @@ import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
 type MaintainedNode = Node & Pick<RedisNode, "look" | "resign" | "discard">;
 
-interface KeeperQuorum extends KeepingQuorum {
+interface KeeperQuorum extends MaintenanceQuorum {
   readonly voters: readonly MaintainedNode[];
 }
 

@@ -16,7 +16,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after, sleep } from "../../shared/kernel/time.ts";
 import { NoAgreement } from "../../shared/protocols/quorum-consistency/round-failure.ts";
 import { VoterHealth } from "../../shared/protocols/quorum-consistency/voter-health.ts";
-import { votersOf } from "../../shared/protocols/quorum-consistency/voters.ts";
+import { createVoterFactory } from "../../shared/protocols/quorum-consistency/voters.ts";
 import { registerExportedClass } from "../binding-fallback.ts";
 import { objectStores } from "../redis-stores.ts";
 import { wakeBy } from "../set-alarm.ts";
@@ -46,7 +46,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
     this.#rows = new MaintenanceRows(ctx.storage.sql);
     const { config, redisNamed } = objectStores(env, clock);
     const nodes = storeNodes(config) ?? [];
-    const makeVoters = votersOf(config.instance, nodes);
+    const makeVoters = createVoterFactory(config.instance, nodes);
     const peers = new VoterHealth();
     const quorum = () => {
       const deadline = deadlineAfter(clock, ROUND_MS);

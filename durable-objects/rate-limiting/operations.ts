@@ -1,6 +1,6 @@
 import {
   type CallOf,
-  KEYS_LOOKED_AT,
+  KEYS_PER_SCAN,
   type ReplyOf,
   type StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -38,9 +38,9 @@ function scanCounts(
   { rows }: Work,
   { prefix, part, after }: CallOf<"scanCounts">,
 ): ReplyOf<"scanCounts"> {
-  const keys = rows.keysAfter(after, KEYS_LOOKED_AT);
+  const keys = rows.keysAfter(after, KEYS_PER_SCAN);
   const names = keys.flatMap(([, row]) => row.entries.map(([name]) => name));
-  const last = keys[KEYS_LOOKED_AT - 1];
+  const last = keys[KEYS_PER_SCAN - 1];
   return {
     names: names.filter((name) => name.startsWith(prefix)),
     next: last ? { part, after: last[0] } : null,

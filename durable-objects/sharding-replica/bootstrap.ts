@@ -8,10 +8,10 @@
 import type { StoreShard } from "../../shared/config/databases.ts";
 import { takeBack } from "./cutover.ts";
 import { firstMembers, ownersByMarks } from "./ownership.ts";
-import { mark, type ShardStore, stateOf } from "./redis/migration-scripts.ts";
+import { mark, readShardState, type ShardStore } from "./redis/migration-scripts.ts";
 import type { DirectoryRows, OwnerRow } from "./rows.ts";
 
-export interface Beginners {
+export interface BootstrapParts {
   readonly rows: DirectoryRows;
   readonly shards: readonly StoreShard[];
   readonly storeOf: (shard: string) => ShardStore;
@@ -19,20 +19,20 @@ export interface Beginners {
 }
 
 /** Assigns the slots. Returns false if the marks on the shards show a loss that no operator has accepted. */
-export async function begin(beginners: Beginners, isLossAccepted: boolean): Promise<boolean> {
-  const { rows, shards, storeAt } = beginners;
+export async function bootstrap(parts: BootstrapParts, isLossAccepted: boolean): Promise<boolean> {
+  const { rows, shards, storeAt } = parts;
   if (!rows.isBegun()) {
     const marks = new Map(
       await Promise.all(
         shards.map(async ({ id, primary }) => {
-          const state = await stateOf(storeAt(primary, id));
+          const state = await readShardState(storeAt(primary, id));
           return [id, state.marks] as const;
         }),
       ),
     );
     const owners = ownersByMarks(marks, firstMembers(shards), isLossAccepted);
     if (owners === null) return false;
-    const all = [...marks.values()].flatMap((ofShard) => [...ofShard.values()]);
+    const all = [...marks.values()].flatMap((shardMarks) => [...shardMarks.values()]);
     rows.begin(all.reduce((highest, { epoch }) => Math.max(highest, epoch), 0));
     const members = new Set(owners.map(({ shard }) => shard));
     for (const { id } of shards) if (members.has(id)) addShard(rows, id);
@@ -41,7 +41,7 @@ export async function begin(beginners: Beginners, isLossAccepted: boolean): Prom
       rows.saveOwner(slot, shard, since ?? epoch);
     }
   }
-  await tellShards(beginners, rows.owners());
+  await markOwners(parts, rows.owners());
   rows.publish(() => {});
   return true;
 }
@@ -52,7 +52,7 @@ export function addShard(rows: DirectoryRows, id: string): void {
 }
 
 /** Marks each shard's slots as owned, with one call per shard and epoch. Idempotent. */
-async function tellShards({ storeOf }: Beginners, owners: readonly OwnerRow[]): Promise<void> {
+async function markOwners({ storeOf }: BootstrapParts, owners: readonly OwnerRow[]): Promise<void> {
   const groups = new Map<string, { shard: string; since: number; slots: number[] }>();
   for (const { slot, shard, since } of owners) {
     const group = groups.get(`${shard} ${since}`) ?? { shard, since, slots: [] };
@@ -72,13 +72,13 @@ async function tellShards({ storeOf }: Beginners, owners: readonly OwnerRow[]): 
  * source still has the data. A database that was replaced and is configured again resumes with its old data. All other
  * slots start empty. Returns the number of empty slots.
  */
-export async function acceptLoss(beginners: Beginners): Promise<number> {
-  const { rows, storeOf } = beginners;
+export async function acceptLoss(parts: BootstrapParts): Promise<number> {
+  const { rows, storeOf } = parts;
   let lost = 0;
   for (const shard of rows.shards()) {
     const owned = rows.owners().filter((owner) => owner.shard === shard.id);
     if (owned.length === 0) continue;
-    const { marks } = await stateOf(storeOf(shard.id));
+    const { marks } = await readShardState(storeOf(shard.id));
     const missing = owned.flatMap(({ slot }) => (marks.has(slot) ? [] : [slot]));
     const stale = owned.flatMap(({ slot, since }) => {
       const found = marks.get(slot);
@@ -88,7 +88,7 @@ export async function acceptLoss(beginners: Beginners): Promise<number> {
     // Allocated before the epoch of the marks, because a directory that is rebuilt from the marks must not reuse this
     // number.
     const incarnation = rows.nextEpoch();
-    const empty = await withoutSource(beginners, shard.id, missing);
+    const empty = await returnToSources(parts, shard.id, missing);
     const slots = [...empty, ...stale];
     const epoch = rows.nextEpoch();
     await mark(storeOf(shard.id), slots, { epoch, state: "own", after: ["absent", "own"] });
@@ -105,19 +105,19 @@ export async function acceptLoss(beginners: Beginners): Promise<number> {
  * Gives slots that had just moved to the shard back to their sources. Returns the remaining slots, which have no
  * source.
  */
-async function withoutSource(
-  beginners: Beginners,
+async function returnToSources(
+  parts: BootstrapParts,
   shard: string,
   slots: readonly number[],
 ): Promise<readonly number[]> {
   const left = new Set(slots);
-  const moved = beginners.rows
+  const moved = parts.rows
     .moves()
     .filter(({ slot, target, step }) => left.has(slot) && target === shard && step === "switched");
   for (const source of new Set(moved.map((move) => move.source))) {
-    const ofSource = moved.flatMap((move) => (move.source === source ? [move.slot] : []));
-    const empty = await takeBack(beginners, { source, slots: ofSource });
-    for (const slot of ofSource) if (!empty.includes(slot)) left.delete(slot);
+    const sourceSlots = moved.flatMap((move) => (move.source === source ? [move.slot] : []));
+    const empty = await takeBack(parts, { source, slots: sourceSlots });
+    for (const slot of sourceSlots) if (!empty.includes(slot)) left.delete(slot);
   }
   return [...left];
 }

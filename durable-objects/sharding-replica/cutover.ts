@@ -15,27 +15,27 @@
 import {
   change,
   copy,
-  type Lot,
-  type Movers,
-  movesOf,
+  findDifferingSlots,
+  loadMoves,
+  type MoveContext,
   prune,
   restart,
+  type SlotBatch,
   SourceLost,
   slotOf,
-  unlikeOf,
 } from "./move-slots.ts";
 import { mark } from "./redis/migration-scripts.ts";
 import type { Move } from "./rows.ts";
 
 /** Transfers the ownership of slots. This is the only step during which no shard accepts writes to them. */
-export async function cutOver(movers: Movers, lot: Lot): Promise<void> {
-  const { rows, clock, storeOf } = movers;
-  const { slots, source } = lot;
-  const steps = new Set(movesOf(rows, slots).map(({ step }) => step));
+export async function cutOver(context: MoveContext, batch: SlotBatch): Promise<void> {
+  const { rows, clock, storeOf } = context;
+  const { slots, source } = batch;
+  const steps = new Set(loadMoves(rows, slots).map(({ step }) => step));
   // Catch up before writes are paused. This also detects an unresponsive shard before the pause.
   if (steps.has("verified")) {
-    await copy(movers, lot);
-    await prune(movers, { ...lot, slots: await unlikeOf(movers, lot) });
+    await copy(context, batch);
+    await prune(context, { ...batch, slots: await findDifferingSlots(context, batch) });
   }
   const fencedAtMs = clock();
   const epoch = rows.nextEpoch();
@@ -43,29 +43,29 @@ export async function cutOver(movers: Movers, lot: Lot): Promise<void> {
   const fence = { epoch, state: "fenced", after: ["own", "fenced"] } as const;
   if ((await mark(storeOf(source), slots, fence)).size > 0) throw new SourceLost(source);
   try {
-    await handOver(movers, lot, epoch);
+    await handOver(context, batch, epoch);
   } finally {
     rows.notePause(clock() - fencedAtMs);
   }
 }
 
-async function handOver(movers: Movers, lot: Lot, epoch: number): Promise<void> {
-  const { rows, storeOf } = movers;
-  const { slots, target } = lot;
-  const unlike = await unlikeWhenFenced(movers, lot);
+async function handOver(context: MoveContext, batch: SlotBatch, epoch: number): Promise<void> {
+  const { rows, storeOf } = context;
+  const { slots, target } = batch;
+  const differing = await finishCopy(context, batch);
   change(rows, slots, () => ({ step: "handing_over" }));
-  const whole = slots.filter((slot) => !unlike.has(slot));
+  const matching = slots.filter((slot) => !differing.has(slot));
   // Fencing has raised the cursor to the source's current time.
-  const reached = Math.max(0, ...movesOf(rows, whole).map(({ cursor }) => cursor));
+  const reached = Math.max(0, ...loadMoves(rows, matching).map(({ cursor }) => cursor));
   const own = { epoch, state: "own", after: ["importing"], reached } as const;
-  const inTheWay = whole.length === 0 ? unlike : await mark(storeOf(target), whole, own);
+  const blocked = matching.length === 0 ? differing : await mark(storeOf(target), matching, own);
   publish(
-    movers,
-    whole.filter((slot) => !inTheWay.has(slot)).map((slot) => ({ slot, since: epoch })),
+    context,
+    matching.filter((slot) => !blocked.has(slot)).map((slot) => ({ slot, since: epoch })),
   );
   await abandon(
-    movers,
-    slots.filter((slot) => unlike.has(slot) || inTheWay.has(slot)),
+    context,
+    slots.filter((slot) => differing.has(slot) || blocked.has(slot)),
   );
 }
 
@@ -73,21 +73,24 @@ async function handOver(movers: Movers, lot: Lot, epoch: number): Promise<void> 
  * Copies the last changes of fenced slots and returns those that still differ. If the target does not respond, the
  * source accepts writes again, unless the target may already own the slots.
  */
-async function unlikeWhenFenced(movers: Movers, lot: Lot): Promise<ReadonlySet<number>> {
+async function finishCopy(context: MoveContext, batch: SlotBatch): Promise<ReadonlySet<number>> {
   try {
-    const refused = await copy(movers, lot);
-    const unlike = { ...lot, slots: await unlikeOf(movers, lot) };
-    await prune(movers, unlike);
-    return new Set([...refused, ...(await unlikeOf(movers, unlike))]);
+    const rejected = await copy(context, batch);
+    const differing = { ...batch, slots: await findDifferingSlots(context, batch) };
+    await prune(context, differing);
+    return new Set([...rejected, ...(await findDifferingSlots(context, differing))]);
   } catch (error) {
-    const moves = movesOf(movers.rows, lot.slots);
-    if (moves.every(({ step }) => step === "switching")) await giveBack(movers, lot);
+    const moves = loadMoves(context.rows, batch.slots);
+    if (moves.every(({ step }) => step === "switching")) await giveBack(context, batch);
     throw error;
   }
 }
 
 /** Lets the source accept writes again. Requires that the target can no longer become the owner. */
-export async function giveBack({ rows, storeOf }: Movers, { source, slots }: Lot): Promise<void> {
+export async function giveBack(
+  { rows, storeOf }: MoveContext,
+  { source, slots }: SlotBatch,
+): Promise<void> {
   const since = rows.nextEpoch();
   const own = { epoch: since, state: "own", after: ["own", "fenced"] } as const;
   if ((await mark(storeOf(source), slots, own)).size > 0) throw new SourceLost(source);
@@ -101,11 +104,11 @@ export async function giveBack({ rows, storeOf }: Movers, { source, slots }: Lot
  * Returns slots to their sources and restarts their moves from scratch. If the target already owns a slot, the map is
  * corrected instead, and that slot counts as switched.
  */
-async function abandon(movers: Movers, slots: readonly number[]): Promise<void> {
-  for (const move of movesOf(movers.rows, slots)) {
-    if ((await disown(movers, move)) === "switched") continue;
-    await giveBack(movers, { ...move, slots: [move.slot] });
-    restart(movers.rows, [move.slot]);
+async function abandon(context: MoveContext, slots: readonly number[]): Promise<void> {
+  for (const move of loadMoves(context.rows, slots)) {
+    if ((await disown(context, move)) === "switched") continue;
+    await giveBack(context, { ...move, slots: [move.slot] });
+    restart(context.rows, [move.slot]);
   }
 }
 
@@ -114,18 +117,18 @@ async function abandon(movers: Movers, slots: readonly number[]): Promise<void> 
  * the switch. Returns the slots that the source no longer has.
  */
 export async function takeBack(
-  { rows, storeOf }: Pick<Movers, "rows" | "storeOf">,
-  { source, slots }: Pick<Lot, "source" | "slots">,
+  { rows, storeOf }: Pick<MoveContext, "rows" | "storeOf">,
+  { source, slots }: Pick<SlotBatch, "source" | "slots">,
 ): Promise<readonly number[]> {
   const epoch = rows.nextEpoch();
   const own = { epoch, state: "own", after: ["fenced"] } as const;
-  const refused = await mark(storeOf(source), slots, own);
-  const taken = slots.filter((slot) => !refused.has(slot));
+  const rejected = await mark(storeOf(source), slots, own);
+  const taken = slots.filter((slot) => !rejected.has(slot));
   rows.publish(() => {
     for (const slot of taken) rows.saveOwner(slot, source, epoch);
   });
   restart(rows, taken);
-  return [...refused.keys()];
+  return [...rejected.keys()];
 }
 
 /**
@@ -133,29 +136,29 @@ export async function takeBack(
  * owner.
  */
 export async function disown(
-  movers: Movers,
+  context: MoveContext,
   { slot, target }: Move,
 ): Promise<"disowned" | "switched"> {
-  const { rows, storeOf } = movers;
-  const refused = await mark(storeOf(target), [slot], {
+  const { rows, storeOf } = context;
+  const rejected = await mark(storeOf(target), [slot], {
     epoch: rows.nextEpoch(),
     state: "gone",
     after: ["absent", "gone", "importing"],
   });
-  const inTheWay = refused.get(slot);
-  if (inTheWay?.state !== "own") return "disowned";
-  publish(movers, [{ slot, since: inTheWay.epoch }]);
+  const blocked = rejected.get(slot);
+  if (blocked?.state !== "own") return "disowned";
+  publish(context, [{ slot, since: blocked.epoch }]);
   return "switched";
 }
 
 function publish(
-  { rows, clock }: Movers,
+  { rows, clock }: MoveContext,
   owned: readonly { readonly slot: number; readonly since: number }[],
 ): void {
   if (owned.length === 0) return;
   rows.publish(() => {
     for (const { slot, since } of owned) {
-      const [move] = movesOf(rows, [slot]);
+      const [move] = loadMoves(rows, [slot]);
       if (move !== undefined) rows.saveOwner(slot, move.target, since);
     }
   });

@@ -12,11 +12,16 @@ import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/
 import { isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Sql } from "../sql.ts";
-import { acceptLoss, addShard, type Beginners, begin } from "./bootstrap.ts";
+import { acceptLoss, addShard, type BootstrapParts, bootstrap } from "./bootstrap.ts";
 import { migrate } from "./migrate.ts";
 import { SourceLost } from "./move-slots.ts";
-import { movesOf } from "./ownership.ts";
-import { type Promoters, type Promotion, promote, resumeOldPrimaries } from "./promote-replica.ts";
+import { planMoves } from "./ownership.ts";
+import {
+  type Promotion,
+  type PromotionContext,
+  promote,
+  resumeOldPrimaries,
+} from "./promote-replica.ts";
 import type { ShardStore } from "./redis/migration-scripts.ts";
 import {
   canBeUndone,
@@ -92,8 +97,8 @@ export const RETRY_MS = 1_000;
 export class Directory {
   readonly #parts: DirectoryParts;
   readonly #rows: DirectoryRows;
-  readonly #beginners: Beginners;
-  #turn: Promise<void> = Promise.resolve();
+  readonly #bootstrapParts: BootstrapParts;
+  #queueTail: Promise<void> = Promise.resolve();
   #waiting = 0;
   /** Reasons why a migration is stalled, keyed by the database or shard that causes the stall. */
   readonly #troubles = new Map<string, string>();
@@ -104,8 +109,8 @@ export class Directory {
 
   constructor(parts: DirectoryParts) {
     this.#parts = parts;
-    this.#rows = new DirectoryRows(parts.sql, (shard) => databasesOf(parts, shard));
-    this.#beginners = {
+    this.#rows = new DirectoryRows(parts.sql, (shard) => resolveDatabases(parts, shard));
+    this.#bootstrapParts = {
       rows: this.#rows,
       shards: parts.shards,
       storeOf: (shard) => this.#storeOf(shard),
@@ -117,7 +122,9 @@ export class Directory {
   async map(): Promise<MapReply> {
     const rows = this.#rows;
     if (rows.map() === null) {
-      await this.#inTurn(async () => rows.map() !== null || (await begin(this.#beginners, false)));
+      await this.#serialized(
+        async () => rows.map() !== null || (await bootstrap(this.#bootstrapParts, false)),
+      );
     }
     const map = rows.map();
     return map === null ? { kind: "data_lost" } : { kind: "map", map };
@@ -138,9 +145,9 @@ export class Directory {
 
   /** Resumes serving slots whose data was lost. Returns how many of them are now empty. */
   acceptLoss(): Promise<number> {
-    return this.#inTurn(async () => {
-      if (this.#rows.map() === null) await begin(this.#beginners, true);
-      return await acceptLoss(this.#beginners);
+    return this.#serialized(async () => {
+      if (this.#rows.map() === null) await bootstrap(this.#bootstrapParts, true);
+      return await acceptLoss(this.#bootstrapParts);
     });
   }
 
@@ -159,7 +166,7 @@ export class Directory {
     if (!rows.shards().some(({ id }) => id === shard)) {
       rows.publish(() => addShard(rows, configured.id));
     }
-    const moves = movesOf(rows.map() ?? reply.map, kind, shard);
+    const moves = planMoves(rows.map() ?? reply.map, kind, shard);
     const id = this.#parts.newId();
     rows.startMigration({ id, shard, kind }, moves);
     return { kind: "started", migration: id };
@@ -194,11 +201,11 @@ export class Directory {
   async failOver(shard: string): Promise<FailoverReply> {
     const reply = await this.map();
     if (reply.kind === "data_lost") return reply;
-    return await this.#inTurn(async () => {
+    return await this.#serialized(async () => {
       const row = this.#rows.shards().find(({ id }) => id === shard);
       const configured = this.#parts.shards.find(({ id }) => id === shard);
       if (row === undefined || configured === undefined) return { kind: "unknown_shard" };
-      const { replicas } = databasesOf(this.#parts, row);
+      const { replicas } = resolveDatabases(this.#parts, row);
       const candidates = configured.replicas.filter(({ database }) => replicas.includes(database));
       return await promote(this.#promoters(), row, candidates);
     });
@@ -215,14 +222,14 @@ export class Directory {
    * is `RETRY_MS` if a shard is still waiting for its old primary.
    */
   work(): Promise<number | null> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const untilMs = this.#parts.clock() + WORK_MS_MAX;
       const mayGoOn = () => this.#waiting === 0 && this.#parts.clock() < untilMs;
       const notify = (text: string) => this.#notify(text);
-      const migrators = { ...this.#beginners, clock: this.#parts.clock, mayGoOn, notify };
+      const context = { ...this.#bootstrapParts, clock: this.#parts.clock, mayGoOn, notify };
       try {
         await resumeOldPrimaries(this.#promoters());
-        const waitMs = await migrate(migrators);
+        const waitMs = await migrate(context);
         this.#troubles.clear();
         this.#loggedTrouble = undefined;
         return waitMs ?? (this.hasWork() ? RETRY_MS : null);
@@ -258,44 +265,44 @@ export class Directory {
     console.warn(`Shard migration ${migration.id}: ${text}`);
   }
 
-  #promoters(): Promoters {
+  #promoters(): PromotionContext {
     const { clock, sleep, addressOf } = this.#parts;
-    return { ...this.#beginners, clock, sleep, addressOf };
+    return { ...this.#bootstrapParts, clock, sleep, addressOf };
   }
 
   /** Runs tasks one at a time. While another task is waiting, a migration yields after its current batches of slots. */
-  async #inTurn<Reply>(work: () => Promise<Reply>): Promise<Reply> {
-    const before = this.#turn;
+  async #serialized<Result>(work: () => Promise<Result>): Promise<Result> {
+    const before = this.#queueTail;
     this.#waiting += 1;
-    const mine = before.then(() => {
+    const result = before.then(() => {
       this.#waiting -= 1;
       return work();
     });
-    this.#turn = mine.then(
+    this.#queueTail = result.then(
       () => {},
       () => {},
     );
-    return await mine;
+    return await result;
   }
 
   #movedSlots({ phase, totalSlots }: Migration): number {
     if (phase === "done") return totalSlots;
     if (phase === "rolled_back") return 0;
     const moves = this.#rows.moves();
-    const isThere = moves.filter(({ step, isBack }) => (step === "switched") !== (isBack === 1));
+    const onTarget = moves.filter(({ step, isBack }) => (step === "switched") !== (isBack === 1));
     const cleaned = phase === "cleaning" ? totalSlots - moves.length : 0;
-    return cleaned + isThere.length;
+    return cleaned + onTarget.length;
   }
 
   #storeOf(shard: string): ShardStore {
     const row = this.#rows.shards().find(({ id }) => id === shard);
     if (row === undefined) throw new RangeError("a shard that the directory does not know");
-    return this.#storeAt(databasesOf(this.#parts, row).primary, shard);
+    return this.#storeAt(resolveDatabases(this.#parts, row).primary, shard);
   }
 
   #storeAt(database: string, shard: string): ShardStore {
     const { redisNamed, instance } = this.#parts;
-    const redis = watched(
+    const redis = observeRedis(
       () => redisNamed(database),
       (error, isWrite) => {
         // A full database does not necessarily stall the migration, because a call that frees space is retried.
@@ -314,23 +321,24 @@ export class Directory {
 }
 
 /** Wraps a Redis client so that `onResult` runs after each call, with the error or with null on success. */
-function watched(
+function observeRedis(
   redis: () => RedisPort,
-  note: (error: UpstreamError | null, isWrite: boolean) => void,
+  onResult: (error: UpstreamError | null, isWrite: boolean) => void,
 ): RedisPort {
-  const watch = async <Reply>(isWrite: boolean, call: () => Promise<Reply>): Promise<Reply> => {
+  const watch = async <Result>(isWrite: boolean, call: () => Promise<Result>): Promise<Result> => {
     try {
       const reply = await call();
-      note(null, isWrite);
+      onResult(null, isWrite);
       return reply;
     } catch (error) {
-      if (error instanceof UpstreamError && !isUpstreamSubrequestLimit(error)) note(error, isWrite);
+      if (error instanceof UpstreamError && !isUpstreamSubrequestLimit(error))
+        onResult(error, isWrite);
       throw error;
     }
   };
   return {
-    command: (...given) => watch(false, () => redis().command(...given)),
-    script: (...given) => watch(!given[0].isReadOnly, () => redis().script(...given)),
+    command: (...args) => watch(false, () => redis().command(...args)),
+    script: (...args) => watch(!args[0].isReadOnly, () => redis().script(...args)),
   };
 }
 
@@ -338,7 +346,7 @@ function watched(
  * Returns a shard's primary and replicas. A promoted replica acts as the primary, and the shard has no replicas, until
  * the configuration names that database as the primary.
  */
-function databasesOf({ shards, addressOf }: DirectoryParts, { id, promoted }: ShardRow) {
+function resolveDatabases({ shards, addressOf }: DirectoryParts, { id, promoted }: ShardRow) {
   const configured = shards.find((shard) => shard.id === id);
   const replicas = configured?.replicas.map(({ database }) => database) ?? [];
   const primary = replicas.find((database) => addressOf(database) === promoted);

@@ -17,18 +17,18 @@ import {
   copy,
   empty,
   emptyCopy,
-  type Lot,
-  type Movers,
-  movesOf,
+  loadMoves,
+  type MoveContext,
   prepare,
+  type SlotBatch,
   verify,
 } from "./move-slots.ts";
 import { canBeUndone, type MigrationPhase, type Move, type MoveStep } from "./rows.ts";
 
 /** Number of slots that move together in one batch. They share a single write pause during cutover. */
-const LOT_SLOTS = 16;
+const BATCH_SLOTS = 16;
 /** Number of batches that move concurrently. Each batch makes one or two calls at a time. */
-const LOTS_AT_ONCE = 3;
+const BATCHES_AT_ONCE = 3;
 
 /**
  * If the copies of a slot differ more often than this, copying again will not help, and the migration is rolled back.
@@ -41,7 +41,7 @@ const RESTARTS_MAX = 5;
  */
 export const ROLLBACK_MS = MAP_TTL_MS + WRITE_ATTEMPT_MS_MAX;
 
-export interface Migrators extends Movers {
+export interface MigrationContext extends MoveContext {
   /**
    * Returns false if another task is waiting for the directory or time has run out. No further batch is then started.
    */
@@ -54,17 +54,21 @@ export interface Migrators extends Movers {
  * Advances the migration as far as possible. Returns the milliseconds until more work is due, or null if everything is
  * done.
  */
-export async function migrate(migrators: Migrators): Promise<number | null> {
-  const { rows, clock, mayGoOn, notify } = migrators;
+export async function migrate(context: MigrationContext): Promise<number | null> {
+  const { rows, clock, mayGoOn, notify } = context;
   for (;;) {
     const migration = rows.runningMigration();
     if (migration === null) return null;
     const { id, phase } = migration;
-    const isGoingOn = () => mayGoOn() && rows.migration(id)?.phase === phase;
-    const hopeless = () => (canBeUndone(phase) ? rows.moves().find(isHopeless) : undefined);
-    while (isGoingOn() && !hopeless() && (await goOn(migrators, phase, isGoingOn)));
+    const shouldContinue = () => mayGoOn() && rows.migration(id)?.phase === phase;
+    const findHopeless = () => (canBeUndone(phase) ? rows.moves().find(isHopeless) : undefined);
+    while (
+      shouldContinue() &&
+      !findHopeless() &&
+      (await runNextSteps(context, phase, shouldContinue))
+    );
     if (!mayGoOn()) return 0;
-    const move = hopeless();
+    const move = findHopeless();
     if (move !== undefined) {
       notify(
         `The migration gave up, because the copy of slot ${move.slot} on shard ${move.target} differed from shard ${move.source} ${move.restarts} times. Check that neither database evicts keys and that no other program changes them, then start the migration again.`,
@@ -95,12 +99,12 @@ const NEXT: Readonly<Record<MigrationPhase, MigrationPhase>> = {
   rolled_back: "rolled_back",
 };
 
-type Work = (movers: Migrators, lot: Lot) => Promise<void>;
+type Work = (movers: MigrationContext, batch: SlotBatch) => Promise<void>;
 type Steps = Partial<Readonly<Record<MoveStep, Work>>>;
 
-const copyOnce: Work = async (movers, lot) => {
-  await copy(movers, lot);
-  for (const slot of lot.slots) {
+const copyOnce: Work = async (movers, batch) => {
+  await copy(movers, batch);
+  for (const slot of batch.slots) {
     const move = movers.rows.move(slot);
     if (move?.step === "copying") movers.rows.saveMove({ ...move, step: "copied" });
   }
@@ -115,12 +119,12 @@ const clean: Work = async (movers, { source, target, slots }) => {
  * Deletes the copy on a target that owns none of the slots. If the target does not respond, its next import deletes the
  * copy.
  */
-const forget: Work = async (movers, { target, slots }) => {
+const discardCopy: Work = async (movers, { target, slots }) => {
   try {
     await empty(movers, target, slots);
   } catch (error) {
     if (!(error instanceof UpstreamError) || isUpstreamSubrequestLimit(error)) throw error;
-    if (movesOf(movers.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
+    if (loadMoves(movers.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
       movers.notify(
         `The rollback could not delete the copies on shard ${target}, because its database ${isFull(error) ? "is full and rejects even deletes" : "failed"}. They are never read, but take up space. To delete them, fix the database, then start the migration again and let it finish or roll it back.`,
       );
@@ -133,7 +137,7 @@ const forget: Work = async (movers, { target, slots }) => {
  * Reverses the move of a switched slot. The data must be copied back, because only the target has the writes made since
  * the switch.
  */
-const turn: Work = async ({ rows }, { slots }) => {
+const reverse: Work = async ({ rows }, { slots }) => {
   for (const slot of slots) {
     const move = rows.move(slot);
     if (move === null) continue;
@@ -166,71 +170,71 @@ const STEPS: Readonly<Record<MigrationPhase, Steps>> = {
   cleaning: TO_THE_END,
   done: {},
   rolling_back: {
-    planned: forget,
-    copying: forget,
-    copied: forget,
-    verified: forget,
+    planned: discardCopy,
+    copying: discardCopy,
+    copied: discardCopy,
+    verified: discardCopy,
     switching: giveBack,
     // The target may own the slots, but no map has named it, so it has received no writes.
     handing_over: giveBack,
-    switched: turn,
+    switched: reverse,
   },
   rolled_back: {},
 };
 
 /** Runs the next step of every slot that has not finished the phase. Returns false if there is no such slot. */
-async function goOn(
-  migrators: Migrators,
+async function runNextSteps(
+  context: MigrationContext,
   phase: MigrationPhase,
-  isGoingOn: () => boolean,
+  shouldContinue: () => boolean,
 ): Promise<boolean> {
-  const stepsOf = ({ isBack }: Move) => (isBack === 1 ? TO_THE_END : STEPS[phase]);
-  const moves = migrators.rows.moves().filter((move) => stepsOf(move)[move.step] !== undefined);
-  await forEachLot(lotsOf(moves), isGoingOn, async ({ first, ...lot }) => {
-    await stepsOf(first)[first.step]?.(migrators, lot);
+  const stepsFor = ({ isBack }: Move) => (isBack === 1 ? TO_THE_END : STEPS[phase]);
+  const moves = context.rows.moves().filter((move) => stepsFor(move)[move.step] !== undefined);
+  await forEachBatch(groupIntoBatches(moves), shouldContinue, async ({ first, ...batch }) => {
+    await stepsFor(first)[first.step]?.(context, batch);
   });
   return moves.length > 0;
 }
 
-interface LotOf extends Lot {
+interface MoveBatch extends SlotBatch {
   readonly first: Move;
 }
 
-function lotsOf(moves: readonly Move[]): readonly LotOf[] {
-  const open = new Map<string, LotOf & { slots: number[] }>();
-  const lots: LotOf[] = [];
+function groupIntoBatches(moves: readonly Move[]): readonly MoveBatch[] {
+  const open = new Map<string, MoveBatch & { slots: number[] }>();
+  const batches: MoveBatch[] = [];
   for (const move of moves) {
     const { source, target, step, isBack, slot } = move;
     const name = `${source} ${target} ${step} ${isBack}`;
-    const lot = open.get(name);
-    if (lot !== undefined && lot.slots.length < LOT_SLOTS) lot.slots.push(slot);
+    const batch = open.get(name);
+    if (batch !== undefined && batch.slots.length < BATCH_SLOTS) batch.slots.push(slot);
     else {
       const next = { source, target, slots: [slot], first: move };
       open.set(name, next);
-      lots.push(next);
+      batches.push(next);
     }
   }
-  return lots;
+  return batches;
 }
 
 /** Runs several batches concurrently. If one fails, the running batches finish before the error is thrown. */
-async function forEachLot(
-  lots: readonly LotOf[],
-  isGoingOn: () => boolean,
-  work: (lot: LotOf) => Promise<void>,
+async function forEachBatch(
+  batches: readonly MoveBatch[],
+  shouldContinue: () => boolean,
+  work: (batch: MoveBatch) => Promise<void>,
 ): Promise<void> {
-  const left = [...lots];
+  const left = [...batches];
   const failures: unknown[] = [];
   const worker = async () => {
-    for (let lot = left.shift(); lot !== undefined && isGoingOn(); lot = left.shift()) {
+    for (let batch = left.shift(); batch !== undefined && shouldContinue(); batch = left.shift()) {
       try {
-        await work(lot);
+        await work(batch);
       } catch (error) {
         failures.push(error);
         return;
       }
     }
   };
-  await Promise.all(Array.from({ length: LOTS_AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: BATCHES_AT_ONCE }, worker));
   if (failures.length > 0) throw failures[0];
 }

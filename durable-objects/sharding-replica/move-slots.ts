@@ -30,12 +30,12 @@ import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import {
   type Change,
   changesAfter,
-  digestsOf,
   exportRecords,
   importRecords,
   mark,
   pruneRecords,
   type RawRecord,
+  readDigests,
   removeLeftovers,
   removeRecords,
   type ShardStore,
@@ -55,7 +55,7 @@ const PAGE_NAMES = 256;
  */
 const VERIFY_ROUNDS = 3;
 
-export interface Movers {
+export interface MoveContext {
   readonly rows: DirectoryRows;
   readonly clock: Clock;
   /** Returns the current primary of a shard. */
@@ -63,7 +63,7 @@ export interface Movers {
 }
 
 /** Slots that move together. */
-export interface Lot {
+export interface SlotBatch {
   readonly source: string;
   readonly target: string;
   readonly slots: readonly number[];
@@ -80,9 +80,12 @@ export class SourceLost extends Error {
   }
 }
 
-export async function prepare(movers: Movers, { source, target, slots }: Lot): Promise<void> {
-  const { rows, storeOf } = movers;
-  await emptyCopy(movers, { owner: source, other: target, slots });
+export async function prepare(
+  context: MoveContext,
+  { source, target, slots }: SlotBatch,
+): Promise<void> {
+  const { rows, storeOf } = context;
+  await emptyCopy(context, { owner: source, other: target, slots });
   const importEpoch = rows.nextEpoch();
   const importing = { epoch: importEpoch, state: "importing", after: ["gone"] } as const;
   await mark(storeOf(target), slots, importing);
@@ -94,7 +97,7 @@ export async function prepare(movers: Movers, { source, target, slots }: Lot): P
  * otherwise this may be the only copy.
  */
 export async function emptyCopy(
-  movers: Movers,
+  context: MoveContext,
   {
     owner,
     other,
@@ -102,13 +105,13 @@ export async function emptyCopy(
   }: { readonly owner: string; readonly other: string; readonly slots: readonly number[] },
 ): Promise<void> {
   const cursors = slots.map((slot) => ({ slot, after: 0 }));
-  requireOwner(owner, await changesAfter(movers.storeOf(owner), cursors, 1));
-  await empty(movers, other, slots);
+  requireOwner(owner, await changesAfter(context.storeOf(owner), cursors, 1));
+  await empty(context, other, slots);
 }
 
 /** Deletes the records of slots on a shard that does not own them. */
 export async function empty(
-  { rows, storeOf }: Movers,
+  { rows, storeOf }: MoveContext,
   shard: string,
   slots: readonly number[],
 ): Promise<void> {
@@ -116,14 +119,14 @@ export async function empty(
   const epoch = rows.nextEpoch();
   // The shard may have the mark `own` if it was given the slots, its reply was lost, and the move was then rolled back.
   const after = ["absent", "gone", "importing", "fenced", "own"] as const;
-  const refused = await mark(store, slots, { epoch, state: "gone", after });
-  let left = slots.filter((slot) => !refused.has(slot));
+  const rejected = await mark(store, slots, { epoch, state: "gone", after });
+  let left = slots.filter((slot) => !rejected.has(slot));
   while (left.length > 0) {
     const cursors = left.map((slot) => ({ slot, after: 0 }));
     const pages = await changesAfter(store, cursors, PAGE_RECORDS);
     const records = pages.flatMap(({ changes }) => changes);
-    const kept = records.length === 0 ? NONE : await removeRecords(store, epoch, records);
-    left = pages.flatMap(({ slot, isAll }) => (isAll || kept.has(slot) ? [] : [slot]));
+    const skipped = records.length === 0 ? NONE : await removeRecords(store, epoch, records);
+    left = pages.flatMap(({ slot, isAll }) => (isAll || skipped.has(slot) ? [] : [slot]));
   }
 }
 
@@ -131,14 +134,14 @@ const NONE: ReadonlySet<number> = new Set();
 
 /** Copies everything that has changed since the last copy. Returns the slots that the target rejects. */
 export async function copy(
-  movers: Movers,
-  { source, target, slots }: Lot,
+  context: MoveContext,
+  { source, target, slots }: SlotBatch,
 ): Promise<ReadonlySet<number>> {
-  const { rows, storeOf } = movers;
-  const refused = new Set<number>();
+  const { rows, storeOf } = context;
+  const rejected = new Set<number>();
   let left = slots;
   while (left.length > 0) {
-    const moves = movesOf(rows, left);
+    const moves = loadMoves(rows, left);
     const cursors = moves.map(({ slot, cursor }) => ({ slot, after: cursor }));
     const pages = await changesAfter(storeOf(source), cursors, PAGE_RECORDS);
     requireOwner(source, pages);
@@ -146,7 +149,7 @@ export async function copy(
     const members = changes.map(({ member }) => member);
     const found =
       members.length === 0 ? [] : await exportRecords(storeOf(source), members, PAGE_BYTES);
-    const leftovers = leftoversIn(changes, found);
+    const leftovers = findLeftovers(changes, found);
     if (leftovers.length > 0) await removeLeftovers(storeOf(source), leftovers);
     const epochs = new Map(moves.map(({ slot, importEpoch }) => [slot, importEpoch]));
     const records = found.flatMap((record, index) => {
@@ -157,23 +160,23 @@ export async function copy(
       const { redis, keys } = storeOf(target);
       // A rollback returns keys to their original shard, which may already have been full when the migration started.
       const port = moves.every(({ isBack }) => isBack === 1) ? evenIfFull(redis) : redis;
-      for (const slot of await importRecords({ redis: port, keys }, records)) refused.add(slot);
+      for (const slot of await importRecords({ redis: port, keys }, records)) rejected.add(slot);
       rows.countCopied(records.length);
     }
     const copied = new Set(changes.slice(0, found.length));
     left = pages.flatMap((page) => {
-      const reached = advance(rows, page, (one) => copied.has(one));
-      return refused.has(page.slot) || (page.isAll && reached === page.upTo) ? [] : [page.slot];
+      const reached = advance(rows, page, (listed) => copied.has(listed));
+      return rejected.has(page.slot) || (page.isAll && reached === page.upTo) ? [] : [page.slot];
     });
   }
-  return refused;
+  return rejected;
 }
 
 /**
  * Finds stale entries in the expiry index: a Worker of an earlier version changed their records without updating the
  * index. The target never receives such an entry, so the digests would differ for as long as the source has it.
  */
-function leftoversIn(changes: readonly Change[], found: readonly RawRecord[]): readonly Change[] {
+function findLeftovers(changes: readonly Change[], found: readonly RawRecord[]): readonly Change[] {
   return changes.slice(0, found.length).filter(({ entry, sequence }, index) => {
     return entry !== undefined && sequenceOf(found[index]?.[0] ?? "") !== sequence;
   });
@@ -191,8 +194,8 @@ function advance(
   { slot, changes, upTo }: SlotChanges,
   isCopied: (change: SlotChanges["changes"][number]) => boolean,
 ): number {
-  const before = movesOf(rows, [slot])[0]?.cursor ?? 0;
-  const missing = changes.findIndex((one) => !isCopied(one));
+  const before = loadMoves(rows, [slot])[0]?.cursor ?? 0;
+  const missing = changes.findIndex((listed) => !isCopied(listed));
   const cursor = missing === -1 ? upTo : (changes[missing - 1]?.sequence ?? before);
   change(rows, [slot], () => ({ cursor }));
   return cursor;
@@ -203,8 +206,8 @@ function advance(
  * changed them, in which case the next copy restores them. Returns the slots in which something was deleted.
  */
 export async function prune(
-  { rows, storeOf }: Movers,
-  { source, target, slots }: Lot,
+  { rows, storeOf }: MoveContext,
+  { source, target, slots }: SlotBatch,
 ): Promise<ReadonlySet<number>> {
   const pruned = new Set<number>();
   let cursors = slots.map((slot) => ({ slot, after: 0 }));
@@ -214,66 +217,71 @@ export async function prune(
       changesAfter(storeOf(target), cursors, PAGE_NAMES),
     ]);
     requireOwner(source, originals);
-    const known = new Set(originals.flatMap(({ changes }) => changes.map(nameOf)));
+    const known = new Set(originals.flatMap(({ changes }) => changes.map(changeId)));
     const pages = copies.map((copy, index) => {
-      const after = Math.min(endOf(copy), endOf(originals[index]));
+      const after = Math.min(completeUpTo(copy), completeUpTo(originals[index]));
       const epoch = rows.move(copy.slot)?.importEpoch ?? 0;
-      const stale = copy.changes.filter((one) => one.sequence <= after && !known.has(nameOf(one)));
-      return { slot: copy.slot, after, stale: stale.map((one) => ({ ...one, epoch })) };
+      const stale = copy.changes.filter(
+        (listed) => listed.sequence <= after && !known.has(changeId(listed)),
+      );
+      return { slot: copy.slot, after, stale: stale.map((listed) => ({ ...listed, epoch })) };
     });
     const stale = pages.flatMap((page) => page.stale);
     for (let from = 0; from < stale.length; from += PAGE_NAMES) {
-      const some = stale.slice(from, from + PAGE_NAMES);
-      for (const slot of await pruneRecords(storeOf(target), some)) pruned.add(slot);
+      const chunk = stale.slice(from, from + PAGE_NAMES);
+      for (const slot of await pruneRecords(storeOf(target), chunk)) pruned.add(slot);
     }
     cursors = pages.filter(({ after }) => Number.isFinite(after));
   }
   return pruned;
 }
 
-function nameOf({ member, entry = member, sequence }: Change): string {
+function changeId({ member, entry = member, sequence }: Change): string {
   return `${sequence} ${entry}`;
 }
 
 /** Returns the sequence up to which a page is complete. */
-function endOf(page: SlotChanges | undefined): number {
+function completeUpTo(page: SlotChanges | undefined): number {
   return page === undefined || page.isAll ? Number.POSITIVE_INFINITY : page.upTo;
 }
 
 /** Compares source and target. If they differ only because clients keep writing, the cutover compares them again. */
-export async function verify(movers: Movers, lot: Lot): Promise<void> {
-  const { rows, storeOf } = movers;
-  let unlike = lot.slots;
-  for (let round = 0; round < VERIFY_ROUNDS && unlike.length > 0; round += 1) {
-    const refused = await copy(movers, { ...lot, slots: unlike });
-    restart(rows, [...refused]);
-    unlike = await unlikeOf(movers, { ...lot, slots: unlike.filter((slot) => !refused.has(slot)) });
-    const cursors = movesOf(rows, unlike).map(({ slot, cursor }) => ({ slot, after: cursor }));
-    const since = cursors.length === 0 ? [] : await changesAfter(storeOf(lot.source), cursors, 1);
+export async function verify(context: MoveContext, batch: SlotBatch): Promise<void> {
+  const { rows, storeOf } = context;
+  let differing = batch.slots;
+  for (let round = 0; round < VERIFY_ROUNDS && differing.length > 0; round += 1) {
+    const rejected = await copy(context, { ...batch, slots: differing });
+    restart(rows, [...rejected]);
+    differing = await findDifferingSlots(context, {
+      ...batch,
+      slots: differing.filter((slot) => !rejected.has(slot)),
+    });
+    const cursors = loadMoves(rows, differing).map(({ slot, cursor }) => ({ slot, after: cursor }));
+    const since = cursors.length === 0 ? [] : await changesAfter(storeOf(batch.source), cursors, 1);
     const idle = since.flatMap(({ slot, changes }) => (changes.length === 0 ? [slot] : []));
-    const pruned = await prune(movers, { ...lot, slots: idle });
+    const pruned = await prune(context, { ...batch, slots: idle });
     const unexplained = idle.filter((slot) => !pruned.has(slot));
     restart(rows, unexplained);
-    unlike = unlike.filter((slot) => !unexplained.includes(slot));
+    differing = differing.filter((slot) => !unexplained.includes(slot));
   }
-  const copied = movesOf(rows, lot.slots).filter(({ step }) => step === "copied");
+  const copied = loadMoves(rows, batch.slots).filter(({ step }) => step === "copied");
   change(rows, copied.map(slotOf), () => ({ step: "verified" }));
 }
 
 /** Returns the slots whose records differ between source and target. */
-export async function unlikeOf(
-  { storeOf, clock }: Movers,
-  { source, target, slots }: Lot,
+export async function findDifferingSlots(
+  { storeOf, clock }: MoveContext,
+  { source, target, slots }: SlotBatch,
 ): Promise<readonly number[]> {
   if (slots.length === 0) return [];
   // An expiring key counts only while it is live. Both shards retain it for a while after it expires, which tolerates
   // clock skew between them.
   const fromMs = clock() + TOMBSTONE_MS;
-  const [here, there] = await Promise.all([
-    digestsOf(storeOf(source), slots, fromMs),
-    digestsOf(storeOf(target), slots, fromMs),
+  const [sourceDigests, targetDigests] = await Promise.all([
+    readDigests(storeOf(source), slots, fromMs),
+    readDigests(storeOf(target), slots, fromMs),
   ]);
-  return slots.filter((_, index) => here[index] !== there[index]);
+  return slots.filter((_, index) => sourceDigests[index] !== targetDigests[index]);
 }
 
 export function restart(rows: DirectoryRows, slots: readonly number[]): void {
@@ -285,10 +293,10 @@ export function change(
   slots: readonly number[],
   by: (move: Move) => Partial<Move>,
 ): void {
-  for (const move of movesOf(rows, slots)) rows.saveMove({ ...move, ...by(move) });
+  for (const move of loadMoves(rows, slots)) rows.saveMove({ ...move, ...by(move) });
 }
 
-export function movesOf(rows: DirectoryRows, slots: readonly number[]): readonly Move[] {
+export function loadMoves(rows: DirectoryRows, slots: readonly number[]): readonly Move[] {
   return slots.flatMap((slot) => rows.move(slot) ?? []);
 }
 

@@ -18,10 +18,10 @@ import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 
 /** Number of configured shards that get slots on the first start. Other shards get slots when an operator adds them. */
-const MEMBERS_AT_FIRST = 3;
+const INITIAL_MEMBERS = 3;
 
 export function firstMembers(shards: readonly StoreShard[]): readonly string[] {
-  return shards.slice(0, MEMBERS_AT_FIRST).map(({ id }) => id);
+  return shards.slice(0, INITIAL_MEMBERS).map(({ id }) => id);
 }
 
 export interface SlotOwner {
@@ -40,24 +40,24 @@ export function ownersByMarks(
   members: readonly string[],
   isLossAccepted: boolean,
 ): readonly SlotOwner[] | null {
-  const isNew = [...marks.values()].every((ofShard) => ofShard.size === 0);
+  const isNew = [...marks.values()].every((shardMarks) => shardMarks.size === 0);
   const owners: SlotOwner[] = [];
   for (const [slot, shard] of assign(members, SLOTS).entries()) {
-    const known = ownerOf(marks, slot);
+    const known = findOwner(marks, slot);
     if (known === null && !isNew && !isLossAccepted) return null;
     owners.push(known ?? { shard, since: null });
   }
   return owners;
 }
 
-function ownerOf(
+function findOwner(
   marks: ReadonlyMap<string, ReadonlyMap<number, Mark>>,
   slot: number,
 ): SlotOwner | null {
   for (const state of ["own", "fenced"]) {
     const [owner] = [...marks]
-      .flatMap(([shard, ofShard]) => {
-        const mark = ofShard.get(slot);
+      .flatMap(([shard, shardMarks]) => {
+        const mark = shardMarks.get(slot);
         return mark?.state === state ? [{ shard, epoch: mark.epoch }] : [];
       })
       .sort((a, b) => b.epoch - a.epoch);
@@ -74,7 +74,11 @@ export interface SlotMove {
   readonly target: string;
 }
 
-export function movesOf(map: ShardMap, kind: "join" | "leave", shard: string): readonly SlotMove[] {
+export function planMoves(
+  map: ShardMap,
+  kind: "join" | "leave",
+  shard: string,
+): readonly SlotMove[] {
   const before: Assignment = map.owners.map((_, slot) => placeOf(map, slot).shard.id);
   const after = kind === "join" ? join(before, shard) : leave(before, shard);
   return after.flatMap((target, slot) => {

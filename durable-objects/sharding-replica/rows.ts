@@ -27,7 +27,7 @@ export type MoveStep =
   | "switched";
 
 /** Whether the slot is in the middle of its cutover, during which both shards may reject it. */
-export function isBetween({ step }: Pick<Move, "step">): boolean {
+export function isInCutover({ step }: Pick<Move, "step">): boolean {
   return step === "switching" || step === "handing_over";
 }
 
@@ -124,7 +124,7 @@ const MIGRATIONS_KEPT = 100;
 /** Alias for the ID of the newest migration. */
 const LATEST = "latest";
 
-const OF_THE_LATEST = "WHERE rowid = (SELECT MAX(rowid) FROM migrations)";
+const WHERE_LATEST = "WHERE rowid = (SELECT MAX(rowid) FROM migrations)";
 
 /** False once the sources are being emptied or the migration is already being rolled back. */
 export function canBeUndone(phase: MigrationPhase): boolean {
@@ -237,15 +237,15 @@ export class DirectoryRows {
   }
 
   noteSwitched(nowMs: number): void {
-    this.#sql.exec(`UPDATE migrations SET switchedAtMs = ? ${OF_THE_LATEST}`, nowMs);
+    this.#sql.exec(`UPDATE migrations SET switchedAtMs = ? ${WHERE_LATEST}`, nowMs);
   }
 
   countCopied(keys: number): void {
-    this.#sql.exec(`UPDATE migrations SET copiedKeys = copiedKeys + ? ${OF_THE_LATEST}`, keys);
+    this.#sql.exec(`UPDATE migrations SET copiedKeys = copiedKeys + ? ${WHERE_LATEST}`, keys);
   }
 
   notePause(ms: number): void {
-    const query = `UPDATE migrations SET longestPauseMs = MAX(longestPauseMs, ?) ${OF_THE_LATEST}`;
+    const query = `UPDATE migrations SET longestPauseMs = MAX(longestPauseMs, ?) ${WHERE_LATEST}`;
     this.#sql.exec(query, ms);
   }
 

@@ -64,7 +64,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
       sql: ctx.storage.sql,
       instance: config.instance,
       shards: storeShards(config) ?? [],
-      redisNamed: patientRedis(stores),
+      redisNamed: retryingRedis(stores),
       addressOf: (name) => addresses.get(name) ?? name,
       clock,
       sleep,
@@ -88,7 +88,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
 
   async start(kind: "join" | "leave", shard: string): Promise<MigrationStart> {
     const reply = await this.#directory.start(kind, shard);
-    if (reply.kind === "started") await this.#goOn();
+    if (reply.kind === "started") await this.#resume();
     return reply;
   }
 
@@ -98,7 +98,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
 
   async rollBack(id: string): Promise<RollbackReply> {
     const reply = this.#directory.rollBack(id);
-    if (reply.kind === "rolling_back") await this.#goOn();
+    if (reply.kind === "rolling_back") await this.#resume();
     return reply;
   }
 
@@ -108,7 +108,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
     // over.
     await this.ctx.storage.setAlarm(clock() + WATCHDOG_MS);
     const reply = await this.#directory.failOver(shard);
-    if (this.#directory.hasWork()) await this.#goOn();
+    if (this.#directory.hasWork()) await this.#resume();
     return reply;
   }
 
@@ -130,7 +130,7 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
   }
 
   /** Resumes work after an operator's change. Shards that did not respond are retried immediately. */
-  async #goOn(): Promise<void> {
+  async #resume(): Promise<void> {
     await this.ctx.storage.delete(BLOCKED_SINCE);
     await this.ctx.storage.setAlarm(clock());
   }
@@ -159,18 +159,20 @@ export class ShardDirectory extends DurableObject<WorkerEnv> {
 }
 
 /** Creates Redis clients that retry failed calls. Every call from the directory to a shard is safe to retry. */
-function patientRedis({ redisNamed }: ObjectStores): (name: string) => RedisPort {
+function retryingRedis({ redisNamed }: ObjectStores): (name: string) => RedisPort {
   return (name) => {
-    const patiently = <Reply>(call: (redis: RedisPort, timeoutMs: number) => Promise<Reply>) => {
+    const withRetries = <Result>(
+      call: (redis: RedisPort, timeoutMs: number) => Promise<Result>,
+    ) => {
       const deadline = deadlineAfter(clock, CALL_MS);
       const redis = redisNamed(name, deadline);
       const attempts = { deadline, clock, random: Math.random, sleep };
       return attemptRead(attempts, (timeoutMs) => call(redis, timeoutMs));
     };
     return {
-      command: (args) => patiently((redis, timeoutMs) => redis.command(args, { timeoutMs })),
+      command: (args) => withRetries((redis, timeoutMs) => redis.command(args, { timeoutMs })),
       script: (script, keys, args) =>
-        patiently((redis, timeoutMs) => redis.script(script, keys, args, { timeoutMs })),
+        withRetries((redis, timeoutMs) => redis.script(script, keys, args, { timeoutMs })),
     };
   };
 }

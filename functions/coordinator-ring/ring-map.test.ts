@@ -2,7 +2,7 @@ import { beforeEach, describe, it } from "vitest";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { configurationText } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingMap } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
-import { KnownRing, type MapSource, type MapText } from "./ring-map.ts";
+import { type MapSource, type MapText, RingMapCache } from "./ring-map.ts";
 
 const NODES = ["a", "b", "c"];
 const mapOf = (epoch: number, leader: string, down: readonly string[] = []): MapText => ({
@@ -43,7 +43,7 @@ beforeEach(async () => {
       if (isDeaf) lost();
     },
   };
-  ring = new KnownRing().mapFor(source, () => nowMs);
+  ring = new RingMapCache().mapFor(source, () => nowMs);
   await ring.configurationOf(0, 0);
   asked = [];
 });
@@ -96,7 +96,7 @@ describe("an isolate without a map", () => {
     expect,
   }) => {
     map = null;
-    const fresh = new KnownRing().mapFor(source, () => nowMs);
+    const fresh = new RingMapCache().mapFor(source, () => nowMs);
     const asking = fresh.configurationOf(0, 0);
     await expect(asking).rejects.toMatchObject({ fault: "timeout", outcome: "not_applied" });
   });

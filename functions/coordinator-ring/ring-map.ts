@@ -13,7 +13,7 @@ import {
 import {
   DELETED_REPORT_MS,
   type RingMap,
-  type RingNews,
+  type RingReportKind,
   ringError,
 } from "../../shared/protocols/coordinator-ring/protocol-context.ts";
 
@@ -27,15 +27,15 @@ export interface MapText {
 export interface MapSource {
   map(): Promise<MapText>;
   /** Fetches the map in the background, and passes it to `onMap`. */
-  mapLater(take: (map: MapText) => void): void;
+  mapLater(onMap: (map: MapText) => void): void;
   /** Sends a report in the background. Calls `onFailure` if the coordinator does not receive it. */
-  report(report: Report, lost: () => void): void;
+  report(report: Report, onFailure: () => void): void;
 }
 
 export interface Report {
   readonly partition: number;
   readonly node: string;
-  readonly news: RingNews;
+  readonly news: RingReportKind;
   /** For `deleted`: the time until the key expires. Omitted if the key is already gone or expires soon. */
   readonly inMs?: number;
 }
@@ -56,18 +56,18 @@ const REPORTS_MAX = 1_000;
 const DOUBT_MS = 1_000;
 
 /** An isolate's cached map, shared by its requests. */
-export class KnownRing {
+export class RingMapCache {
   #texts: readonly string[] = [];
   #configurations: (Configuration | undefined)[] = [];
   #down: ReadonlySet<string> = new Set();
-  #askedAtMs = Number.NEGATIVE_INFINITY;
-  #isDoubted = false;
+  #requestedAtMs = Number.NEGATIVE_INFINITY;
+  #isSuspect = false;
   /** The last call to the coordinator failed. */
-  #isAlone = false;
+  #isCoordinatorDown = false;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   readonly #reports = new Map<string, number>();
   /** Reports to send when the coordinator next responds. */
-  readonly #later = new Map<string, Report>();
+  readonly #postponed = new Map<string, Report>();
   /** When each node last failed to respond. */
   readonly #silentAtMs = new Map<string, number>();
 
@@ -76,7 +76,7 @@ export class KnownRing {
     return {
       configurationOf: async (partition, beyond) => {
         const known = this.#configurationOf(partition);
-        if (known !== null && known.epoch > beyond && !this.#mustAsk(clock())) {
+        if (known !== null && known.epoch > beyond && !this.#mustRefresh(clock())) {
           this.#renew(source, clock());
           return known;
         }
@@ -97,7 +97,7 @@ export class KnownRing {
         if (failure !== "absent") this.#silentAtMs.set(node, clock());
         const isKnown = failure !== "absent" && this.#down.has(node);
         const isFollower = this.#configurationOf(partition)?.leader !== node;
-        this.#isDoubted ||= failure !== "behind" && !(isKnown && isFollower);
+        this.#isSuspect ||= failure !== "behind" && !(isKnown && isFollower);
         const report = { partition, node, news: failure };
         if (!isKnown) this.#report(source, clock(), report);
         else if (failure === "behind") this.#postpone(report);
@@ -110,25 +110,25 @@ export class KnownRing {
         this.#report(source, clock(), { partition, node, news: "returned" }, RETURNED_MS);
       },
       reportDeleted: (partition, inMs = 0) => {
-        const later = inMs < DELETED_REPORT_MS ? {} : { inMs: roughly(inMs) };
-        const report = { partition, node: "", news: "deleted", ...later } as const;
+        const expiry = inMs < DELETED_REPORT_MS ? {} : { inMs: roundDownTtl(inMs) };
+        const report = { partition, node: "", news: "deleted", ...expiry } as const;
         this.#report(source, clock(), report, DELETED_REPORT_MS);
       },
     };
   }
 
-  #mustAsk(nowMs: number): boolean {
-    const ageMs = nowMs - this.#askedAtMs;
-    const isOld = ageMs < 0 || ageMs >= (this.#isDoubted ? REFRESH_MS : MAP_TTL_MS_MAX);
-    return isOld && !this.#isAlone;
+  #mustRefresh(nowMs: number): boolean {
+    const ageMs = nowMs - this.#requestedAtMs;
+    const isOld = ageMs < 0 || ageMs >= (this.#isSuspect ? REFRESH_MS : MAP_TTL_MS_MAX);
+    return isOld && !this.#isCoordinatorDown;
   }
 
   #renew(source: MapSource, nowMs: number): void {
-    const isYoung = !this.#isAlone && nowMs - this.#askedAtMs < MAP_TTL_MS;
+    const isYoung = !this.#isCoordinatorDown && nowMs - this.#requestedAtMs < MAP_TTL_MS;
     if (isYoung || Math.abs(nowMs - this.#renewedAtMs) < RENEW_MS) return;
     this.#renewedAtMs = nowMs;
     source.mapLater((map) => {
-      this.#take(map, nowMs);
+      this.#store(map, nowMs);
       this.#sendPostponed(source);
     });
   }
@@ -138,27 +138,27 @@ export class KnownRing {
     clock: Clock,
     partition: number,
   ): Promise<Configuration | null> {
-    const askedAtMs = clock();
+    const requestedAtMs = clock();
     try {
-      this.#take(await source.map(), askedAtMs);
+      this.#store(await source.map(), requestedAtMs);
       this.#sendPostponed(source);
     } catch (error) {
       if (!(error instanceof UpstreamError)) throw error;
       // Without a map, the request has sent nothing to any node, so it cannot have been applied.
       if (this.#texts.length === 0) throw error.withOutcome("not_applied");
-      this.#isAlone = true;
+      this.#isCoordinatorDown = true;
     }
     return this.#configurationOf(partition);
   }
 
-  #take({ texts, down }: MapText, askedAtMs: number): void {
-    this.#isAlone = false;
-    if (texts.length === 0 || askedAtMs < this.#askedAtMs) return;
+  #store({ texts, down }: MapText, requestedAtMs: number): void {
+    this.#isCoordinatorDown = false;
+    if (texts.length === 0 || requestedAtMs < this.#requestedAtMs) return;
     this.#texts = texts;
     this.#configurations = [];
     this.#down = new Set(down);
-    this.#askedAtMs = askedAtMs;
-    this.#isDoubted = false;
+    this.#requestedAtMs = requestedAtMs;
+    this.#isSuspect = false;
   }
 
   #configurationOf(partition: number): Configuration | null {
@@ -170,7 +170,7 @@ export class KnownRing {
   }
 
   #report(source: MapSource, nowMs: number, report: Report, everyMs = REPORT_MS): void {
-    const name = nameOf(report);
+    const name = reportKey(report);
     const lastMs = this.#reports.get(name) ?? Number.NEGATIVE_INFINITY;
     if (Math.abs(nowMs - lastMs) < everyMs) {
       if (report.news === "behind") this.#postpone(report);
@@ -182,12 +182,12 @@ export class KnownRing {
   }
 
   #postpone(report: Report): void {
-    if (this.#later.size < REPORTS_MAX) this.#later.set(nameOf(report), report);
+    if (this.#postponed.size < REPORTS_MAX) this.#postponed.set(reportKey(report), report);
   }
 
   #sendPostponed(source: MapSource): void {
-    const reports = [...this.#later.values()];
-    this.#later.clear();
+    const reports = [...this.#postponed.values()];
+    this.#postponed.clear();
     for (const report of reports) {
       // A node that is down is fully synchronized when it returns, so it needs no report.
       if (!this.#down.has(report.node)) source.report(report, () => this.#postpone(report));
@@ -195,7 +195,7 @@ export class KnownRing {
   }
 }
 
-function nameOf({ partition, node, news, inMs = 0 }: Report): string {
+function reportKey({ partition, node, news, inMs = 0 }: Report): string {
   return news === "returned" ? `${news} ${node}` : `${news} ${node} ${partition} ${inMs}`;
 }
 
@@ -203,6 +203,6 @@ function nameOf({ partition, node, news, inMs = 0 }: Report): string {
  * Rounds `ms` down to `DELETED_REPORT_MS` times a power of two, so that one report covers all values with a similar
  * TTL.
  */
-function roughly(ms: number): number {
+function roundDownTtl(ms: number): number {
   return DELETED_REPORT_MS * 2 ** Math.floor(Math.log2(ms / DELETED_REPORT_MS));
 }

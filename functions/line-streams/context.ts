@@ -14,7 +14,7 @@ import {
   topicKeys,
 } from "../../shared/protocols/line-streams/keys.ts";
 import { MAINTENANCE_MS_MIN } from "../../shared/protocols/line-streams/limits.ts";
-import type { TopicSign } from "../../shared/protocols/metrics/health-signals.ts";
+import type { TopicSignal } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../shared/protocols/waiting/monitor.ts";
 import { type CachedConfig, type Stale, withConfig } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
@@ -49,7 +49,7 @@ export interface StreamsContext {
    */
   readonly announced: <Reply>(topic: string, write: () => Promise<Reply>) => Promise<Reply | null>;
   /** Reports topic activity to monitoring, which uses it to alert on stopped consumers. */
-  readonly note: (topic: string, sign: TopicSign) => void;
+  readonly note: (topic: string, sign: TopicSignal) => void;
   /**
    * Runs work after the response, with its own deadline. If `isIdle` is set, the work triggers no call to the metrics
    * hub.

@@ -4,7 +4,7 @@
  * cause.
  */
 import type { Config } from "../../shared/config/config.ts";
-import type { Failing, Watched } from "../../shared/protocols/metrics/health-signals.ts";
+import type { Failing, HealthSnapshot } from "../../shared/protocols/metrics/health-signals.ts";
 import type { DependencyState } from "./probe.ts";
 
 export interface Alert {
@@ -23,7 +23,7 @@ const CONFIRM_AFTER_MS = 30_000;
 
 export function evaluateAlerts(
   config: Config,
-  watched: Pick<Watched, "failing" | "stopped" | "isEmptied"> | null,
+  watched: Pick<HealthSnapshot, "failing" | "stopped" | "isEmptied"> | null,
   dependencies: readonly DependencyState[],
 ): Alert[] {
   const { failing = [], stopped = [], isEmptied = false } = watched ?? {};

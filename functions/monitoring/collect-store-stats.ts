@@ -6,8 +6,8 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type {
   Gauge,
+  HealthSignal,
   Report,
-  Sign,
   StatsRequest,
 } from "../../shared/protocols/metrics/health-signals.ts";
 import { askStore, CorruptStore } from "../bloom-sstable/store-calls.ts";
@@ -16,11 +16,11 @@ import { NotConfigured } from "../http/problems/not-configured.ts";
 import { readGroup } from "../line-streams/groups.ts";
 import { createContextWithDeadline } from "../line-streams/http/request-context.ts";
 import { readStats } from "../line-streams/stats.ts";
-import { quorumWith } from "../quorum-consistency/http/request-context.ts";
-import { hintsOf } from "../quorum-consistency/replica-status.ts";
+import { createQuorumWith } from "../quorum-consistency/http/request-context.ts";
+import { countHints } from "../quorum-consistency/replica-status.ts";
 import type { AllStores, Deps } from "../runtime/deps.ts";
-import { askDirectory } from "../sharding-replica/directory-calls.ts";
-import { RequestAccess } from "../sharding-replica/http/request-context.ts";
+import { callDirectory } from "../sharding-replica/directory-calls.ts";
+import { RequestContext } from "../sharding-replica/http/request-context.ts";
 import { shardStates } from "../sharding-replica/shard-states.ts";
 import { toLabels } from "./alerts.ts";
 
@@ -44,7 +44,7 @@ export async function collectStoreStats(
   request: StatsRequest,
 ): Promise<Report> {
   const gauges: Record<string, readonly Gauge[]> = {};
-  const signs: Sign[] = [];
+  const signs: HealthSignal[] = [];
   const collect = async (source: string, read: () => Promise<readonly Gauge[]>) => {
     try {
       gauges[source] = await read();
@@ -83,16 +83,18 @@ async function collectMemory(stores: AllStores, database: string): Promise<Gauge
 }
 
 async function collectHints(deps: Deps, stores: AllStores): Promise<Gauge[]> {
-  const nodes = await hintsOf(quorumWith(deps, stores));
+  const nodes = await countHints(createQuorumWith(deps, stores));
   return nodes.map(({ node, overflowed }) => gauge("hints_overflowed", { node }, overflowed));
 }
 
 async function collectShards(deps: Deps, stores: AllStores): Promise<Gauge[]> {
-  const context = new RequestAccess(deps, "", stores);
-  const overview = await askDirectory(context.directory, READ, (stub) => stub.overview());
+  const context = new RequestContext(deps, "", stores);
+  const overview = await callDirectory(context.directory, READ, (stub) => stub.overview());
   if (overview === null) return [];
   const id = overview.migration?.id;
-  const migration = id ? await askDirectory(context.directory, READ, (s) => s.migration(id)) : null;
+  const migration = id
+    ? await callDirectory(context.directory, READ, (s) => s.migration(id))
+    : null;
   const replicas = (await shardStates(context, overview.map)).flatMap((shard) => shard.replicas);
   return [
     gauge("migration_trouble", {}, Boolean(migration?.trouble)),
@@ -123,7 +125,7 @@ async function collectDamage(
 async function collectGroups(
   deps: Deps,
   { of: path, groups: knownGroups }: StatsRequest["topics"][number],
-  signs: Sign[],
+  signs: HealthSignal[],
 ): Promise<Gauge[]> {
   const [tenant = "", topic = ""] = path.split("/");
   const context = createContextWithDeadline({ deps, principal: { tenant } }, 5_000);

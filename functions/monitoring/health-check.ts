@@ -5,7 +5,7 @@
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { after } from "../../shared/kernel/time.ts";
-import type { Report, Watched } from "../../shared/protocols/metrics/health-signals.ts";
+import type { HealthSnapshot, Report } from "../../shared/protocols/metrics/health-signals.ts";
 import type { Totals } from "../../shared/protocols/metrics/totals.ts";
 import { type MetricsHubStub, NO_HUB } from "../http/metrics/hub-binding.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
@@ -15,7 +15,7 @@ import { markerKey } from "./alerts.ts";
 import { collectStoreStats } from "./collect-store-stats.ts";
 import { PROBE_TIMEOUT_MS } from "./probe.ts";
 
-export interface HealthCheck extends Watched {
+export interface HealthCheck extends HealthSnapshot {
   /** Empty unless `showsGauges` is set. */
   readonly totals: Totals;
 }
@@ -50,7 +50,10 @@ export async function queryHub(
  * Sets or checks the data-loss marker in Redis if the hub has requested it. While Redis is unavailable, the hub's last
  * known state applies.
  */
-export async function checkMarker<State extends Watched>(deps: Deps, state: State): Promise<State> {
+export async function checkMarker<State extends HealthSnapshot>(
+  deps: Deps,
+  state: State,
+): Promise<State> {
   if (state.marker === null) return state;
   const key = markerKey(deps.config);
   const stores = deps.storesFor(2 * PROBE_TIMEOUT_MS);

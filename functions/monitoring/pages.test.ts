@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, it } from "vitest";
-import { LASTING } from "../../shared/protocols/metrics/health-signals.ts";
+import { PERMANENT_CAUSES } from "../../shared/protocols/metrics/health-signals.ts";
 import { healthText, prometheusText } from "../http/metrics/prometheus.ts";
 
 const page = (path: string) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), "utf8");
@@ -18,6 +18,6 @@ describe("the pages for whoever is on call", () => {
 
   it("say what to do for each lasting cause", ({ expect }) => {
     const text = page("on-call.md");
-    expect([...LASTING].filter((cause) => !text.includes(`\`${cause}\``))).toEqual([]);
+    expect([...PERMANENT_CAUSES].filter((cause) => !text.includes(`\`${cause}\``))).toEqual([]);
   });
 });

@@ -7,7 +7,7 @@ import { type Config, settingFaults } from "../../shared/config/config.ts";
 import { duplicateDatabaseWarnings } from "../../shared/config/databases.ts";
 import { resolveLockStore } from "../../shared/config/store-choice.ts";
 import { sleep } from "../../shared/kernel/time.ts";
-import type { Watched } from "../../shared/protocols/metrics/health-signals.ts";
+import type { HealthSnapshot } from "../../shared/protocols/metrics/health-signals.ts";
 import { VERSION } from "../../shared/version.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { type Alert, evaluateAlerts, isSuspect } from "./alerts.ts";
@@ -107,9 +107,12 @@ async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): P
 /** Postgres is probed only after it has failed a request, because regular probes would keep it awake. */
 async function probeHubAndPostgres(
   deps: Deps,
-): Promise<{ readonly watched: Watched | null; readonly states: readonly DependencyState[] }> {
+): Promise<{
+  readonly watched: HealthSnapshot | null;
+  readonly states: readonly DependencyState[];
+}> {
   const { isolate, config } = deps;
-  const results: Watched[] = [];
+  const results: HealthSnapshot[] = [];
   const query = async () =>
     results.push(await queryHub(deps, deps.storesFor(2 * PROBE_TIMEOUT_MS), false));
   const hub = isolate.metricsHub === null ? [] : [await probe("metrics-hub", query)];

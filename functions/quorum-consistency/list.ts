@@ -37,12 +37,12 @@ export async function listKeys(
     after: after === null ? "" : tenantKey(tenant, after),
     most: limit,
   });
-  const page = await pageOf(quorum, { names, next }, valueBytes);
+  const page = await readPage(quorum, { names, next }, valueBytes);
   return { ...page, next: page.next === null ? null : stripTenant(page.next) };
 }
 
 /** Reads the listed keys, and ends the page before the first key whose value could not be read. */
-async function pageOf(
+async function readPage(
   quorum: Quorum,
   { names, next }: NamesPage,
   valueBytes: number,
@@ -55,7 +55,7 @@ async function pageOf(
   if (end === 0 && first !== undefined) {
     if (!values.has(first)) throw failure;
     // The nodes disagreed on the first key, so it was read last, after the other values had used up the byte limit.
-    return await pageOf(quorum, { names: [first], next: first }, valueBytes);
+    return await readPage(quorum, { names: [first], next: first }, valueBytes);
   }
   const items = (end < 0 ? names : names.slice(0, end)).flatMap((name) => {
     const value = values.get(name) ?? null;

@@ -5,9 +5,9 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { present } from "../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../shared/protocols/quorum-consistency/record.ts";
-import type { KeepingQuorum } from "../../shared/protocols/quorum-consistency/recover-node.ts";
+import type { MaintenanceQuorum } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 
-async function answered<Answer>(work: Promise<Answer>): Promise<Answer | null> {
+async function orNull<Result>(work: Promise<Result>): Promise<Result | null> {
   try {
     return await work;
   } catch (error) {
@@ -17,19 +17,18 @@ async function answered<Answer>(work: Promise<Answer>): Promise<Answer | null> {
 }
 
 /** Reads which version of a record each node holds. */
-export async function replicasOf({ voters }: KeepingQuorum, name: string) {
-  const answers = await Promise.all(voters.map((voter) => answered(voter.read(name))));
-  const newest = answers.reduce(
-    (ballot, answer) =>
-      answer?.kind === "holds" && answer.ballot > ballot ? answer.ballot : ballot,
+export async function readReplicas({ voters }: MaintenanceQuorum, name: string) {
+  const replies = await Promise.all(voters.map((voter) => orNull(voter.read(name))));
+  const newest = replies.reduce(
+    (ballot, reply) => (reply?.kind === "holds" && reply.ballot > ballot ? reply.ballot : ballot),
     "",
   );
   return voters.map(({ id: node }, at) => {
-    const answer = answers[at] ?? null;
-    if (answer === null) return { node, state: "unreachable" as const, version: null };
-    if (answer.kind !== "holds") return { node, state: "recovering" as const, version: null };
-    const state = answer.ballot === newest ? ("ok" as const) : ("behind" as const);
-    return { node, state, version: versionOf(present(answer).record) };
+    const reply = replies[at] ?? null;
+    if (reply === null) return { node, state: "unreachable" as const, version: null };
+    if (reply.kind !== "holds") return { node, state: "recovering" as const, version: null };
+    const state = reply.ballot === newest ? ("ok" as const) : ("behind" as const);
+    return { node, state, version: versionOf(present(reply).record) };
   });
 }
 
@@ -37,12 +36,12 @@ export async function replicasOf({ voters }: KeepingQuorum, name: string) {
  * Counts the writes that each node has missed, from the hints on the other two nodes. Hints on an unresponsive node are
  * not counted.
  */
-export async function hintsOf({ voters }: KeepingQuorum) {
+export async function countHints({ voters }: MaintenanceQuorum) {
   return await Promise.all(
     voters.map(async ({ id: node }) => {
       const holders = voters.filter(({ id }) => id !== node);
-      const answers = await Promise.all(holders.map((holder) => answered(holder.hints(node))));
-      const hints = answers.flatMap((answer) => (answer === null ? [] : [answer]));
+      const replies = await Promise.all(holders.map((holder) => orNull(holder.hints(node))));
+      const hints = replies.flatMap((reply) => (reply === null ? [] : [reply]));
       const oldest = hints.flatMap(({ oldestAtMs }) => (oldestAtMs === null ? [] : [oldestAtMs]));
       return {
         node,

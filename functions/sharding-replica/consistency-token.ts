@@ -83,7 +83,8 @@ export class Session {
   isOver({ atMs, nowMs }: { readonly atMs: number; readonly nowMs: number }): boolean {
     const reachedMs = this.#reachedMs <= nowMs + CLOCKS_DIFFER_MS_MAX ? this.#reachedMs : 0;
     const isOver = atMs <= Math.max(nowMs, reachedMs);
-    if (isOver && !isLongOver(atMs, nowMs)) this.#reachedMs = Math.max(this.#reachedMs, atMs);
+    if (isOver && !hasPassedEverywhere(atMs, nowMs))
+      this.#reachedMs = Math.max(this.#reachedMs, atMs);
     return isOver;
   }
 
@@ -119,22 +120,24 @@ export class Session {
 
   /** Shortens the token by about `characters`. The primaries with the most stripes become "primary only" first. */
   #shorten(characters: number): void {
-    const exact = [...this.#seen].filter(([, seen]) => stripesOf(seen) > 0);
+    const exact = [...this.#seen].filter(([, seen]) => stripeCount(seen) > 0);
     if (exact.length === 0) {
       this.#seen.clear();
       this.#seen.set(NO_PRIMARY, "primary_only");
     }
     let left = characters;
-    for (const [incarnation, seen] of exact.sort(([, a], [, b]) => stripesOf(b) - stripesOf(a))) {
+    for (const [incarnation, seen] of exact.sort(
+      ([, a], [, b]) => stripeCount(b) - stripeCount(a),
+    )) {
       if (left <= 0) return;
       this.#seen.set(incarnation, "primary_only");
-      left -= stripesOf(seen) * STRIPE_CHARACTERS_MAX;
+      left -= stripeCount(seen) * STRIPE_CHARACTERS_MAX;
     }
   }
 
   #bytes(): number[] {
-    let highest = highestOf(this.#seen);
-    if (this.#reachedMs > 0 && !isLongOver(this.#reachedMs, timeOfSequence(highest))) {
+    let highest = highestSequence(this.#seen);
+    if (this.#reachedMs > 0 && !hasPassedEverywhere(this.#reachedMs, timeOfSequence(highest))) {
       highest = Math.max(highest + 1, this.#reachedMs * SEQUENCES_PER_MS);
     }
     const bytes = [FORMAT];
@@ -175,15 +178,15 @@ export function parseSession(text: string): Session | null {
     seen.set(incarnation, count === PRIMARY_ONLY ? "primary_only" : stripes);
   }
   if (reader.isBroken) return null;
-  return new Session(epoch, seen, highest > highestOf(seen) ? timeOfSequence(highest) : 0);
+  return new Session(epoch, seen, highest > highestSequence(seen) ? timeOfSequence(highest) : 0);
 }
 
 /** Whether `atMs` has passed on every database's clock, allowing for clock skew. */
-function isLongOver(atMs: number, nowMs: number): boolean {
+function hasPassedEverywhere(atMs: number, nowMs: number): boolean {
   return atMs + CLOCKS_DIFFER_MS_MAX <= nowMs;
 }
 
-function highestOf(all: ReadonlyMap<number, Seen>): number {
+function highestSequence(all: ReadonlyMap<number, Seen>): number {
   let highest = 0;
   for (const seen of all.values()) {
     if (seen === "primary_only") continue;
@@ -192,7 +195,7 @@ function highestOf(all: ReadonlyMap<number, Seen>): number {
   return highest;
 }
 
-function stripesOf(seen: Seen): number {
+function stripeCount(seen: Seen): number {
   return seen === "primary_only" ? 0 : seen.size;
 }
 

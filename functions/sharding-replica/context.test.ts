@@ -3,19 +3,19 @@ import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { MAP_TTL_MS } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
+  type CachedMap,
   currentMap,
-  KNOWN_LOADS,
-  KNOWN_MAP,
-  type KnownMap,
-  type ShardingAccess,
+  LATENCY_CACHE,
+  MAP_CACHE,
+  type ShardingContext,
 } from "./context.ts";
 
 /** An isolate whose directory raises the epoch with each question. */
 function isolate() {
   const state = { nowMs: 1_000_000, asked: 0 };
-  const later: ((access: ShardingAccess) => Promise<unknown>)[] = [];
+  const later: ((context: ShardingContext) => Promise<unknown>)[] = [];
   const clock = () => state.nowMs;
-  const access: ShardingAccess = {
+  const context: ShardingContext = {
     instance: "test",
     tenant: "test",
     attempts: {
@@ -28,33 +28,33 @@ function isolate() {
       throw new Error("no database is asked");
     },
     fetchMap: async () => ({ epoch: ++state.asked, shards: [], owners: [], since: [] }),
-    maps: boundedCache<KnownMap>(KNOWN_MAP),
-    loads: boundedCache<number>(KNOWN_LOADS),
+    maps: boundedCache<CachedMap>(MAP_CACHE),
+    loads: boundedCache<number>(LATENCY_CACHE),
     afterReply: (work) => later.push(work),
   };
-  return { state, access, later };
+  return { state, access: context, later };
 }
 
-const epochOf = async (access: ShardingAccess) => (await currentMap(access)).epoch;
+const epochOf = async (context: ShardingContext) => (await currentMap(context)).epoch;
 
 describe("the cached shard map", () => {
   it("is renewed after a reply before it is too old, by one request only", async ({ expect }) => {
-    const { state, access, later } = isolate();
-    expect(await epochOf(access)).toBe(1);
+    const { state, access: context, later } = isolate();
+    expect(await epochOf(context)).toBe(1);
     state.nowMs += 0.9 * MAP_TTL_MS;
-    expect([await epochOf(access), await epochOf(access)]).toEqual([1, 1]);
+    expect([await epochOf(context), await epochOf(context)]).toEqual([1, 1]);
     expect([later.length, state.asked]).toEqual([1, 1]);
-    await later[0]?.(access);
+    await later[0]?.(context);
     state.nowMs += 0.5 * MAP_TTL_MS;
-    expect([await epochOf(access), state.asked]).toEqual([2, 2]);
+    expect([await epochOf(context), state.asked]).toEqual([2, 2]);
   });
 
   it("is never used when it is too old, also if its renewal failed", async ({ expect }) => {
-    const { state, access } = isolate();
-    await epochOf(access);
+    const { state, access: context } = isolate();
+    await epochOf(context);
     state.nowMs += 0.9 * MAP_TTL_MS;
-    await epochOf(access);
+    await epochOf(context);
     state.nowMs += 0.1 * MAP_TTL_MS;
-    expect(await epochOf(access)).toBe(2);
+    expect(await epochOf(context)).toBe(2);
   });
 });

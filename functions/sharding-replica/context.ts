@@ -15,7 +15,7 @@ import {
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 
-export interface ShardingAccess {
+export interface ShardingContext {
   readonly instance: string;
   readonly tenant: string;
   readonly attempts: Attempts;
@@ -24,17 +24,17 @@ export interface ShardingAccess {
   /** Fetches the current map from the shard directory. */
   readonly fetchMap: () => Promise<ShardMap>;
   /** The isolate's cached map, stored as the single entry `MAP`. */
-  readonly maps: BoundedCache<KnownMap>;
+  readonly maps: BoundedCache<CachedMap>;
   /** Each database's recent latency, as measured by this isolate (`replica-choice.ts`). */
   readonly loads: BoundedCache<number>;
   /**
    * Runs work after the response has been sent, with its own deadline. If this method is absent, every map refresh
    * blocks a call.
    */
-  afterReply?(work: (access: ShardingAccess) => Promise<unknown>): void;
+  afterReply?(work: (context: ShardingContext) => Promise<unknown>): void;
 }
 
-export interface KnownMap {
+export interface CachedMap {
   readonly map: ShardMap;
   readonly askedAtMs: number;
   /** A request has already scheduled a background refresh. */
@@ -47,8 +47,8 @@ export interface KnownMap {
  */
 const OLD_MAP_MS_MAX = 60_000;
 
-export const KNOWN_MAP = { entriesMax: 1, ttlMs: OLD_MAP_MS_MAX } as const;
-export const KNOWN_LOADS = { entriesMax: 1_000, ttlMs: 60_000 } as const;
+export const MAP_CACHE = { entriesMax: 1, ttlMs: OLD_MAP_MS_MAX } as const;
+export const LATENCY_CACHE = { entriesMax: 1_000, ttlMs: 60_000 } as const;
 
 /** A map of this age is refreshed in the background, so that a busy isolate never waits for the directory. */
 const RENEWED_AFTER_MS = 0.8 * MAP_TTL_MS;
@@ -56,11 +56,11 @@ const RENEWED_AFTER_MS = 0.8 * MAP_TTL_MS;
 const MAP = "map";
 
 /** Returns the cached map, or fetches a new map if it is older than `MAP_TTL_MS`. Promotions rely on that bound. */
-export async function currentMap(access: ShardingAccess): Promise<ShardMap> {
-  const nowMs = access.attempts.clock();
-  const known = access.maps.get(MAP, nowMs);
-  if (known === undefined || nowMs - known.askedAtMs >= MAP_TTL_MS) return await freshMap(access);
-  if (nowMs - known.askedAtMs >= RENEWED_AFTER_MS && !known.isBeingRenewed) renew(access, known);
+export async function currentMap(context: ShardingContext): Promise<ShardMap> {
+  const nowMs = context.attempts.clock();
+  const known = context.maps.get(MAP, nowMs);
+  if (known === undefined || nowMs - known.askedAtMs >= MAP_TTL_MS) return await freshMap(context);
+  if (nowMs - known.askedAtMs >= RENEWED_AFTER_MS && !known.isBeingRenewed) renew(context, known);
   return known.map;
 }
 
@@ -68,44 +68,44 @@ export async function currentMap(access: ShardingAccess): Promise<ShardMap> {
  * Returns the cached map if it has expired, and null otherwise. The new map that `currentMap` waits for is usually
  * identical.
  */
-export function expiredMap({ maps, attempts }: ShardingAccess): ShardMap | null {
+export function expiredMap({ maps, attempts }: ShardingContext): ShardMap | null {
   const nowMs = attempts.clock();
   const known = maps.get(MAP, nowMs);
   return known !== undefined && nowMs - known.askedAtMs >= MAP_TTL_MS ? known.map : null;
 }
 
-function renew(access: ShardingAccess, known: KnownMap): void {
-  if (access.afterReply === undefined) return;
-  access.maps.set(MAP, { ...known, isBeingRenewed: true }, known.askedAtMs);
+function renew(context: ShardingContext, known: CachedMap): void {
+  if (context.afterReply === undefined) return;
+  context.maps.set(MAP, { ...known, isBeingRenewed: true }, known.askedAtMs);
   // If this fails, the next call that needs a newer map fetches it and reports any failure.
-  access.afterReply((later) => freshMap(later).catch(() => undefined));
+  context.afterReply((later) => freshMap(later).catch(() => undefined));
 }
 
 /** Like `currentMap`, but falls back to an old map if the directory is unavailable. For reads only. */
-export async function readersMap(access: ShardingAccess): Promise<ShardMap> {
+export async function mapForRead(context: ShardingContext): Promise<ShardMap> {
   try {
-    return await currentMap(access);
+    return await currentMap(context);
   } catch (error) {
-    const known = access.maps.get(MAP, access.attempts.clock());
+    const known = context.maps.get(MAP, context.attempts.clock());
     if (known === undefined || !(error instanceof UpstreamError)) throw error;
     return known.map;
   }
 }
 
 /** Fetches the current map from the directory, and caches it. */
-export async function freshMap(access: ShardingAccess): Promise<ShardMap> {
-  const askedAtMs = access.attempts.clock();
-  const map = await access.fetchMap();
-  const meanwhile = access.maps.get(MAP, askedAtMs);
+export async function freshMap(context: ShardingContext): Promise<ShardMap> {
+  const askedAtMs = context.attempts.clock();
+  const map = await context.fetchMap();
+  const meanwhile = context.maps.get(MAP, askedAtMs);
   if (meanwhile !== undefined && meanwhile.askedAtMs > askedAtMs) return meanwhile.map;
-  access.maps.set(MAP, { map, askedAtMs }, askedAtMs);
+  context.maps.set(MAP, { map, askedAtMs }, askedAtMs);
   return map;
 }
 
 /** Like `freshMap`, but returns `known` if the directory is unavailable. */
-export async function nextMap(access: ShardingAccess, known: ShardMap): Promise<ShardMap> {
+export async function nextMap(context: ShardingContext, known: ShardMap): Promise<ShardMap> {
   try {
-    return await freshMap(access);
+    return await freshMap(context);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     return known;
@@ -124,7 +124,7 @@ export function pauseBeforeMs(round: number): number {
 }
 
 /** Sleeps on a timer that the parallel calls of one request share, so that their retries are batched too. */
-export function pauseTogether({ attempts }: ShardingAccess, ms: number): Promise<void> {
+export function pauseTogether({ attempts }: ShardingContext, ms: number): Promise<void> {
   return jitteredPause(attempts, { minMs: ms, maxMs: ms });
 }
 
@@ -132,12 +132,12 @@ export function pauseTogether({ attempts }: ShardingAccess, ms: number): Promise
  * Returns the client for a shard's primary.
  * @throws UpstreamError if the shard has no primary, because a replica is being promoted
  */
-export function primaryOf(access: ShardingAccess, { primary }: MappedShard): RedisPort {
-  if (primary !== null) return access.redisNamed(primary);
+export function connectPrimary(context: ShardingContext, { primary }: MappedShard): RedisPort {
+  if (primary !== null) return context.redisNamed(primary);
   const fault = "circuit_open";
   throw new UpstreamError({ dependency: "redis", fault, outcome: "not_applied" });
 }
 
-export function keysOf({ instance }: ShardingAccess, shard: string): ShardKeys {
+export function keysOf({ instance }: ShardingContext, shard: string): ShardKeys {
   return shardKeys(instance, shard);
 }

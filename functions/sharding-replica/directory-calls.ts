@@ -43,11 +43,11 @@ export interface DirectoryScope extends ObjectCallScope {
 }
 
 /** Makes one call to the directory. `outcome` is reported to the caller if the call fails. */
-export function askDirectory<Reply>(
+export function callDirectory<Result>(
   scope: DirectoryScope,
   { outcome, timeoutMs = CALL_MS }: { readonly outcome: Outcome; readonly timeoutMs?: number },
-  call: (stub: ShardDirectoryStub) => Promise<Reply>,
-): Promise<Reply> {
+  call: (stub: ShardDirectoryStub) => Promise<Result>,
+): Promise<Result> {
   const directory = { of: SHARD_DIRECTORY, objects: scope.objects, name: scope.instance };
   return askObject(scope, directory, { outcome, timeoutMs }, call);
 }
@@ -60,7 +60,7 @@ const sharedMap = /* @__PURE__ */ sharedObjectRead<MapReply>();
  */
 export async function fetchMap(scope: DirectoryScope): Promise<ShardMap> {
   const reply = await sharedMap(scope, scope.instance, () =>
-    askDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map()),
+    callDirectory(scope, { outcome: "not_applied" }, (stub) => stub.map()),
   );
   if (reply.kind === "data_lost") throw new DataLost();
   return reply.map;

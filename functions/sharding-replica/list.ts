@@ -10,9 +10,9 @@
  */
 import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";
-import type { ShardingAccess } from "./context.ts";
-import { queryShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
-import { findNames, type NameQuestion, type NamesReply } from "./redis/list-keys.ts";
+import type { ShardingContext } from "./context.ts";
+import { queryShards, type ReadFrom, type UnservedResult } from "./query-shards.ts";
+import { findNames, type NamesQuery, type NamesReply } from "./redis/list-keys.ts";
 import type { Member } from "./redis/records.ts";
 
 /** The start of a page: the members of `slot` that sort after `after`, which is empty for the whole slot. */
@@ -45,39 +45,39 @@ export interface ShardPageRequest {
 }
 
 /** Maximum number of members that one call scans, which takes a few milliseconds. */
-const LOOKS_MAX = 5_000;
+const SCANNED_MAX = 5_000;
 /** Number of slots that the first calls scan. They fill a page unless few keys match. */
-const SLOTS_AT_FIRST = 64;
+const INITIAL_SLOTS = 64;
 /** A page ends after this many rounds of calls, even if it is empty. */
 const ROUNDS_MAX = 8;
 
 /** Finds the key names of one page. Takes one round trip if many keys match, and two if the shards have few keys. */
 export async function findPage(
-  access: ShardingAccess,
+  context: ShardingContext,
   session: Session,
   { prefix, from, limit, place }: ShardPageRequest,
-): Promise<NamePage | Unanswered> {
+): Promise<NamePage | UnservedResult> {
   const slots = Array.from({ length: SLOTS - place.slot }, (_, index) => {
     return new SlotSearch(index === 0 ? place : { slot: place.slot + index, after: "" });
   });
-  let [width, isReset] = [SLOTS_AT_FIRST, false];
+  let [width, isReset] = [INITIAL_SLOTS, false];
   for (let round = 1; ; round += 1) {
     const { answers, isReset: isLost } = await queryShards<SlotSearch, NamesReply>(
-      access,
+      context,
       session,
       {
         questions: slots.slice(0, width).filter(({ isDone }) => !isDone),
         from,
         ask: (redis, keys, questions, timeoutMs) =>
-          findNames(redis, keys, { questions, prefix, limit, looksMax: LOOKS_MAX, timeoutMs }),
+          findNames(redis, keys, { questions, prefix, limit, looksMax: SCANNED_MAX, timeoutMs }),
       },
     );
     isReset ||= isLost;
-    for (const [slot, answer] of answers) {
-      if (answer.kind !== "read") return answer;
-      slot.add(answer.told);
+    for (const [slot, result] of answers) {
+      if (result.kind !== "read") return result;
+      slot.add(result.told);
     }
-    const page = pageOf(slots, limit);
+    const page = buildPage(slots, limit);
     const isEnough = page.members.length === limit || page.next === null || round >= ROUNDS_MAX;
     // The first slot must be complete, or the next page would start at the same position as this one.
     if (isEnough && slots[0]?.isDone) return { kind: "page", ...page, isReset };
@@ -86,7 +86,7 @@ export async function findPage(
 }
 
 /** The scan of one slot: the members found so far, and the query that continues it. */
-class SlotSearch implements NameQuestion {
+class SlotSearch implements NamesQuery {
   readonly place: ListPosition;
   after = 0;
   isDone = false;
@@ -112,7 +112,10 @@ class SlotSearch implements NameQuestion {
   }
 }
 
-function pageOf(slots: readonly SlotSearch[], limit: number): Pick<NamePage, "members" | "next"> {
+function buildPage(
+  slots: readonly SlotSearch[],
+  limit: number,
+): Pick<NamePage, "members" | "next"> {
   const members: ListedMember[] = [];
   for (const search of slots) {
     let { place } = search;

@@ -24,19 +24,19 @@ import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Session } from "./consistency-token.ts";
 import {
+  connectPrimary,
   currentMap,
   expiredMap,
   freshMap,
   keysOf,
+  mapForRead,
   nextMap,
   pauseBeforeMs,
   pauseTogether,
-  primaryOf,
-  readersMap,
-  type ShardingAccess,
+  type ShardingContext,
 } from "./context.ts";
-import { type ReadFreshness, type Sight, verdictOn } from "./read-consistency.ts";
-import { chooseReplica, measured } from "./replica-choice.ts";
+import { evaluateFreshness, type ReadFreshness, type SlotView } from "./read-consistency.ts";
+import { chooseReplica, startTiming } from "./replica-choice.ts";
 
 /** Where a read may be served. `any` treats the primary like one of the replicas. */
 export type ReadFrom = "primary" | "replica" | "any";
@@ -45,16 +45,16 @@ export type ReadFrom = "primary" | "replica" | "any";
 const REPLICA_MS = 300;
 
 /** A query about one slot. */
-export interface Question {
+export interface SlotQuery {
   readonly slot: number;
 }
 
-export interface Reply extends Sight {
+export interface SlotReply extends SlotView {
   /** The session must not see the stripe at an earlier sequence again. */
   readonly sequence: number;
 }
 
-export interface Questions<TQuery extends Question, TResult extends Reply> {
+export interface QueryRequest<TQuery extends SlotQuery, TResult extends SlotReply> {
   readonly questions: readonly TQuery[];
   readonly from: ReadFrom;
   /** Sends the queries to one database, which returns one reply per query, in order. */
@@ -66,36 +66,38 @@ export interface Questions<TQuery extends Question, TResult extends Reply> {
   ) => Promise<readonly TResult[]>;
 }
 
-export type Answer<TResult> =
+export type QueryResult<TResult> =
   | {
       readonly kind: "read";
       readonly told: TResult;
       readonly servedBy: { readonly shard: string; readonly role: "primary" | "replica" };
     }
-  | Unanswered;
+  | UnservedResult;
 
-export type Unanswered =
+export type UnservedResult =
   /** No shard confirmed its ownership of the slot before the deadline. */
   | { readonly kind: "moving" }
   /** The owner has lost the data of the slot. */
   | { readonly kind: "lost" }
   | { readonly kind: "failed"; readonly error: UpstreamError };
 
-export interface Answers<TQuery, TResult> {
-  readonly answers: ReadonlyMap<TQuery, Answer<TResult>>;
+export interface QueryResults<TQuery, TResult> {
+  readonly answers: ReadonlyMap<TQuery, QueryResult<TResult>>;
   /** Data that the session had seen is lost. */
   readonly isReset: boolean;
 }
 
 /** Runs the queries. Takes one round trip, plus a second for queries that a replica could not serve. */
-export async function queryShards<TQuery extends Question, TResult extends Reply>(
-  access: ShardingAccess,
+export async function queryShards<TQuery extends SlotQuery, TResult extends SlotReply>(
+  context: ShardingContext,
   session: Session,
-  { questions, from, ask }: Questions<TQuery, TResult>,
-): Promise<Answers<TQuery, TResult>> {
-  const { attempts } = access;
+  { questions, from, ask }: QueryRequest<TQuery, TResult>,
+): Promise<QueryResults<TQuery, TResult>> {
+  const { attempts } = context;
   const send = (map: ShardMap, pending: readonly PendingQuery<TQuery>[]) =>
-    Promise.all(byStore(access, map, pending, session).map((one) => askGroup(access, one, ask)));
+    Promise.all(
+      byStore(context, map, pending, session).map((one) => queryGroup(context, one, ask)),
+    );
   const isStrict = from === "primary";
   let left: readonly PendingQuery<TQuery>[] = questions.map((question) => ({
     question,
@@ -103,17 +105,17 @@ export async function queryShards<TQuery extends Question, TResult extends Reply
     isStrict,
     looks: 0,
   }));
-  const expired = expiredMap(access);
-  const confirming = mapFor(access, session, from);
+  const expired = expiredMap(context);
+  const confirming = mapFor(context, session, from);
   let early = expired === null ? null : send(expired, left).catch(() => null);
   let { map, isReset } = await confirming;
   if (isReset) left = left.map((pending) => ({ ...pending, from: "primary" }));
   if (isReset || expired === null || !isSameMap(expired, map)) early = null;
-  const answers = new Map<TQuery, Answer<TResult>>();
+  const answers = new Map<TQuery, QueryResult<TResult>>();
   while (left.length > 0) {
     const replies = (await early) ?? (await send(map, left));
     early = null;
-    const judged = replies.flatMap((reply) => judgeGroup(session, map, reply));
+    const judged = replies.flatMap((reply) => evaluateGroup(session, map, reply));
     const again: PendingQuery<TQuery>[] = [];
     for (const { wanted, verdict, answer } of judged) {
       answers.set(wanted.question, answer);
@@ -126,8 +128,8 @@ export async function queryShards<TQuery extends Question, TResult extends Reply
     if (judged.every(({ verdict }) => verdict !== "moved")) continue;
     const pauseMs = pauseBeforeMs(looks - 1);
     if (attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS + pauseMs) break;
-    if (pauseMs > 0) await pauseTogether(access, pauseMs);
-    map = await nextMap(access, map);
+    if (pauseMs > 0) await pauseTogether(context, pauseMs);
+    map = await nextMap(context, map);
   }
   return { answers, isReset };
 }
@@ -141,15 +143,15 @@ function isSameMap(a: ShardMap, b: ShardMap): boolean {
 const NEWER_MAP_ROUNDS = 8;
 
 async function mapFor(
-  access: ShardingAccess,
+  context: ShardingContext,
   session: Session,
   from: ReadFrom,
 ): Promise<{ map: ShardMap; isReset: boolean }> {
   // The primary in an old map may have been replaced without being fenced.
-  let map = await (from === "primary" ? currentMap(access) : readersMap(access));
+  let map = await (from === "primary" ? currentMap(context) : mapForRead(context));
   for (let round = 0; map.epoch < session.epoch && round < NEWER_MAP_ROUNDS; round += 1) {
-    await pauseTogether(access, pauseBeforeMs(round));
-    map = await freshMap(access);
+    await pauseTogether(context, pauseBeforeMs(round));
+    map = await freshMap(context);
   }
   const isFromElsewhere = map.epoch < session.epoch;
   if (isFromElsewhere) session.forgetAll();
@@ -176,8 +178,8 @@ interface Group<TQuery> {
  * Groups the reads so that each database gets one call. All reads of a shard that may use a replica use the same
  * replica.
  */
-function byStore<TQuery extends Question>(
-  access: ShardingAccess,
+function byStore<TQuery extends SlotQuery>(
+  context: ShardingContext,
   map: ShardMap,
   left: readonly PendingQuery<TQuery>[],
   session: Session,
@@ -188,7 +190,7 @@ function byStore<TQuery extends Question>(
     const place = placeOf(map, wanted.question.slot);
     const { shard, slot } = place;
     const choose = (from: "replica" | "any") => {
-      const replica = chosen.get(shard.id) ?? chooseReplica(access, shard, from);
+      const replica = chosen.get(shard.id) ?? chooseReplica(context, shard, from);
       chosen.set(shard.id, replica);
       return replica;
     };
@@ -205,7 +207,7 @@ function byStore<TQuery extends Question>(
 interface CheckedResult<TQuery, TResult> {
   readonly wanted: PendingQuery<TQuery>;
   readonly verdict: ReadFreshness | "failed";
-  readonly answer: Answer<TResult>;
+  readonly answer: QueryResult<TResult>;
 }
 
 interface GroupReply<TQuery, TResult> {
@@ -213,21 +215,21 @@ interface GroupReply<TQuery, TResult> {
   readonly replies: readonly TResult[] | UpstreamError;
 }
 
-async function askGroup<TQuery extends Question, TResult extends Reply>(
-  access: ShardingAccess,
+async function queryGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
+  context: ShardingContext,
   group: Group<TQuery>,
-  ask: Questions<TQuery, TResult>["ask"],
+  ask: QueryRequest<TQuery, TResult>["ask"],
 ): Promise<GroupReply<TQuery, TResult>> {
   const { shard, replica, wanted } = group;
   const questions = wanted.map(({ question }) => question);
   const send = (timeoutMs: number) => {
-    const redis = replica === null ? primaryOf(access, shard) : access.redisNamed(replica);
-    return ask(redis, keysOf(access, shard.id), questions, timeoutMs);
+    const redis = replica === null ? connectPrimary(context, shard) : context.redisNamed(replica);
+    return ask(redis, keysOf(context, shard.id), questions, timeoutMs);
   };
-  const measure = measured(access, shard, replica);
+  const measure = startTiming(context, shard, replica);
   try {
     const isPrimary = replica === null;
-    const replies = await (isPrimary ? attemptRead(access.attempts, send) : send(REPLICA_MS));
+    const replies = await (isPrimary ? attemptRead(context.attempts, send) : send(REPLICA_MS));
     measure.answered();
     return { group, replies };
   } catch (error) {
@@ -237,7 +239,7 @@ async function askGroup<TQuery extends Question, TResult extends Reply>(
   }
 }
 
-function judgeGroup<TQuery extends Question, TResult extends Reply>(
+function evaluateGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
   session: Session,
   map: ShardMap,
   { group, replies }: GroupReply<TQuery, TResult>,
@@ -254,7 +256,7 @@ function judgeGroup<TQuery extends Question, TResult extends Reply>(
 }
 
 /** Decides whether the reply may be returned to the client and, if so, records it in the session. */
-function judged<TQuery extends Question, TResult extends Reply>(
+function judged<TQuery extends SlotQuery, TResult extends SlotReply>(
   session: Session,
   map: ShardMap,
   { shard, replica }: Pick<Group<TQuery>, "shard" | "replica">,
@@ -273,7 +275,7 @@ function judged<TQuery extends Question, TResult extends Reply>(
     looks,
     isStrict,
   } as const;
-  const verdict = verdictOn(told, expected);
+  const verdict = evaluateFreshness(told, expected);
   if (verdict === "lost") return { wanted, verdict, answer: { kind: "lost" } };
   if (verdict !== "current" && verdict !== "reset") {
     return { wanted, verdict, answer: { kind: "moving" } };

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
-import { type Expectation, type ReadFreshness, verdictOn } from "./read-consistency.ts";
+import { type Expectation, evaluateFreshness, type ReadFreshness } from "./read-consistency.ts";
 
 const MAP_EPOCH = 9;
 const EXPECTED = { mapEpoch: MAP_EPOCH, since: 5, needs: 100, looks: 0, isStrict: false } as const;
@@ -74,7 +74,7 @@ const CASES: readonly Case[] = [
 describe("the reply of", () => {
   for (const [name, [mark, last], expected, verdict] of CASES) {
     it(`${name} is judged ${verdict}`, ({ expect }) => {
-      expect(verdictOn({ mark, last }, { ...EXPECTED, ...expected })).toBe(verdict);
+      expect(evaluateFreshness({ mark, last }, { ...EXPECTED, ...expected })).toBe(verdict);
     });
   }
 });

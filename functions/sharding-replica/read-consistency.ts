@@ -4,7 +4,7 @@
  */
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
 
-export interface Sight {
+export interface SlotView {
   /** The slot's mark on this database. */
   readonly mark: Mark | null;
   /** The database has every change of the slot's stripe up to this sequence. */
@@ -25,7 +25,7 @@ export interface Expectation {
 }
 
 /** Maximum number of map refetches when the primary lacks data that the session has seen. */
-const LOOKS_MAX = 6;
+const REFETCHES_MAX = 6;
 
 /**
  * How a reply compares with what the session requires.
@@ -39,7 +39,7 @@ const LOOKS_MAX = 6;
  */
 export type ReadFreshness = "current" | "behind" | "moved" | "lost" | "reset";
 
-export function verdictOn({ mark, last }: Sight, expected: Expectation): ReadFreshness {
+export function evaluateFreshness({ mark, last }: SlotView, expected: Expectation): ReadFreshness {
   const { role, mapEpoch, since, needs, looks, isStrict } = expected;
   if (mark === null || mark.epoch < since) {
     if (role === "replica") return "behind";
@@ -51,5 +51,5 @@ export function verdictOn({ mark, last }: Sight, expected: Expectation): ReadFre
   if (!isServed && !isLastOwner) return "moved";
   if (last >= needs || (role === "primary" && !Number.isFinite(needs))) return "current";
   if (role === "replica") return "behind";
-  return looks < LOOKS_MAX ? "moved" : "reset";
+  return looks < REFETCHES_MAX ? "moved" : "reset";
 }

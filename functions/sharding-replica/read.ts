@@ -5,8 +5,13 @@
  */
 import { timeOfStripe } from "../../shared/protocols/sharding-replica/sequence.ts";
 import type { Session } from "./consistency-token.ts";
-import type { ShardingAccess } from "./context.ts";
-import { type Answer, queryShards, type ReadFrom, type Unanswered } from "./query-shards.ts";
+import type { ShardingContext } from "./context.ts";
+import {
+  type QueryResult,
+  queryShards,
+  type ReadFrom,
+  type UnservedResult,
+} from "./query-shards.ts";
 import { type Member, readRecords, type ShardRead } from "./redis/records.ts";
 
 /** Maximum bytes of base64 values in one reply from a database. */
@@ -21,11 +26,11 @@ export type ShardReadResult =
   | {
       readonly kind: "read";
       readonly found: FoundRecord | null;
-      readonly servedBy: Extract<Answer<unknown>, { readonly kind: "read" }>["servedBy"];
+      readonly servedBy: Extract<QueryResult<unknown>, { readonly kind: "read" }>["servedBy"];
     }
-  | Unanswered;
+  | UnservedResult;
 
-export interface Reading {
+export interface ReadResults {
   /** The result of each key, by `Member.member`. */
   readonly reads: ReadonlyMap<string, ShardReadResult>;
   /** Data that the session had seen is lost. */
@@ -34,23 +39,23 @@ export interface Reading {
 
 /** Reads the keys. Takes one round trip, plus a second for keys that a replica could not serve. */
 export async function readAll(
-  access: ShardingAccess,
+  context: ShardingContext,
   session: Session,
   members: readonly Member[],
   from: ReadFrom,
   bytesMax: number = REPLY_BYTES_MAX,
-): Promise<Reading> {
-  const { answers, isReset } = await queryShards<Member, ShardRead>(access, session, {
+): Promise<ReadResults> {
+  const { answers, isReset } = await queryShards<Member, ShardRead>(context, session, {
     questions: members,
     from,
-    ask: (redis, keys, asked, timeoutMs) =>
-      readRecords(redis, keys, { members: asked, bytesMax, timeoutMs }),
+    ask: (redis, keys, queries, timeoutMs) =>
+      readRecords(redis, keys, { members: queries, bytesMax, timeoutMs }),
   });
   const reads = new Map<string, ShardReadResult>();
-  for (const [{ member }, answer] of answers) {
-    if (answer.kind !== "read") reads.set(member, answer);
+  for (const [{ member }, result] of answers) {
+    if (result.kind !== "read") reads.set(member, result);
     else {
-      const { told, servedBy } = answer;
+      const { told, servedBy } = result;
       reads.set(member, { kind: "read", found: unexpired(session, told), servedBy });
     }
   }

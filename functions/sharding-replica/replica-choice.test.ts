@@ -3,8 +3,8 @@ import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { seededRandom } from "../../shared/kernel/seeded-random.ts";
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import { KNOWN_LOADS } from "./context.ts";
-import { chooseReplica, measured } from "./replica-choice.ts";
+import { LATENCY_CACHE } from "./context.ts";
+import { chooseReplica, startTiming } from "./replica-choice.ts";
 
 const shardOf = (replicas: readonly string[], primary: string | null = "p"): MappedShard => ({
   id: "a",
@@ -18,9 +18,9 @@ function isolate() {
   const clock = () => nowMs;
   const sleep = async () => {};
   const attempts = { deadline: deadlineAfter(clock, 1_000), clock, random: seededRandom(1), sleep };
-  const measures = { attempts, loads: boundedCache<number>(KNOWN_LOADS) };
+  const measures = { attempts, loads: boundedCache<number>(LATENCY_CACHE) };
   const took = (shard: MappedShard, replica: string | null, ms: number) => {
-    const measure = measured(measures, shard, replica);
+    const measure = startTiming(measures, shard, replica);
     nowMs += ms;
     measure.answered();
   };

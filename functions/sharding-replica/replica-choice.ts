@@ -5,21 +5,21 @@
  * choose the same replica at the same time.
  */
 import type { MappedShard } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import type { ShardingAccess } from "./context.ts";
+import type { ShardingContext } from "./context.ts";
 
 /** The weight of a new measurement in the moving average. */
 const WEIGHT = 0.2;
 /** The latency recorded for a failed call. */
 const FAILED_MS = 1_000;
 
-type Measures = Pick<ShardingAccess, "attempts" | "loads">;
+type LatencyContext = Pick<ShardingContext, "attempts" | "loads">;
 
 /**
  * Returns the name of a replica's database. Returns null for the primary, if the shard has no replicas or `any` chose
  * it.
  */
 export function chooseReplica(
-  { attempts, loads }: Measures,
+  { attempts, loads }: LatencyContext,
   shard: MappedShard,
   from: "replica" | "any",
 ): string | null {
@@ -27,25 +27,28 @@ export function chooseReplica(
   const choices = withPrimary ? [null, ...shard.replicas] : shard.replicas;
   if (choices.length < 2) return choices[0] ?? null;
   const any = () => choices[Math.floor(attempts.random() * choices.length)] ?? null;
-  const loadOf = (replica: string | null) =>
-    loads.get(nameOf(shard, replica), attempts.clock()) ?? 0;
+  const latency = (replica: string | null) =>
+    loads.get(latencyKey(shard, replica), attempts.clock()) ?? 0;
   const [one, other] = [any(), any()];
-  return loadOf(other) < loadOf(one) ? other : one;
+  return latency(other) < latency(one) ? other : one;
 }
 
 /** Starts timing a call. Call `succeeded` or `failed` when it ends. */
-export function measured(measures: Measures, shard: MappedShard, replica: string | null) {
-  const { attempts, loads } = measures;
+export function startTiming(context: LatencyContext, shard: MappedShard, replica: string | null) {
+  const { attempts, loads } = context;
   const startedAtMs = attempts.clock();
-  const note = (tookMs: number) => {
-    const name = nameOf(shard, replica);
+  const record = (tookMs: number) => {
+    const name = latencyKey(shard, replica);
     const nowMs = attempts.clock();
     const before = loads.get(name, nowMs) ?? tookMs;
     loads.set(name, before * (1 - WEIGHT) + tookMs * WEIGHT, nowMs);
   };
-  return { answered: () => note(attempts.clock() - startedAtMs), failed: () => note(FAILED_MS) };
+  return {
+    answered: () => record(attempts.clock() - startedAtMs),
+    failed: () => record(FAILED_MS),
+  };
 }
 
-function nameOf({ id }: MappedShard, replica: string | null): string {
+function latencyKey({ id }: MappedShard, replica: string | null): string {
   return replica ?? `primary of ${id}`;
 }

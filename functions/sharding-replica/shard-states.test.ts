@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../local/testing/memory-sql.ts";
 import { SEQUENCES_PER_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
-import { lagOf, shardStates } from "./shard-states.ts";
+import { computeLagMs, shardStates } from "./shard-states.ts";
 import { createFixture } from "./test/fixture.ts";
 
 const NOW_MS = 1_000_000;
@@ -11,11 +11,11 @@ const at = (agoMs: number) => (NOW_MS - agoMs) * SEQUENCES_PER_MS;
 describe("the lag of a replica", () => {
   it("is 0 when it has the last change of every stripe, however old that is", ({ expect }) => {
     const stripes = [at(60_000), at(5), 0];
-    expect(lagOf(stripes, stripes, NOW_MS)).toBe(0);
+    expect(computeLagMs(stripes, stripes, NOW_MS)).toBe(0);
   });
 
   it("is the age of its newest change when it lacks a change", ({ expect }) => {
-    expect(lagOf([at(60_000), at(5)], [at(60_000), at(3_000)], NOW_MS)).toBe(3_000);
+    expect(computeLagMs([at(60_000), at(5)], [at(60_000), at(3_000)], NOW_MS)).toBe(3_000);
   });
 });
 
@@ -24,10 +24,10 @@ describe("a shard that was removed and is no longer configured", () => {
     const redisNamed = () => {
       throw new NotConfigured("no such database");
     };
-    const access = createFixture({ sql: memorySql(), shards: [], redisNamed }).isolate().request();
+    const context = createFixture({ sql: memorySql(), shards: [], redisNamed }).isolate().request();
     const gone = { id: "gone", incarnation: 1, primary: "", replicas: [] };
     const map = { epoch: 1, shards: [gone], owners: [], since: [] };
-    expect(await shardStates(access, map)).toEqual([
+    expect(await shardStates(context, map)).toEqual([
       { id: "gone", slots: 0, primary: { state: "down", lagMs: null }, replicas: [] },
     ]);
   });

@@ -8,7 +8,7 @@ import type { MappedShard, ShardMap } from "../../shared/protocols/sharding-repl
 import type { RedisPort } from "../../shared/redis/port.ts";
 
 import { NotConfigured } from "../http/problems/not-configured.ts";
-import { keysOf, primaryOf, type ShardingAccess } from "./context.ts";
+import { connectPrimary, keysOf, type ShardingContext } from "./context.ts";
 import { lastSequences } from "./redis/sequences.ts";
 
 export interface StoreState {
@@ -29,25 +29,28 @@ export interface ShardState {
 }
 
 /** How long to wait for one database. */
-const ASK_MS = 300;
+const QUERY_TIMEOUT_MS = 300;
 
 /** Queries every database once, in parallel. */
-export function shardStates(access: ShardingAccess, map: ShardMap): Promise<readonly ShardState[]> {
+export function shardStates(
+  context: ShardingContext,
+  map: ShardMap,
+): Promise<readonly ShardState[]> {
   const slots = new Map<number, number>();
   for (const owner of map.owners) slots.set(owner, (slots.get(owner) ?? 0) + 1);
   return Promise.all(
-    map.shards.map((shard, index) => stateOf(access, shard, slots.get(index) ?? 0)),
+    map.shards.map((shard, index) => readShardState(context, shard, slots.get(index) ?? 0)),
   );
 }
 
-async function stateOf(
-  access: ShardingAccess,
+async function readShardState(
+  context: ShardingContext,
   shard: MappedShard,
   slots: number,
 ): Promise<ShardState> {
-  const ask = async (redisOf: () => RedisPort): Promise<readonly number[] | null> => {
+  const readSequences = async (redisOf: () => RedisPort): Promise<readonly number[] | null> => {
     try {
-      return await lastSequences(redisOf(), keysOf(access, shard.id), ASK_MS);
+      return await lastSequences(redisOf(), keysOf(context, shard.id), QUERY_TIMEOUT_MS);
     } catch (error) {
       // A shard that was removed may no longer be configured.
       if (!(error instanceof UpstreamError || error instanceof NotConfigured)) throw error;
@@ -55,10 +58,10 @@ async function stateOf(
     }
   };
   const [primary, ...replicas] = await Promise.all([
-    ask(() => primaryOf(access, shard)),
-    ...shard.replicas.map((database) => ask(() => access.redisNamed(database))),
+    readSequences(() => connectPrimary(context, shard)),
+    ...shard.replicas.map((database) => readSequences(() => context.redisNamed(database))),
   ]);
-  const nowMs = access.attempts.clock();
+  const nowMs = context.attempts.clock();
   return {
     id: shard.id,
     slots,
@@ -66,7 +69,11 @@ async function stateOf(
     replicas: shard.replicas.map((database, index) => {
       const sequences = replicas[index] ?? null;
       if (sequences === null) return { database, state: "down", lagMs: null };
-      return { database, state: "up", lagMs: primary ? lagOf(primary, sequences, nowMs) : null };
+      return {
+        database,
+        state: "up",
+        lagMs: primary ? computeLagMs(primary, sequences, nowMs) : null,
+      };
     }),
   };
 }
@@ -75,7 +82,7 @@ async function stateOf(
  * Computes a replica's lag in milliseconds from the last sequences of the stripes. Replication preserves order, so the
  * replica has everything up to its newest change.
  */
-export function lagOf(
+export function computeLagMs(
   primary: readonly number[],
   replica: readonly number[],
   nowMs: number,

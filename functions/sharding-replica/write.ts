@@ -27,13 +27,13 @@ import {
 import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";
 import {
+  connectPrimary,
   currentMap,
   keysOf,
   nextMap,
   pauseBeforeMs,
   pauseTogether,
-  primaryOf,
-  type ShardingAccess,
+  type ShardingContext,
 } from "./context.ts";
 import { type MemberWrite, type ShardWritten, writeRecords } from "./redis/records.ts";
 
@@ -53,25 +53,25 @@ export type Written =
 
 /** Returns the result of each write by its `member`. No two writes may have the same member. Takes one round trip. */
 export async function writeAll(
-  access: ShardingAccess,
+  context: ShardingContext,
   session: Session,
-  asked: Writes,
+  request: Writes,
 ): Promise<ReadonlyMap<string, Written>> {
-  const { attempts } = access;
+  const { attempts } = context;
   const results = new Map<string, Written>();
-  let left = asked.writes;
-  let map = await currentMap(access);
+  let left = request.writes;
+  let map = await currentMap(context);
   for (let round = 0; left.length > 0; round += 1) {
     const moved: MemberWrite[] = [];
     const leftMs = attempts.deadline.remainingMs() - WRITE_EXPIRY_MARGIN_MS;
     await Promise.all(
       byShard(map, left).map(async ({ shard, writes }) => {
-        const shardWrites = { ...asked, writes };
-        for (const [write, written] of await writeShard(access, session, shard, shardWrites)) {
+        const shardWrites = { ...request, writes };
+        for (const [write, written] of await writeShard(context, session, shard, shardWrites)) {
           const isByOldMap = written.kind === "lost" && round === 0;
-          const told = isByOldMap ? ({ ...written, kind: "moving" } as const) : written;
-          results.set(write.member, withEarlier(results.get(write.member), told, leftMs));
-          if (told.kind === "moving") moved.push(write);
+          const reported = isByOldMap ? ({ ...written, kind: "moving" } as const) : written;
+          results.set(write.member, withEarlier(results.get(write.member), reported, leftMs));
+          if (reported.kind === "moving") moved.push(write);
         }
       }),
     );
@@ -79,8 +79,8 @@ export async function writeAll(
     if (left.length === 0) break;
     const pauseMs = pauseBeforeMs(round);
     if (attempts.deadline.remainingMs() <= WRITE_EXPIRY_MARGIN_MS + pauseMs) break;
-    if (pauseMs > 0) await pauseTogether(access, pauseMs);
-    map = await nextMap(access, map);
+    if (pauseMs > 0) await pauseTogether(context, pauseMs);
+    map = await nextMap(context, map);
   }
   if ([...results.values()].some(isUnknown)) {
     await attempts.sleep(Math.max(0, attempts.deadline.remainingMs() - WRITE_EXPIRY_MARGIN_MS));
@@ -100,9 +100,9 @@ function isUnknown(written: Written): boolean {
  */
 function withEarlier(before: Written | undefined, written: Written, leftMs: number): Written {
   if (before?.kind !== "moving" || written.kind === "judged") return written;
-  const { outcome: told } = written.kind === "failed" ? written.error : written;
-  const isRefused = before.outcome === "not_applied" && told === "not_applied";
-  const outcome = isRefused ? "not_applied" : "unknown";
+  const { outcome: reported } = written.kind === "failed" ? written.error : written;
+  const isNotApplied = before.outcome === "not_applied" && reported === "not_applied";
+  const outcome = isNotApplied ? "not_applied" : "unknown";
   if (written.kind !== "failed") return { ...written, outcome };
   if (isCutShort(written.error, leftMs)) return { kind: "moving", outcome };
   return { kind: "failed", error: written.error.withOutcome(outcome) };
@@ -125,43 +125,45 @@ function byShard(map: ShardMap, writes: readonly MemberWrite[]): readonly ShardG
 }
 
 async function writeShard(
-  access: ShardingAccess,
+  context: ShardingContext,
   session: Session,
   { id }: MappedShard,
   { writes, op, condition }: Writes,
 ): Promise<readonly (readonly [MemberWrite, Written])[]> {
-  const keys = keysOf(access, id);
+  const keys = keysOf(context, id);
   try {
     const { reply, wasAmbiguous } = await attemptWrite(
       "redis",
-      access.attempts,
+      context.attempts,
       async (attempt) => {
-        const map = await currentMap(access);
+        const map = await currentMap(context);
         const shard = map.shards.find((known) => known.id === id);
         if (shard === undefined) return { kind: "answered" as const, writes: [], shard: null };
-        const replied = await writeRecords(primaryOf(access, shard), keys, {
+        const shardReply = await writeRecords(connectPrimary(context, shard), keys, {
           writes,
           judged: { op, condition, expiresAtMs: attempt.expiresAtMs },
           timeoutMs: attempt.timeoutMs,
           since: map.since,
         });
         session.servedBy(map.epoch);
-        return replied.kind === "expired" ? replied : { ...replied, shard };
+        return shardReply.kind === "expired" ? shardReply : { ...shardReply, shard };
       },
     );
     const outcome = wasAmbiguous ? "unknown" : "not_applied";
     return writes.map((write, index) => {
-      const said = reply.writes[index];
+      const result = reply.writes[index];
       // A database that rejects a write although it has the mark `own` has been replaced.
-      const isLost = said?.kind === "moved" && (said.mark === null || said.mark.state === "own");
+      const isLost =
+        result?.kind === "moved" && (result.mark === null || result.mark.state === "own");
       if (isLost) return [write, { kind: "lost", outcome }];
-      if (said === undefined || said.kind === "moved") return [write, { kind: "moving", outcome }];
-      if (said.written.kind === "too_many_ops" && wasAmbiguous) {
+      if (result === undefined || result.kind === "moved")
+        return [write, { kind: "moving", outcome }];
+      if (result.written.kind === "too_many_ops" && wasAmbiguous) {
         const fault = { dependency: "redis", fault: "refused", outcome } as const;
         return [write, { kind: "failed", error: new UpstreamError(fault) }];
       }
-      if (reply.shard !== null) remember(session, reply.shard, write.slot, said);
-      return [write, { kind: "judged", written: said.written, shard: id }];
+      if (reply.shard !== null) remember(session, reply.shard, write.slot, result);
+      return [write, { kind: "judged", written: result.written, shard: id }];
     });
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;

@@ -5,9 +5,9 @@
  */
 import {
   conditionIn,
+  evaluateWrite,
   fencesIn,
-  isAnswered,
-  judge,
+  isReplay,
   type KnownOp,
   knownOp,
 } from "../../../shared/protocols/records/write-conditions.ts";
@@ -125,7 +125,7 @@ export class Committer {
   replayOf(write: StoreWrite | StoreIncrement): RecordWritten | null {
     const known = this.#recent.get(write.op);
     if (known === undefined) return null;
-    const verdict = judge({ version: null, ops: [known] }, write, this.#clock());
+    const verdict = evaluateWrite({ version: null, ops: [known] }, write, this.#clock());
     return verdict.kind === "answered" ? this.#withDoubt(verdict.written) : null;
   }
 
@@ -186,7 +186,7 @@ export class Committer {
     nowMs: number,
   ): Committed {
     const { key, op } = write;
-    const known = staged.ops.find((one) => isAnswered(one, op)) ?? this.#recent.get(op);
+    const known = staged.ops.find((one) => isReplay(one, op)) ?? this.#recent.get(op);
     const found = this.#entryOf(key, lookup, staged);
     if (found === null) return { kind: "look_again" };
     const version = versionOf(found.entry, staged.nowMs);
@@ -194,7 +194,7 @@ export class Committer {
     const fences = isFenced ? this.#fencesOf(key, staged) : [];
     if (fences instanceof Corrupt) return fences;
     const ops = known === undefined ? fences : [known, ...fences];
-    const verdict = judge({ version, ops }, write, nowMs);
+    const verdict = evaluateWrite({ version, ops }, write, nowMs);
     if (verdict.kind === "answered") return verdict.written;
     if (verdict.kind === "expired") return verdict;
     if (this.#recent.isFull()) return { kind: "too_many_ops" };
@@ -234,7 +234,7 @@ export class Committer {
     const known = staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#knownBatch(op);
     if (known instanceof Corrupt) return known;
     const asked = { ...batch, condition: { kind: "none" } } as const;
-    const verdict = judge({ version: null, ops: known ? [known] : [] }, asked, nowMs);
+    const verdict = evaluateWrite({ version: null, ops: known ? [known] : [] }, asked, nowMs);
     if (verdict.kind === "answered") return verdict.written;
     if (verdict.kind === "expired") return verdict;
     if (this.#recent.isFull()) return { kind: "too_many_ops" };
@@ -264,7 +264,7 @@ export class Committer {
       if (ops instanceof Corrupt) return ops;
       const write = { op, condition, expiresAtMs };
       const version = versionOf(found.entry, staged.nowMs);
-      const verdict = judge({ version, ops }, write, nowMs);
+      const verdict = evaluateWrite({ version, ops }, write, nowMs);
       if (verdict.kind === "answered") return verdict.written;
       if (verdict.kind === "expired") return verdict;
       if (version === null) this.#expiry.tellGone(found.entry);

@@ -4,8 +4,8 @@
  */
 import {
   conditionIn,
-  isAnswered,
-  isOver,
+  isPastFlight,
+  isReplay,
   type KnownOp,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Op } from "../../../shared/protocols/records/write-types.ts";
@@ -43,7 +43,7 @@ export class IdempotencyCache implements Holder {
   /** The remembered write with the answer to this one. */
   get(op: Op): KnownOp | undefined {
     const byId = this.#ofWorkers.get(op.id) ?? this.#ofCallers.get(op.id);
-    if (byId !== undefined && isAnswered(byId, op)) return byId;
+    if (byId !== undefined && isReplay(byId, op)) return byId;
     return this.#ofCallers.get(nameOfRefusal(op));
   }
 
@@ -62,7 +62,7 @@ export class IdempotencyCache implements Holder {
   release(nowMs: number): void {
     this.#forget(this.#ofWorkers, ({ untilMs }) => untilMs < nowMs);
     this.#forget(this.#ofCallers, (op) => {
-      return op.untilMs < nowMs || (this.#ofCallers.size > REPEATS_MAX && isOver(op, nowMs));
+      return op.untilMs < nowMs || (this.#ofCallers.size > REPEATS_MAX && isPastFlight(op, nowMs));
     });
   }
 

@@ -4,8 +4,8 @@
  */
 import type {
   InPartition,
-  RecordsAsk,
-  Refusal,
+  NodeRejection,
+  RecordsRequest,
   RingMaintenance,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import {
@@ -30,14 +30,14 @@ export interface Planted {
 }
 
 class NoEpochCheck extends NodeModel {
-  override raised(ask: InPartition): Partition | Refusal {
+  override raised(ask: InPartition): Partition | NodeRejection {
     const promised = this.partitions.get(ask.partition)?.promised ?? 0;
     return super.raised({ ...ask, epoch: Math.max(ask.epoch, promised) });
   }
 }
 
 class BelievesItself extends NodeModel {
-  override raised(ask: InPartition): Partition | Refusal {
+  override raised(ask: InPartition): Partition | NodeRejection {
     const meta = super.raised(ask);
     if (!("kind" in meta)) meta.complete = ask.epoch;
     return meta;
@@ -45,7 +45,7 @@ class BelievesItself extends NodeModel {
 }
 
 class VotesWhenEmpty extends NodeModel {
-  override raised(ask: InPartition): Partition | Refusal {
+  override raised(ask: InPartition): Partition | NodeRejection {
     if (!this.partitions.has(ask.partition)) {
       this.partitions.set(ask.partition, {
         promised: ask.epoch,
@@ -59,14 +59,14 @@ class VotesWhenEmpty extends NodeModel {
 }
 
 class ForgetsOps extends NodeModel {
-  override accept(ask: RecordsAsk) {
+  override accept(ask: RecordsRequest) {
     const records = ask.records.map(({ key, record }) => ({ key, record: { ...record, ops: "" } }));
     return super.accept({ ...ask, records });
   }
 }
 
 class KeepsOldBallots extends NodeModel {
-  override settle(ask: RecordsAsk) {
+  override settle(ask: RecordsRequest) {
     const reply = super.accept(ask);
     return reply.kind === "held" ? { kind: "settled" as const } : reply;
   }
@@ -86,7 +86,7 @@ class KeepsExpired extends NodeModel {
 
 /** Each node restarts the TTL of a copy. */
 class RestartsTtl extends NodeModel {
-  override accept(ask: RecordsAsk) {
+  override accept(ask: RecordsRequest) {
     const extended = (ops: string) =>
       ops.replace(/,expires,(\d+);/, (_, ends) => `,expires,${Number(ends) + 300};`);
     const records = ask.records.map(({ key, record }) => {

@@ -16,7 +16,7 @@ import type {
   NodePartitionStatus,
   RingMaintenance,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
-import type { RingNews } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
+import type { RingReportKind } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import type { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 import { newRow, planBootstrap } from "../bootstrap.ts";
@@ -151,7 +151,7 @@ export class SimulatedCoordinator {
     return this.#down.has(node);
   }
 
-  reported(node: string, news: RingNews, inMs = 0): void {
+  reported(node: string, news: RingReportKind, inMs = 0): void {
     const ledger = this.#ledger;
     if (ledger === null) return;
     const { world, partition, collectAfterMs } = this.#parts;

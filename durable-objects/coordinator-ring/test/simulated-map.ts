@@ -1,7 +1,7 @@
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import {
   type RingMap,
-  type RingNews,
+  type RingReportKind,
   ringError,
 } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import type { Network } from "../../../shared/testing/simulation/network.ts";
@@ -45,7 +45,7 @@ export class SimulatedMap implements RingMap {
     return this.#coordinator.isDown(node);
   }
 
-  reportFailure(_partition: number, node: string, failure: RingNews): void {
+  reportFailure(_partition: number, node: string, failure: RingReportKind): void {
     this.#report(node, failure);
   }
 
@@ -60,7 +60,7 @@ export class SimulatedMap implements RingMap {
     this.#report("", "deleted", inMs);
   }
 
-  #report(node: string, news: RingNews, inMs = 0): void {
+  #report(node: string, news: RingReportKind, inMs = 0): void {
     this.#ask(() => this.#coordinator.reported(node, news, inMs)).catch(() => {});
   }
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import type { RecordsAsk } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
+import type { RecordsRequest } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../../shared/protocols/coordinator-ring/partition.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
 import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
@@ -54,7 +54,7 @@ const KEY = { tenant: "t", key: "0-0" };
 const WRITTEN = { version: "1-8-0", valueBase64: "", contentType: "" };
 
 /** A copy of the record of `KEY`, from the leader. */
-function copyOf(counter: number, value: typeof WRITTEN | null): RecordsAsk {
+function copyOf(counter: number, value: typeof WRITTEN | null): RecordsRequest {
   const record = { ballot: { epoch: 1, counter }, value, ops: "", atMs: nowMs };
   return { partition: 0, epoch: 1, expiresAtMs: nowMs, records: [{ key: KEY, record }] };
 }

@@ -62,10 +62,10 @@ export async function mark(
 const runMark = defineScript<string[], (string | number)[], ReadonlyMap<number, Mark | null>>(
   markSource,
   (reply) => {
-    const refused = list(reply);
+    const rejected = list(reply);
     return new Map(
-      refused.flatMap((slot, index) =>
-        index % 2 === 0 ? [[integer(slot), parseMark(text(refused[index + 1]))] as const] : [],
+      rejected.flatMap((slot, index) =>
+        index % 2 === 0 ? [[integer(slot), parseMark(text(rejected[index + 1]))] as const] : [],
       ),
     );
   },
@@ -114,10 +114,10 @@ export async function changesAfter(
   );
   return cursors.map(({ slot, after }, index) => {
     const [mark, last, live, dead, guarded, expiring] = list(replies[index]);
-    const entries = changesOf(slot, expiring).map((change) => {
+    const entries = parseChanges(slot, expiring).map((change) => {
       return { ...change, member: memberIn(change.member), entry: change.member };
     });
-    const found = [...[live, dead, guarded].map((members) => changesOf(slot, members)), entries];
+    const found = [...[live, dead, guarded].map((members) => parseChanges(slot, members)), entries];
     const all = found.flat().sort((a, b) => a.sequence - b.sequence);
     const changes = all.slice(0, max);
     const isAll = found.every(({ length }) => length < max) && all.length <= max;
@@ -129,7 +129,7 @@ export async function changesAfter(
 
 const runChanges = defineScript<string[], number[], readonly RedisReply[]>(changesSource, list);
 
-function changesOf(slot: number, reply: RedisReply | undefined): readonly Change[] {
+function parseChanges(slot: number, reply: RedisReply | undefined): readonly Change[] {
   const pairs = list(reply);
   return pairs.flatMap((member, index) =>
     index % 2 === 0 ? [{ slot, member: text(member), sequence: integer(pairs[index + 1]) }] : [],
@@ -253,7 +253,7 @@ function recordKeys(keys: ShardKeys, records: readonly Pick<Change, "slot" | "me
  * Returns a digest of each slot. Two shards have the same digest if they have the same keys with the same last changes.
  * @param fromMs records that Redis deletes before this time are ignored
  */
-export function digestsOf(
+export function readDigests(
   { redis, keys }: ShardStore,
   slots: readonly number[],
   fromMs: number,
@@ -275,7 +275,7 @@ export interface ShardState {
   readonly newest: number;
 }
 
-export function stateOf({ redis, keys }: ShardStore): Promise<ShardState> {
+export function readShardState({ redis, keys }: ShardStore): Promise<ShardState> {
   return runState(redis, keys.stripes(), []);
 }
 

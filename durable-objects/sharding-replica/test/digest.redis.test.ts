@@ -1,7 +1,7 @@
 import { it } from "vitest";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { digestsOf } from "../redis/migration-scripts.ts";
+import { readDigests } from "../redis/migration-scripts.ts";
 
 const redis = useDirectRedis();
 const SEQUENCE = 8 * 1_800_000_000_000;
@@ -17,7 +17,7 @@ async function digestOf(live: Record<string, number>, expiring: Record<string, n
   };
   await fill(keys.live(0), live);
   await fill(keys.expiring(0), expiring);
-  return (await digestsOf({ redis, keys }, [0], FROM_MS))[0];
+  return (await readDigests({ redis, keys }, [0], FROM_MS))[0];
 }
 
 it("the digest of a slot depends on the last change of each key, except expired ones", async ({

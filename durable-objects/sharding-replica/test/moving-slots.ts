@@ -4,7 +4,7 @@
  * directory a seed chooses what happens: requests of callers, late copies of earlier calls, a crash of the directory
  * before or after a call, a lost call, a lost reply, or a rollback.
  */
-import { memberNamed } from "../../../functions/sharding-replica/stored-key.ts";
+import { toMember } from "../../../functions/sharding-replica/stored-key.ts";
 import { createFixture, type Fixture } from "../../../functions/sharding-replica/test/fixture.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
@@ -139,7 +139,7 @@ export class MovingSlots {
       const known = this.#keys.get(slot)?.pop();
       if (known !== undefined) return known;
       const key = `k${++this.#named}`;
-      const at = memberNamed("test", key).slot;
+      const at = toMember("test", key).slot;
       this.#keys.set(at, [...(this.#keys.get(at) ?? []), key]);
     }
   }

@@ -7,7 +7,7 @@ import { assert } from "../../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { type KeyRange, listKeys } from "../../../shared/protocols/coordinator-ring/list.ts";
 import type {
-  InRing,
+  KeyLocation,
   RingRecord,
 } from "../../../shared/protocols/coordinator-ring/node-interface.ts";
 import { partitionOf } from "../../../shared/protocols/coordinator-ring/partition.ts";
@@ -33,7 +33,7 @@ import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { explainRingFault } from "./problems.ts";
-import { ringOf } from "./request-context.ts";
+import { createRingClient } from "./request-context.ts";
 import { LIST, MGET } from "./schema.ts";
 
 /** Maximum bytes of base64 values that one node returns. */
@@ -44,11 +44,11 @@ const NO_VALUES = -1;
 export const manyKeyRoutes = [
   endpoint("POST /mget", MGET, async (call) => {
     const { keys } = call.body;
-    const places = new Map(keys.map((key) => [key, placeOf(call, key)]));
+    const places = new Map(keys.map((key) => [key, locateKey(call, key)]));
     const found = await withReplyMemory(call, FOUND_SIZE, () =>
-      readRecords(ringOf(call, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
+      readRecords(createRingClient(call, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
     );
-    const items = keys.map((key) => itemOf(key, found.get(places.get(key) as InRing)));
+    const items = keys.map((key) => toReadItem(key, found.get(places.get(key) as KeyLocation)));
     const error = [...found.values()].find((one) => one instanceof UpstreamError);
     const failedKey = failedBy(call, error, explainRingFault(error));
     return { ...json({ items: withinReply(items) }, 200), failedKey };
@@ -59,9 +59,9 @@ export const manyKeyRoutes = [
     const list = `coordinator-ring/${tenant}`;
     const after = cursor === "" ? null : keyIn(list, cursor);
     if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
-    const asked = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
-    const { items, next } = await keysUntilFound(call.deps.attempts.deadline, asked, (names) =>
-      lookAtKeys(call, { tenant, prefix, ...names }),
+    const query = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
+    const { items, next } = await keysUntilFound(call.deps.attempts.deadline, query, (names) =>
+      scanKeys(call, { tenant, prefix, ...names }),
     );
     return json({ items, cursor: next === null ? null : keyCursor(list, next) }, 200);
   }),
@@ -70,19 +70,19 @@ export const manyKeyRoutes = [
 type ListItem = z.output<typeof ListReply>["items"][number];
 
 /** Lists the next key names, and reads those that exist. */
-async function lookAtKeys(
+async function scanKeys(
   call: Call,
   { valueBytes, ...range }: KeyRange & NamesQuery,
 ): Promise<ScanResult<ListItem, string>> {
   const hasValues = valueBytes > 0;
   const bytesMax = hasValues ? valueBytes : NO_VALUES;
-  const { places, isLast } = await listKeys(ringOf(call), range);
+  const { places, isLast } = await listKeys(createRingClient(call), range);
   const found = await withReplyMemory(call, FOUND_SIZE, () =>
-    readRecords(ringOf(call, bytesMax), places, bytesMax),
+    readRecords(createRingClient(call, bytesMax), places, bytesMax),
   );
-  const { items, looked } = pageOf(places, found, hasValues);
-  assert(looked > 0 || places.length === 0, "the first value of a page is never left out");
-  const last = isLast && looked === places.length ? undefined : places[looked - 1];
+  const { items, looked: covered } = buildPage(places, found, hasValues);
+  assert(covered > 0 || places.length === 0, "the first value of a page is never left out");
+  const last = isLast && covered === places.length ? undefined : places[covered - 1];
   return { items, next: last?.key.key ?? null };
 }
 
@@ -98,12 +98,12 @@ const FOUND_SIZE: ReplySize<FoundMany> = {
   },
 };
 
-export function placeOf(call: Call, key: string): InRing {
+export function locateKey(call: Call, key: string): KeyLocation {
   const place = { tenant: call.principal.tenant, key };
   return { partition: partitionOf(place), key: place };
 }
 
-function itemOf(key: string, found: RingRecord | UpstreamError | undefined): ReadItem {
+function toReadItem(key: string, found: RingRecord | UpstreamError | undefined): ReadItem {
   if (found === undefined || found instanceof UpstreamError) return { key, status: 503 };
   if (found.value === null) return { key, status: 404 };
   const { version } = found.value;
@@ -114,22 +114,22 @@ function itemOf(key: string, found: RingRecord | UpstreamError | undefined): Rea
  * Builds a page of the keys that exist, up to the first value that does not fit into the response. Also returns how
  * many of `places` the page covers.
  */
-function pageOf(
-  places: readonly InRing[],
+function buildPage(
+  places: readonly KeyLocation[],
   found: FoundMany,
   hasValues: boolean,
 ): { readonly items: readonly ListItem[]; readonly looked: number } {
   const records = places.map((at) => found.get(at));
   const failure = records.find((record) => record instanceof UpstreamError);
   if (failure !== undefined) throw failure;
-  const read = withinReply(places.map(({ key }, at) => itemOf(key.key, records[at])));
+  const read = withinReply(places.map(({ key }, at) => toReadItem(key.key, records[at])));
   const cut = hasValues ? read.findIndex(({ status }) => status === 413) : -1;
-  const looked = cut === -1 ? places.length : cut;
-  const items = places.slice(0, looked).flatMap(({ key }, at): ListItem[] => {
+  const covered = cut === -1 ? places.length : cut;
+  const items = places.slice(0, covered).flatMap(({ key }, at): ListItem[] => {
     const record = records[at];
     if (record === undefined || !("value" in record) || record.value === null) return [];
     const { valueBase64, ...listed } = record.value;
     return [{ key: key.key, ...listed, ...(hasValues && { valueBase64 }) }];
   });
-  return { items, looked };
+  return { items, looked: covered };
 }

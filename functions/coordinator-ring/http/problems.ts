@@ -7,7 +7,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import { problemsOf, Refusal } from "../../http/problems/problem.ts";
 
-const refuse = problemsOf({
+const problem = problemsOf({
   no_leader: {
     status: 503,
     title: "No leader",
@@ -47,24 +47,24 @@ const CODES = {
 export function explainRingFault(error: unknown): Refusal | null {
   const code = error instanceof UpstreamError ? CODES[error.storeCode as RingFault] : undefined;
   if (!(error instanceof UpstreamError) || code === undefined) return null;
-  return refuse(code, { outcome: error.outcome });
+  return problem(code, { outcome: error.outcome });
 }
 
 export function noRingYet(): Refusal {
-  return refuse("no_leader", {
+  return problem("no_leader", {
     detail:
       "The ring is being created. Try again in a moment. If this persists, GET /coordinator-ring/ring/events shows what the ring is waiting for.",
   });
 }
 
-const REFUSALS = {
+const REJECTIONS = {
   operation_running: { status: 409, title: "Another operation is running" },
   already_member: { status: 409, title: "Node is already in the ring" },
   unknown_node: { status: 422, title: "Unknown node" },
   would_lose_quorum: { status: 422, title: "Too few working nodes" },
 } as const;
 
-export function refusedOperation({ code, detail }: Rejection): Refusal {
+export function rejectedOperation({ code, detail }: Rejection): Refusal {
   if (code === "not_started") return noRingYet();
-  return new Refusal({ ...REFUSALS[code], code, detail, outcome: "not_applied" });
+  return new Refusal({ ...REJECTIONS[code], code, detail, outcome: "not_applied" });
 }

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { readConfig } from "../../../shared/config/config.ts";
 import type { Call } from "../../http/endpoint.ts";
-import { ringOf } from "./request-context.ts";
+import { createRingClient } from "./request-context.ts";
 
 describe("a deployment without Redis", () => {
   it("is told what to configure, not that the leader is down", ({ expect }) => {
     const deps = { config: readConfig({}), clock: () => 0, attempts: {} };
     const call = { deps, spec: {}, bodyBytes: [] } as unknown as Call;
-    expect(() => ringOf(call)).toThrow("UPSTASH_REDIS_REST_URL is not set");
+    expect(() => createRingClient(call)).toThrow("UPSTASH_REDIS_REST_URL is not set");
   });
 });
 
@@ -21,7 +21,7 @@ describe("a node that was taken out of REDIS_NODES before it left the ring", () 
     }));
     const config = readConfig({ REDIS_NODES: JSON.stringify(named) });
     const deps = { config, clock: () => 0, attempts: {} };
-    const { nodes } = ringOf({ deps, spec: {}, bodyBytes: [] } as unknown as Call);
+    const { nodes } = createRingClient({ deps, spec: {}, bodyBytes: [] } as unknown as Call);
     const ask = { partition: 0, epoch: 1, keys: [], isWhole: true };
     const answer = (async () => await nodes.read("gone", ask))();
     await expect(answer).rejects.toMatchObject({ fault: "unreachable", outcome: "not_applied" });

@@ -24,7 +24,7 @@ import { type Deps, missingStore } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { sharedObjectRead } from "../../runtime/shared-object-read.ts";
 import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
-import { KnownRing, type MapSource, type MapText } from "../ring-map.ts";
+import { type MapSource, type MapText, RingMapCache } from "../ring-map.ts";
 import { checkTokens } from "./check-tokens.ts";
 
 type CoordinatorStub = Pick<
@@ -48,7 +48,7 @@ const RING_COORDINATOR = objectBinding<CoordinatorStub>("RING_COORDINATOR");
 
 /** Ring state that the requests of an isolate share. */
 interface IsolateRing {
-  readonly known: KnownRing;
+  readonly known: RingMapCache;
   readonly keysOf: (node: string) => NodeKeys;
   readonly databases: ReadonlyMap<string, string>;
 }
@@ -59,7 +59,7 @@ const rings = new WeakMap<Config, IsolateRing>();
  * Creates the ring client for a request.
  * @param bytesMax maximum bytes of values that a node may return for one call. Defaults to the size of recent replies.
  */
-export function ringOf(call: Call, bytesMax?: number): RingClient {
+export function createRingClient(call: Call, bytesMax?: number): RingClient {
   const { deps } = call;
   const { config, clock, attempts } = deps;
   let ring = rings.get(config);
@@ -93,7 +93,7 @@ function isolateRing(config: Config): IsolateRing {
   // Without this check, every node would merely look unavailable, and the error would advise the caller to retry.
   if (config.redisNodes === null && config.redis === null) throw missingStore(config, "redis");
   return {
-    known: new KnownRing(),
+    known: new RingMapCache(),
     keysOf: nodeKeys(config.instance),
     databases: new Map(nodes.map(({ id, database }) => [id, database])),
   };
@@ -104,12 +104,12 @@ const sharedMap = /* @__PURE__ */ sharedObjectRead<MapText>();
 
 function mapSource(deps: Deps): MapSource {
   const { config, isolate } = deps;
-  const askLater = (ask: (stub: CoordinatorStub) => Promise<unknown>, lost?: () => void) =>
+  const callLater = (invoke: (stub: CoordinatorStub) => Promise<unknown>, onFailure?: () => void) =>
     deps.afterReply(async ({ traffic, attempts }) => {
       try {
-        await coordinatorOf({ config, isolate, traffic, attempts }, ask);
+        await callCoordinator({ config, isolate, traffic, attempts }, invoke);
       } catch (error) {
-        lost?.();
+        onFailure?.();
         throw error;
       }
     });
@@ -118,14 +118,14 @@ function mapSource(deps: Deps): MapSource {
       const map = await sharedMap(
         { deadline: deps.attempts.deadline, after },
         config.instance,
-        () => coordinatorOf(deps, (stub) => stub.map()),
+        () => callCoordinator(deps, (stub) => stub.map()),
       );
       await checkTokens(deps, map);
       return map;
     },
-    mapLater: (take) => askLater(async (stub) => take(await stub.map())),
-    report: ({ news, ...report }, lost) =>
-      askLater((stub) => stub.complain([{ ...report, complaint: news }]), lost),
+    mapLater: (onMap) => callLater(async (stub) => onMap(await stub.map())),
+    report: ({ news, ...report }, onFailure) =>
+      callLater((stub) => stub.complain([{ ...report, complaint: news }]), onFailure),
   };
 }
 
@@ -135,9 +135,9 @@ type CoordinatorCallDeps = Pick<Deps, "config" | "isolate" | "traffic"> & {
   readonly attempts: Pick<Deps["attempts"], "deadline">;
 };
 
-export function coordinatorOf<Reply>(
+export function callCoordinator<Result>(
   { config, isolate, traffic, attempts: { deadline } }: CoordinatorCallDeps,
-  ask: (stub: CoordinatorStub) => Promise<Reply>,
+  invoke: (stub: CoordinatorStub) => Promise<Result>,
   timeoutMs = CALL_MS,
 ) {
   const coordinator = {
@@ -146,5 +146,5 @@ export function coordinatorOf<Reply>(
     name: config.instance,
   };
   const options = { timeoutMs, outcome: "unknown" } as const;
-  return askObject({ traffic, deadline, after }, coordinator, options, ask);
+  return askObject({ traffic, deadline, after }, coordinator, options, invoke);
 }

@@ -14,9 +14,9 @@ import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
-import { manyKeyRoutes, placeOf } from "./mget-and-list-routes.ts";
-import { explainRingFault, noRingYet, refusedOperation } from "./problems.ts";
-import { coordinatorOf, ringOf } from "./request-context.ts";
+import { locateKey, manyKeyRoutes } from "./mget-and-list-routes.ts";
+import { explainRingFault, noRingYet, rejectedOperation } from "./problems.ts";
+import { callCoordinator, createRingClient } from "./request-context.ts";
 import {
   BOOTSTRAP,
   EVENTS,
@@ -38,34 +38,37 @@ const keyRoutes = watchedKeyRoutes(
   {},
   {
     async read(call, key) {
-      const found = await readRecord(ringOf(call), placeOf(call, key));
-      served(call, found.configuration, found.node);
+      const found = await readRecord(createRingClient(call), locateKey(call, key));
+      setServedHeaders(call, found.configuration, found.node);
       return found.record.value;
     },
     async write(call, { key, ...write }) {
-      const done = await writeRecord(ringOf(call), { ...placeOf(call, key), ...write });
-      served(call, done.configuration, done.configuration.leader);
-      return done.written;
+      const result = await writeRecord(createRingClient(call), {
+        ...locateKey(call, key),
+        ...write,
+      });
+      setServedHeaders(call, result.configuration, result.configuration.leader);
+      return result.written;
     },
   },
 );
 
 const ringRoutes = [
   endpoint("GET /ring", RING, async (call) =>
-    json(await coordinatorOf(call.deps, (stub) => stub.state()), 200),
+    json(await callCoordinator(call.deps, (stub) => stub.state()), 200),
   ),
   endpoint("GET /ring/locate", LOCATE, async (call) => {
-    const { partition } = placeOf(call, call.query.key);
-    const location = await coordinatorOf(call.deps, (stub) => stub.locate(partition));
+    const { partition } = locateKey(call, call.query.key);
+    const location = await callCoordinator(call.deps, (stub) => stub.locate(partition));
     return location === null ? noRingYet() : json({ partition, ...location }, 200);
   }),
   endpoint("GET /ring/partitions", PARTITION_LEADERS, async (call) => {
-    const found = await coordinatorOf(call.deps, (stub) => stub.partitions());
+    const found = await callCoordinator(call.deps, (stub) => stub.partitions());
     return found === null ? noRingYet() : json(found, 200);
   }),
   endpoint("GET /ring/events", EVENTS, async (call) => {
     const { after, limit } = call.query;
-    const found = await coordinatorOf(call.deps, (stub) => stub.events(after, limit));
+    const found = await callCoordinator(call.deps, (stub) => stub.events(after, limit));
     const events = found.map(({ node, partition, ...event }) => ({
       ...event,
       ...(node === null ? {} : { node }),
@@ -75,33 +78,33 @@ const ringRoutes = [
   }),
   endpoint("POST /nodes", JOIN, async (call) => {
     const { id } = call.body;
-    return begun(
-      await coordinatorOf(call.deps, async (stub): Promise<StartResult> => await stub.join(id)),
+    return operationResponse(
+      await callCoordinator(call.deps, async (stub): Promise<StartResult> => await stub.join(id)),
     );
   }),
   endpoint("DELETE /nodes/{id}", LEAVE, async (call) => {
     const { id } = call.params;
-    return begun(
-      await coordinatorOf(call.deps, async (stub): Promise<StartResult> => await stub.leave(id)),
+    return operationResponse(
+      await callCoordinator(call.deps, async (stub): Promise<StartResult> => await stub.leave(id)),
     );
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
-    const operation = await coordinatorOf(call.deps, (stub) => stub.discard());
+    const operation = await callCoordinator(call.deps, (stub) => stub.discard());
     return json({ operation }, 202);
   }),
   endpoint("POST /recover", RECOVER, async (call) => {
     const { deps } = call;
-    const reply = await coordinatorOf(
+    const reply = await callCoordinator(
       deps,
       async (stub): Promise<Recovered | Rejection> => await stub.recover(),
       RECOVERY_MS,
     );
-    if (reply.kind === "refused") return refusedOperation(reply);
+    if (reply.kind === "refused") return rejectedOperation(reply);
     return json({ recovered: reply.recovered, lost: reply.lost }, 200);
   }),
   endpoint("GET /operations/{operation}", OPERATION, async (call) => {
     const { operation } = call.params;
-    const found = await coordinatorOf(call.deps, (stub) => stub.operation(operation));
+    const found = await callCoordinator(call.deps, (stub) => stub.operation(operation));
     return operationReply(found);
   }),
 ];
@@ -111,12 +114,12 @@ export const coordinatorRingRoutes = [
   ...ringRoutes,
 ];
 
-function served(call: Call, { epoch }: Configuration, node: string): void {
+function setServedHeaders(call: Call, { epoch }: Configuration, node: string): void {
   call.setHeader("Kv-Epoch", String(epoch));
   call.setHeader("Kv-Node", node);
 }
 
-function begun(reply: StartResult) {
-  if (reply.kind === "refused") return refusedOperation(reply);
+function operationResponse(reply: StartResult) {
+  if (reply.kind === "refused") return rejectedOperation(reply);
   return json({ operation: reply.operation }, 202);
 }

@@ -21,7 +21,7 @@ import { redisNodes } from "../../../shared/protocols/coordinator-ring/redis/red
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
 import type { Precondition, RecordWrite } from "../../../shared/protocols/records/write-types.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { KnownRing, type MapSource } from "../ring-map.ts";
+import { type MapSource, RingMapCache } from "../ring-map.ts";
 
 export const NODES = ["node-1", "node-2", "node-3", "node-4"] as const;
 
@@ -129,7 +129,7 @@ const TENANT = "t";
 
 export class RingWorker {
   readonly #parts: WorkerParts;
-  readonly #known = new KnownRing();
+  readonly #known = new RingMapCache();
   /** The calls to nodes of the last request. */
   traffic = storeTraffic(clock);
 

@@ -11,7 +11,7 @@ import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { modelPort } from "../../../shared/protocols/coordinator-ring/test/model-port.ts";
 import { NodeModel } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
-import { KnownRing, type Report } from "../ring-map.ts";
+import { type Report, RingMapCache } from "../ring-map.ts";
 import { placeOf } from "./fixture.ts";
 
 export const NODES = ["node-1", "node-2", "node-3"];
@@ -23,7 +23,7 @@ type Urls = Readonly<Record<string, string>>;
 
 export interface Isolate {
   readonly nodes: RingMaintenance;
-  readonly known: KnownRing;
+  readonly known: RingMapCache;
 }
 
 /** A ring in memory with a clock of its own. It counts what costs money: calls to nodes, written rows, and alarms. */
@@ -49,7 +49,7 @@ export class InMemoryRing {
   /** What a node stores at other addresses than its first one, by `<node> <url>`. */
   readonly elsewhere = new Map<string, NodeModel>();
   #urls: Urls = {};
-  #isolate: Isolate = { nodes: this.#nodesAt({}), known: new KnownRing() };
+  #isolate: Isolate = { nodes: this.#nodesAt({}), known: new RingMapCache() };
   readonly #sql: Sql;
   #coordinator: Coordinator;
 
@@ -71,7 +71,7 @@ export class InMemoryRing {
   deploy(urls: Urls): Isolate {
     const old = this.#isolate;
     this.#urls = urls;
-    this.#isolate = { nodes: this.#nodesAt(urls), known: new KnownRing() };
+    this.#isolate = { nodes: this.#nodesAt(urls), known: new RingMapCache() };
     this.evict();
     if (this.#coordinator.isRoundDue()) this.#wakeIn(0);
     return old;

@@ -1,5 +1,5 @@
 import { SQLITE_FULL, UpstreamError } from "../../../shared/kernel/errors.ts";
-import { LASTING } from "../../../shared/protocols/metrics/health-signals.ts";
+import { PERMANENT_CAUSES } from "../../../shared/protocols/metrics/health-signals.ts";
 import { STORE_LIMITS } from "../problems/store-limits.ts";
 
 /** Who allows less time has caused the 504. */
@@ -15,7 +15,7 @@ interface Ended {
 
 /** Why the service has failed a request, as the alert names it. Null if it has not: the caller can fix what went wrong. */
 export function causeOf({ status, code, error }: Ended, durationMs: number): string | null {
-  if (status < 500) return code !== null && LASTING.has(code) ? code : null;
+  if (status < 500) return code !== null && PERMANENT_CAUSES.has(code) ? code : null;
   if (status === 504 && durationMs < HURRIED_MS) return null;
   if (!(error instanceof UpstreamError)) return code ?? "internal";
   const store = error.dependency.replace("-", "_");

@@ -9,7 +9,7 @@
  * 2. Names come from declarations and constants only, and are bounded all the same.
  */
 
-import { FAILURE, type Sign } from "../../../shared/protocols/metrics/health-signals.ts";
+import { FAILURE, type HealthSignal } from "../../../shared/protocols/metrics/health-signals.ts";
 import {
   addCounters,
   type Counters,
@@ -51,9 +51,9 @@ export interface MetricsRegistry {
   /** The service has failed a request (`failure-cause.ts`). */
   countFailure(operation: string, cause: string): void;
   /** Replaces the earlier sign of its kind and place. */
-  note(sign: Sign): void;
+  note(sign: HealthSignal): void;
   /** The signs since the last call, in the order of their last notes. */
-  drainSigns(): Sign[];
+  drainSigns(): HealthSignal[];
   /** Everything counted since the last call; null when that is nothing. */
   drain(): Totals | null;
 }
@@ -70,7 +70,7 @@ interface Tally {
 
 export function metricsRegistry(): MetricsRegistry {
   let tallies = new Map<string, Tally>();
-  const signs = new Map<string, Sign>();
+  const signs = new Map<string, HealthSignal>();
 
   const tallyOf = (subject: string): Tally => {
     const known = tallies.get(subject);

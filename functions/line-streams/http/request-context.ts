@@ -1,6 +1,6 @@
 import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { after } from "../../../shared/kernel/time.ts";
-import type { TopicSign } from "../../../shared/protocols/metrics/health-signals.ts";
+import type { TopicSignal } from "../../../shared/protocols/metrics/health-signals.ts";
 import type { Monitor } from "../../../shared/protocols/waiting/monitor.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
@@ -101,7 +101,7 @@ class RequestContext implements StreamsContext {
     return withWakeup(this.#deps, this.#stores, { tenant: this.space.tenant, topic }, write);
   }
 
-  note(topic: string, sign: TopicSign): void {
+  note(topic: string, sign: TopicSignal): void {
     // Ticket subscribers are not monitored, because a browser tab may close at any time. Their server's
     // acknowledgements do not start monitoring either: only polls do.
     if (this.#caller.credential) return;

@@ -19,7 +19,7 @@ import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { type KeysPage, listKeys } from "../list.ts";
-import { quorumOf, tellDiffering } from "./request-context.ts";
+import { createQuorum, reportDiffering } from "./request-context.ts";
 import { LIST, MGET } from "./schema.ts";
 
 /** Number of copies of a value that are in memory during a read, because every node sends it. */
@@ -45,11 +45,11 @@ export const manyKeysRoutes = [
     const { tenant } = call.principal;
     call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
     const names = [...new Set(keys.map((key) => tenantKey(tenant, key)))];
-    const asked = { names, valueBytes: JSON_BODY_BYTES_MAX };
+    const query = { names, valueBytes: JSON_BODY_BYTES_MAX };
     const values = await withReplyMemory(call, MGET_SIZE, () =>
-      level === "one" ? readManyAny(quorumOf(call), asked) : readNewest(call, asked),
+      level === "one" ? readManyAny(createQuorum(call), query) : readNewest(call, query),
     );
-    const items = keys.map((key) => itemOf(key, values.get(tenantKey(tenant, key))));
+    const items = keys.map((key) => toReadItem(key, values.get(tenantKey(tenant, key))));
     return json({ items: withinReply(items) }, 200);
   }),
   endpoint("GET /keys", LIST, async (call) => {
@@ -58,32 +58,32 @@ export const manyKeysRoutes = [
     const list = `quorum-consistency/${tenant}`;
     const after = cursor === "" ? null : keyIn(list, cursor);
     if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
-    const asked = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
-    const page = await keysUntilFound(call.deps.attempts.deadline, asked, (names) =>
+    const query = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
+    const page = await keysUntilFound(call.deps.attempts.deadline, query, (names) =>
       withReplyMemory(call, PAGE_SIZE, () =>
-        listKeys(quorumOf(call), { tenant, prefix, ...names }),
+        listKeys(createQuorum(call), { tenant, prefix, ...names }),
       ),
     );
-    const items = page.items.map(({ key, ...value }) => ({ key, ...inJson(value) }));
+    const items = page.items.map(({ key, ...value }) => ({ key, ...toJson(value) }));
     return json({ items, cursor: page.next === null ? null : keyCursor(list, page.next) }, 200);
   }),
 ];
 
-async function readNewest(call: Call, asked: ManyNames): Promise<ManyRead["values"]> {
-  const { values, differing } = await readMany(quorumOf(call), asked);
-  tellDiffering(call.deps, differing);
+async function readNewest(call: Call, query: ManyNames): Promise<ManyRead["values"]> {
+  const { values, differing } = await readMany(createQuorum(call), query);
+  reportDiffering(call.deps, differing);
   return values;
 }
 
 /** @param value undefined if the nodes did not agree on the key in time */
-function itemOf(key: string, value: FoundValue | null | undefined): ReadItem {
+function toReadItem(key: string, value: FoundValue | null | undefined): ReadItem {
   if (value === undefined) return { key, status: 503 };
   if (value === null) return { key, status: 404 };
   if (value.valueBase64 === null) return { key, status: 413, version: value.version };
-  return { key, status: 200, ...inJson(value) };
+  return { key, status: 200, ...toJson(value) };
 }
 
-function inJson({ version, contentType, valueBase64, expiresInMs }: FoundValue) {
+function toJson({ version, contentType, valueBase64, expiresInMs }: FoundValue) {
   return {
     version,
     contentType,

@@ -6,7 +6,7 @@ import { dependencyUnavailable } from "../../http/problems/common-problems.ts";
 import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 
 /** Problem responses specific to this pattern. The first four are reasons of `NoAgreement`. */
-export const refuse = problemsOf({
+export const problem = problemsOf({
   contended: {
     status: 409,
     title: "Too much contention",
@@ -51,7 +51,7 @@ export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): R
     return dependencyUnavailable(subrequestLimitError("redis", outcome));
   }
   if (reason === "full") return dependencyUnavailable(fullError(outcome));
-  if (mutates) return refuse(reason, { outcome });
+  if (mutates) return problem(reason, { outcome });
   // A read conflicts with nothing, so 409 would be wrong.
-  return refuse(reason, reason === "contended" ? { status: 503 } : {});
+  return problem(reason, reason === "contended" ? { status: 503 } : {});
 }

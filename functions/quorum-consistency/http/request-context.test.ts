@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
-import { tellExpiry, tellKeeper } from "./request-context.ts";
+import { notifyKeeper, reportExpiry } from "./request-context.ts";
 
 describe("what the keeper is told", () => {
   it("is sent again when no answer arrives", async ({ expect }) => {
@@ -13,7 +13,7 @@ describe("what the keeper is told", () => {
     const works: Promise<unknown>[] = [];
     const waitUntil = (work: Promise<unknown>) => works.push(work);
     const env = { QUORUM_KEEPER: { getByName: () => ({ attend }) } };
-    tellKeeper(createDepsFor()(env, { deadlineMs: 1_000, waitUntil }), "deleted");
+    notifyKeeper(createDepsFor()(env, { deadlineMs: 1_000, waitUntil }), "deleted");
     for (const work of works) await work;
     expect(told).toEqual([COLLECT_AFTER_MS, COLLECT_AFTER_MS]);
   });
@@ -27,7 +27,7 @@ describe("what the keeper is told", () => {
     const waitUntil = (work: Promise<unknown>) => works.push(work);
     const env = { QUORUM_KEEPER: { getByName: () => ({ attend }) } };
     const deps = createDepsFor()(env, { deadlineMs: 1_000, waitUntil });
-    for (const ttlMs of [60_000, 60_000, 90_000, 1_000, 5_000]) tellExpiry(deps, ttlMs);
+    for (const ttlMs of [60_000, 60_000, 90_000, 1_000, 5_000]) reportExpiry(deps, ttlMs);
     for (const work of works) await work;
     expect(told).toEqual([60_000, 1_000]);
   });

@@ -10,15 +10,15 @@ import { KeyMutex } from "../../../shared/kernel/key-mutex.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import type { Quorum } from "../../../shared/protocols/quorum-consistency/query-voters.ts";
-import type { KeepingQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
+import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
 import { NODE_TIMEOUT_MS } from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
 import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
 import {
+  createVoterFactory,
   type MakeVoters,
   VOTERS,
-  votersOf,
 } from "../../../shared/protocols/quorum-consistency/voters.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
@@ -42,10 +42,10 @@ interface QuorumIsolateState {
   readonly turns: KeyMutex;
 }
 
-const kept = new WeakMap<Config, QuorumIsolateState>();
+const isolateStates = new WeakMap<Config, QuorumIsolateState>();
 
-function keptFor(config: Config): QuorumIsolateState {
-  const known = kept.get(config);
+function getIsolateState(config: Config): QuorumIsolateState {
+  const known = isolateStates.get(config);
   if (known !== undefined) return known;
   const nodes = storeNodes(config);
   if (nodes === null) throw new NotConfigured(config.faults.redisNodes ?? "");
@@ -54,23 +54,23 @@ function keptFor(config: Config): QuorumIsolateState {
       `REDIS_NODES must list at least ${VOTERS} nodes with the role "voter".`,
     );
   }
-  const makeVoters = votersOf(config.instance, nodes);
-  const made = { makeVoters, peers: new VoterHealth(), turns: new KeyMutex() };
-  kept.set(config, made);
-  return made;
+  const makeVoters = createVoterFactory(config.instance, nodes);
+  const state = { makeVoters, peers: new VoterHealth(), turns: new KeyMutex() };
+  isolateStates.set(config, state);
+  return state;
 }
 
 /** Fraction of its remaining time that a write may spend waiting for the key's mutex. */
-const WAITING_PART = 3 / 4;
+const WAITING_FRACTION = 3 / 4;
 
 /** Serializes this isolate's writes to one key (`key-mutex.ts`). */
-export function inTurn<Result>(
+export function withKeyLock<Result>(
   { config, attempts }: Pick<Deps, "config" | "attempts">,
   name: string,
   work: () => Promise<Result>,
 ): Promise<Result> {
-  const waitMsMax = WAITING_PART * attempts.deadline.remainingMs();
-  return keptFor(config).turns.take(name, { ...attempts, waitMsMax }, work);
+  const waitMsMax = WAITING_FRACTION * attempts.deadline.remainingMs();
+  return getIsolateState(config).turns.take(name, { ...attempts, waitMsMax }, work);
 }
 
 /**
@@ -83,12 +83,12 @@ const OPEN_MAX = 2;
  * Creates the quorum for a request.
  * @param readBytesMax a read of a larger value throws `ValueTooLarge`
  */
-export function quorumOf(call: Call, readBytesMax?: number): KeepingQuorum {
+export function createQuorum(call: Call, readBytesMax?: number): MaintenanceQuorum {
   const { deps } = call;
   // Let pending calls outlive the request: cancelling one closes its connection, which the next call would have to
   // reopen.
   const outlast = (work: Promise<unknown>) => call.deps.waitUntil(work);
-  return quorumWith(deps, deps, {
+  return createQuorumWith(deps, deps, {
     outlast,
     readBytesMax,
     timeoutMs: firstTimeoutMs(call, NODE_TIMEOUT_MS),
@@ -99,19 +99,19 @@ export function quorumOf(call: Call, readBytesMax?: number): KeepingQuorum {
  * Minimum first timeout of a call to a node, as a fraction of the request's remaining time. If nodes are slow because
  * of many large values, early retries would only slow them down further.
  */
-const FIRST_PART = 1 / 4;
+const FIRST_TIMEOUT_FRACTION = 1 / 4;
 
 /**
  * Creates a quorum from the given stores. Work that runs after the response uses this, because it has its own deadline.
  */
-export function quorumWith(
+export function createQuorumWith(
   deps: Deps,
   stores: Pick<AllStores, "attempts" | "redisNamed">,
   { timeoutMs = NODE_TIMEOUT_MS, outlast = () => {}, readBytesMax }: QuorumOptions = {},
-): KeepingQuorum {
+): MaintenanceQuorum {
   const { attempts } = stores;
-  const { makeVoters, peers } = keptFor(deps.config);
-  const firstMs = Math.max(timeoutMs, FIRST_PART * attempts.deadline.remainingMs());
+  const { makeVoters, peers } = getIsolateState(deps.config);
+  const firstMs = Math.max(timeoutMs, FIRST_TIMEOUT_FRACTION * attempts.deadline.remainingMs());
   return {
     voters: makeVoters((database) => stores.redisNamed(database), {
       openMax: OPEN_MAX,
@@ -121,8 +121,8 @@ export function quorumWith(
     attempts,
     after: hedgeAfter,
     peers,
-    foundEmpty: () => tellKeeper(deps, "empty"),
-    foundBack: () => tellKeeper(deps, "back"),
+    foundEmpty: () => notifyKeeper(deps, "empty"),
+    foundBack: () => notifyKeeper(deps, "back"),
     outlast,
   };
 }
@@ -134,7 +134,7 @@ interface QuorumOptions {
 }
 
 /** Events that are reported to the keeper. An isolate reports each event at most once per `ttlMs`. */
-const NEWS = {
+const KEEPER_EVENTS = {
   empty: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("empty") },
   missed: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("missed") },
   back: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("back") },
@@ -149,19 +149,19 @@ const NEWS = {
  * Reports an event to the keeper after the response has been sent.
  * @param before runs before the report. It is skipped if the report is throttled.
  */
-export function tellKeeper(
+export function notifyKeeper(
   deps: Deps,
-  news: keyof typeof NEWS,
+  event: keyof typeof KEEPER_EVENTS,
   before?: (stores: AllStores) => Promise<void>,
 ): void {
-  const { ttlMs, tell } = NEWS[news];
-  const told = deps.caches.named<true>(`quorum-consistency.${news}`, { entriesMax: 1, ttlMs });
-  if (told.get("", deps.clock()) !== undefined) return;
-  told.set("", true, deps.clock());
-  tellAfterReply(deps, tell, before);
+  const { ttlMs, tell } = KEEPER_EVENTS[event];
+  const reported = deps.caches.named<true>(`quorum-consistency.${event}`, { entriesMax: 1, ttlMs });
+  if (reported.get("", deps.clock()) !== undefined) return;
+  reported.set("", true, deps.clock());
+  notifyAfterResponse(deps, tell, before);
 }
 
-function tellAfterReply(
+function notifyAfterResponse(
   deps: Deps,
   tell: (keeper: KeeperStub) => Promise<void>,
   before: (stores: AllStores) => Promise<void> = async () => {},
@@ -169,7 +169,7 @@ function tellAfterReply(
   deps.afterReply(async (stores) => {
     await before(stores);
     // Retry the report: it is idempotent, and the keeper may get no other.
-    await attemptRead(stores.attempts, () => keeperOf(deps, stores, tell));
+    await attemptRead(stores.attempts, () => callKeeper(deps, stores, tell));
   });
 }
 
@@ -177,10 +177,10 @@ function tellAfterReply(
  * Stores hints for records that voters have missed. The original hints may be lost, or the keeper may not know yet that
  * a node is back.
  */
-export function tellDiffering(deps: Deps, missed: ReadonlyMap<string, readonly Voter[]>): void {
+export function reportDiffering(deps: Deps, missed: ReadonlyMap<string, readonly Voter[]>): void {
   if (missed.size === 0) return;
-  tellKeeper(deps, "back", async (stores) => {
-    const nodes = quorumWith(deps, stores).voters;
+  notifyKeeper(deps, "back", async (stores) => {
+    const nodes = createQuorumWith(deps, stores).voters;
     for (const [name, voters] of missed) await handOff(nodes, name, voters);
   });
 }
@@ -189,26 +189,26 @@ export function tellDiffering(deps: Deps, missed: ReadonlyMap<string, readonly V
  * Schedules the keeper to remove an expiring value. When the keeper runs, it discovers all other expiring values
  * itself. An isolate therefore reports again only for a value that expires earlier, or after a minute.
  */
-export function tellExpiry(deps: Deps, ttlMs: number): void {
+export function reportExpiry(deps: Deps, ttlMs: number): void {
   const inMs = ttlMs + COLLECT_AFTER_MS;
-  const told = deps.caches.named<number>("quorum-consistency.expiry", {
+  const reported = deps.caches.named<number>("quorum-consistency.expiry", {
     entriesMax: 1,
-    ttlMs: NEWS.deleted.ttlMs,
+    ttlMs: KEEPER_EVENTS.deleted.ttlMs,
   });
-  const [atMs, toldMs] = [deps.clock() + inMs, told.get("", deps.clock())];
-  if (toldMs !== undefined && toldMs <= atMs) return;
-  told.set("", atMs, deps.clock());
-  tellAfterReply(deps, (keeper) => keeper.attend(inMs));
+  const [atMs, reportedMs] = [deps.clock() + inMs, reported.get("", deps.clock())];
+  if (reportedMs !== undefined && reportedMs <= atMs) return;
+  reported.set("", atMs, deps.clock());
+  notifyAfterResponse(deps, (keeper) => keeper.attend(inMs));
 }
 
 const CALL = { timeoutMs: 1_000, outcome: "unknown" } as const;
 
-export function keeperOf<Reply>(
+export function callKeeper<Reply>(
   { config, isolate }: Pick<Deps, "config" | "isolate">,
   { traffic, attempts }: Pick<AllStores, "traffic" | "attempts">,
-  ask: (stub: KeeperStub) => Promise<Reply>,
+  invoke: (stub: KeeperStub) => Promise<Reply>,
 ) {
   const scope = { traffic, deadline: attempts.deadline, after };
   const keeper = { of: QUORUM_KEEPER, objects: isolate.objects, name: config.instance };
-  return askObject(scope, keeper, CALL, ask);
+  return askObject(scope, keeper, CALL, invoke);
 }

@@ -21,21 +21,21 @@ import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
-import { hintsOf, replicasOf } from "../replica-status.ts";
+import { countHints, readReplicas } from "../replica-status.ts";
 import { manyKeysRoutes, READ_COPIES } from "./mget-and-list-routes.ts";
-import { explainNoAgreement, refuse } from "./problems.ts";
+import { explainNoAgreement, problem } from "./problems.ts";
 import {
-  inTurn,
-  keeperOf,
-  quorumOf,
-  quorumWith,
-  tellDiffering,
-  tellExpiry,
-  tellKeeper,
+  callKeeper,
+  createQuorum,
+  createQuorumWith,
+  notifyKeeper,
+  reportDiffering,
+  reportExpiry,
+  withKeyLock,
 } from "./request-context.ts";
 import { BOOTSTRAP, HINTS, KEYS, OPERATION, REPAIR, REPLAY, REPLICAS } from "./schema.ts";
 
-const nameIn = (call: Call, key: string) => tenantKey(call.principal.tenant, key);
+const recordName = (call: Call, key: string) => tenantKey(call.principal.tenant, key);
 
 const keyRoutes = watchedKeyRoutes(
   KEYS,
@@ -46,37 +46,40 @@ const keyRoutes = watchedKeyRoutes(
     async read(call, key, { level }, bytesMax) {
       call.setHeader("Kv-Consistency", level === "one" ? "eventual" : "linearizable");
       if (level === "one") {
-        const found = await readAny(quorumOf(call, bytesMax), nameIn(call, key));
-        tell(call, { acks: 1, hinted: 0, repaired: 0 });
-        return stored(found);
+        const found = await readAny(createQuorum(call, bytesMax), recordName(call, key));
+        setQuorumHeaders(call, { acks: 1, hinted: 0, repaired: 0 });
+        return toStoredRecord(found);
       }
-      const name = nameIn(call, key);
-      const { acks, repaired, differing, ...found } = await read(quorumOf(call, bytesMax), name);
-      tell(call, { acks, hinted: 0, repaired });
-      if (differing.length > 0) tellDiffering(call.deps, new Map([[name, differing]]));
-      return stored(found);
+      const name = recordName(call, key);
+      const { acks, repaired, differing, ...found } = await read(
+        createQuorum(call, bytesMax),
+        name,
+      );
+      setQuorumHeaders(call, { acks, hinted: 0, repaired });
+      if (differing.length > 0) reportDiffering(call.deps, new Map([[name, differing]]));
+      return toStoredRecord(found);
     },
-    async write(call, { key, ...asked }) {
-      const name = nameIn(call, key);
+    async write(call, { key, ...request }) {
+      const name = recordName(call, key);
       const isBrief = call.header("Idempotency-Key")?.startsWith(MINUTE_KEY_PREFIX) ?? false;
-      const send = () => write(quorumOf(call), name, { ...asked, isBrief });
-      const agreed = await inTurn(call.deps, name, send);
-      tell(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });
-      goOn(call, name, agreed);
-      if (asked.content === null) tellKeeper(call.deps, "deleted");
-      if (asked.ttlMs !== undefined) tellExpiry(call.deps, asked.ttlMs);
+      const send = () => write(createQuorum(call), name, { ...request, isBrief });
+      const agreed = await withKeyLock(call.deps, name, send);
+      setQuorumHeaders(call, { acks: agreed.acks, hinted: agreed.failures, repaired: 0 });
+      hintMissedNodes(call, name, agreed);
+      if (request.content === null) notifyKeeper(call.deps, "deleted");
+      if (request.ttlMs !== undefined) reportExpiry(call.deps, request.ttlMs);
       return agreed.answer;
     },
   },
 );
 
-function stored({ record, expiresInMs }: ReadRecord): StoredRecord | null {
+function toStoredRecord({ record, expiresInMs }: ReadRecord): StoredRecord | null {
   const version = versionOf(record);
   if (record.content === null || version === null) return null;
   return { ...record.content, version, ...(expiresInMs === null ? {} : { expiresInMs }) };
 }
 
-function tell(
+function setQuorumHeaders(
   call: Call,
   { acks, hinted, repaired }: { acks: number; hinted: number; repaired: number },
 ): void {
@@ -86,13 +89,13 @@ function tell(
 }
 
 /** Waits for the last node after the response has been sent. If that node fails, another node stores a hint for it. */
-function goOn(call: Call, name: string, { missed }: Agreed<unknown>): void {
+function hintMissedNodes(call: Call, name: string, { missed }: Agreed<unknown>): void {
   const { deps } = call;
   const handOver = (missing: readonly Voter[]) => {
     if (missing.length === 0) return;
     deps.afterReply(async (stores) => {
-      await handOff(quorumWith(deps, stores).voters, name, missing);
-      tellKeeper(deps, "missed");
+      await handOff(createQuorumWith(deps, stores).voters, name, missing);
+      notifyKeeper(deps, "missed");
     });
   };
   call.deps.waitUntil(missed.then(handOver));
@@ -102,26 +105,26 @@ export const quorumConsistencyRoutes = explaining(explainNoAgreement, [
   ...keyRoutes,
   ...manyKeysRoutes,
   endpoint("GET /keys/{key}/replicas", REPLICAS, async (call) => {
-    const name = nameIn(call, call.params.key);
-    return json({ replicas: await replicasOf(quorumOf(call), name) }, 200);
+    const name = recordName(call, call.params.key);
+    return json({ replicas: await readReplicas(createQuorum(call), name) }, 200);
   }),
   endpoint("GET /hints", HINTS, async (call) =>
-    json({ nodes: await hintsOf(quorumOf(call)) }, 200),
+    json({ nodes: await countHints(createQuorum(call)) }, 200),
   ),
-  endpoint("POST /hints/replay", REPLAY, (call) => begin(call, "replay", call.body.node)),
-  endpoint("POST /repair", REPAIR, (call) => begin(call, "repair", call.body.node)),
-  endpoint("POST /bootstrap", BOOTSTRAP, (call) => begin(call, "bootstrap")),
+  endpoint("POST /hints/replay", REPLAY, (call) => startOperation(call, "replay", call.body.node)),
+  endpoint("POST /repair", REPAIR, (call) => startOperation(call, "repair", call.body.node)),
+  endpoint("POST /bootstrap", BOOTSTRAP, (call) => startOperation(call, "bootstrap")),
   endpoint("GET /operations/{operation}", OPERATION, async (call) => {
     const { operation } = call.params;
     const { deps } = call;
-    return operationReply(await keeperOf(deps, deps, (stub) => stub.operation(operation)));
+    return operationReply(await callKeeper(deps, deps, (stub) => stub.operation(operation)));
   }),
 ]);
 
-async function begin(call: Call, kind: Operation["kind"], node = "") {
-  const { voters } = quorumOf(call);
-  if (node !== "" && !voters.some(({ id }) => id === node)) return refuse("unknown_node");
+async function startOperation(call: Call, kind: Operation["kind"], node = "") {
+  const { voters } = createQuorum(call);
+  if (node !== "" && !voters.some(({ id }) => id === node)) return problem("unknown_node");
   const { deps } = call;
-  const operation = await keeperOf(deps, deps, (stub) => stub.begin(kind, node));
+  const operation = await callKeeper(deps, deps, (stub) => stub.begin(kind, node));
   return json({ operation }, 202);
 }

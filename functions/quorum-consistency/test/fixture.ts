@@ -19,11 +19,11 @@ import { type After, after, type Random, sleep } from "../../../shared/kernel/ti
 import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.ts";
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
-import type { KeepingQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
+import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
 import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
-import { votersOf } from "../../../shared/protocols/quorum-consistency/voters.ts";
+import { createVoterFactory } from "../../../shared/protocols/quorum-consistency/voters.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { Precondition, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
 import { text } from "../../../shared/redis/reply.ts";
@@ -55,7 +55,7 @@ export class Fixture {
   #stoppedAtMs: number | null = null;
   readonly #peers = new VoterHealth();
   readonly #databases: ReadonlyMap<string, Pick<RedisDatabase, "port">>;
-  readonly #makeVoters = votersOf(
+  readonly #makeVoters = createVoterFactory(
     "test",
     NODES.map((id) => ({ id, role: "voter" as const, database: id })),
   );
@@ -136,7 +136,7 @@ export class Fixture {
       foundEmpty: () => {},
       foundBack: () => {},
       outlast: () => {},
-    } satisfies KeepingQuorum;
+    } satisfies MaintenanceQuorum;
   }
 
   /** A write, together with the work that follows its reply. */

@@ -9,7 +9,7 @@ import {
   type CallOf,
   type ExpectedPolicy,
   KEEP_MS_MIN,
-  KEYS_LOOKED_AT,
+  KEYS_PER_SCAN,
   type LevelRules,
   type Rate,
   type ReplyOf,
@@ -227,7 +227,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     ],
   ),
   async scanCounts({ prefix, part }, { redis, options }) {
-    const scan = { from: part, glob: `${prefix}*`, count: KEYS_LOOKED_AT };
+    const scan = { from: part, glob: `${prefix}*`, count: KEYS_PER_SCAN };
     const { keys, next } = await scanKeys(redis, scan, options);
     return { names: keys, next: next === null ? null : { part: next, after: "" } };
   },

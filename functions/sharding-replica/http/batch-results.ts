@@ -18,7 +18,7 @@ import type { MsetReply } from "./schema.ts";
 export type WrittenItem = z.output<typeof MsetReply>["items"][number];
 export type ListItem = z.output<typeof ListReply>["items"][number];
 
-export function itemRead(key: string, read: ShardReadResult | undefined): ReadItem {
+export function toReadItem(key: string, read: ShardReadResult | undefined): ReadItem {
   if (read?.kind !== "read") return { key, status: 503 };
   if (read.found === null) return { key, status: 404 };
   const { version, valueBase64, ...record } = read.found;
@@ -27,12 +27,12 @@ export function itemRead(key: string, read: ShardReadResult | undefined): ReadIt
 }
 
 /** Builds the items of a page, which ends before the first value that does not fit into the response. */
-export function itemsListed(
+export function toListItems(
   { members, next }: NamePage,
   reads: ReadonlyMap<string, ShardReadResult>,
   hasValues: boolean,
 ): { readonly items: readonly ListItem[]; readonly next: ListPosition | null } {
-  const found = members.map(({ member }) => itemRead(stripTenant(member), reads.get(member)));
+  const found = members.map(({ member }) => toReadItem(stripTenant(member), reads.get(member)));
   const fitting = withinReply(found);
   const items: ListItem[] = [];
   for (const [index, { member, place }] of members.entries()) {
@@ -46,7 +46,7 @@ export function itemsListed(
   return { items, next };
 }
 
-export function itemWritten(key: string, written: Written | undefined): WrittenItem {
+export function toWrittenItem(key: string, written: Written | undefined): WrittenItem {
   switch (written?.kind) {
     case undefined:
       return { key, status: 503, outcome: "unknown" };
@@ -58,11 +58,11 @@ export function itemWritten(key: string, written: Written | undefined): WrittenI
       return { key, status: 503, outcome: outcome === "not_applied" ? outcome : "unknown" };
     }
     case "judged":
-      return itemJudged(key, written.written);
+      return toEvaluatedItem(key, written.written);
   }
 }
 
-function itemJudged(
+function toEvaluatedItem(
   key: string,
   written: Extract<Written, { readonly kind: "judged" }>["written"],
 ): WrittenItem {

@@ -11,13 +11,13 @@ const PLACE = /^(\d{1,4})\.(.*)$/;
 
 /** @param prefix the prefix of the listed members, including the tenant */
 export function encodeCursor(prefix: string, { slot, after }: ListPosition): string {
-  return keyCursor(listOf(prefix), `${slot}.${after}`);
+  return keyCursor(listingName(prefix), `${slot}.${after}`);
 }
 
 /** Returns null if the text is not a cursor of this listing. */
 export function decodeCursor(prefix: string, text: string): ListPosition | null {
-  const [, slot, after = ""] = PLACE.exec(keyIn(listOf(prefix), text) ?? "") ?? [];
+  const [, slot, after = ""] = PLACE.exec(keyIn(listingName(prefix), text) ?? "") ?? [];
   return slot !== undefined && Number(slot) < SLOTS ? { slot: Number(slot), after } : null;
 }
 
-const listOf = (prefix: string) => `sharding-replica/${prefix}`;
+const listingName = (prefix: string) => `sharding-replica/${prefix}`;

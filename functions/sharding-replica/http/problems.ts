@@ -2,7 +2,7 @@ import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { DataLost } from "../directory-calls.ts";
 
 /** Problem responses specific to this pattern. */
-export const refuse = problemsOf({
+export const problem = problemsOf({
   bad_session: {
     status: 400,
     title: "Invalid session",
@@ -78,5 +78,5 @@ export const refuse = problemsOf({
 
 /** Maps a `DataLost` from a handler to an error response. */
 export function explainDataLost(error: unknown): Refusal | null {
-  return error instanceof DataLost ? refuse("data_lost", { outcome: error.outcome }) : null;
+  return error instanceof DataLost ? problem("data_lost", { outcome: error.outcome }) : null;
 }

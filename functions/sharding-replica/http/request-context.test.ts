@@ -1,14 +1,14 @@
 import { describe, it } from "vitest";
 import { readStores } from "../../../shared/config/redis-stores.ts";
 import type { Deps } from "../../runtime/deps.ts";
-import { RequestAccess } from "./request-context.ts";
+import { RequestContext } from "./request-context.ts";
 
 const MAIN = { UPSTASH_REDIS_REST_URL: "http://redis", UPSTASH_REDIS_REST_TOKEN: "token" };
 const SHARD = { id: "a", primary: { url: "http://a", token: "token" }, replicas: [] };
 
 function directoryOf(env: Readonly<Record<string, string>>) {
   const deps = { config: readStores(env), attempts: {}, isolate: {} };
-  return new RequestAccess(deps as unknown as Deps, "tenant").directory;
+  return new RequestContext(deps as unknown as Deps, "tenant").directory;
 }
 
 describe("the databases of the shards", () => {

@@ -5,16 +5,16 @@ import type { RedisPort } from "../../../shared/redis/port.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
-import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../context.ts";
+import { type CachedMap, LATENCY_CACHE, MAP_CACHE, type ShardingContext } from "../context.ts";
 import { type DirectoryScope, fetchMap } from "../directory-calls.ts";
 
 /** Creates the context with the stores and caches of one request. */
-export function accessOf(call: Pick<Call, "deps" | "principal">): RequestAccess {
-  return new RequestAccess(call.deps, call.principal.tenant);
+export function createContext(call: Pick<Call, "deps" | "principal">): RequestContext {
+  return new RequestContext(call.deps, call.principal.tenant);
 }
 
 /** An instance is created for every request, so its parts are created lazily. */
-export class RequestAccess implements ShardingAccess {
+export class RequestContext implements ShardingContext {
   readonly #deps: Deps;
   readonly #stores: AllStores;
   readonly tenant: string;
@@ -29,16 +29,16 @@ export class RequestAccess implements ShardingAccess {
     return this.#deps.config.instance;
   }
 
-  get attempts(): ShardingAccess["attempts"] {
+  get attempts(): ShardingContext["attempts"] {
     return this.#stores.attempts;
   }
 
-  get maps(): BoundedCache<KnownMap> {
-    return this.#deps.caches.named("sharding-replica.map", KNOWN_MAP);
+  get maps(): BoundedCache<CachedMap> {
+    return this.#deps.caches.named("sharding-replica.map", MAP_CACHE);
   }
 
   get loads(): BoundedCache<number> {
-    return this.#deps.caches.named("sharding-replica.loads", KNOWN_LOADS);
+    return this.#deps.caches.named("sharding-replica.loads", LATENCY_CACHE);
   }
 
   /** @throws NotConfigured when no Redis database is configured for the shards */
@@ -62,8 +62,8 @@ export class RequestAccess implements ShardingAccess {
     return this.#stores.redisNamed(name);
   }
 
-  afterReply(work: (access: ShardingAccess) => Promise<unknown>): void {
-    this.#deps.afterReply((stores) => work(new RequestAccess(this.#deps, this.tenant, stores)));
+  afterReply(work: (context: ShardingContext) => Promise<unknown>): void {
+    this.#deps.afterReply((stores) => work(new RequestContext(this.#deps, this.tenant, stores)));
   }
 
   fetchMap(): Promise<ShardMap> {

@@ -16,16 +16,16 @@ import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
 import { BEGIN, findPage, type ListPosition, type ShardPageRequest } from "../list.ts";
-import type { Unanswered } from "../query-shards.ts";
-import { type Reading, readAll, type ShardReadResult } from "../read.ts";
+import type { UnservedResult } from "../query-shards.ts";
+import { type ReadResults, readAll, type ShardReadResult } from "../read.ts";
 import { NO_VALUES } from "../redis/records.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { type Written, writeAll } from "../write.ts";
-import { itemRead, itemsListed, itemWritten, type ListItem } from "./batch-results.ts";
+import { type ListItem, toListItems, toReadItem, toWrittenItem } from "./batch-results.ts";
 import { decodeCursor, encodeCursor } from "./cursor.ts";
 import { KEY_SPECS, LIST, MGET, MSET } from "./endpoints.ts";
-import { explainDataLost, refuse } from "./problems.ts";
-import { accessOf } from "./request-context.ts";
+import { explainDataLost, problem } from "./problems.ts";
+import { createContext } from "./request-context.ts";
 import { shardRoutes } from "./shard-routes.ts";
 
 const keyRoutes = watchedKeyRoutes(
@@ -33,30 +33,30 @@ const keyRoutes = watchedKeyRoutes(
   { read: "primary" },
   {
     async read(call, key, { read: from }) {
-      const session = sessionOf(call);
-      if (session === null) return refuse("bad_session");
-      const access = accessOf(call);
-      const member = memberNamed(access.tenant, key);
-      const { reads, isReset } = await readAll(access, session, [member], from);
+      const session = readSession(call);
+      if (session === null) return problem("bad_session");
+      const context = createContext(call);
+      const member = toMember(context.tenant, key);
+      const { reads, isReset } = await readAll(context, session, [member], from);
       const read = reads.get(member.member);
-      tellSession(call, session, servedBy([read]));
+      setSessionHeaders(call, session, servedBy([read]));
       if (isReset) call.setHeader("Kv-Session-Reset", "true");
-      if (read?.kind !== "read") return refuseRead(read);
+      if (read?.kind !== "read") return readFailure(read);
       if (read.found === null || read.found.valueBase64 === null) return null;
       return { ...read.found, valueBase64: read.found.valueBase64 };
     },
     async write(call, { key, content, ttlMs, op, condition }) {
-      const session = sessionOf(call);
-      if (session === null) return refuse("bad_session");
-      const access = accessOf(call);
-      const member = memberNamed(access.tenant, key);
+      const session = readSession(call);
+      if (session === null) return problem("bad_session");
+      const context = createContext(call);
+      const member = toMember(context.tenant, key);
       const writes = [{ ...member, content, ttlMs }];
-      const written = (await writeAll(access, session, { writes, op, condition })).get(
+      const written = (await writeAll(context, session, { writes, op, condition })).get(
         member.member,
       );
-      tellSession(call, session, servedBy([written]));
+      setSessionHeaders(call, session, servedBy([written]));
       if (written === undefined || written.kind === "moving") {
-        return refuse("stale_epoch", { outcome: written?.outcome });
+        return problem("stale_epoch", { outcome: written?.outcome });
       }
       if (written.kind === "lost") throw new DataLost(written.outcome);
       if (written.kind === "failed") throw written.error;
@@ -68,49 +68,49 @@ const keyRoutes = watchedKeyRoutes(
 export const shardingReplicaRoutes = explaining(explainDataLost, [
   ...keyRoutes,
   endpoint("GET /keys", LIST, async (call) => {
-    const session = sessionOf(call);
-    if (session === null) return refuse("bad_session");
-    const access = accessOf(call);
+    const session = readSession(call);
+    if (session === null) return problem("bad_session");
+    const context = createContext(call);
     const { cursor, limit, read: from, values, ...query } = call.query;
-    const prefix = tenantKey(access.tenant, query.prefix);
+    const prefix = tenantKey(context.tenant, query.prefix);
     const place = cursor === "" ? BEGIN : decodeCursor(prefix, cursor);
     if (place === null) return refuseKey("bad_cursor");
     const hasValues = values === "true";
     try {
       const { items, next } = await skipEmptyPages(
-        access.attempts.deadline,
+        context.attempts.deadline,
         (later: ListPosition | null) =>
-          lookAtKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
+          scanKeys(call, session, { prefix, from, limit, place: later ?? place, hasValues }),
       );
       return json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
     } catch (error) {
-      if (error instanceof Unserved) return refuseRead(error.answer);
+      if (error instanceof Unserved) return readFailure(error.answer);
       throw error;
     }
   }),
   endpoint("POST /mget", MGET, async (call) => {
-    const session = sessionOf(call);
-    if (session === null) return refuse("bad_session");
-    const access = accessOf(call);
+    const session = readSession(call);
+    if (session === null) return problem("bad_session");
+    const context = createContext(call);
     const { keys } = call.body;
-    const members = new Map(keys.map((key) => [key, memberNamed(access.tenant, key)]));
+    const members = new Map(keys.map((key) => [key, toMember(context.tenant, key)]));
     const from = call.query.read;
     const { reads, isReset } = await withReplyMemory(call, MGET_SIZE, () =>
-      readAll(access, session, [...members.values()], from),
+      readAll(context, session, [...members.values()], from),
     );
-    tellSession(call, session, servedBy([...reads.values()]));
+    setSessionHeaders(call, session, servedBy([...reads.values()]));
     if (isReset) call.setHeader("Kv-Session-Reset", "true");
-    const readOf = (key: string) => reads.get(members.get(key)?.member ?? "");
-    const items = withinReply(keys.map((key) => itemRead(key, readOf(key))));
-    return { ...json({ items }, 200), failedKey: failedKeyOf(call, [...reads.values()]) };
+    const readFor = (key: string) => reads.get(members.get(key)?.member ?? "");
+    const items = withinReply(keys.map((key) => toReadItem(key, readFor(key))));
+    return { ...json({ items }, 200), failedKey: findFailedKey(call, [...reads.values()]) };
   }),
   endpoint("POST /mset", MSET, async (call) => {
-    const session = sessionOf(call);
-    if (session === null) return refuse("bad_session");
-    const access = accessOf(call);
+    const session = readSession(call);
+    if (session === null) return problem("bad_session");
+    const context = createContext(call);
     const { items } = call.body;
     const writes = items.map(({ key, ttlMs, ...content }) => ({
-      ...memberNamed(access.tenant, key),
+      ...toMember(context.tenant, key),
       content,
       ttlMs,
     }));
@@ -120,62 +120,62 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
     const op = opOf({ method: "PUT", idempotencyKey, body }, call.deps.newId);
-    const writing = writeAll(access, session, { writes, op, condition: { kind: "none" } });
+    const writing = writeAll(context, session, { writes, op, condition: { kind: "none" } });
     const written = await announced(call, items, writing);
-    tellSession(call, session, servedBy([...written.values()]));
-    const itemOf = ({ key }: { key: string }, index: number) =>
-      itemWritten(key, written.get(writes[index]?.member ?? ""));
-    const failedKey = failedKeyOf(call, [...written.values()]);
-    return { ...json({ items: items.map(itemOf) }, 200), failedKey };
+    setSessionHeaders(call, session, servedBy([...written.values()]));
+    const toItem = ({ key }: { key: string }, index: number) =>
+      toWrittenItem(key, written.get(writes[index]?.member ?? ""));
+    const failedKey = findFailedKey(call, [...written.values()]);
+    return { ...json({ items: items.map(toItem) }, 200), failedKey };
   }),
   ...shardRoutes,
 ]);
 
-function failedKeyOf(
+function findFailedKey(
   call: Call,
-  answers: readonly (ShardReadResult | Written)[],
+  results: readonly (ShardReadResult | Written)[],
 ): JsonReply["failedKey"] {
-  if (answers.some(({ kind }) => kind === "lost")) {
+  if (results.some(({ kind }) => kind === "lost")) {
     return { status: 503, code: "data_lost", error: undefined };
   }
-  return failedBy(call, answers.find((answer) => answer.kind === "failed")?.error);
+  return failedBy(call, results.find((answer) => answer.kind === "failed")?.error);
 }
 
 /** Thrown when the shards could not serve all keys of a page. */
 class Unserved extends Error {
   override readonly name = "Unserved";
-  readonly answer: Unanswered;
+  readonly answer: UnservedResult;
 
-  constructor(answer: Unanswered) {
+  constructor(answer: UnservedResult) {
     super();
     this.answer = answer;
   }
 }
 
 /** Lists the next keys, and reads them. */
-async function lookAtKeys(
+async function scanKeys(
   call: Call,
   session: Session,
-  { hasValues, ...asked }: ShardPageRequest & { readonly hasValues: boolean },
+  { hasValues, ...request }: ShardPageRequest & { readonly hasValues: boolean },
 ): Promise<ScanResult<ListItem, ListPosition>> {
-  const access = accessOf(call);
-  const page = await findPage(access, session, asked);
+  const context = createContext(call);
+  const page = await findPage(context, session, request);
   if (page.kind !== "page") throw new Unserved(page);
   const { reads, isReset } = await withReplyMemory(call, MGET_SIZE, () =>
-    readAll(access, session, page.members, asked.from, hasValues ? PAGE_BYTES : NO_VALUES),
+    readAll(context, session, page.members, request.from, hasValues ? PAGE_BYTES : NO_VALUES),
   );
-  tellSession(call, session, servedBy([...reads.values()]));
+  setSessionHeaders(call, session, servedBy([...reads.values()]));
   if (isReset || page.isReset) call.setHeader("Kv-Session-Reset", "true");
   for (const read of reads.values()) if (read.kind !== "read") throw new Unserved(read);
-  return itemsListed(page, reads, hasValues);
+  return toListItems(page, reads, hasValues);
 }
 
 /** Maximum bytes of base64 values that each shard returns for a page. The page ends at the first omitted value. */
 const PAGE_BYTES = 512 * 1024;
 
 /** Returns or throws the error for a key or slot that no shard has served. */
-function refuseRead(read: Unanswered | undefined): Refusal {
-  if (read === undefined || read.kind === "moving") return refuse("stale_epoch");
+function readFailure(read: UnservedResult | undefined): Refusal {
+  if (read === undefined || read.kind === "moving") return problem("stale_epoch");
   if (read.kind === "lost") throw new DataLost();
   throw read.error;
 }
@@ -184,7 +184,7 @@ function refuseRead(read: Unanswered | undefined): Refusal {
  * Memory estimate with four copies of each value: the shards' reply text, the parsed value, and the response as text
  * and as bytes.
  */
-const MGET_SIZE: ReplySize<Reading> = {
+const MGET_SIZE: ReplySize<ReadResults> = {
   copies: 4,
   sizeOf: ({ reads }) =>
     [...reads.values()].reduce((sum, read) => {
@@ -194,18 +194,18 @@ const MGET_SIZE: ReplySize<Reading> = {
 };
 
 /** Returns the request's session, or null if its `Kv-Session` header is invalid. */
-function sessionOf(call: Call): Session | null {
+function readSession(call: Call): Session | null {
   const text = call.header("Kv-Session");
   return text === undefined ? new Session() : parseSession(text);
 }
 
-function tellSession(call: Call, session: Session, servedBy: string): void {
+function setSessionHeaders(call: Call, session: Session, servedBy: string): void {
   call.setHeader("Kv-Session", session.toString());
   if (servedBy !== "") call.setHeader("Kv-Served-By", servedBy);
 }
 
-function servedBy(answers: readonly (ShardReadResult | Written | undefined)[]): string {
-  const stores = answers.flatMap((answer) => {
+function servedBy(results: readonly (ShardReadResult | Written | undefined)[]): string {
+  const stores = results.flatMap((answer) => {
     if (answer?.kind === "read") return [`${answer.servedBy.shard}/${answer.servedBy.role}`];
     return answer?.kind === "judged" ? [`${answer.shard}/primary`] : [];
   });

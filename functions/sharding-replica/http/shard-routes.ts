@@ -6,9 +6,9 @@ import type { Overview } from "../../../durable-objects/sharding-replica/directo
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { json } from "../../http/reply.ts";
-import { askDirectory, DataLost } from "../directory-calls.ts";
+import { callDirectory, DataLost } from "../directory-calls.ts";
 import { shardStates } from "../shard-states.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import {
   ADD_SHARD,
   BOOTSTRAP,
@@ -19,8 +19,8 @@ import {
   REMOVE_SHARD,
   ROLL_BACK,
 } from "./endpoints.ts";
-import { refuse } from "./problems.ts";
-import { accessOf, type RequestAccess } from "./request-context.ts";
+import { problem } from "./problems.ts";
+import { createContext, type RequestContext } from "./request-context.ts";
 
 /**
  * Timeout of a failover. If the old primary does not respond, the promotion waits until no Worker uses an old shard
@@ -33,20 +33,23 @@ const WRITE = { outcome: "unknown" } as const;
 
 export const shardRoutes = [
   endpoint("GET /shards", GET_SHARDS, async (call) => {
-    const access = accessOf(call);
-    const overview = await overviewOf(access);
-    const states = await shardStates(access, overview.map);
+    const context = createContext(call);
+    const overview = await fetchOverview(context);
+    const states = await shardStates(context, overview.map);
     const shards = states.map(({ replicas, ...shard }) => ({
       ...shard,
-      state: stateOf(overview, shard.id, shard.slots),
-      replicas: replicas.map(({ database, ...state }) => ({ id: idOf(database), ...state })),
+      state: membershipState(overview, shard.id, shard.slots),
+      replicas: replicas.map(({ database, ...state }) => ({
+        id: parseReplicaId(database),
+        ...state,
+      })),
     }));
     return json({ epoch: overview.map.epoch, slots: overview.map.owners.length, shards }, 200);
   }),
   endpoint("GET /shards/locate", LOCATE, async (call) => {
-    const access = accessOf(call);
-    const { map, moving } = await overviewOf(access);
-    const { slot } = memberNamed(access.tenant, call.query.key);
+    const context = createContext(call);
+    const { map, moving } = await fetchOverview(context);
+    const { slot } = toMember(context.tenant, call.query.key);
     const target = moving.find((move) => move.slot === slot)?.target;
     const shard = placeOf(map, slot).shard.id;
     return json({ slot, shard, ...(target === undefined ? {} : { migratingTo: target }) }, 200);
@@ -55,56 +58,56 @@ export const shardRoutes = [
   endpoint("DELETE /shards/{id}", REMOVE_SHARD, (call) => start(call, "leave", call.params.id)),
   endpoint("GET /migrations/{migration}", GET_MIGRATION, async (call) => {
     const { migration: id } = call.params;
-    const { directory } = accessOf(call);
-    const migration = await askDirectory(directory, READ, (stub) => stub.migration(id));
-    return migration === null ? refuse("no_such_migration") : json({ ...migration }, 200);
+    const { directory } = createContext(call);
+    const migration = await callDirectory(directory, READ, (stub) => stub.migration(id));
+    return migration === null ? problem("no_such_migration") : json({ ...migration }, 200);
   }),
   endpoint("POST /migrations/{migration}/rollback", ROLL_BACK, async (call) => {
     const { migration } = call.params;
-    const { directory } = accessOf(call);
-    const reply = await askDirectory(directory, WRITE, (stub) => stub.rollBack(migration));
+    const { directory } = createContext(call);
+    const reply = await callDirectory(directory, WRITE, (stub) => stub.rollBack(migration));
     if (reply.kind === "rolling_back") return json({ migration: reply.migration }, 202);
-    return refuse(reply.kind === "too_late" ? "too_late" : "no_such_migration");
+    return problem(reply.kind === "too_late" ? "too_late" : "no_such_migration");
   }),
   endpoint("POST /shards/{id}/failover", FAIL_OVER, async (call) => {
     call.deps.extendDeadline(FAIL_OVER_MS);
     const { id } = call.params;
     const options = { ...WRITE, timeoutMs: FAIL_OVER_MS };
-    const { directory } = accessOf(call);
-    const reply = await askDirectory(directory, options, (stub) => stub.failOver(id));
+    const { directory } = createContext(call);
+    const reply = await callDirectory(directory, options, (stub) => stub.failOver(id));
     if (reply.kind === "data_lost") throw new DataLost();
-    if (reply.kind !== "promoted") return refuse(reply.kind);
+    if (reply.kind !== "promoted") return problem(reply.kind);
     return json({ promoted: reply.replica, lostAtMost: { ...reply.lostAtMost } }, 202);
   }),
   endpoint("POST /bootstrap", BOOTSTRAP, async (call) => {
-    const { directory } = accessOf(call);
-    const emptySlots = await askDirectory(directory, WRITE, (stub) => stub.acceptLoss());
+    const { directory } = createContext(call);
+    const emptySlots = await callDirectory(directory, WRITE, (stub) => stub.acceptLoss());
     return json({ emptySlots }, 202);
   }),
 ];
 
 async function start(call: Call, kind: "join" | "leave", shard: string) {
-  const { directory } = accessOf(call);
-  const reply = await askDirectory(directory, WRITE, (stub) => stub.start(kind, shard));
+  const { directory } = createContext(call);
+  const reply = await callDirectory(directory, WRITE, (stub) => stub.start(kind, shard));
   if (reply.kind === "data_lost") throw new DataLost();
-  if (reply.kind !== "started") return refuse(reply.kind);
+  if (reply.kind !== "started") return problem(reply.kind);
   return json({ migration: reply.migration }, 202);
 }
 
-async function overviewOf({ directory }: RequestAccess): Promise<Overview> {
-  const overview = await askDirectory(directory, READ, (stub) => stub.overview());
+async function fetchOverview({ directory }: RequestContext): Promise<Overview> {
+  const overview = await callDirectory(directory, READ, (stub) => stub.overview());
   if (overview === null) throw new DataLost();
   return overview;
 }
 
 type ShardState = "active" | "joining" | "leaving" | "out";
 
-function stateOf({ migration }: Overview, shard: string, slots: number): ShardState {
+function membershipState({ migration }: Overview, shard: string, slots: number): ShardState {
   if (migration?.shard === shard) return migration.kind === "join" ? "joining" : "leaving";
   return slots > 0 ? "active" : "out";
 }
 
 /** Extracts the replica ID from the database name `shard/<shard>/replica/<id>`. */
-function idOf(database: string): string {
+function parseReplicaId(database: string): string {
   return database.slice(database.lastIndexOf("/") + 1);
 }

@@ -4,22 +4,22 @@ import { parseMark } from "../../../shared/protocols/sharding-replica/slot-marks
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import type { Question, Reply } from "../query-shards.ts";
+import type { SlotQuery, SlotReply } from "../query-shards.ts";
 import namesSource from "./list-keys.lua";
 
-export interface NameQuestion extends Question {
+export interface NamesQuery extends SlotQuery {
   /** Skips members whose last change is at or before this sequence. */
   readonly after: number;
 }
 
-export interface NamesReply extends Reply {
+export interface NamesReply extends SlotReply {
   readonly members: readonly string[];
   /** The `after` of the next query, or null if the whole slot has been scanned. */
   readonly next: number | null;
 }
 
 export interface KeyNamesRequest {
-  readonly questions: readonly NameQuestion[];
+  readonly questions: readonly NamesQuery[];
   readonly prefix: string;
   /** No further slot is scanned once this many members have been found. */
   readonly limit: number;
@@ -49,10 +49,10 @@ export function findNames(
 
 const runNames = defineScript<string[], (string | number)[], readonly NamesReply[]>(
   namesSource,
-  (reply) => list(reply).map(namesOf),
+  (reply) => list(reply).map(parseNames),
 );
 
-function namesOf(reply: RedisReply): NamesReply {
+function parseNames(reply: RedisReply): NamesReply {
   const [mark, last, next, ...members] = list(reply);
   const sequence = nullable(last, integer) ?? 0;
   return {

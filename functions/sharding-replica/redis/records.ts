@@ -6,13 +6,13 @@
 
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import {
+  conditionArgs,
   conditionalScript,
-  judgeArgs,
-  judgeReply,
+  decodeConditionReply,
 } from "../../../shared/protocols/records/conditional-script.ts";
 import {
+  type ConditionalWrite,
   FENCES_KEPT_MS,
-  type JudgedWrite,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Content, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
 import { withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
@@ -58,7 +58,7 @@ export type ShardWritten =
 export interface ShardWrites {
   readonly writes: readonly MemberWrite[];
   /** Shared by all writes, although each write is evaluated independently. */
-  readonly judged: JudgedWrite;
+  readonly judged: ConditionalWrite;
   readonly timeoutMs: number;
   /**
    * The lowest epoch that each slot's mark may have (`ShardMap.since`), indexed by slot. By default, any epoch is
@@ -84,7 +84,7 @@ export async function writeRecords(
       keys.expiring(slot),
     ]),
     [
-      ...judgeArgs(judged),
+      ...conditionArgs(judged),
       TOMBSTONE_MS,
       FENCES_KEPT_MS,
       ...writes.flatMap(({ member, slot, content, ttlMs = "" }) => [
@@ -100,23 +100,23 @@ export async function writeRecords(
     { timeoutMs, timeoutMaxMs: WRITE_ATTEMPT_MS_MAX },
   );
   if (replies.length !== writes.length) throw new RangeError("one reply for each write");
-  const answered: ShardWritten[] = [];
+  const results: ShardWritten[] = [];
   for (const reply of replies) {
     if (reply.kind === "expired") return reply;
-    answered.push(reply);
+    results.push(reply);
   }
-  return { kind: "answered", writes: answered };
+  return { kind: "answered", writes: results };
 }
 
 const runWrite = defineScript<string[], (string | number)[], readonly (Expired | ShardWritten)[]>(
   WRITE_SOURCE,
-  (reply) => list(reply).map(writtenOf),
+  (reply) => list(reply).map(parseWritten),
 );
 
-function writtenOf(reply: RedisReply): Expired | ShardWritten {
-  const [epoch, sequence, said] = list(reply);
+function parseWritten(reply: RedisReply): Expired | ShardWritten {
+  const [epoch, sequence, decision] = list(reply);
   if (epoch === "moved") return { kind: "moved", mark: parseMark(text(sequence)) };
-  const written = judgeReply(said ?? null);
+  const written = decodeConditionReply(decision ?? null);
   if (written === null) throw new MalformedReply();
   if (written.kind === "expired") return written;
   return { kind: "judged", written, epoch: integer(epoch), sequence: integer(sequence) };
@@ -167,10 +167,10 @@ export function readRecords(
 }
 
 const runRead = defineScript<string[], number[], readonly ShardRead[]>(READ_SOURCE, (reply) =>
-  list(reply).map(readOf),
+  list(reply).map(parseRead),
 );
 
-function readOf(reply: RedisReply): ShardRead {
+function parseRead(reply: RedisReply): ShardRead {
   const [mark, last, change, version, type, value, expiresAt, now] = list(reply);
   const sequence = nullable(last, integer) ?? 0;
   return {

@@ -7,12 +7,12 @@ import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-coun
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { BEGIN, findPage } from "../list.ts";
 import { readAll } from "../read.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { writeAll } from "../write.ts";
 import { contentOf, createFixture, type Isolate, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c"].map((id) => ({ id, primary: "main", replicas: [] }));
-const MEMBERS = Array.from({ length: 30 }, (_, index) => memberNamed("test", `many-${index}`));
+const MEMBERS = Array.from({ length: 30 }, (_, index) => toMember("test", `many-${index}`));
 
 const { redis, direct } = useTestStores("redis");
 let worker: Isolate;

@@ -7,7 +7,7 @@ import {
   SEQUENCES_PER_MS,
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
@@ -26,7 +26,7 @@ async function neighbours(): Promise<readonly string[]> {
   const found = new Map<number, string[]>();
   for (let number = 0; ; number += 1) {
     const key = `neighbour-${number}`;
-    const { slot } = memberNamed("test", key);
+    const { slot } = toMember("test", key);
     const keys = [...(found.get(slot) ?? []), key];
     if (keys.length === 3) return keys;
     if (moving.has(slot)) found.set(slot, keys);
@@ -41,7 +41,7 @@ describe("the fencing token of a deleted key", () => {
     expect,
   }) => {
     const [key = "", other = "", guarded = ""] = await neighbours();
-    const { member, slot } = memberNamed("test", key);
+    const { member, slot } = toMember("test", key);
     const worker = fixture.isolate();
     const isKept = async () => {
       const records = SHARDS.map(({ id }) => shardKeys(fixture.instance, id).record(member));

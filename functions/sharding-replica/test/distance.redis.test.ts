@@ -8,7 +8,7 @@ import {
 } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { readAll } from "../read.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
@@ -40,14 +40,14 @@ describe("a read with an expired map", () => {
     await worker.put(newSession(), "k", "1");
     aheadMs = MAP_TTL_MS;
     events.length = 0;
-    const access = worker.request();
+    const context = worker.request();
     const fetchMap = async () => {
-      const map = await access.fetchMap();
+      const map = await context.fetchMap();
       events.push("map");
       return { ...map, epoch: map.epoch + newer };
     };
-    const member = memberNamed("test", "k");
-    const { reads } = await readAll({ ...access, fetchMap }, newSession(), [member], "primary");
+    const member = toMember("test", "k");
+    const { reads } = await readAll({ ...context, fetchMap }, newSession(), [member], "primary");
     expect(reads.get(member.member)).toMatchObject({ found: { valueBase64: btoa("1") } });
     expect(events).toEqual(expected);
   });

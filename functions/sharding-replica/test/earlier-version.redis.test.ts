@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
@@ -28,7 +28,7 @@ const put = (key: string, value: string, ttlMs?: number) =>
 
 /** The Redis keys of a key on its shard, which has one already. */
 async function storedAt(key: string) {
-  const { member, slot } = memberNamed("test", key);
+  const { member, slot } = toMember("test", key);
   for (const keys of SHARDS.map(({ id }) => shardKeys(fixture.instance, id))) {
     const names = { record: keys.record(member), stripe: keys.stripe(slot) };
     const indexes = { live: keys.live(slot), dead: keys.dead(slot), expiring: keys.expiring(slot) };

@@ -6,7 +6,7 @@ import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditio
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { parseSession, Session } from "../consistency-token.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
 import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
@@ -43,7 +43,7 @@ async function finish(): Promise<string | undefined> {
 
 /** The time to live of each Redis key that one key has on its shards. */
 async function lifetimes(key: string) {
-  const { member, slot } = memberNamed("test", key);
+  const { member, slot } = toMember("test", key);
   const names = SHARDS.map(({ id }) => shardKeys(fixture.instance, id)).flatMap((keys) => [
     ["record", keys.record(member)],
     ["live", keys.live(slot)],
@@ -125,7 +125,7 @@ describe("a value that expires", () => {
 
   it("is a deleted key for a version of this program that knows no expiry", async ({ expect }) => {
     const worker = fixture.isolate();
-    const { member } = memberNamed("test", "k");
+    const { member } = toMember("test", "k");
     const { written } = (await worker.put(newSession(), "k", "1", { ttlMs: 5 })) as {
       written: { version: string };
     };

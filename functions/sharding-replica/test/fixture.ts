@@ -13,10 +13,10 @@ import type { Content, Op, Precondition } from "../../../shared/protocols/record
 import type { ShardMap } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { Session } from "../consistency-token.ts";
-import { KNOWN_LOADS, KNOWN_MAP, type KnownMap, type ShardingAccess } from "../context.ts";
+import { type CachedMap, LATENCY_CACHE, MAP_CACHE, type ShardingContext } from "../context.ts";
 import type { ReadFrom } from "../query-shards.ts";
 import { readAll, type ShardReadResult } from "../read.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { type Written, writeAll } from "../write.ts";
 
 export interface FixtureParts {
@@ -49,7 +49,7 @@ export interface Fixture {
 
 export interface Isolate {
   /** Starts a request with its deadline. */
-  request(options?: { readonly deadlineMs?: number }): ShardingAccess;
+  request(options?: { readonly deadlineMs?: number }): ShardingContext;
   put(session: Session, key: string, value: string, more?: PutOptions): Promise<Written>;
   delete(session: Session, key: string): Promise<Written>;
   get(
@@ -138,8 +138,8 @@ function isolateOf({
   sleep,
   workerClock: clock,
 }: IsolateParts): Isolate {
-  const maps = boundedCache<KnownMap>(KNOWN_MAP);
-  const loads = boundedCache<number>(KNOWN_LOADS);
+  const maps = boundedCache<CachedMap>(MAP_CACHE);
+  const loads = boundedCache<number>(LATENCY_CACHE);
   const request: Isolate["request"] = ({ deadlineMs = 5_000 } = {}) => ({
     instance,
     tenant: "test",
@@ -155,15 +155,17 @@ function isolateOf({
     content: Content | null,
     { op = newOp(), condition = { kind: "none" }, ttlMs, deadlineMs = 5_000 }: PutOptions = {},
   ): Promise<Written> => {
-    const member = memberNamed("test", key);
+    const member = toMember("test", key);
     const writes = [{ ...member, content, ttlMs }];
-    const access = request({ deadlineMs });
-    const written = (await writeAll(access, session, { writes, op, condition })).get(member.member);
+    const context = request({ deadlineMs });
+    const written = (await writeAll(context, session, { writes, op, condition })).get(
+      member.member,
+    );
     if (written === undefined) throw new Error("no answer to a write");
     return written;
   };
   const get: Isolate["get"] = async (session, key, from = "replica") => {
-    const member = memberNamed("test", key);
+    const member = toMember("test", key);
     const { reads, isReset } = await readAll(request(), session, [member], from);
     const read = reads.get(member.member);
     if (read === undefined) throw new Error("no answer to a read");

@@ -5,7 +5,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
@@ -64,7 +64,7 @@ describe("a migration that is undone", () => {
     await directory.start("join", "d");
     await directory.work();
     const reply = await directory.map();
-    const slotOf = (key: string) => memberNamed("test", key).slot;
+    const slotOf = (key: string) => toMember("test", key).slot;
     const isMoved = (key: string) =>
       reply.kind === "map" && placeOf(reply.map, slotOf(key)).shard.id === "d";
     // Slots are switched in their order.

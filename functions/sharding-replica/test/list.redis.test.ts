@@ -8,7 +8,7 @@ import { stripTenant } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
 import { BEGIN, findPage, type ListPosition } from "../list.ts";
 import { writeRecords } from "../redis/records.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { clockedRedis } from "./clocked-redis.ts";
 import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
@@ -91,7 +91,7 @@ describe("a list of keys", () => {
     const worker = fixture.isolate();
     for (const key of KEYS.slice(0, 50)) await worker.put(newSession(), key, "1");
     await worker.put(newSession(), "key/brief", "1", { ttlMs: 60_000 });
-    const { member, slot } = memberNamed("tes", "t:key/1");
+    const { member, slot } = toMember("tes", "t:key/1");
     const reply = await fixture.directory.map();
     if (reply.kind !== "map") throw new Error(reply.kind);
     const keys = shardKeys(fixture.instance, placeOf(reply.map, slot).shard.id);

@@ -5,7 +5,7 @@ import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b"].map((id) => ({ id, primary: id, replicas: [] }));
@@ -17,7 +17,7 @@ const redis = useDirectRedis();
 
 const KEYS: string[] = [];
 for (let n = 0; KEYS.length < KEY_COUNT; n += 1) {
-  if (memberNamed("test", `k${n}`).slot === SLOT) KEYS.push(`k${n}`);
+  if (toMember("test", `k${n}`).slot === SLOT) KEYS.push(`k${n}`);
 }
 
 describe("a migration that outlasts the tombstones of its source", () => {
@@ -51,7 +51,7 @@ describe("a migration that outlasts the tombstones of its source", () => {
         deleted.push(...KEYS.filter((_, index) => index % 3 === 0));
         for (const key of deleted) await worker.delete(newSession(), key);
         // What the TTLs do after ten minutes.
-        const tombstones = deleted.map((key) => keys.record(memberNamed("test", key).member));
+        const tombstones = deleted.map((key) => keys.record(toMember("test", key).member));
         await redis.command(["DEL", keys.dead(SLOT), ...tombstones]);
       };
       for (const [index, key] of KEYS.entries()) {

@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useBareRedis, useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
@@ -20,15 +20,14 @@ beforeEach(() => {
 async function shardOf(key: string): Promise<string> {
   const reply = await fixture.directory.map();
   if (reply.kind !== "map") throw new Error(reply.kind);
-  return placeOf(reply.map, memberNamed("test", key).slot).shard.id;
+  return placeOf(reply.map, toMember("test", key).slot).shard.id;
 }
 
 /** Deletes all data of a shard. */
 async function empty(shard: string): Promise<void> {
   const keys = shardKeys(fixture.instance, shard);
   await redis.command(["DEL", ...keys.stripes()]);
-  for (const key of KEYS)
-    await redis.command(["DEL", keys.record(memberNamed("test", key).member)]);
+  for (const key of KEYS) await redis.command(["DEL", keys.record(toMember("test", key).member)]);
 }
 
 async function filled(): Promise<void> {

@@ -8,7 +8,7 @@ import {
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { writeRecords } from "../redis/records.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));
@@ -24,7 +24,7 @@ beforeAll(() => {
 afterAll(() => raw.disconnect());
 
 async function keysOf(key: string) {
-  const { member, slot } = memberNamed("test", key);
+  const { member, slot } = toMember("test", key);
   const reply = await fixture.directory.map();
   if (reply.kind !== "map") throw new Error(reply.kind);
   const { shards, owners } = reply.map;
@@ -97,9 +97,7 @@ describe("a write", () => {
     const { keys, live, record } = await keysOf("full");
     const write = () =>
       writeRecords(redis, keys, {
-        writes: [
-          { ...memberNamed("test", "full"), content: { valueBase64: "", contentType: "x" } },
-        ],
+        writes: [{ ...toMember("test", "full"), content: { valueBase64: "", contentType: "x" } }],
         judged: { op: newOp(), condition: { kind: "none" }, expiresAtMs: Date.now() + 60_000 },
         timeoutMs: 5_000,
       });

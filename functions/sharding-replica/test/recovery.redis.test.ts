@@ -7,7 +7,7 @@ import { UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors
 import { sleep } from "../../../shared/kernel/time.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import type { RedisPort, Script } from "../../../shared/redis/port.ts";
-import { memberNamed } from "../stored-key.ts";
+import { toMember } from "../stored-key.ts";
 import { writeAll } from "../write.ts";
 import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
@@ -109,10 +109,10 @@ async function writeEach(
   deadlineMs: number,
   worker = fixture.isolate(),
 ): Promise<ReadonlySet<string>> {
-  const access = worker.request({ deadlineMs });
-  const writes = KEYS.map((key) => ({ ...memberNamed("test", key), content: contentOf("new") }));
+  const context = worker.request({ deadlineMs });
+  const writes = KEYS.map((key) => ({ ...toMember("test", key), content: contentOf("new") }));
   const asked = { writes, op: newOp(), condition: { kind: "none" } } as const;
-  const written = await writeAll(access, newSession(), asked);
+  const written = await writeAll(context, newSession(), asked);
   return new Set([...written.values()].map(({ kind }) => kind));
 }
 
@@ -177,7 +177,7 @@ describe("a migration", () => {
     const session = newSession();
     for (const key of KEYS) await fixture.isolate().put(session, key, "late");
     const target = shardKeys(fixture.instance, "d");
-    const members = KEYS.map((key) => memberNamed("test", key));
+    const members = KEYS.map((key) => toMember("test", key));
     await redis.command(["DEL", ...target.stripes()]);
     await redis.command(["DEL", ...members.map(({ member }) => target.record(member))]);
     await redis.command(["DEL", ...members.map(({ slot }) => target.live(slot))]);

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { assign, join, leave, loadsOf, REPLICAS } from "./assignment.ts";
+import { assign, countLoads, join, leave, REPLICAS } from "./assignment.ts";
 import { PARTITIONS, partitionOf } from "./partition.ts";
 
 const named = (count: number) => Array.from({ length: count }, (_, i) => `node-${i + 1}`);
@@ -28,7 +28,7 @@ describe("the ring", () => {
       }
       expect(keys.size).toBe(count);
       expect(spread(keys)).toBeLessThanOrEqual(1.1);
-      expect(spread(loadsOf(assignment).held)).toBeLessThanOrEqual(1.1);
+      expect(spread(countLoads(assignment).held)).toBeLessThanOrEqual(1.1);
     });
   }
 
@@ -56,7 +56,7 @@ describe("the ring", () => {
       );
       expect(new Set(places)).toEqual(new Set(["new"]));
       expect(places.length / (PARTITIONS * REPLICAS)).toBeLessThanOrEqual(share);
-      const { led, held } = loadsOf(after);
+      const { led, held } = countLoads(after);
       expect(spread(led)).toBeLessThanOrEqual(1.1);
       expect(spread(held)).toBeLessThanOrEqual(1.1);
     });
@@ -82,7 +82,7 @@ describe("the ring", () => {
             nodes = nodes.filter((one) => one !== node);
           }
           expect(assignment.every((some) => new Set(some).size === REPLICAS)).toBe(true);
-          const { led, held } = loadsOf(assignment);
+          const { led, held } = countLoads(assignment);
           expect([...held.keys()].sort()).toEqual([...nodes].sort());
           expect(spread(held)).toBeLessThanOrEqual(1.1);
           expect(spread(led)).toBeLessThanOrEqual(1.1);

@@ -60,13 +60,13 @@ class Capacity {
  */
 export function join(assignment: Assignment, node: string): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
-  const { led, held } = loadsOf(next);
+  const { led, held } = countLoads(next);
   const count = held.size + 1;
   const leads = Math.floor(PARTITIONS / count);
   const places = Math.floor((PARTITIONS * REPLICAS) / count);
-  const of = (loads: ReadonlyMap<string, number>, one: string) => loads.get(one) ?? 0;
-  const fullestOf = (nodes: readonly string[]) =>
-    nodes.reduce((a, b) => (of(held, b) > of(held, a) ? b : a));
+  const load = (loads: ReadonlyMap<string, number>, name: string) => loads.get(name) ?? 0;
+  const mostLoaded = (nodes: readonly string[]) =>
+    nodes.reduce((a, b) => (load(held, b) > load(held, a) ? b : a));
   for (let taken = 0; taken < places; taken += 1) {
     const isLeader = taken < leads;
     let best = { partition: -1, fullness: -1, left: "" };
@@ -74,15 +74,15 @@ export function join(assignment: Assignment, node: string): Assignment {
       if (nodes.includes(node)) continue;
       const [leader = "", ...followers] = nodes;
       // The old leader stays as a follower if possible, because it already has the data.
-      const left = fullestOf(isLeader ? nodes : followers);
-      const fullness = (isLeader ? of(led, leader) * places : 0) + of(held, left);
+      const left = mostLoaded(isLeader ? nodes : followers);
+      const fullness = (isLeader ? load(led, leader) * places : 0) + load(held, left);
       if (fullness > best.fullness) best = { partition, fullness, left };
     }
     const [leader = "", ...followers] = next[best.partition] ?? [];
-    const others = [leader, ...followers].filter((one) => one !== best.left);
+    const others = [leader, ...followers].filter((name) => name !== best.left);
     next[best.partition] = isLeader ? [node, ...others] : [...others, node];
-    held.set(best.left, of(held, best.left) - 1);
-    if (isLeader) led.set(leader, of(led, leader) - 1);
+    held.set(best.left, load(held, best.left) - 1);
+    if (isLeader) led.set(leader, load(led, leader) - 1);
   }
   return next;
 }
@@ -93,41 +93,41 @@ export function join(assignment: Assignment, node: string): Assignment {
  */
 export function leave(assignment: Assignment, node: string): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
-  const names = [...new Set(assignment.flat())].filter((one) => one !== node).sort();
+  const names = [...new Set(assignment.flat())].filter((name) => name !== node).sort();
   assert(names.length >= REPLICAS, "a ring needs three nodes");
-  const { held } = loadsOf(next);
+  const { held } = countLoads(next);
   for (const [partition, nodes] of next.entries()) {
     if (!nodes.includes(node)) continue;
-    const others = nodes.filter((one) => one !== node);
-    const heir = names
-      .filter((one) => !others.includes(one))
+    const others = nodes.filter((name) => name !== node);
+    const successor = names
+      .filter((name) => !others.includes(name))
       .reduce((a, b) => ((held.get(b) ?? 0) < (held.get(a) ?? 0) ? b : a));
-    held.set(heir, (held.get(heir) ?? 0) + 1);
-    next[partition] = [...others, heir];
+    held.set(successor, (held.get(successor) ?? 0) + 1);
+    next[partition] = [...others, successor];
   }
-  evenLeads(next, names);
+  balanceLeaders(next, names);
   return next;
 }
 
 /** Rebalances the leaders, without changing the nodes of any partition. */
-export function evenlyLed(assignment: Assignment): Assignment {
+export function withBalancedLeaders(assignment: Assignment): Assignment {
   const next = assignment.map((nodes) => [...nodes]);
-  evenLeads(next, [...new Set(assignment.flat())]);
+  balanceLeaders(next, [...new Set(assignment.flat())]);
   return next;
 }
 
 /** Promotes followers to leaders wherever that evens out the load. This requires no copying of data. */
-function evenLeads(assignment: string[][], names: readonly string[]): void {
-  const { led } = loadsOf(assignment);
+function balanceLeaders(assignment: string[][], names: readonly string[]): void {
+  const { led } = countLoads(assignment);
   const leads = (node: string) => led.get(node) ?? 0;
   for (let hasChanged = true; hasChanged; ) {
     hasChanged = false;
     for (const [partition, nodes] of assignment.entries()) {
       const [leader = "", ...followers] = nodes;
-      const heir = followers.reduce((a, b) => (leads(b) < leads(a) ? b : a));
-      if (leads(leader) - leads(heir) < 2) continue;
-      led.set(leader, leads(leader) - 1).set(heir, leads(heir) + 1);
-      assignment[partition] = [heir, ...nodes.filter((node) => node !== heir)];
+      const successor = followers.reduce((a, b) => (leads(b) < leads(a) ? b : a));
+      if (leads(leader) - leads(successor) < 2) continue;
+      led.set(leader, leads(leader) - 1).set(successor, leads(successor) + 1);
+      assignment[partition] = [successor, ...nodes.filter((node) => node !== successor)];
       hasChanged = true;
     }
   }
@@ -138,7 +138,7 @@ function evenLeads(assignment: string[][], names: readonly string[]): void {
 }
 
 /** Counts how many partitions each node leads and stores. */
-export function loadsOf(assignment: Assignment): {
+export function countLoads(assignment: Assignment): {
   readonly led: Map<string, number>;
   readonly held: Map<string, number>;
 } {

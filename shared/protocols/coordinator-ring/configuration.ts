@@ -51,15 +51,15 @@ export function withPromises(
   return { ...configuration, minEpochs: Object.fromEntries(entries) };
 }
 
-const nodesKnown = new WeakMap<Configuration, readonly string[]>();
+const nodesCache = new WeakMap<Configuration, readonly string[]>();
 
 /** All holders and members, the leader first. */
 export function nodesOf(configuration: Configuration): readonly string[] {
-  const known = nodesKnown.get(configuration);
+  const known = nodesCache.get(configuration);
   if (known !== undefined) return known;
   const { leader, holders, members } = configuration;
   const nodes = [...new Set([leader, ...members, ...holders])];
-  nodesKnown.set(configuration, nodes);
+  nodesCache.set(configuration, nodes);
   return nodes;
 }
 

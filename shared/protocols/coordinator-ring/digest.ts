@@ -15,13 +15,13 @@ const SALTS = [69_621, 16_807] as const;
 
 export const EMPTY_DIGEST = "0 0";
 
-export function digestOf(ballots: readonly Ballot[]): string {
-  const given = ballots.filter(({ epoch }) => epoch > 0);
-  const sums = SALTS.map((salt) => given.reduce((sum, ballot) => sum + mark(ballot, salt), 0));
+export function computeDigest(ballots: readonly Ballot[]): string {
+  const real = ballots.filter(({ epoch }) => epoch > 0);
+  const sums = SALTS.map((salt) => real.reduce((sum, ballot) => sum + hashBallot(ballot, salt), 0));
   return sums.join(" ");
 }
 
-function mark({ epoch, counter }: Ballot, salt: number): number {
+function hashBallot({ epoch, counter }: Ballot, salt: number): number {
   let mixed = ((epoch % PRIME) * 48_271 + (counter % PRIME) * salt) % PRIME;
   for (let round = 0; round < 3; round += 1) mixed = (mixed * mixed + salt) % PRIME;
   return mixed;

@@ -14,29 +14,29 @@
  *    a fraction of the value's lifetime (`removalDelayMs`), even if a reader has already found the value expired.
  */
 import type { StoredRecord } from "../records/write-types.ts";
-import type { InRing, RingRecord } from "./node-interface.ts";
+import type { KeyLocation, RingRecord } from "./node-interface.ts";
 import type { RingClient } from "./protocol-context.ts";
 import { writeRecord } from "./write.ts";
 
 /**
  * Upper bound on the clock skew between two nodes. The README lists it as a limit, because invariant 3 depends on it.
  */
-const CLOCKS_APART_MS = 10_000;
+const CLOCK_SKEW_MS_MAX = 10_000;
 
 /**
  * Classifies a value by its expiry. `ending`: it has expired on the node that responded, but perhaps not on all others.
  * `over`: it has expired on every node.
  */
-export function lifeOf({ expiresInMs = 1 }: StoredRecord): "alive" | "ending" | "over" {
+export function expiryState({ expiresInMs = 1 }: StoredRecord): "alive" | "ending" | "over" {
   if (expiresInMs > 0) return "alive";
-  return expiresInMs > -CLOCKS_APART_MS ? "ending" : "over";
+  return expiresInMs > -CLOCK_SKEW_MS_MAX ? "ending" : "over";
 }
 
 const WAIT_SHARE = 0.1;
 const WAIT_MS_MAX = 24 * 60 * 60_000;
 
 /** Returns how long the removal of an expired value may be delayed, given how long the value lived. */
-export function waitMs(livedMs: number): number {
+export function removalDelayMs(livedMs: number): number {
   return Math.min(WAIT_MS_MAX, WAIT_SHARE * livedMs);
 }
 
@@ -46,7 +46,7 @@ export function waitMs(livedMs: number): number {
  */
 export async function withdraw(
   client: RingClient,
-  at: InRing,
+  at: KeyLocation,
   { version }: StoredRecord,
   { atMs }: Pick<RingRecord, "atMs">,
 ): Promise<"withdrawn" | "exists" | "changed"> {
@@ -54,7 +54,7 @@ export async function withdraw(
   const { written } = await writeRecord(client, {
     ...at,
     content: null,
-    ttlMs: Math.ceil(waitMs(Math.max(0, client.attempts.clock() - atMs))),
+    ttlMs: Math.ceil(removalDelayMs(Math.max(0, client.attempts.clock() - atMs))),
     op: { id: `expired-${client.attempts.random().toString(36).slice(2)}`, body: "", nonce: "" },
     condition: { kind: "absent" },
   });

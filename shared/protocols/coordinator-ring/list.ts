@@ -10,9 +10,9 @@
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts";
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
-import type { InRing, RangeAsk } from "./node-interface.ts";
+import type { KeyLocation, RangeRequest } from "./node-interface.ts";
 import { indexMember, keyOfMember, PARTITIONS, partitionOf } from "./partition.ts";
-import { type RingClient, ringError, unanswered } from "./protocol-context.ts";
+import { noQuorumError, type RingClient, ringError } from "./protocol-context.ts";
 
 export interface KeyRange {
   readonly tenant: string;
@@ -23,12 +23,12 @@ export interface KeyRange {
 }
 
 export interface KeyPage {
-  readonly places: readonly InRing[];
+  readonly places: readonly KeyLocation[];
   readonly isLast: boolean;
 }
 
 /** Sorts after every character of an index member. */
-const BEHIND_ALL = "\u007f";
+const AFTER_ALL = "\u007f";
 /** Width of the partition number in a sort key, which consists of the padded number, a space and the index member. */
 const NUMBER_DIGITS = 3;
 
@@ -37,13 +37,13 @@ const NUMBER_DIGITS = 3;
  * @throws UpstreamError with a RingFault as its `storeCode` if some nodes responded, but no quorum
  */
 export async function listKeys(client: RingClient, range: KeyRange): Promise<KeyPage> {
-  const known: ListFailures = { outdated: new Map(), failed: new Set() };
+  const failures: ListFailures = { outdated: new Map(), failed: new Set() };
   const { reply } = await attemptWrite("redis", client.attempts, async () => {
-    const asked = await nodesToAsk(client, range, known);
-    const ask = ([node, own]: readonly [string, readonly Own[]]) =>
-      listNode(client, range, known, { node, own });
-    const lists = await Promise.all([...asked].map(ask));
-    return { kind: "listed" as const, ...merged(lists, range.limit) };
+    const byNode = await chooseNodes(client, range, failures);
+    const listOn = ([node, owned]: readonly [string, readonly NodePartition[]]) =>
+      listNode(client, range, failures, { node, own: owned });
+    const lists = await Promise.all([...byNode].map(listOn));
+    return { kind: "listed" as const, ...mergeLists(lists, range.limit) };
   });
   return reply;
 }
@@ -56,18 +56,18 @@ interface ListFailures {
   readonly failed: Set<string>;
 }
 
-interface Own {
+interface NodePartition {
   readonly partition: number;
   readonly configuration: Configuration;
 }
 
 /** Chooses a quorum for each partition, and returns the partitions grouped by node. */
-async function nodesToAsk(
+async function chooseNodes(
   client: RingClient,
   { tenant, after }: KeyRange,
   { outdated, failed }: ListFailures,
-): Promise<ReadonlyMap<string, readonly Own[]>> {
-  const asked = new Map<string, Own[]>();
+): Promise<ReadonlyMap<string, readonly NodePartition[]>> {
+  const byNode = new Map<string, NodePartition[]>();
   const first = after === null ? 0 : partitionOf({ tenant, key: after });
   for (let partition = first; partition < PARTITIONS; partition += 1) {
     const beyond = outdated.get(partition) ?? 0;
@@ -80,15 +80,15 @@ async function nodesToAsk(
     }
     if (!isEnough()) {
       const failure = { storeCode: "TOO_FEW_REPLICAS", outcome: "not_applied" } as const;
-      throw unanswered(client, configuration, failure);
+      throw noQuorumError(client, configuration, failure);
     }
     for (const node of chosen) {
-      const own = asked.get(node) ?? [];
-      asked.set(node, own);
-      own.push({ partition, configuration });
+      const owned = byNode.get(node) ?? [];
+      byNode.set(node, owned);
+      owned.push({ partition, configuration });
     }
   }
-  return asked;
+  return byNode;
 }
 
 interface NodeList {
@@ -102,19 +102,21 @@ async function listNode(
   { nodes, map }: RingClient,
   range: KeyRange,
   { outdated, failed }: ListFailures,
-  { node, own }: { readonly node: string; readonly own: readonly Own[] },
+  { node, own: owned }: { readonly node: string; readonly own: readonly NodePartition[] },
 ): Promise<NodeList> {
   const fail = (partition: number, failure: "silent" | "absent") => {
     failed.add(node);
     map.reportFailure(partition, node, failure);
     return ringError("TOO_FEW_REPLICAS", "not_applied");
   };
-  const replies = await nodes.range(node, askFor(range, node, own)).catch((error: unknown) => {
-    if (isUpstreamSubrequestLimit(error)) throw error;
-    throw error instanceof UpstreamError ? fail(own[0]?.partition ?? 0, "silent") : error;
-  });
+  const replies = await nodes
+    .range(node, buildRangeRequest(range, node, owned))
+    .catch((error: unknown) => {
+      if (isUpstreamSubrequestLimit(error)) throw error;
+      throw error instanceof UpstreamError ? fail(owned[0]?.partition ?? 0, "silent") : error;
+    });
   const names = replies.flatMap((reply, at) => {
-    const { partition = 0, configuration } = own[at] ?? {};
+    const { partition = 0, configuration } = owned[at] ?? {};
     if (reply.kind === "absent") throw fail(partition, "absent");
     if (reply.kind === "stale") {
       outdated.set(partition, configuration?.epoch ?? 0);
@@ -126,28 +128,28 @@ async function listNode(
   return { names, isCut: names.length >= range.limit };
 }
 
-function askFor(
+function buildRangeRequest(
   { tenant, prefix, after, limit }: KeyRange,
   node: string,
-  own: readonly Own[],
-): RangeAsk {
+  owned: readonly NodePartition[],
+): RangeRequest {
   const from = indexMember({ tenant, key: prefix });
-  const isFirst = after !== null && own[0]?.partition === partitionOf({ tenant, key: after });
+  const isFirst = after !== null && owned[0]?.partition === partitionOf({ tenant, key: after });
   return {
-    partitions: own.map(({ partition, configuration }) => ({
+    partitions: owned.map(({ partition, configuration }) => ({
       partition,
       epoch: configuration.epoch,
       minEpoch: minEpochOf(configuration, node),
     })),
     from: `[${from}`,
     fromFirst: isFirst ? `(${indexMember({ tenant, key: after })}` : `[${from}`,
-    to: `(${from}${BEHIND_ALL}`,
+    to: `(${from}${AFTER_ALL}`,
     limit,
   };
 }
 
 /** Merges the lists, up to the last key that every node has reached. */
-function merged(lists: readonly NodeList[], limit: number): KeyPage {
+function mergeLists(lists: readonly NodeList[], limit: number): KeyPage {
   const ends = lists.flatMap(({ names, isCut }) => (isCut ? names.slice(-1) : [])).sort();
   const end = ends[0];
   const names = [...new Set(lists.flatMap((list) => list.names))]

@@ -12,7 +12,7 @@
  * node's own clock.
  */
 import type { Expired } from "../../kernel/attempts.ts";
-import type { JudgedWrite } from "../records/write-conditions.ts";
+import type { ConditionalWrite } from "../records/write-conditions.ts";
 import type { Content, RecordWritten, StoredRecord } from "../records/write-types.ts";
 import type { Ballot } from "./ballot.ts";
 import type { Configuration } from "./configuration.ts";
@@ -22,7 +22,7 @@ export interface RingKey {
   readonly key: string;
 }
 
-export interface InRing {
+export interface KeyLocation {
   readonly partition: number;
   readonly key: RingKey;
 }
@@ -53,13 +53,13 @@ interface Expiring extends InPartition {
   readonly expiresAtMs: number;
 }
 
-export type Refusal =
+export type NodeRejection =
   /** The node has promised a higher epoch. */
   | { readonly kind: "stale"; readonly epoch: number }
   /** The node does not have the partition: it may have lost its data, or been replaced. */
   | { readonly kind: "absent" };
 
-export interface WriteAsk extends InPartition, JudgedWrite {
+export interface WriteRequest extends InPartition, ConditionalWrite {
   readonly key: RingKey;
   readonly content: Content | null;
   /**
@@ -70,7 +70,7 @@ export interface WriteAsk extends InPartition, JudgedWrite {
 }
 
 export type WriteReply =
-  | Refusal
+  | NodeRejection
   | Expired
   /** The leader must first recover the writes to this key that were acknowledged before its epoch. */
   | { readonly kind: "unsettled" }
@@ -79,16 +79,16 @@ export type WriteReply =
   /** The leader has stored the record. It is acknowledged when a quorum has it. */
   | { readonly kind: "applied"; readonly record: RingRecord; readonly isCreated: boolean };
 
-export interface Keyed {
+export interface KeyedRecord {
   readonly key: RingKey;
   readonly record: RingRecord;
 }
 
-export interface RecordsAsk extends Expiring {
-  readonly records: readonly Keyed[];
+export interface RecordsRequest extends Expiring {
+  readonly records: readonly KeyedRecord[];
 }
 
-export interface ReadAsk extends InPartition {
+export interface ReadRequest extends InPartition {
   readonly keys: readonly RingKey[];
   /** If false, values, types and `ops` are empty, and `atMs` is as in `Listed`. */
   readonly isWhole: boolean;
@@ -113,7 +113,7 @@ export interface Read {
 }
 
 /** A range of index members across consecutive partitions. The bounds use the syntax of ZRANGEBYLEX. */
-export interface RangeAsk {
+export interface RangeRequest {
   readonly partitions: readonly InPartition[];
   readonly fromFirst: string;
   /** The lower bound in every partition except the first. */
@@ -129,44 +129,50 @@ export interface InRange {
 
 export interface RingNodes {
   /** Checks the condition of a write and orders it. Only for the leader. */
-  write(node: string, ask: WriteAsk): Promise<WriteReply>;
+  write(node: string, request: WriteRequest): Promise<WriteReply>;
   /**
    * Stores each record unless the node has a newer one. The expiry is checked only if the node lacks one of the
    * records.
    */
-  accept(node: string, ask: RecordsAsk): Promise<Refusal | Expired | { readonly kind: "held" }>;
+  accept(
+    node: string,
+    request: RecordsRequest,
+  ): Promise<NodeRejection | Expired | { readonly kind: "held" }>;
   /**
    * Gives these keys' records a ballot of this epoch, unless they already have one. The leader keeps the newer of its
    * own record and the given record, or always its own if it has every write from earlier epochs. Only for the leader.
    */
-  settle(node: string, ask: RecordsAsk): Promise<Refusal | Expired | { readonly kind: "settled" }>;
-  read(node: string, ask: ReadAsk): Promise<Refusal | Read>;
+  settle(
+    node: string,
+    request: RecordsRequest,
+  ): Promise<NodeRejection | Expired | { readonly kind: "settled" }>;
+  read(node: string, request: ReadRequest): Promise<NodeRejection | Read>;
   /** Reads records of several partitions. Once the values total `bytesMax` bytes, the rest are omitted. */
   readAll(
     node: string,
-    asks: readonly ReadAsk[],
+    requests: readonly ReadRequest[],
     bytesMax: number,
-  ): Promise<readonly (Refusal | Read)[]>;
+  ): Promise<readonly (NodeRejection | Read)[]>;
   /** Lists up to `limit` key names. Partitions after the one that reaches the limit get no reply. */
-  range(node: string, ask: RangeAsk): Promise<readonly (Refusal | InRange)[]>;
+  range(node: string, request: RangeRequest): Promise<readonly (NodeRejection | InRange)[]>;
   /**
    * Promises the epochs of these configurations, and stores the configurations. A node rejects an epoch for which it
    * has stored a different configuration, so only one configuration per epoch can get a quorum.
    */
-  promise(node: string, ask: PromiseAsk): Promise<readonly PartitionReply[]>;
+  promise(node: string, request: PromiseRequest): Promise<readonly PartitionReply[]>;
 }
 
-export interface Configured {
+export interface PartitionConfiguration {
   readonly partition: number;
   readonly configuration: Configuration;
 }
 
-export interface PromiseAsk {
-  readonly partitions: readonly Configured[];
+export interface PromiseRequest {
+  readonly partitions: readonly PartitionConfiguration[];
 }
 
 /** The reply for one partition. Replies are in request order. */
-export type PartitionReply = Refusal | { readonly kind: "promised" };
+export type PartitionReply = NodeRejection | { readonly kind: "promised" };
 
 /** Identifies a node's data set. A node that loses its data also loses its identity, and gets a new one. */
 export interface Identity {
@@ -175,7 +181,7 @@ export interface Identity {
   readonly createdAt: number;
 }
 
-export interface ListAsk extends InPartition {
+export interface ListRequest extends InPartition {
   /** `indexMember` of the last key before the page. Empty for the first page. */
   readonly after: string;
   readonly limit: number;
@@ -211,7 +217,7 @@ export interface MarkPage {
   readonly unmarked: string | null;
 }
 
-export interface RefreshAsk extends InPartition {
+export interface RefreshRequest extends InPartition {
   readonly keys: readonly RingKey[];
   /** The value of `MarkPage.unmarked` that was read before all keys of the partition were listed and refreshed. */
   readonly covers: string | null;
@@ -225,7 +231,7 @@ export interface NodePartitionStatus {
   readonly digest: string;
 }
 
-export interface Admission extends PromiseAsk {
+export interface Admission extends PromiseRequest {
   readonly identity: Identity;
   readonly expiresAtMs: number;
 }
@@ -248,29 +254,32 @@ export interface RingMaintenance extends RingNodes {
    * Admits an empty node to these partitions. The node rejects the call if its identity has changed or the call has
    * expired, because a late duplicate must not let it vote after another data loss.
    */
-  admit(node: string, ask: Admission): Promise<"admitted" | "refused">;
+  admit(node: string, request: Admission): Promise<"admitted" | "refused">;
   /** Lists keys in the order of `indexMember`. A page with fewer than `limit` keys is the last one. */
   list(
     node: string,
-    ask: ListAsk,
-  ): Promise<Refusal | { readonly kind: "listed"; readonly entries: readonly Listed[] }>;
+    request: ListRequest,
+  ): Promise<NodeRejection | { readonly kind: "listed"; readonly entries: readonly Listed[] }>;
   /** Lists the marks of a partition in no particular order. The first page has the cursor null. */
   marks(node: string, partition: number, cursor: string | null): Promise<MarkPage>;
   /** Sets or removes the marks of these keys, according to their records. */
-  refresh(node: string, ask: RefreshAsk): Promise<Refusal | { readonly kind: "refreshed" }>;
+  refresh(
+    node: string,
+    request: RefreshRequest,
+  ): Promise<NodeRejection | { readonly kind: "refreshed" }>;
   /** Records on the leader that it has every write that was acknowledged before these epochs. */
   complete(
     node: string,
-    asks: readonly InPartition[],
-  ): Promise<readonly (Refusal | { readonly kind: "completed" })[]>;
+    requests: readonly InPartition[],
+  ): Promise<readonly (NodeRejection | { readonly kind: "completed" })[]>;
   /** Removes records of deleted and expired keys if they still have these ballots. */
   collect(
     node: string,
-    ask: RecordsAsk,
-  ): Promise<Refusal | Expired | { readonly kind: "collected" }>;
+    request: RecordsRequest,
+  ): Promise<NodeRejection | Expired | { readonly kind: "collected" }>;
   /**
    * Removes a batch of data from a partition that the node no longer serves. The promise is removed last. Removes
    * nothing if the node has promised a higher epoch.
    */
-  forget(node: string, ask: InPartition): Promise<"more" | "forgotten" | "refused">;
+  forget(node: string, request: InPartition): Promise<"more" | "forgotten" | "refused">;
 }

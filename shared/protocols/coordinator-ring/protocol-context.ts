@@ -23,7 +23,7 @@ export type NodeFailure = "silent" | "absent" | "behind" | "ahead";
  * What a Worker reports to the coordinator: a node failure, a node that responds again, or a key that was deleted or
  * will expire.
  */
-export type RingNews = NodeFailure | "returned" | "deleted";
+export type RingReportKind = NodeFailure | "returned" | "deleted";
 
 /**
  * Minimum interval between a Worker's reports of tombstones in one partition. The coordinator waits longer than this
@@ -67,7 +67,7 @@ export interface RingClient {
  * Reports a node that did not respond to a call. A request that the runtime never sent does not count as a node
  * failure.
  */
-export function reportUnanswered(
+export function reportNoResponse(
   { map, subrequestLimit, sizeLimit }: Pick<RingClient, "map" | "subrequestLimit" | "sizeLimit">,
   { partition, node, failure }: { partition: number; node: string; failure: NodeFailure },
   error: UpstreamError,
@@ -90,7 +90,7 @@ export function ringError(fault: RingFault, outcome: UpstreamError["outcome"]): 
  * Builds the error for a call to which too few nodes responded. The error is not retryable after the subrequest limit,
  * or while too many databases have exhausted their plans.
  */
-export function unanswered(
+export function noQuorumError(
   { isUsedUp = () => false, subrequestLimit }: Pick<RingClient, "isUsedUp" | "subrequestLimit">,
   configuration: Configuration,
   failure: { readonly storeCode: RingFault; readonly outcome: UpstreamError["outcome"] },
@@ -116,7 +116,7 @@ export interface CallTargets {
 export async function collect<Reply extends { readonly kind: string }>(
   client: Pick<RingClient, "map" | "afterReply" | "subrequestLimit" | "sizeLimit">,
   { partition, nodes, failure }: CallTargets,
-  ask: (node: string) => Promise<Reply>,
+  call: (node: string) => Promise<Reply>,
   isEnough: (replies: ReadonlyMap<string, Reply>) => boolean,
 ): Promise<ReadonlyMap<string, Reply>> {
   const { map, afterReply } = client;
@@ -125,9 +125,9 @@ export async function collect<Reply extends { readonly kind: string }>(
     let waiting = nodes.length;
     let isDone = waiting === 0;
     if (isDone) resolve(replies);
-    const look = async (node: string) => {
+    const callNode = async (node: string) => {
       try {
-        const reply = await ask(node);
+        const reply = await call(node);
         if (reply.kind === "absent") {
           map.reportFailure(partition, node, "absent");
           // If this isolate has an outdated address, the coordinator will find the node intact, so report the missed
@@ -139,7 +139,7 @@ export async function collect<Reply extends { readonly kind: string }>(
         }
       } catch (error) {
         if (!(error instanceof UpstreamError)) return reject(error);
-        reportUnanswered(client, { partition, node, failure }, error);
+        reportNoResponse(client, { partition, node, failure }, error);
       }
       waiting -= 1;
       if (isDone || (waiting > 0 && !isEnough(replies))) return;
@@ -147,24 +147,24 @@ export async function collect<Reply extends { readonly kind: string }>(
       resolve(replies);
       if (waiting > 0) afterReply(all);
     };
-    const all = Promise.all(nodes.map(look));
+    const all = Promise.all(nodes.map(callNode));
   });
 }
 
 /** Chooses the fewest nodes that form a quorum with the leader. Nodes that have failed recently are chosen last. */
-export function companionsOf(
+export function chooseFollowers(
   configuration: Configuration,
   { map, attempts }: Pick<RingClient, "map" | "attempts">,
 ): readonly string[] {
   const { leader, holders, members } = configuration;
   const others = nodesOf(configuration).slice(1);
   const first = Math.floor(attempts.random() * others.length);
-  const turned = [...others.slice(first), ...others.slice(0, first)];
-  const isHalf = (node: string) => !(holders.includes(node) && members.includes(node));
-  const cost = (node: string) => (map.isDoubtful(node) ? 2 : 0) + (isHalf(node) ? 1 : 0);
+  const rotated = [...others.slice(first), ...others.slice(0, first)];
+  const isInOneSet = (node: string) => !(holders.includes(node) && members.includes(node));
+  const cost = (node: string) => (map.isDoubtful(node) ? 2 : 0) + (isInOneSet(node) ? 1 : 0);
   const chosen = new Set([leader]);
-  for (const node of turned.toSorted((a, b) => cost(a) - cost(b))) {
-    if (hasQuorum(configuration, (one) => chosen.has(one))) break;
+  for (const node of rotated.toSorted((a, b) => cost(a) - cost(b))) {
+    if (hasQuorum(configuration, (candidate) => chosen.has(candidate))) break;
     chosen.add(node);
   }
   chosen.delete(leader);
@@ -183,8 +183,8 @@ export async function onNodeClock<Reply extends { readonly kind: string }>(
   const reply = await send(expiresAtMs);
   if (!isExpired(reply)) return reply;
   if (clock() < expiresAtMs) {
-    const again = await send(expiresAtMs + reply.storeNowMs - clock());
-    if (!isExpired(again)) return again;
+    const retried = await send(expiresAtMs + reply.storeNowMs - clock());
+    if (!isExpired(retried)) return retried;
   }
   throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "not_applied" });
 }

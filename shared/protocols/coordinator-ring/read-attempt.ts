@@ -6,9 +6,9 @@
  */
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
-import type { InRing, Read, Refusal, RingRecord } from "./node-interface.ts";
-import { collect, companionsOf, type RingClient } from "./protocol-context.ts";
-import { type Agreement, agreementOf, type ReadReplies } from "./read-quorum.ts";
+import type { KeyLocation, NodeRejection, Read, RingRecord } from "./node-interface.ts";
+import { chooseFollowers, collect, type RingClient } from "./protocol-context.ts";
+import { type Agreement, findAgreement, type ReadReplies } from "./read-quorum.ts";
 import { settleKey } from "./recover-key.ts";
 import { replicate } from "./replicate.ts";
 
@@ -21,7 +21,7 @@ export interface ReadOptions {
 export async function readOnce(
   client: RingClient,
   configuration: Configuration,
-  at: InRing,
+  at: KeyLocation,
   options: ReadOptions,
 ): Promise<Agreement & { readonly kind: "agreed" | "stale" | "too_few" }> {
   const first = await agree(client, configuration, at, options);
@@ -38,13 +38,18 @@ export async function readOnce(
 async function spread(
   client: RingClient,
   configuration: Configuration,
-  { partition, key }: InRing,
+  { partition, key }: KeyLocation,
   record: RingRecord,
 ): Promise<Agreement & { readonly kind: "agreed" | "stale" | "too_few" }> {
   const { deadline } = client.attempts;
   const expiresAtMs = deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
-  const ask = { partition, epoch: configuration.epoch, expiresAtMs, records: [{ key, record }] };
-  const outcome = await replicate(client, configuration, ask);
+  const request = {
+    partition,
+    epoch: configuration.epoch,
+    expiresAtMs,
+    records: [{ key, record }],
+  };
+  const outcome = await replicate(client, configuration, request);
   return outcome.kind === "held" ? { kind: "agreed", record, node: configuration.leader } : outcome;
 }
 
@@ -55,16 +60,16 @@ async function spread(
 async function agree(
   client: RingClient,
   configuration: Configuration,
-  { partition, key }: InRing,
+  { partition, key }: KeyLocation,
   { isOfLeader }: ReadOptions,
 ): Promise<Agreement> {
   const { leader, epoch } = configuration;
-  const found = new Map<string, Read | Refusal>();
-  const ask = async (nodes: readonly string[], isWhole: boolean) => {
+  const found = new Map<string, Read | NodeRejection>();
+  const request = async (nodes: readonly string[], isWhole: boolean) => {
     const agreement = (replies: ReadReplies): Agreement => {
       const all = found.size === 0 ? replies : new Map([...found, ...replies]);
       // Only the leader's reply includes the value, so there is nothing to return without that reply.
-      return isWhole || all.has(leader) ? agreementOf(configuration, all) : { kind: "too_few" };
+      return isWhole || all.has(leader) ? findAgreement(configuration, all) : { kind: "too_few" };
     };
     const replies = await collect(
       client,
@@ -87,9 +92,9 @@ async function agree(
   };
   const others = nodesOf(configuration).slice(1);
   if (!isOfLeader && client.map.isDoubtful(leader)) {
-    const agreement = await ask(others, true);
-    return agreement.kind === "too_few" ? await ask([leader], true) : agreement;
+    const agreement = await request(others, true);
+    return agreement.kind === "too_few" ? await request([leader], true) : agreement;
   }
-  const agreement = await ask([leader, ...companionsOf(configuration, client)], false);
-  return agreement.kind === "too_few" ? await ask(others, true) : agreement;
+  const agreement = await request([leader, ...chooseFollowers(configuration, client)], false);
+  return agreement.kind === "too_few" ? await request(others, true) : agreement;
 }

@@ -7,14 +7,20 @@
 import { attemptWrite } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
 import { type Configuration, minEpochOf, nodesOf } from "./configuration.ts";
-import { lifeOf } from "./expiry.ts";
-import type { InRing, Read, ReadAsk, Refusal, RingRecord } from "./node-interface.ts";
-import { companionsOf, type RingClient, reportUnanswered } from "./protocol-context.ts";
+import { expiryState } from "./expiry.ts";
+import type {
+  KeyLocation,
+  NodeRejection,
+  Read,
+  ReadRequest,
+  RingRecord,
+} from "./node-interface.ts";
+import { chooseFollowers, type RingClient, reportNoResponse } from "./protocol-context.ts";
 import { readRecord } from "./read.ts";
-import { agreementOf } from "./read-quorum.ts";
+import { findAgreement } from "./read-quorum.ts";
 
 /** The record of each key, or the error that prevented reading it. */
-export type FoundMany = ReadonlyMap<InRing, RingRecord | UpstreamError>;
+export type FoundMany = ReadonlyMap<KeyLocation, RingRecord | UpstreamError>;
 
 /** A second round routes around a node that did not respond in the first. */
 const ROUNDS_MAX = 2;
@@ -29,10 +35,10 @@ const SINGLES_MAX = 6;
  */
 export async function readRecords(
   client: RingClient,
-  places: readonly InRing[],
+  places: readonly KeyLocation[],
   bytesMax: number,
 ): Promise<FoundMany> {
-  const found = new Map<InRing, RingRecord | UpstreamError>();
+  const found = new Map<KeyLocation, RingRecord | UpstreamError>();
   let left = places;
   for (let round = 0; round < ROUNDS_MAX && left.length > 0; round += 1) {
     for (const [at, record] of await readTogether(client, left, bytesMax)) found.set(at, record);
@@ -45,51 +51,56 @@ export async function readRecords(
 /** The keys of one partition, and its nodes' replies for them. */
 interface Group {
   readonly configuration: Configuration;
-  readonly places: InRing[];
+  readonly places: KeyLocation[];
   /** The leader has failed recently, so the values are read from the other nodes. */
   readonly isLeaderless: boolean;
-  readonly replies: Map<string, Read | Refusal>;
+  readonly replies: Map<string, Read | NodeRejection>;
 }
 
 async function readTogether(
   client: RingClient,
-  places: readonly InRing[],
+  places: readonly KeyLocation[],
   bytesMax: number,
-): Promise<ReadonlyMap<InRing, RingRecord>> {
+): Promise<ReadonlyMap<KeyLocation, RingRecord>> {
   const groups = new Map<number, Group>();
   for (const at of places) {
     const known = groups.get(at.partition);
     if (known !== undefined) known.places.push(at);
     else {
-      const configuration = await configurationOf(client, at.partition);
+      const configuration = await fetchConfiguration(client, at.partition);
       const isLeaderless = client.map.isDoubtful(configuration.leader);
       const group = { configuration, places: [at], isLeaderless, replies: new Map() };
       groups.set(at.partition, group);
     }
   }
-  const asked = new Map<string, { readonly ask: ReadAsk; readonly group: Group }[]>();
+  const byNode = new Map<string, { readonly ask: ReadRequest; readonly group: Group }[]>();
   for (const [partition, group] of groups) {
     const { configuration, places, isLeaderless } = group;
     const keys = places.map(({ key }) => key);
     const [leader = "", ...others] = nodesOf(configuration);
-    const wanted = isLeaderless ? others : [leader, ...companionsOf(configuration, client)];
-    for (const node of wanted) {
+    const targets = isLeaderless ? others : [leader, ...chooseFollowers(configuration, client)];
+    for (const node of targets) {
       const isWhole = isLeaderless || node === leader;
-      const asks = asked.get(node) ?? [];
-      asked.set(node, asks);
+      const requests = byNode.get(node) ?? [];
+      byNode.set(node, requests);
       const minEpoch = minEpochOf(configuration, node);
-      asks.push({ ask: { partition, epoch: configuration.epoch, minEpoch, keys, isWhole }, group });
+      requests.push({
+        ask: { partition, epoch: configuration.epoch, minEpoch, keys, isWhole },
+        group,
+      });
     }
   }
-  await Promise.all([...asked].map(([node, asks]) => askNode(client, node, asks, bytesMax)));
-  return new Map([...groups.values()].flatMap(decided));
+  await Promise.all(
+    [...byNode].map(([node, requests]) => readFromNode(client, node, requests, bytesMax)),
+  );
+  return new Map([...groups.values()].flatMap(agreedRecords));
 }
 
 /**
  * Fetches a partition's configuration. Retries for as long as a single read does, because the ring may still be under
  * construction.
  */
-async function configurationOf(client: RingClient, partition: number): Promise<Configuration> {
+async function fetchConfiguration(client: RingClient, partition: number): Promise<Configuration> {
   const { reply } = await attemptWrite("redis", client.attempts, async () => ({
     kind: "known" as const,
     configuration: await client.map.configurationOf(partition, 0),
@@ -97,46 +108,46 @@ async function configurationOf(client: RingClient, partition: number): Promise<C
   return reply.configuration;
 }
 
-async function askNode(
+async function readFromNode(
   client: RingClient,
   node: string,
-  asks: readonly { readonly ask: ReadAsk; readonly group: Group }[],
+  requests: readonly { readonly ask: ReadRequest; readonly group: Group }[],
   bytesMax: number,
 ): Promise<void> {
   const { nodes, map } = client;
-  const partition = asks[0]?.ask.partition ?? 0;
+  const partition = requests[0]?.ask.partition ?? 0;
   try {
     const replies = await nodes.readAll(
       node,
-      asks.map(({ ask }) => ask),
+      requests.map(({ ask }) => ask),
       bytesMax,
     );
     for (const [at, reply] of replies.entries()) {
-      if (reply.kind !== "absent") asks[at]?.group.replies.set(node, reply);
+      if (reply.kind !== "absent") requests[at]?.group.replies.set(node, reply);
     }
     // One report is enough, because the coordinator then inspects all the node's partitions.
     if (replies.some(({ kind }) => kind === "absent")) map.reportFailure(partition, node, "absent");
     else map.reportAnswer(partition, node);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    reportUnanswered(client, { partition, node, failure: "silent" }, error);
+    reportNoResponse(client, { partition, node, failure: "silent" }, error);
   }
 }
 
 /** Returns the keys whose newest acknowledged record follows from the replies. */
-function decided(group: Group): readonly [InRing, RingRecord][] {
+function agreedRecords(group: Group): readonly [KeyLocation, RingRecord][] {
   const { configuration, places, isLeaderless, replies } = group;
   // Only the leader's reply includes values, unless the leader was bypassed.
   if (!isLeaderless && !replies.has(configuration.leader)) return [];
   return places.flatMap((at, index) => {
-    const own = [...replies].map(([node, reply]): [string, Read | Refusal] => {
+    const own = [...replies].map(([node, reply]): [string, Read | NodeRejection] => {
       if (reply.kind !== "read") return [node, reply];
       return [node, { ...reply, records: reply.records.slice(index, index + 1) }];
     });
-    const agreement = agreementOf(configuration, new Map(own));
+    const agreement = findAgreement(configuration, new Map(own));
     if (agreement.kind !== "agreed") return [];
     const { record } = agreement;
-    const life = record.value === null ? "alive" : lifeOf(record.value);
+    const life = record.value === null ? "alive" : expiryState(record.value);
     if (life === "ending") return [];
     return [[at, life === "over" ? { ...record, value: null } : record]];
   });
@@ -144,8 +155,8 @@ function decided(group: Group): readonly [InRing, RingRecord][] {
 
 async function readSingly(
   client: RingClient,
-  places: readonly InRing[],
-  { found, bytesMax }: { found: Map<InRing, RingRecord | UpstreamError>; bytesMax: number },
+  places: readonly KeyLocation[],
+  { found, bytesMax }: { found: Map<KeyLocation, RingRecord | UpstreamError>; bytesMax: number },
 ): Promise<void> {
   const waiting = [...places];
   const [first] = places;

@@ -11,9 +11,9 @@
  */
 import { type Ballot, compareBallots } from "./ballot.ts";
 import { type Configuration, hasQuorum } from "./configuration.ts";
-import type { Read, Refusal, RingRecord } from "./node-interface.ts";
+import type { NodeRejection, Read, RingRecord } from "./node-interface.ts";
 
-export type ReadReplies = ReadonlyMap<string, Read | Refusal>;
+export type ReadReplies = ReadonlyMap<string, Read | NodeRejection>;
 
 export type Agreement =
   | { readonly kind: "agreed"; readonly record: RingRecord; readonly node: string }
@@ -24,33 +24,33 @@ export type Agreement =
   | { readonly kind: "stale"; readonly epoch: number }
   | { readonly kind: "too_few" };
 
-export function agreementOf(configuration: Configuration, replies: ReadReplies): Agreement {
+export function findAgreement(configuration: Configuration, replies: ReadReplies): Agreement {
   const epoch = newestEpoch(replies);
   if (epoch > configuration.epoch) return { kind: "stale", epoch };
   const { leader } = configuration;
-  const lead = recordOf(replies, leader);
+  const lead = recordFrom(replies, leader);
   if (lead === null) return agreementWithoutLeader(configuration, replies);
   const { record, isComplete } = lead;
-  const isOurs = record.ballot.epoch === configuration.epoch;
-  const isThere = (node: string) => recordOf(replies, node) !== null;
+  const isCurrentEpoch = record.ballot.epoch === configuration.epoch;
+  const hasReplied = (node: string) => recordFrom(replies, node) !== null;
   const counts = (node: string) => {
-    const other = recordOf(replies, node);
+    const other = recordFrom(replies, node);
     if (other === null) return false;
     const order = compareBallots(other.record.ballot, record.ballot);
-    return isOurs ? order >= 0 : isComplete || order === 0;
+    return isCurrentEpoch ? order >= 0 : isComplete || order === 0;
   };
   if (hasQuorum(configuration, counts)) return { kind: "agreed", record, node: leader };
-  if (!hasQuorum(configuration, isThere)) return { kind: "too_few" };
-  return isOurs ? { kind: "behind", record } : { kind: "unsettled" };
+  if (!hasQuorum(configuration, hasReplied)) return { kind: "too_few" };
+  return isCurrentEpoch ? { kind: "behind", record } : { kind: "unsettled" };
 }
 
 /** Requires full records, including values, from all nodes except the leader. */
 function agreementWithoutLeader(configuration: Configuration, replies: ReadReplies): Agreement {
   for (const node of replies.keys()) {
-    const record = recordOf(replies, node)?.record;
+    const record = recordFrom(replies, node)?.record;
     if (record === undefined) continue;
     const isSame = (other: string) => {
-      const ballot = recordOf(replies, other)?.record.ballot;
+      const ballot = recordFrom(replies, other)?.record.ballot;
       return ballot !== undefined && compareBallots(ballot, record.ballot) === 0;
     };
     if (hasQuorum(configuration, isSame)) return { kind: "agreed", record, node };
@@ -67,7 +67,7 @@ export function newestEpoch(replies: ReadonlyMap<string, { readonly kind: string
 export function newestRecord(replies: ReadReplies): RingRecord | null {
   let newest: RingRecord | null = null;
   for (const node of replies.keys()) {
-    const record = recordOf(replies, node)?.record;
+    const record = recordFrom(replies, node)?.record;
     if (record !== undefined && (newest === null || isNewer(record.ballot, newest.ballot))) {
       newest = record;
     }
@@ -79,11 +79,13 @@ function isNewer(a: Ballot, b: Ballot): boolean {
   return compareBallots(a, b) > 0;
 }
 
-function isStale(reply: { readonly kind: string }): reply is Refusal & { readonly kind: "stale" } {
+function isStale(reply: {
+  readonly kind: string;
+}): reply is NodeRejection & { readonly kind: "stale" } {
   return reply.kind === "stale";
 }
 
-function recordOf(replies: ReadReplies, node: string) {
+function recordFrom(replies: ReadReplies, node: string) {
   const reply = replies.get(node);
   const record = reply?.kind === "read" ? reply.records[0] : undefined;
   if (reply?.kind !== "read" || record === undefined) return null;

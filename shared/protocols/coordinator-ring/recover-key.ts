@@ -1,6 +1,6 @@
 import { WRITE_EXPIRY_MARGIN_MS } from "../../kernel/deadline.ts";
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
-import type { InRing, Read, Refusal } from "./node-interface.ts";
+import type { KeyLocation, NodeRejection, Read } from "./node-interface.ts";
 import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
 import { newestEpoch, newestRecord, type ReadReplies } from "./read-quorum.ts";
 
@@ -18,14 +18,14 @@ export type Settled =
 export async function settleKey(
   client: RingClient,
   configuration: Configuration,
-  { partition, key }: InRing,
+  { partition, key }: KeyLocation,
 ): Promise<Settled> {
   const { nodes, attempts } = client;
   const { epoch } = configuration;
   const [leader = "", ...others] = nodesOf(configuration);
   const on = (node: string) => ({ partition, epoch, minEpoch: minEpochOf(configuration, node) });
   const read = (node: string) => nodes.read(node, { ...on(node), keys: [key], isWhole: true });
-  const readPromised = async (node: string): Promise<Read | Refusal> => {
+  const readPromised = async (node: string): Promise<Read | NodeRejection> => {
     const reply = await read(node);
     if (reply.kind !== "read" || reply.promised >= epoch) return reply;
     const [promised] = await nodes.promise(node, { partitions: [{ partition, configuration }] });

@@ -1,5 +1,5 @@
 import { type Configuration, hasQuorum, minEpochOf, nodesOf } from "./configuration.ts";
-import type { RecordsAsk } from "./node-interface.ts";
+import type { RecordsRequest } from "./node-interface.ts";
 import { collect, onNodeClock, type RingClient } from "./protocol-context.ts";
 import { newestEpoch } from "./read-quorum.ts";
 
@@ -10,13 +10,13 @@ import { newestEpoch } from "./read-quorum.ts";
 export async function replicate(
   client: RingClient,
   configuration: Configuration,
-  ask: RecordsAsk,
+  request: RecordsRequest,
 ): Promise<
   | { readonly kind: "held" }
   | { readonly kind: "stale"; readonly epoch: number }
   | { readonly kind: "too_few" }
 > {
-  const { partition, expiresAtMs } = ask;
+  const { partition, expiresAtMs } = request;
   const [leader, ...others] = nodesOf(configuration);
   const isHeld = (replies: ReadonlyMap<string, { readonly kind: string }>) =>
     hasQuorum(configuration, (node) => node === leader || replies.get(node)?.kind === "held");
@@ -26,7 +26,7 @@ export async function replicate(
     (node) =>
       onNodeClock(client.attempts, expiresAtMs, (expiresAtMs) =>
         client.nodes.accept(node, {
-          ...ask,
+          ...request,
           minEpoch: minEpochOf(configuration, node),
           expiresAtMs,
         }),

@@ -12,26 +12,26 @@ import { isUpstreamSubrequestLimit, UpstreamError } from "../../kernel/errors.ts
 import { fullError } from "../../redis/even-if-full.ts";
 import {
   type Content,
-  isRefusal,
+  isRejection,
   type Op,
   type Precondition,
   type RecordWritten,
 } from "../records/write-types.ts";
 import { type Configuration, minEpochOf } from "./configuration.ts";
-import type { InRing, RingRecord, WriteReply } from "./node-interface.ts";
+import type { KeyLocation, RingRecord, WriteReply } from "./node-interface.ts";
 import {
+  noQuorumError,
   onNodeClock,
   type RingClient,
   type RingMap,
-  reportUnanswered,
+  reportNoResponse,
   ringError,
-  unanswered,
 } from "./protocol-context.ts";
 import { readOnce } from "./read-attempt.ts";
 import { settleKey } from "./recover-key.ts";
 import { replicate } from "./replicate.ts";
 
-export interface RingWrite extends InRing {
+export interface RingWrite extends KeyLocation {
   /** Null deletes the key. */
   readonly content: Content | null;
   /**
@@ -83,7 +83,7 @@ async function writeUntilDeadline(client: RingClient, write: RingWrite): Promise
     return { kind: "done" as const, written, configuration };
   };
   const { reply, wasAmbiguous } = await attemptWrite("redis", attempts, attempt);
-  const isAmbiguous = wasAmbiguous && isRefusal(reply.written);
+  const isAmbiguous = wasAmbiguous && isRejection(reply.written);
   return isAmbiguous ? { ...reply, written: { kind: "ambiguous" } } : reply;
 }
 
@@ -100,7 +100,7 @@ async function writeOnce(
 ): Promise<RecordWritten | Expired> {
   const { write, expiresAtMs, stale } = attempt;
   const tooFew = (outcome: UpstreamError["outcome"]) =>
-    unanswered(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
+    noQuorumError(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
   let reply = await order(client, configuration, attempt);
   if (reply.kind === "unsettled") {
     const settled = await settleKey(client, configuration, write);
@@ -118,13 +118,13 @@ async function writeOnce(
     case "unsettled":
       throw ringError("NO_LEADER", "not_applied");
     case "judged":
-      return await confirmed(client, configuration, attempt, reply.written);
+      return await confirmResult(client, configuration, attempt, reply.written);
     case "applied": {
       const { partition, key } = write;
       const records = [{ key, record: reply.record }];
-      const ask = { partition, epoch: configuration.epoch, expiresAtMs, records };
-      const outcome = await replicate(client, configuration, ask);
-      if (outcome.kind === "held") return writtenOf(reply.record, reply.isCreated);
+      const request = { partition, epoch: configuration.epoch, expiresAtMs, records };
+      const outcome = await replicate(client, configuration, request);
+      if (outcome.kind === "held") return toWritten(reply.record, reply.isCreated);
       throw outcome.kind === "stale" ? stale("unknown") : tooFew("unknown");
     }
   }
@@ -151,51 +151,51 @@ async function order(
     return reply;
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    reportUnanswered(
+    reportNoResponse(
       client,
       { partition: write.partition, node: leader, failure: "silent" },
       error,
     );
     if (!isUpstreamSubrequestLimit(error)) reportDeleted(map, write, null);
     const { outcome } = error;
-    throw unanswered(client, configuration, { storeCode: "NO_LEADER", outcome });
+    throw noQuorumError(client, configuration, { storeCode: "NO_LEADER", outcome });
   }
 }
 
 function reportDeleted(map: RingMap, write: RingWrite, reply: WriteReply | null): void {
   const { partition, content, ttlMs } = write;
-  if (leavesDeleted(write, reply)) map.reportDeleted(partition, content === null ? ttlMs : 0);
+  if (leavesTombstone(write, reply)) map.reportDeleted(partition, content === null ? ttlMs : 0);
   else if (ttlMs !== undefined && (reply === null || reply.kind === "applied")) {
     map.reportDeleted(partition, ttlMs);
   }
 }
 
 /** Whether the write leaves a tombstone on the leader. If the leader did not reply, whether it may have left one. */
-function leavesDeleted({ content, op }: RingWrite, reply: WriteReply | null): boolean {
-  const isRefusalKept = op.body !== "";
-  if (reply === null) return content === null || isRefusalKept;
+function leavesTombstone({ content, op }: RingWrite, reply: WriteReply | null): boolean {
+  const isRejectionStored = op.body !== "";
+  if (reply === null) return content === null || isRejectionStored;
   if (reply.kind === "applied") return content === null;
   if (reply.kind !== "judged" || reply.written.kind !== "refused") return false;
-  return reply.written.version === null && isRefusalKept;
+  return reply.written.version === null && isRejectionStored;
 }
 
 /** Confirms that the record behind this result is on a quorum. Otherwise it could be lost together with the leader. */
-async function confirmed(
+async function confirmResult(
   client: RingClient,
   configuration: Configuration,
   { write, stale }: Attempt,
   written: RecordWritten,
 ): Promise<RecordWritten> {
   if (written.kind === "mismatch" || written.kind === "too_many_ops") return written;
-  const outcome = isRefusal(written) ? "not_applied" : "unknown";
+  const outcome = isRejection(written) ? "not_applied" : "unknown";
   // The other nodes cannot confirm a record that only the leader may have.
   const seen = await readOnce(client, configuration, write, { isOfLeader: true });
   if (seen.kind === "agreed" && seen.node === configuration.leader) return written;
   if (seen.kind === "stale") throw stale(outcome);
-  throw unanswered(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
+  throw noQuorumError(client, configuration, { storeCode: "TOO_FEW_REPLICAS", outcome });
 }
 
-function writtenOf({ value }: RingRecord, isCreated: boolean): RecordWritten {
+function toWritten({ value }: RingRecord, isCreated: boolean): RecordWritten {
   if (value === null) return { kind: "deleted", isReplayed: false };
   return { kind: "written", version: value.version, isCreated, isReplayed: false };
 }

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { hash32 } from "../../kernel/encoding/hash32.ts";
-import { type Assignment, assign, join, leave, loadsOf } from "./assignment.ts";
+import { type Assignment, assign, countLoads, join, leave } from "./assignment.ts";
 import { hashRing } from "./hash-ring.ts";
 
 const SLOTS = 1_024;
@@ -13,7 +13,7 @@ function keyLoads(assignment: Assignment): Map<string, number> {
     { length: KEYS },
     (_, key) => assignment[hash32(`user-${key}`) % SLOTS] ?? null,
   );
-  return loadsOf(owners);
+  return countLoads(owners);
 }
 
 /** Any joins and leaves: a name that is a member leaves, any other joins. */
@@ -23,7 +23,7 @@ function historyOf(start: Assignment, names: readonly string[]): Assignment[] {
   const steps = [start];
   let current = start;
   for (const name of names) {
-    const members = loadsOf(current);
+    const members = countLoads(current);
     if (members.has(name) && members.size === 1) continue;
     current = members.has(name) ? leave(current, name) : join(current, name);
     steps.push(current);
@@ -58,7 +58,7 @@ describe("assignment", () => {
     fc.assert(
       fc.property(fc.integer({ min: 16, max: 300 }), history, (slots, names) => {
         for (const step of historyOf(assign(["shard-1", "shard-2"], slots), names)) {
-          const loads = [...loadsOf(step).values()];
+          const loads = [...countLoads(step).values()];
           expect(Math.max(...loads) - Math.min(...loads)).toBeLessThanOrEqual(1);
         }
       }),
@@ -72,7 +72,7 @@ describe("assignment", () => {
         const steps = historyOf(assign(["shard-1", "shard-2"], 128), names);
         for (const [index, step] of steps.entries()) {
           const before = steps[index - 1] ?? step;
-          const [had, has] = [loadsOf(before), loadsOf(step)];
+          const [had, has] = [countLoads(before), countLoads(step)];
           const moved = step.filter((owner, slot) => {
             const from = before[slot] ?? "";
             return owner !== from && had.has(owner) && has.has(from);

@@ -26,7 +26,7 @@ export function assign(members: readonly string[], slots: number): Assignment {
  */
 export function join(assignment: Assignment, member: string): Assignment {
   const owners = [...assignment];
-  const loads = loadsOf(owners);
+  const loads = countLoads(owners);
   assert(!loads.has(member), "a member joins once");
   const ring = hashRing([...loads.keys(), member]);
   const nearest = owners
@@ -44,7 +44,7 @@ export function join(assignment: Assignment, member: string): Assignment {
 
 /** Removes a member. Requires another member, and at least as many slots as members. */
 export function leave(assignment: Assignment, member: string): Assignment {
-  const members = [...loadsOf(assignment).keys()].filter((other) => other !== member);
+  const members = [...countLoads(assignment).keys()].filter((other) => other !== member);
   assert(members.length > 0, "the last member cannot leave");
   return place(
     assignment.map((owner) => (owner === member ? null : owner)),
@@ -53,7 +53,7 @@ export function leave(assignment: Assignment, member: string): Assignment {
 }
 
 /** Counts the slots that each member owns. */
-export function loadsOf(owners: readonly (string | null)[]): Map<string, number> {
+export function countLoads(owners: readonly (string | null)[]): Map<string, number> {
   const loads = new Map<string, number>();
   for (const owner of owners) if (owner !== null) loads.set(owner, (loads.get(owner) ?? 0) + 1);
   return loads;
@@ -62,7 +62,7 @@ export function loadsOf(owners: readonly (string | null)[]): Map<string, number>
 /** Gives each slot without an owner to the first member after it that has capacity. */
 function place(owners: readonly (string | null)[], members: readonly string[]): Assignment {
   const ring = hashRing(members);
-  const loads = loadsOf(owners);
+  const loads = countLoads(owners);
   const share = Math.floor(owners.length / members.length);
   let spare = owners.length % members.length;
   for (const load of loads.values()) if (load > share) spare -= 1;

@@ -8,7 +8,7 @@
 export type ResourceName = string;
 
 /** An event that a request observed on a topic. Times use the Redis clock where it is known. */
-export type TopicSign =
+export type TopicSignal =
   /** A message was appended. If `group` is set, only that group is known to have an undelivered message. */
   | { readonly kind: "sent"; readonly group?: string; readonly atMs: number }
   /** A consumer has polled for messages, and may now be silent for `silentMs`. */
@@ -30,7 +30,9 @@ export type TopicSign =
   | { readonly kind: "gone"; readonly group?: string };
 
 /** A topic event, or `store` if a bloom-sstable store was used. */
-export type Sign = (TopicSign | { readonly kind: "store" }) & { readonly of: ResourceName };
+export type HealthSignal = (TopicSignal | { readonly kind: "store" }) & {
+  readonly of: ResourceName;
+};
 
 /** The counter `failure:<cause>` counts requests that failed on the service's side. */
 export const FAILURE = "failure";
@@ -39,7 +41,7 @@ export const FAILURE = "failure";
  * Causes that never resolve by themselves, so the first failure raises the alert. Other causes must persist for a
  * while.
  */
-export const LASTING: ReadonlySet<string> = new Set([
+export const PERMANENT_CAUSES: ReadonlySet<string> = new Set([
   "corrupt",
   "data_lost",
   "durable_object_full",
@@ -84,7 +86,7 @@ export interface StatsRequest {
   readonly stores: readonly ResourceName[];
 }
 
-export interface Question {
+export interface HealthQuery {
   /** The key whose presence shows that the main Redis still has its data. Null if there is no such key. */
   readonly marker: string | null;
   /**
@@ -97,7 +99,7 @@ export interface Question {
  * The hub's health status, and the probes that are due. Each probe is assigned to a single caller, which reports the
  * result.
  */
-export interface Watched {
+export interface HealthSnapshot {
   readonly failing: readonly Failing[];
   readonly stopped: readonly StoppedGroup[];
   readonly isEmptied: boolean;
@@ -111,5 +113,5 @@ export interface Report {
   readonly marker?: { readonly key: string; readonly isThere: boolean };
   /** Gauges by surveyed resource. They replace that resource's earlier gauges. */
   readonly gauges?: Readonly<Record<string, readonly Gauge[]>>;
-  readonly signs?: readonly Sign[];
+  readonly signs?: readonly HealthSignal[];
 }

@@ -11,7 +11,7 @@
  * 1. Adding is commutative and loses nothing: the total of a counter is the sum of its deltas.
  * 2. The number of subjects, and of counters per subject, is bounded. Any excess is counted as `other`.
  */
-import type { Sign } from "./health-signals.ts";
+import type { HealthSignal } from "./health-signals.ts";
 
 export type Counters = Readonly<Record<string, number>>;
 
@@ -26,7 +26,7 @@ export interface Counted {
   /** The batch's number within its isolate, starting at 1. A resent batch keeps its number. */
   readonly sequence: number;
   readonly delta: Totals;
-  readonly signs?: readonly Sign[];
+  readonly signs?: readonly HealthSignal[];
 }
 
 /** One delivery of an isolate's counts to the hub. */
@@ -43,7 +43,7 @@ export interface Batch extends Counted {
 export function addCounters(total: Counters, delta: Counters): Counters {
   const sum = new Map(Object.entries(total));
   for (const [name, value] of Object.entries(delta)) {
-    const counted = sum.has(name) || sum.size < COUNTERS_MAX ? name : otherOf(name);
+    const counted = sum.has(name) || sum.size < COUNTERS_MAX ? name : overflowCounter(name);
     sum.set(counted, (sum.get(counted) ?? 0) + value);
   }
   return Object.fromEntries(sum);
@@ -53,7 +53,7 @@ export function addCounters(total: Counters, delta: Counters): Counters {
  * Returns the overflow counter for a name, such as `status:other` for `status:418`. The label is lost, but the kind is
  * preserved.
  */
-function otherOf(name: string): string {
+function overflowCounter(name: string): string {
   const [kind, label] = name.split(":", 2);
   return label === undefined ? OTHER : `${kind}:${OTHER}`;
 }

@@ -46,15 +46,15 @@ import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts"
 import type { Voter } from "./voter.ts";
 
 /** The new record and the result that a call derives from the newest record. */
-export interface Change<Answer> {
+export interface Change<Result> {
   /** The new record, or null to leave the current record unchanged. */
   readonly record: VotedRecord | null;
-  readonly answer: Answer;
+  readonly answer: Result;
 }
 
-export interface Agreed<Answer> {
+export interface Agreed<Result> {
   readonly kind: "agreed";
-  readonly answer: Answer;
+  readonly answer: Result;
   /** Number of voters that are known to hold the record on which the result is based. */
   readonly acks: number;
   /** The record was already chosen, so no accept was needed. */
@@ -65,7 +65,7 @@ export interface Agreed<Answer> {
   readonly missed: Promise<readonly Voter[]>;
 }
 
-export interface AgreeOptions<Answer = never> {
+export interface AgreeOptions<Result = never> {
   /** Fetch the content in the first round trip. Use this if `change` may leave the record unchanged. */
   readonly withContent: boolean;
   /** `change` never creates a record, so nodes that hold none need not promise anything. */
@@ -75,11 +75,11 @@ export interface AgreeOptions<Answer = never> {
   /** `change` adds no data, so it may use full nodes. */
   readonly isDeletion?: boolean;
   /** Returns the call's result if this chosen record determines it without any change, and null otherwise. */
-  readonly decidedBy?: ((chosen: VotedRecord) => Answer | null) | undefined;
+  readonly decidedBy?: ((chosen: VotedRecord) => Result | null) | undefined;
 }
 
 /** The state that one call carries between its rounds. */
-interface Memory<Answer> {
+interface CallState<Result> {
   ballot: string;
   epoch: string;
   withContent: boolean;
@@ -88,15 +88,15 @@ interface Memory<Answer> {
   /** Applies only to the first round. If the nodes differ, the second round resolves the difference. */
   needsRecord: boolean;
   /** Proposals that some node may have accepted, as a map from version to result, oldest first. */
-  readonly proposed: Map<string, Answer>;
+  readonly proposed: Map<string, Result>;
 }
 
 /** `nowMs` is the time by the nodes' clocks, or null if no node reported it. */
-type MakeChange<Answer> = (
+type MakeChange<Result> = (
   found: RecordHead,
   ballot: string,
   nowMs: number | null,
-) => Change<Answer>;
+) => Change<Result>;
 
 const ROUNDS_MAX = 200;
 /** Round trips that another round needs: two for the round itself, and one to learn its outcome if it is preempted. */
@@ -108,71 +108,71 @@ const YIELD_READS_MAX = 3;
  * Changes a record exactly once, or not at all.
  * @throws NoAgreement with an accurate outcome
  */
-export async function agree<Answer>(
+export async function agree<Result>(
   quorum: Quorum,
   name: string,
-  change: MakeChange<Answer>,
-  { decidedBy, ...options }: AgreeOptions<Answer>,
-): Promise<Agreed<Answer>> {
+  change: MakeChange<Result>,
+  { decidedBy, ...options }: AgreeOptions<Result>,
+): Promise<Agreed<Result>> {
   const { attempts } = quorum;
   const expiresAtMs = attempts.deadline.expiresAtMs - WRITE_EXPIRY_MARGIN_MS;
   const [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
   const defaults = { needsRecord: false, withTime: false, isDeletion: false };
-  const memory = { ...defaults, ...options, ballot, epoch, proposed: new Map() };
+  const state = { ...defaults, ...options, ballot, epoch, proposed: new Map() };
   let reason: RoundFailure["reason"] = "deadline";
   for (let round = 0; round < ROUNDS_MAX && attempts.clock() < expiresAtMs; round += 1) {
     const startedMs = attempts.clock();
-    const outcome = await attempt(quorum, name, change, memory, expiresAtMs);
+    const outcome = await attempt(quorum, name, change, state, expiresAtMs);
     if (outcome === "again") continue;
     if (outcome === "forgotten") break;
     if (outcome.kind === "agreed") return outcome;
     reason = reasonAfter(reason, outcome, attempts.clock() >= expiresAtMs);
-    memory.needsRecord = false;
-    if (reason === "subrequest_limit" || (outcome.isFinal && memory.proposed.size === 0)) break;
+    state.needsRecord = false;
+    if (reason === "subrequest_limit" || (outcome.isFinal && state.proposed.size === 0)) break;
     const roundMs = attempts.clock() - startedMs;
-    const isBehind = outcome.epoch > memory.epoch;
+    const isBehind = outcome.epoch > state.epoch;
     const isPreempted = reason === "contended" && !isBehind;
     if (isPreempted && decidedBy !== undefined) {
-      const answer = await yieldToWinner(quorum, name, memory, decidedBy);
-      if (answer !== null) return asItIs(answer);
+      const answer = await yieldToWinner(quorum, name, state, decidedBy);
+      if (answer !== null) return alreadyChosen(answer);
     }
-    memory.ballot = later(memory.ballot, outcome.ballot);
-    memory.epoch = later(memory.epoch, outcome.epoch);
+    state.ballot = later(state.ballot, outcome.ballot);
+    state.epoch = later(state.epoch, outcome.epoch);
     if (isBehind) continue;
     if (outcome.isSilent) await pauseAfterSilence(attempts, round);
     else await backOff(attempts, round, roundMs);
     // A round that the deadline cuts short would turn a definite outcome into an unknown one.
     const isTooLate = attempts.clock() + ROUND_TRIPS_NEEDED * quorum.peers.usualMs > expiresAtMs;
-    if (isPreempted && isTooLate && memory.proposed.size === 0) break;
+    if (isPreempted && isTooLate && state.proposed.size === 0) break;
   }
-  if (memory.proposed.size === 0) throw new NoAgreement(reason, "not_applied");
+  if (state.proposed.size === 0) throw new NoAgreement(reason, "not_applied");
   await attempts.sleep(Math.max(0, expiresAtMs - attempts.clock()));
   throw new NoAgreement(reason, "unknown");
 }
 
-async function attempt<Answer>(
+async function attempt<Result>(
   quorum: Quorum,
   name: string,
-  change: MakeChange<Answer>,
-  memory: Memory<Answer>,
+  change: MakeChange<Result>,
+  state: CallState<Result>,
   expiresAtMs: number,
-): Promise<Agreed<Answer> | RoundFailure | "again" | "forgotten"> {
+): Promise<Agreed<Result> | RoundFailure | "again" | "forgotten"> {
   const { clock, random } = quorum.attempts;
-  memory.ballot = newBallot(clock, random, memory.ballot);
-  const { ballot, proposed } = memory;
-  const promised = await prepare(quorum, name, memory);
+  state.ballot = newBallot(clock, random, state.ballot);
+  const { ballot, proposed } = state;
+  const promised = await prepare(quorum, name, state);
   if (promised.kind === "round-failed") return promised;
-  if (promised.kind === "absent") return asItIs(change(NOTHING, ballot, null).answer);
+  if (promised.kind === "absent") return alreadyChosen(change(NOTHING, ballot, null).answer);
   const { found, isChosen, nowMs } = promised;
-  const fate = fateOf(proposed, found);
-  if (fate === "forgotten") return fate;
-  const { record, answer } = fate ?? change(found, ballot, nowMs);
-  if (record === null && isChosen && (fate !== null || proposed.size === 0)) {
-    return asItIs(answer);
+  const ownProposal = findOwnProposal(proposed, found);
+  if (ownProposal === "forgotten") return ownProposal;
+  const { record, answer } = ownProposal ?? change(found, ballot, nowMs);
+  if (record === null && isChosen && (ownProposal !== null || proposed.size === 0)) {
+    return alreadyChosen(answer);
   }
-  const next = record ?? whole(found);
+  const next = record ?? toFullRecord(found);
   if (next === null) {
-    memory.withContent = true;
+    state.withContent = true;
     return "again";
   }
   const version = next.history.at(-1) ?? NO_BALLOT;
@@ -191,20 +191,20 @@ async function attempt<Answer>(
  *
  * @returns null if another round is needed
  */
-async function yieldToWinner<Answer>(
+async function yieldToWinner<Result>(
   quorum: Quorum,
   name: string,
-  { ballot, proposed }: Memory<Answer>,
-  decidedBy: (chosen: VotedRecord) => Answer | null,
-): Promise<Answer | null> {
+  { ballot, proposed }: CallState<Result>,
+  decidedBy: (chosen: VotedRecord) => Result | null,
+): Promise<Result | null> {
   for (let reads = 0; reads < YIELD_READS_MAX; reads += 1) {
     const verdict = await queryRecord(quorum, name);
     if (verdict.kind === "round-failed") return null;
     const { record, nowMs } = verdict.found;
     if (verdict.kind !== "same" || verdict.found.ballot <= ballot) continue;
-    const fate = fateOf(proposed, record);
-    if (fate === "forgotten") return null;
-    if (fate !== null) return fate.answer;
+    const ownProposal = findOwnProposal(proposed, record);
+    if (ownProposal === "forgotten") return null;
+    if (ownProposal !== null) return ownProposal.answer;
     proposed.clear();
     return hasExpired(versionOf(record), nowMs) ? null : decidedBy(record);
   }
@@ -214,7 +214,7 @@ async function yieldToWinner<Answer>(
 const NOTHING: VotedRecord = { content: null, history: [NO_BALLOT], ops: [] };
 
 /** Builds the result for a record that a majority already holds. */
-function asItIs<Answer>(answer: Answer): Agreed<Answer> {
+function alreadyChosen<Result>(answer: Result): Agreed<Result> {
   const missed = Promise.resolve([]);
   return { kind: "agreed", answer, acks: MAJORITY, wasChosen: true, failures: 0, missed };
 }
@@ -223,10 +223,10 @@ function asItIs<Answer>(answer: Answer): Agreed<Answer> {
  * Looks for one of our earlier proposals in the record. Returns null if there is none, and `forgotten` if the record's
  * history is too short to determine that.
  */
-function fateOf<Answer>(
-  proposed: ReadonlyMap<string, Answer>,
+function findOwnProposal<Result>(
+  proposed: ReadonlyMap<string, Result>,
   { history }: RecordHead,
-): Change<Answer> | "forgotten" | null {
+): Change<Result> | "forgotten" | null {
   for (const [version, answer] of proposed) {
     if (history.includes(version)) return { record: null, answer };
   }
@@ -235,6 +235,6 @@ function fateOf<Answer>(
 }
 
 /** Returns the full record, or null if its content was withheld. */
-export function whole({ content, ...rest }: RecordHead): VotedRecord | null {
+export function toFullRecord({ content, ...rest }: RecordHead): VotedRecord | null {
   return content === "withheld" ? null : { ...rest, content };
 }

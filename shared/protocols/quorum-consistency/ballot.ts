@@ -26,7 +26,7 @@ export function newBallot(clock: Clock, random: Random, seen: string): string {
  * Returns the ballot immediately after `ballot`. No ballot lies between the two, because all others differ in an
  * earlier digit. It is reserved for the single proposal that follows from the record under `ballot` (`deleteExpired`).
  */
-export function successorOf(ballot: string): string {
+export function successorBallot(ballot: string): string {
   return `${ballot}0`;
 }
 

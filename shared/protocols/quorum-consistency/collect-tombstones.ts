@@ -15,7 +15,7 @@
 import { attemptRead } from "../../kernel/attempts.ts";
 import type { Node } from "./node-interface.ts";
 import { readMany } from "./read-many.ts";
-import type { KeepingQuorum } from "./recover-node.ts";
+import type { MaintenanceQuorum } from "./recover-node.ts";
 import { renew, spread } from "./repair.ts";
 
 /**
@@ -39,14 +39,17 @@ export interface Collected {
  * Removes one batch of tombstones and expired values.
  * @throws UpstreamError if a node does not respond, because all three must agree
  */
-export async function collect(quorum: KeepingQuorum, olderThanMs = DELETED_MS): Promise<Collected> {
+export async function collect(
+  quorum: MaintenanceQuorum,
+  olderThanMs = DELETED_MS,
+): Promise<Collected> {
   const { attempts, voters } = quorum;
   const nowMs = attempts.clock();
   const found = await Promise.all(
     voters.map((node) => attemptRead(attempts, () => node.deleted(nowMs - olderThanMs, AT_ONCE))),
   );
-  const names = [...new Set(found.flatMap((ofNode) => ofNode.names))];
-  const expired = [...new Set(found.flatMap((ofNode) => ofNode.expired))];
+  const names = [...new Set(found.flatMap((listed) => listed.names))];
+  const expired = [...new Set(found.flatMap((listed) => listed.expired))];
   const areGone = names.length === 0 ? [] : await collectAll(quorum, names);
   const others = expired.filter((name) => !names.includes(name));
   // Reading an expired value replaces it with a tombstone.
@@ -64,13 +67,15 @@ export async function collect(quorum: KeepingQuorum, olderThanMs = DELETED_MS): 
   return { nextInMs: Math.max(0, Math.min(...nextAtMs) + olderThanMs - attempts.clock()) };
 }
 
-async function collectAll(quorum: KeepingQuorum, names: readonly string[]): Promise<boolean[]> {
+async function collectAll(quorum: MaintenanceQuorum, names: readonly string[]): Promise<boolean[]> {
   const ballots = await Promise.all(
     quorum.voters.map((node) => attemptRead(quorum.attempts, () => node.ballots(names))),
   );
   return await Promise.all(
     names.map((name, at) => {
-      const held = new Map(quorum.voters.map((node, of) => [node, ballots[of]?.[at] ?? ""]));
+      const held = new Map(
+        quorum.voters.map((node, nodeIndex) => [node, ballots[nodeIndex]?.[at] ?? ""]),
+      );
       return collectOne(quorum, name, held);
     }),
   );
@@ -78,7 +83,7 @@ async function collectAll(quorum: KeepingQuorum, names: readonly string[]): Prom
 
 /** Removes one tombstone. Returns whether it is gone from every node. */
 async function collectOne(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   name: string,
   held: ReadonlyMap<Node, string>,
 ): Promise<boolean> {

@@ -20,7 +20,7 @@ export function isReplaced(
   epoch: string,
 ): boolean {
   const [ballot = "", ...entries] = epoch.split(" ");
-  const entry = entries.find((one) => one.startsWith(`${node.id}=`));
+  const entry = entries.find((candidate) => candidate.startsWith(`${node.id}=`));
   return ballot > node.born && entry !== undefined && entry !== `${node.id}=${node.born}`;
 }
 

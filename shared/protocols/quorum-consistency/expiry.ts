@@ -10,9 +10,9 @@
  * as soon as one of them has seen it expire.
  */
 import { later, NO_BALLOT } from "./ballot.ts";
-import { MAJORITY, type Quorum, queryVoters, type Reply } from "./query-voters.ts";
+import { MAJORITY, type Quorum, queryVoters, type VoterReply } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
-import type { DeleteExpiredAnswer, ExpiredValue, Timed } from "./voter.ts";
+import type { DeleteExpiredResult, ExpiredValue, Timed } from "./voter.ts";
 
 const SEPARATOR = ".";
 
@@ -78,7 +78,7 @@ export async function deleteExpired(
 ): Promise<readonly (string | null)[]> {
   if (values.length === 0) return [];
   const { voters } = quorum;
-  const { verdict } = await queryVoters<DeleteExpiredAnswer, readonly (string | null)[]>(quorum, {
+  const { verdict } = await queryVoters<DeleteExpiredResult, readonly (string | null)[]>(quorum, {
     first: voters.length,
     ask: (voter) => voter.deleteExpired(values),
     judge: (replies) => {
@@ -92,7 +92,10 @@ export async function deleteExpired(
   return verdict;
 }
 
-function promisedIn(replies: readonly Reply<DeleteExpiredAnswer>[], at: number): string | null {
+function promisedIn(
+  replies: readonly VoterReply<DeleteExpiredResult>[],
+  at: number,
+): string | null {
   const promised = replies.flatMap(({ answer }) =>
     answer?.kind === "deleted" ? [answer.promised[at] ?? null] : [],
   );

@@ -12,10 +12,10 @@
 
 import { isReplaced } from "./epoch.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
-import { MAJORITY, type Quorum, type Reply } from "./query-voters.ts";
-import { roundFailureOf } from "./round-failure.ts";
+import { MAJORITY, type Quorum, type VoterReply } from "./query-voters.ts";
+import { toRoundFailure } from "./round-failure.ts";
 import { stripeOf } from "./stripe.ts";
-import type { ListAnswer, ListNames } from "./voter.ts";
+import type { ListNames, ListResult } from "./voter.ts";
 
 export interface NamesPage {
   readonly names: readonly string[];
@@ -23,28 +23,30 @@ export interface NamesPage {
   readonly next: string | null;
 }
 
-type Page = Extract<ListAnswer, { readonly kind: "lists" }>;
+type Page = Extract<ListResult, { readonly kind: "lists" }>;
 
 /** @throws NoAgreement */
-export async function listNames(quorum: Quorum, asked: ListNames): Promise<NamesPage> {
-  const pages = await queryUntilQuorum<ListAnswer, readonly Page[]>(quorum, {
+export async function listNames(quorum: Quorum, request: ListNames): Promise<NamesPage> {
+  const pages = await queryUntilQuorum<ListResult, readonly Page[]>(quorum, {
     first: MAJORITY,
-    ask: (voter) => voter.list(asked),
+    ask: (voter) => voter.list(request),
     judge: (replies) => {
-      const pair = pairIn(replies);
+      const pair = findCompletePair(replies);
       if (pair !== null) return { kind: "final", verdict: { kind: "answered", verdict: pair } };
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: roundFailureOf(replies) } : null;
+      return isLast ? { kind: "final", verdict: toRoundFailure(replies) } : null;
     },
   });
-  return together(
+  return mergePages(
     pages.map(({ names }) => names),
-    asked.most,
+    request.most,
   );
 }
 
 /** Finds two replies that together list all names. */
-function pairIn(replies: readonly Reply<ListAnswer>[]): readonly [Page, Page] | null {
+function findCompletePair(
+  replies: readonly VoterReply<ListResult>[],
+): readonly [Page, Page] | null {
   const pages = replies.flatMap(({ voter: { id }, answer }) =>
     answer?.kind === "lists" ? [{ ...answer, id }] : [],
   );
@@ -59,7 +61,7 @@ function pairIn(replies: readonly Reply<ListAnswer>[]): readonly [Page, Page] | 
 }
 
 /** Merges the pages, up to the last name that all of them cover. */
-function together(pages: readonly (readonly string[])[], most: number): NamesPage {
+function mergePages(pages: readonly (readonly string[])[], most: number): NamesPage {
   const ends = pages.flatMap((names) => (names.length < most ? [] : names.slice(-1)));
   const end = ends.toSorted(inOrder)[0] ?? null;
   const names = [...new Set(pages.flat())]

@@ -5,27 +5,36 @@
  */
 import { ballotMs, later } from "./ballot.ts";
 import { earliestMs } from "./expiry.ts";
-import { MAJORITY, type Opinion, type Quorum, queryVoters, type Reply } from "./query-voters.ts";
-import { type RoundFailure, roundFailureOf } from "./round-failure.ts";
-import type { NoVote, ReadAnswer, Voter } from "./voter.ts";
+import {
+  type Evaluation,
+  MAJORITY,
+  type Quorum,
+  queryVoters,
+  type VoterReply,
+} from "./query-voters.ts";
+import { type RoundFailure, toRoundFailure } from "./round-failure.ts";
+import type { NoVote, ReadResult, Voter } from "./voter.ts";
 
-export type RecordReply = Extract<ReadAnswer, { readonly kind: "holds" }>;
+export type RecordReply = Extract<ReadResult, { readonly kind: "holds" }>;
 
 /** The part of a reply that is needed to evaluate it. */
 type RecordReplyHead = Pick<RecordReply, "kind" | "epoch" | "ballot" | "nowMs">;
 
 /** Longer than a write takes to reach all voters. */
-const UNDER_WAY_MS = 10_000;
+const IN_FLIGHT_MS = 10_000;
 
-export const NOBODY: readonly Voter[] = [];
+export const NO_VOTERS: readonly Voter[] = [];
 
 /** Queries the voters for one record. Takes one round trip, plus a second if the first two voters differ. */
-export async function queryRecord(quorum: Quorum, name: string): Promise<ReadVerdict<RecordReply>> {
+export async function queryRecord(
+  quorum: Quorum,
+  name: string,
+): Promise<ReadDecision<RecordReply>> {
   const { verdict } = await queryVoters(quorum, {
     first: MAJORITY,
     ask: (voter) => voter.read(name),
-    judge: (replies: readonly Reply<ReadAnswer>[]) =>
-      judgeReads(replies, quorum.voters.length, quorum.attempts.clock()),
+    judge: (replies: readonly VoterReply<ReadResult>[]) =>
+      evaluateReads(replies, quorum.voters.length, quorum.attempts.clock()),
   });
   return verdict;
 }
@@ -42,22 +51,22 @@ export interface Same<RecordReply> {
   readonly differing: readonly Voter[];
 }
 
-export type ReadVerdict<RecordReply> = Same<RecordReply> | Newest<RecordReply> | RoundFailure;
+export type ReadDecision<RecordReply> = Same<RecordReply> | Newest<RecordReply> | RoundFailure;
 
-export function judgeReads<RecordReply extends RecordReplyHead>(
-  replies: readonly Reply<RecordReply | NoVote>[],
+export function evaluateReads<RecordReply extends RecordReplyHead>(
+  replies: readonly VoterReply<RecordReply | NoVote>[],
   voters: number,
   nowMs: number,
-): Opinion<ReadVerdict<RecordReply>> | null {
-  const answers = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
+): Evaluation<ReadDecision<RecordReply>> | null {
+  const holding = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
   // A voter in an earlier epoch may have been replaced. A full round updates it, or finds that it has no vote.
-  const epoch = answers.reduce((latest, answer) => later(latest, answer.epoch), "");
-  const held = answers.filter((answer) => answer.epoch === epoch);
+  const epoch = holding.reduce((latest, answer) => later(latest, answer.epoch), "");
+  const held = holding.filter((answer) => answer.epoch === epoch);
   const same = held.find((one, at) =>
     held.some(({ ballot }, to) => to > at && ballot === one.ballot),
   );
   if (same !== undefined) {
-    const differing = replies.length === MAJORITY ? NOBODY : differingFrom(same, replies, nowMs);
+    const differing = replies.length === MAJORITY ? NO_VOTERS : differingFrom(same, replies, nowMs);
     const found = {
       ...same,
       nowMs: earliestMs(held.filter(({ ballot }) => ballot === same.ballot)),
@@ -70,16 +79,16 @@ export function judgeReads<RecordReply extends RecordReplyHead>(
     return { kind: "leaning", verdict: { kind: "newest", found, holders } };
   }
   const open = voters - replies.length;
-  return held.length + open < MAJORITY ? { kind: "final", verdict: roundFailureOf(replies) } : null;
+  return held.length + open < MAJORITY ? { kind: "final", verdict: toRoundFailure(replies) } : null;
 }
 
 function differingFrom(
   { epoch, ballot }: RecordReplyHead,
-  replies: readonly Reply<RecordReplyHead | NoVote>[],
+  replies: readonly VoterReply<RecordReplyHead | NoVote>[],
   nowMs: number,
 ): readonly Voter[] {
   return replies.flatMap(({ voter, answer }) => {
     if (answer?.kind !== "holds" || answer.epoch !== epoch || answer.ballot === ballot) return [];
-    return nowMs - ballotMs(later(answer.ballot, ballot)) > UNDER_WAY_MS ? [voter] : [];
+    return nowMs - ballotMs(later(answer.ballot, ballot)) > IN_FLIGHT_MS ? [voter] : [];
   });
 }

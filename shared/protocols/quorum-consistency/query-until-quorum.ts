@@ -1,5 +1,5 @@
 import { pauseAfterSilence } from "./back-off.ts";
-import { type Question, type Quorum, queryVoters } from "./query-voters.ts";
+import { type Quorum, queryVoters, type VoterQuery } from "./query-voters.ts";
 import { NoAgreement, type RoundFailure, reasonAfter } from "./round-failure.ts";
 
 const POLLS_MAX = 50;
@@ -8,17 +8,17 @@ const POLLS_MAX = 50;
  * Repeats a query until enough voters return a usable reply, or the deadline passes.
  * @throws NoAgreement
  */
-export async function queryUntilQuorum<Answer extends { readonly kind: string }, Decision>(
+export async function queryUntilQuorum<Result extends { readonly kind: string }, Decision>(
   quorum: Quorum,
-  question: Question<
-    Answer,
+  query: VoterQuery<
+    Result,
     RoundFailure | { readonly kind: "answered"; readonly verdict: Decision }
   >,
 ): Promise<Decision> {
   const { attempts } = quorum;
   let reason: RoundFailure["reason"] = "deadline";
   for (let polls = 1; ; polls += 1) {
-    const { verdict } = await queryVoters(quorum, question);
+    const { verdict } = await queryVoters(quorum, query);
     if (verdict.kind === "answered") return verdict.verdict;
     const isTimeOver = attempts.deadline.remainingMs() <= 0;
     reason = reasonAfter(reason, verdict, isTimeOver);

@@ -29,84 +29,84 @@ export interface Quorum {
 /** The majority of three voters. Any two majorities have a voter in common. */
 export const MAJORITY = 2;
 
-export interface Reply<Answer> {
+export interface VoterReply<Result> {
   readonly voter: Voter;
   /** Null when the call failed. */
-  readonly answer: Answer | null;
+  readonly answer: Result | null;
   readonly error: UpstreamError | null;
 }
 
 /** `leaning` means that the decision is usable, but one more reply may produce a better one. */
-export interface Opinion<Decision> {
+export interface Evaluation<Decision> {
   readonly kind: "final" | "leaning";
   readonly verdict: Decision;
 }
 
-export interface Question<Answer, Decision> {
+export interface VoterQuery<Result, Decision> {
   /** Number of voters to query initially. */
   readonly first: number;
-  readonly ask: (voter: Voter) => Promise<Answer>;
+  readonly ask: (voter: Voter) => Promise<Result>;
   /**
    * Called after each reply. Returns null if more replies are needed, which is not allowed once all voters have
    * replied.
    */
-  readonly judge: (replies: readonly Reply<Answer>[]) => Opinion<Decision> | null;
+  readonly judge: (replies: readonly VoterReply<Result>[]) => Evaluation<Decision> | null;
 }
 
-export interface Polled<Answer, Decision> {
+export interface Polled<Result, Decision> {
   readonly verdict: Decision;
   /** Resolves once every queried voter has responded or failed. */
-  readonly all: Promise<readonly Reply<Answer>[]>;
+  readonly all: Promise<readonly VoterReply<Result>[]>;
 }
 
-export function queryVoters<Answer extends { readonly kind: string }, Decision>(
+export function queryVoters<Result extends { readonly kind: string }, Decision>(
   quorum: Quorum,
-  question: Question<Answer, Decision>,
-): Promise<Polled<Answer, Decision>> {
-  return new Promise((resolve, reject) => new Poll(quorum, question, resolve, reject).begin());
+  query: VoterQuery<Result, Decision>,
+): Promise<Polled<Result, Decision>> {
+  return new Promise((resolve, reject) => new Poll(quorum, query, resolve, reject).begin());
 }
 
-class Poll<Answer extends { readonly kind: string }, Decision> {
+class Poll<Result extends { readonly kind: string }, Decision> {
   readonly #quorum: Quorum;
-  readonly #question: Question<Answer, Decision>;
-  readonly #resolve: (polled: Polled<Answer, Decision>) => void;
+  readonly #query: VoterQuery<Result, Decision>;
+  readonly #resolve: (polled: Polled<Result, Decision>) => void;
   readonly #reject: (error: unknown) => void;
   readonly #order: readonly Voter[];
   readonly #calls: Promise<void>[] = [];
-  readonly #replies: Reply<Answer>[] = [];
-  #opinion: Opinion<Decision> | null = null;
+  readonly #replies: VoterReply<Result>[] = [];
+  #evaluation: Evaluation<Decision> | null = null;
   #timer: Timer | null = null;
   #isOver = false;
 
   constructor(
     quorum: Quorum,
-    question: Question<Answer, Decision>,
-    resolve: (polled: Polled<Answer, Decision>) => void,
+    query: VoterQuery<Result, Decision>,
+    resolve: (polled: Polled<Result, Decision>) => void,
     reject: (error: unknown) => void,
   ) {
     this.#quorum = quorum;
-    this.#question = question;
+    this.#query = query;
     this.#resolve = resolve;
     this.#reject = reject;
     const { voters, peers, attempts } = quorum;
     const { clock, random } = attempts;
-    this.#order = question.first < voters.length ? peers.inOrder(voters, clock(), random) : voters;
+    this.#order = query.first < voters.length ? peers.inOrder(voters, clock(), random) : voters;
   }
 
   begin(): void {
-    for (const voter of this.#order.slice(0, this.#question.first)) this.#ask(voter);
-    if (this.#question.first === 1 && this.#next !== undefined) this.#wait();
+    for (const voter of this.#order.slice(0, this.#query.first)) this.#send(voter);
+    if (this.#query.first === 1 && this.#next !== undefined) this.#wait();
   }
 
   get #next(): Voter | undefined {
     return this.#order[this.#calls.length];
   }
 
-  #ask(voter: Voter): void {
+  #send(voter: Voter): void {
     const { clock } = this.#quorum.attempts;
-    const askedAtMs = clock();
-    const call = replyOf(voter, this.#question.ask).then((reply) =>
-      this.#take(reply, clock() - askedAtMs),
+    const sentAtMs = clock();
+    const call = callVoter(voter, this.#query.ask).then((reply) =>
+      this.#onReply(reply, clock() - sentAtMs),
     );
     call.catch((error: unknown) => {
       this.#isOver = true;
@@ -116,28 +116,28 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
     this.#calls.push(call);
   }
 
-  #take(reply: Reply<Answer>, tookMs: number): void {
+  #onReply(reply: VoterReply<Result>, tookMs: number): void {
     this.#replies.push(reply);
-    const hasVoted = this.#remember(reply, tookMs);
+    const hasVoted = this.#recordHealth(reply, tookMs);
     if (this.#isOver) return;
-    this.#opinion = this.#question.judge(this.#replies);
+    this.#evaluation = this.#query.judge(this.#replies);
     const isLast = this.#replies.length === this.#calls.length;
     const next = this.#next;
-    if (this.#opinion?.kind === "final") this.#finish();
-    else if (next !== undefined && (isLast || !hasVoted) && !this.#isSpared(next)) {
-      this.#ask(next);
+    if (this.#evaluation?.kind === "final") this.#finish();
+    else if (next !== undefined && (isLast || !hasVoted) && !this.#isSkipped(next)) {
+      this.#send(next);
       this.#wait();
     } else if (isLast) this.#finish();
-    else if (this.#timer === null && this.#opinion !== null) this.#wait();
+    else if (this.#timer === null && this.#evaluation !== null) this.#wait();
     else if (this.#timer === null && next !== undefined) this.#wait(this.#quorum.peers.graceMs);
   }
 
   /** Once there is a usable decision, a voter that is probably unavailable is not worth querying. */
-  #isSpared({ id }: Voter): boolean {
-    return this.#opinion !== null && this.#quorum.peers.isLate(id);
+  #isSkipped({ id }: Voter): boolean {
+    return this.#evaluation !== null && this.#quorum.peers.isLate(id);
   }
 
-  #remember({ voter: { id }, answer, error }: Reply<Answer>, tookMs: number): boolean {
+  #recordHealth({ voter: { id }, answer, error }: VoterReply<Result>, tookMs: number): boolean {
     // The request was never sent, so the failure is not the voter's.
     if (isUpstreamSubrequestLimit(error)) return false;
     const { peers, attempts, foundEmpty, foundBack } = this.#quorum;
@@ -161,21 +161,21 @@ class Poll<Answer extends { readonly kind: string }, Decision> {
       }
       const next = this.#next;
       if (next !== undefined) {
-        this.#ask(next);
+        this.#send(next);
         this.#wait();
-      } else if (this.#opinion !== null) this.#finish();
+      } else if (this.#evaluation !== null) this.#finish();
     });
   }
 
   #finish(): void {
-    assert(this.#opinion !== null, "there is an opinion when all voters have replied");
+    assert(this.#evaluation !== null, "there is an opinion when all voters have replied");
     this.#isOver = true;
     this.#timer?.cancel();
     const replies = this.#replies;
     const isLast = replies.length === this.#calls.length;
     const all = isLast ? Promise.resolve(replies) : Promise.all(this.#calls).then(() => replies);
     if (!isLast) this.#quorum.outlast(all.catch(this.#reject));
-    this.#resolve({ verdict: this.#opinion.verdict, all });
+    this.#resolve({ verdict: this.#evaluation.verdict, all });
   }
 }
 
@@ -184,10 +184,10 @@ export function hasVote({ kind }: { readonly kind: string }): boolean {
   return kind !== "empty" && kind !== "foreign";
 }
 
-async function replyOf<Answer>(
+async function callVoter<Result>(
   voter: Voter,
-  ask: (voter: Voter) => Promise<Answer>,
-): Promise<Reply<Answer>> {
+  ask: (voter: Voter) => Promise<Result>,
+): Promise<VoterReply<Result>> {
   try {
     return { voter, answer: await ask(voter), error: null };
   } catch (error) {

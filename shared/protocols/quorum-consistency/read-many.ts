@@ -5,13 +5,13 @@
  * are read one by one.
  */
 import { deleteExpired, hasExpired, leftMs } from "./expiry.ts";
-import { judgeReads, type ReadVerdict } from "./query-record.ts";
+import { evaluateReads, type ReadDecision } from "./query-record.ts";
 import { queryUntilQuorum } from "./query-until-quorum.ts";
-import { MAJORITY, type Opinion, type Quorum, type Reply } from "./query-voters.ts";
+import { type Evaluation, MAJORITY, type Quorum, type VoterReply } from "./query-voters.ts";
 import { type ReadRecord, read } from "./read.ts";
 import { versionOf } from "./record.ts";
-import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.ts";
-import type { ExpiredValue, Held, ReadManyAnswer, ReadValue, Timed, Voter } from "./voter.ts";
+import { NoAgreement, type RoundFailure, toRoundFailure } from "./round-failure.ts";
+import type { ExpiredValue, Held, ReadManyResult, ReadValue, Timed, Voter } from "./voter.ts";
 
 export interface FoundValue extends ReadValue {
   /** Null if the value never expires. */
@@ -34,7 +34,7 @@ export interface ManyNames {
 }
 
 type HeldValue = { readonly kind: "holds" } & Timed & Held<ReadValue | null>;
-type Verdicts = readonly ReadVerdict<HeldValue>[];
+type Decisions = readonly ReadDecision<HeldValue>[];
 type DecidedPoll<Decision> = { readonly kind: "answered"; readonly verdict: Decision };
 
 /**
@@ -48,18 +48,18 @@ export async function readMany(
   const values = new Map<string, FoundValue | null>();
   const differing = new Map<string, readonly Voter[]>();
   if (names.length === 0) return { values, differing, failure: null };
-  const verdicts = await queryUntilQuorum<ReadManyAnswer, Verdicts>(quorum, {
+  const decisions = await queryUntilQuorum<ReadManyResult, Decisions>(quorum, {
     first: MAJORITY,
     ask: (voter) => voter.readMany(names, valueBytes),
-    judge: (replies) => judgeAll(quorum, names, replies),
+    judge: (replies) => evaluateAll(quorum, names, replies),
   });
   const expired: ExpiredValue[] = [];
   for (const [at, name] of names.entries()) {
-    const verdict = verdicts[at];
+    const verdict = decisions[at];
     if (verdict?.kind !== "same") continue;
     const { record, nowMs, epoch, ballot } = verdict.found;
     if (hasExpired(record?.version ?? null, nowMs)) expired.push({ name, epoch, ballot });
-    else values.set(name, foundOf(record, nowMs));
+    else values.set(name, toFoundValue(record, nowMs));
     if (verdict.differing.length > 0) differing.set(name, verdict.differing);
   }
   const promised = await deleteExpired(quorum, expired);
@@ -68,39 +68,39 @@ export async function readMany(
   return { values, differing, failure };
 }
 
-function judgeAll(
+function evaluateAll(
   { voters, attempts }: Quorum,
   names: readonly string[],
-  replies: readonly Reply<ReadManyAnswer>[],
-): Opinion<DecidedPoll<Verdicts> | RoundFailure> | null {
+  replies: readonly VoterReply<ReadManyResult>[],
+): Evaluation<DecidedPoll<Decisions> | RoundFailure> | null {
   const nowMs = attempts.clock();
-  const opinions = names.flatMap((_, at) => {
-    const ofName = replies.map((reply) => ({ ...reply, answer: answerAt(reply.answer, at) }));
-    const opinion = judgeReads<HeldValue>(ofName, voters.length, nowMs);
-    return opinion === null ? [] : [opinion];
+  const evaluations = names.flatMap((_, at) => {
+    const nameReplies = replies.map((reply) => ({ ...reply, answer: resultAt(reply.answer, at) }));
+    const evaluation = evaluateReads<HeldValue>(nameReplies, voters.length, nowMs);
+    return evaluation === null ? [] : [evaluation];
   });
-  if (opinions.length < names.length) return null;
-  const verdict = opinions.map((opinion) => opinion.verdict);
+  if (evaluations.length < names.length) return null;
+  const verdict = evaluations.map((evaluation) => evaluation.verdict);
   if (verdict.every(({ kind }) => kind === "round-failed")) {
-    return { kind: "final", verdict: roundFailureOf(replies) };
+    return { kind: "final", verdict: toRoundFailure(replies) };
   }
-  const isFinal = opinions.every(({ kind }) => kind === "final");
+  const isFinal = evaluations.every(({ kind }) => kind === "final");
   return { kind: isFinal ? "final" : "leaning", verdict: { kind: "answered", verdict } };
 }
 
-function answerAt(answer: ReadManyAnswer | null, at: number) {
+function resultAt(answer: ReadManyResult | null, at: number) {
   if (answer?.kind !== "holds") return answer;
   const { kind, nowMs, records } = answer;
   const held = records[at];
   return held === undefined ? null : { kind, nowMs, ...held };
 }
 
-function foundOf(record: ReadValue | null, nowMs: number | null): FoundValue | null {
+function toFoundValue(record: ReadValue | null, nowMs: number | null): FoundValue | null {
   return record === null ? null : { ...record, expiresInMs: leftMs(record.version, nowMs) };
 }
 
 /** Fraction of the remaining time that is reserved for the response when names are read one by one. */
-const LAST_PART = 1 / 4;
+const RESERVED_FRACTION = 1 / 4;
 
 /** Reads the names that have no result yet, one by one. Stops at the first failure, and returns it. */
 async function readRest(
@@ -110,7 +110,7 @@ async function readRest(
 ): Promise<NoAgreement | null> {
   let bytes = [...values.values()].reduce((sum, value) => sum + sizeOf(value), 0);
   const { deadline } = quorum.attempts;
-  const lastMs = deadline.remainingMs() * LAST_PART;
+  const lastMs = deadline.remainingMs() * RESERVED_FRACTION;
   for (const name of names) {
     if (values.has(name)) continue;
     if (values.size > 0 && deadline.remainingMs() < lastMs) {
@@ -143,8 +143,8 @@ export async function readManyAny(
   { names, valueBytes }: ManyNames,
 ): Promise<ManyRead["values"]> {
   const { records, nowMs } = await queryUntilQuorum<
-    ReadManyAnswer,
-    Extract<ReadManyAnswer, { kind: "holds" }>
+    ReadManyResult,
+    Extract<ReadManyResult, { kind: "holds" }>
   >(quorum, {
     first: 1,
     ask: (voter) => voter.readMany(names, valueBytes),
@@ -154,14 +154,14 @@ export async function readManyAny(
         return { kind: "final", verdict: { kind: "answered", verdict: answer } };
       }
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: roundFailureOf(replies) } : null;
+      return isLast ? { kind: "final", verdict: toRoundFailure(replies) } : null;
     },
   });
   return new Map(
     names.map((name, at) => {
       const record = records[at]?.record ?? null;
       const isOver = hasExpired(record?.version ?? null, nowMs);
-      return [name, isOver ? null : foundOf(record, nowMs)];
+      return [name, isOver ? null : toFoundValue(record, nowMs)];
     }),
   );
 }

@@ -18,12 +18,18 @@ import { agree } from "./agree.ts";
 import { backOff, pauseAfterSilence } from "./back-off.ts";
 import { ballotMs } from "./ballot.ts";
 import { deleteExpired, hasExpired, leftMs, withoutContent } from "./expiry.ts";
-import { type Newest, NOBODY, queryRecord, type RecordReply, type Same } from "./query-record.ts";
+import {
+  type Newest,
+  NO_VOTERS,
+  queryRecord,
+  type RecordReply,
+  type Same,
+} from "./query-record.ts";
 import { MAJORITY, type Quorum, queryVoters } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
 import { accept } from "./round.ts";
-import { NoAgreement, type RoundFailure, roundFailureOf } from "./round-failure.ts";
-import type { ReadAnswer, Voter } from "./voter.ts";
+import { NoAgreement, type RoundFailure, toRoundFailure } from "./round-failure.ts";
+import type { ReadResult, Voter } from "./voter.ts";
 
 export interface ReadRecord {
   readonly record: VotedRecord;
@@ -31,7 +37,7 @@ export interface ReadRecord {
   readonly expiresInMs: number | null;
 }
 
-export interface Reading extends ReadRecord {
+export interface QuorumRead extends ReadRecord {
   /** Number of voters that are known to hold the record. */
   readonly acks: number;
   /** Number of those voters that this read repaired. */
@@ -43,7 +49,7 @@ export interface Reading extends ReadRecord {
 }
 
 /** After this many reads that were preempted or got no response, the read falls back to a full round. */
-const LOOKS_MAX = 3;
+const READS_MAX = 3;
 
 /** The corresponding limit while the read waits for another proposer to replace or delete an expired value. */
 const WAITS_MAX = 8;
@@ -54,19 +60,19 @@ const WAITS_MAX = 8;
 const ROUND_MS = 200;
 
 /** @throws NoAgreement */
-export async function read(quorum: Quorum, name: string): Promise<Reading> {
+export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
   const { attempts } = quorum;
-  let looksMax = LOOKS_MAX;
+  let readsMax = READS_MAX;
   let isOver = false;
-  for (let look = 0; look < looksMax; look += 1) {
+  for (let attempt = 0; attempt < readsMax; attempt += 1) {
     const startedMs = attempts.clock();
     const verdict = await queryRecord(quorum, name);
     if (verdict.kind === "round-failed") {
       if (!verdict.isSilent || verdict.isFinal) break;
-      await pauseAfterSilence(attempts, look);
+      await pauseAfterSilence(attempts, attempt);
       continue;
     }
-    const reading = await settled(quorum, name, verdict);
+    const reading = await ensureMajority(quorum, name, verdict);
     const { record, nowMs, epoch, ballot } = verdict.found;
     isOver = hasExpired(versionOf(record), nowMs);
     if (reading !== null) {
@@ -75,43 +81,45 @@ export async function read(quorum: Quorum, name: string): Promise<Reading> {
         : [];
       if (promised === null) return reading;
       if (attempts.clock() - ballotMs(promised) > Math.max(ROUND_MS, quorum.peers.timeoutMs)) break;
-      looksMax = WAITS_MAX;
+      readsMax = WAITS_MAX;
     }
-    await backOff(attempts, look, attempts.clock() - startedMs);
+    await backOff(attempts, attempt, attempts.clock() - startedMs);
   }
-  const asItIs = (found: RecordHead, _ballot: string, nowMs: number | null) => {
+  const keepUnchanged = (found: RecordHead, _ballot: string, nowMs: number | null) => {
     const left = leftMs(versionOf(found), nowMs);
     return { record: null, answer: { record: found as VotedRecord, left } };
   };
-  const { answer, acks, wasChosen } = await agree(quorum, name, asItIs, { withContent: true });
+  const { answer, acks, wasChosen } = await agree(quorum, name, keepUnchanged, {
+    withContent: true,
+  });
   const { record, left } = answer;
   // Stays positive even if one node's clock is past the expiry, because the quorum has decided that the value exists.
   const expiresInMs = left === null ? null : Math.max(1, left);
   // At least one of the acknowledging voters already held the record.
   const repaired = wasChosen || isOver ? 0 : acks - 1;
-  return { record, expiresInMs, acks, repaired, differing: NOBODY };
+  return { record, expiresInMs, acks, repaired, differing: NO_VOTERS };
 }
 
 /** Ensures that a majority holds the record. Returns null if a writer preempted the repair. */
-async function settled(
+async function ensureMajority(
   quorum: Quorum,
   name: string,
   verdict: Same<RecordReply> | Newest<RecordReply>,
-): Promise<Reading | null> {
+): Promise<QuorumRead | null> {
   const found = present(verdict.found);
   if (verdict.kind === "same") {
     return { ...found, acks: MAJORITY, repaired: 0, differing: verdict.differing };
   }
-  const acks = await finish(quorum, name, verdict);
+  const acks = await repairRecord(quorum, name, verdict);
   if (acks === null) return null;
-  return { ...found, acks, repaired: acks - verdict.holders.length, differing: NOBODY };
+  return { ...found, acks, repaired: acks - verdict.holders.length, differing: NO_VOTERS };
 }
 
 /**
  * Sends the newest record to the voters that lack it. Returns how many voters then hold it, or null if a writer
  * preempted the repair.
  */
-async function finish(
+async function repairRecord(
   quorum: Quorum,
   name: string,
   { found, holders }: Newest<RecordReply>,
@@ -124,14 +132,14 @@ async function finish(
 
 /** Returns what the first responding node holds. That may be a stale record, or one that is never chosen. */
 export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord> {
-  const { verdict } = await queryVoters<ReadAnswer, ReadRecord | RoundFailure>(quorum, {
+  const { verdict } = await queryVoters<ReadResult, ReadRecord | RoundFailure>(quorum, {
     first: 1,
     ask: (voter) => voter.read(name),
     judge: (replies) => {
       const answer = replies.at(-1)?.answer;
       if (answer?.kind === "holds") return { kind: "final", verdict: present(answer) };
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: roundFailureOf(replies) } : null;
+      return isLast ? { kind: "final", verdict: toRoundFailure(replies) } : null;
     },
   });
   if ("reason" in verdict) {

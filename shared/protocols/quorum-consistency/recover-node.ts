@@ -25,9 +25,9 @@ import type { Node } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import { read } from "./read.ts";
 import { STRIPES } from "./stripe.ts";
-import { namesIn, type ScanCursors } from "./stripe-keys.ts";
+import { type ScanCursors, scanStripe } from "./stripe-keys.ts";
 
-export interface KeepingQuorum extends Quorum {
+export interface MaintenanceQuorum extends Quorum {
   readonly voters: readonly Node[];
 }
 
@@ -52,16 +52,16 @@ const STRIPES_AT_ONCE = 4;
  * @throws UpstreamError
  */
 export async function beginRecovery(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   lost: Node,
   nonce: string,
 ): Promise<Recovery | RecoveryEnd> {
   const { clock, random } = quorum.attempts;
-  const others = othersOf(quorum, lost.id);
-  const candidate = await repeated(quorum, () => lost.join(nonce));
+  const others = otherNodes(quorum, lost.id);
+  const candidate = await withRetries(quorum, () => lost.join(nonce));
   if (candidate === null) return "not_empty";
   const standings = await Promise.all(
-    others.map((node) => repeated(quorum, () => node.standing())),
+    others.map((node) => withRetries(quorum, () => node.standing())),
   );
   const latest = standings.reduce(
     (epoch, standing) => (standing.kind === "voting" ? later(epoch, standing.epoch) : epoch),
@@ -79,12 +79,12 @@ export async function beginRecovery(
  * @throws UpstreamError, NoAgreement
  */
 export async function continueRecovery(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   recovery: Recovery,
   cursors: ScanCursors = new Map(),
 ): Promise<Recovery | RecoveryEnd> {
   const { lost, candidate, epoch } = recovery;
-  const others = othersOf(quorum, lost);
+  const others = otherNodes(quorum, lost);
   const settled = Math.min(STRIPES, recovery.settled + STRIPES_AT_ONCE);
   const stripes = Array.from({ length: settled - recovery.settled }, (_, at) => settled - 1 - at);
   await Promise.all(stripes.map((stripe) => settle(quorum, others, stripe, cursors)));
@@ -92,38 +92,40 @@ export async function continueRecovery(
   // This fails if either node has lost its data in the meantime, in which case it listed no records.
   if (!(await haveBegun(quorum, others, epoch))) return "others_missing";
   for (const node of quorum.voters.filter(({ id }) => id === lost)) {
-    if (await repeated(quorum, () => node.admit(candidate, epoch))) return "admitted";
+    if (await withRetries(quorum, () => node.admit(candidate, epoch))) return "admitted";
   }
   return "not_empty";
 }
 
-function othersOf({ voters }: KeepingQuorum, lost: string): readonly Node[] {
+function otherNodes({ voters }: MaintenanceQuorum, lost: string): readonly Node[] {
   return voters.filter(({ id }) => id !== lost);
 }
 
 /** Retries a call. Every recovery step is idempotent. */
-function repeated<Answer>({ attempts }: Quorum, ask: () => Promise<Answer>): Promise<Answer> {
-  return attemptRead(attempts, ask);
+function withRetries<Result>({ attempts }: Quorum, call: () => Promise<Result>): Promise<Result> {
+  return attemptRead(attempts, call);
 }
 
 async function haveBegun(quorum: Quorum, nodes: readonly Node[], epoch: string): Promise<boolean> {
-  const begun = await Promise.all(nodes.map((node) => repeated(quorum, () => node.begin(epoch))));
+  const begun = await Promise.all(
+    nodes.map((node) => withRetries(quorum, () => node.begin(epoch))),
+  );
   return begun.every((hasVote) => hasVote);
 }
 
 /** Makes both nodes hold the same record for each name. */
 async function settle(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   nodes: readonly Node[],
   stripe: number,
   cursors: ScanCursors,
 ): Promise<void> {
-  for await (const names of namesIn(quorum, nodes, stripe, cursors)) {
-    const [ones, others] = await Promise.all(
-      nodes.map((node) => repeated(quorum, () => node.ballots(names))),
+  for await (const names of scanStripe(quorum, nodes, stripe, cursors)) {
+    const [firstBallots, others] = await Promise.all(
+      nodes.map((node) => withRetries(quorum, () => node.ballots(names))),
     );
     for (const [at, name] of names.entries()) {
-      if (ones?.[at] !== others?.[at]) await read(quorum, name);
+      if (firstBallots?.[at] !== others?.[at]) await read(quorum, name);
     }
   }
 }

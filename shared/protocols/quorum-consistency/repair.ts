@@ -9,13 +9,13 @@
  */
 import { attemptRead } from "../../kernel/attempts.ts";
 import { UpstreamError } from "../../kernel/errors.ts";
-import { type AgreeOptions, agree, whole } from "./agree.ts";
+import { type AgreeOptions, agree, toFullRecord } from "./agree.ts";
 import type { Node } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
-import type { KeepingQuorum } from "./recover-node.ts";
+import type { MaintenanceQuorum } from "./recover-node.ts";
 import { isOutOfSubrequests, NoAgreement } from "./round-failure.ts";
-import { namesIn, type ScanCursors } from "./stripe-keys.ts";
+import { type ScanCursors, scanStripe } from "./stripe-keys.ts";
 import type { Voter } from "./voter.ts";
 
 /**
@@ -51,19 +51,19 @@ async function isDone(work: Promise<unknown>): Promise<boolean> {
  */
 export async function spread(quorum: Quorum, name: string): Promise<boolean> {
   const { attempts, voters } = quorum;
-  const answers = await Promise.all(
+  const replies = await Promise.all(
     voters.map((voter) => attemptRead(attempts, () => voter.read(name))),
   );
-  const held = answers.flatMap((answer) => (answer.kind === "holds" ? [answer] : []));
+  const held = replies.flatMap((answer) => (answer.kind === "holds" ? [answer] : []));
   const newest = held.toSorted((a, b) => (a.ballot < b.ballot ? 1 : -1))[0];
   if (newest === undefined || held.length < voters.length) return false;
   const behind = voters.filter((_, at) => held[at]?.ballot !== newest.ballot);
   const accept = { ...newest, expiresAtMs: null };
-  const taken = await Promise.all(
+  const acceptReplies = await Promise.all(
     behind.map((voter) => attemptRead(attempts, () => voter.accept(name, accept))),
   );
-  if (taken.every(({ kind }) => kind === "accepted")) return true;
-  return taken.some(({ kind }) => kind === "preempted") && (await renew(quorum, name));
+  if (acceptReplies.every(({ kind }) => kind === "accepted")) return true;
+  return acceptReplies.some(({ kind }) => kind === "preempted") && (await renew(quorum, name));
 }
 
 /**
@@ -79,8 +79,11 @@ export async function renew(
   name: string,
   { withContent }: AgreeOptions = { withContent: true },
 ): Promise<boolean> {
-  const asItIs = (found: RecordHead) => ({ record: whole(found), answer: null });
-  const { missed } = await agree(quorum, name, asItIs, { withContent, isDeletion: !withContent });
+  const keepUnchanged = (found: RecordHead) => ({ record: toFullRecord(found), answer: null });
+  const { missed } = await agree(quorum, name, keepUnchanged, {
+    withContent,
+    isDeletion: !withContent,
+  });
   return (await missed).length === 0;
 }
 
@@ -104,7 +107,7 @@ export interface Replayed {
  * @param untilMs stop after this time, because each record can take seconds while a node is failing
  */
 export async function replayHints(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   target: string,
   untilMs = Number.POSITIVE_INFINITY,
 ): Promise<Replayed> {
@@ -128,7 +131,7 @@ export async function replayHints(
         // hints one by one, because the replay may be interrupted at any point.
         await attemptRead(attempts, () => holder.forget(target, [name]));
         if (name === "") continue;
-        if (await isSpread(quorum, name)) moved += 1;
+        if (await trySpread(quorum, name)) moved += 1;
         else {
           await handOff(voters, name, missed);
           areAllDone = false;
@@ -143,7 +146,7 @@ export async function replayHints(
   return { moved, isDone: areAllDone, isOverflowed };
 }
 
-async function isSpread(quorum: Quorum, name: string): Promise<boolean> {
+async function trySpread(quorum: Quorum, name: string): Promise<boolean> {
   try {
     return await spread(quorum, name);
   } catch (error) {
@@ -165,16 +168,16 @@ export interface RepairProgress {
  * @throws UpstreamError if a node does not respond
  */
 export async function repairStripe(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   stripe: number,
   progress: RepairProgress,
 ): Promise<void> {
-  for await (const names of namesIn(quorum, quorum.voters, stripe, progress.cursors)) {
+  for await (const names of scanStripe(quorum, quorum.voters, stripe, progress.cursors)) {
     const ballots = await Promise.all(
       quorum.voters.map((node) => attemptRead(quorum.attempts, () => node.ballots(names))),
     );
     for (const [at, name] of names.entries()) {
-      const isSame = ballots.every((ofNode) => ofNode[at] === ballots[0]?.[at]);
+      const isSame = ballots.every((nodeBallots) => nodeBallots[at] === ballots[0]?.[at]);
       if (!isSame && (await spread(quorum, name))) progress.moved += 1;
     }
   }

@@ -7,7 +7,7 @@ import { isFinal } from "../../kernel/attempts.ts";
 import { isUpstreamSubrequestLimit, type Outcome } from "../../kernel/errors.ts";
 import { isFull } from "../../redis/even-if-full.ts";
 import { later, NO_BALLOT } from "./ballot.ts";
-import { MAJORITY, type Reply } from "./query-voters.ts";
+import { MAJORITY, type VoterReply } from "./query-voters.ts";
 import type { NoVote, Preempted } from "./voter.ts";
 
 /**
@@ -60,7 +60,7 @@ export interface RoundFailure {
   readonly isUnsent?: boolean;
 }
 
-type AnyAnswer =
+type AnyResult =
   | {
       readonly kind: "holds" | "lists" | "promised" | "absent" | "accepted" | "epoch_over";
       readonly epoch?: string;
@@ -69,11 +69,11 @@ type AnyAnswer =
   | Preempted
   | NoVote;
 
-export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailure {
+export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): RoundFailure {
   let [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
-  let [silent, slow, refused, foreign, expired] = [0, 0, 0, 0, 0];
+  let [silent, slow, rejected, foreign, expired] = [0, 0, 0, 0, 0];
   for (const { answer, error } of replies) {
-    if (error !== null && isFinal(error)) refused += 1;
+    if (error !== null && isFinal(error)) rejected += 1;
     if (error?.fault === "timeout") slow += 1;
     if (answer === null || answer.kind === "empty") silent += 1;
     else if (answer.kind === "foreign") foreign += 1;
@@ -102,7 +102,7 @@ export function roundFailureOf(replies: readonly Reply<AnyAnswer>[]): RoundFailu
     ballot,
     epoch,
     isSilent,
-    isFinal: isForeign || refused >= MAJORITY,
+    isFinal: isForeign || rejected >= MAJORITY,
   };
 }
 

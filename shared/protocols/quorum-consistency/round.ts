@@ -14,16 +14,16 @@ import { isUpstreamSubrequestLimit } from "../../kernel/errors.ts";
 import { later } from "./ballot.ts";
 import { earliestMs, hasExpired, latestMs, withoutContent } from "./expiry.ts";
 import {
+  type Evaluation,
   hasVote,
   MAJORITY,
-  type Opinion,
   type Quorum,
   queryVoters,
-  type Reply,
+  type VoterReply,
 } from "./query-voters.ts";
 import { type RecordHead, type VotedRecord, versionOf } from "./record.ts";
-import { type RoundFailure, roundFailureOf } from "./round-failure.ts";
-import type { AcceptAnswer, Prepare, PrepareAnswer, Voter } from "./voter.ts";
+import { type RoundFailure, toRoundFailure } from "./round-failure.ts";
+import type { AcceptResult, Prepare, PrepareResult, Voter } from "./voter.ts";
 import type { VoterHealth } from "./voter-health.ts";
 
 export interface Promised {
@@ -60,32 +60,32 @@ type PrepareRequest = Omit<Prepare, "withTime"> & Partial<Pick<Prepare, "withTim
 export async function prepare(
   quorum: Quorum,
   name: string,
-  asked: PrepareRequest,
+  options: PrepareRequest,
 ): Promise<Promised | Absent | RoundFailure> {
-  const { verdict } = await queryVoters<PrepareAnswer, Promises>(quorum, {
+  const { verdict } = await queryVoters<PrepareResult, Promises>(quorum, {
     first: MAJORITY,
-    ask: (voter) => askPromise(quorum, voter, name, asked),
-    judge: (replies) => judgePromises(replies, quorum.voters.length),
+    ask: (voter) => sendPrepare(quorum, voter, name, options),
+    judge: (replies) => evaluatePromises(replies, quorum.voters.length),
   });
-  return verdict.kind === "promised" ? { ...verdict, ballot: asked.ballot } : verdict;
+  return verdict.kind === "promised" ? { ...verdict, ballot: options.ballot } : verdict;
 }
 
-async function askPromise(
+async function sendPrepare(
   { attempts: { clock }, peers }: Quorum,
   voter: Voter,
   name: string,
-  { withTime: needsTime = false, isDeletion = false, ...asked }: PrepareRequest,
-): Promise<PrepareAnswer> {
+  { withTime: needsTime = false, isDeletion = false, ...options }: PrepareRequest,
+): Promise<PrepareResult> {
   const askedAtMs = clock();
   const withTime = needsTime || peers.aheadMs(voter.id, askedAtMs) === null;
-  const { epoch, ballot, withContent, needsRecord } = asked;
+  const { epoch, ballot, withContent, needsRecord } = options;
   const request = { epoch, ballot, withContent, needsRecord, withTime, isDeletion };
   const answer = await voter.prepare(name, request);
-  if (answer.kind === "promised") noteTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
+  if (answer.kind === "promised") recordVoterTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
   return answer;
 }
 
-function noteTime(
+function recordVoterTime(
   peers: VoterHealth,
   { id }: Voter,
   nowMs: number | null,
@@ -94,33 +94,33 @@ function noteTime(
   if (nowMs !== null) peers.toldTime(id, { nowMs, askedAtMs, answeredAtMs });
 }
 
-function judgePromises(
-  replies: readonly Reply<PrepareAnswer>[],
+function evaluatePromises(
+  replies: readonly VoterReply<PrepareResult>[],
   voters: number,
-): Opinion<Promises> | null {
-  const told = replies.flatMap(({ answer }) =>
+): Evaluation<Promises> | null {
+  const usable = replies.flatMap(({ answer }) =>
     answer?.kind === "promised" || answer?.kind === "absent" ? [answer] : [],
   );
-  const epoch = told.reduce((latest, answer) => later(latest, answer.epoch), "");
-  const current = told.filter((answer) => answer.epoch === epoch);
+  const epoch = usable.reduce((latest, answer) => later(latest, answer.epoch), "");
+  const current = usable.filter((answer) => answer.epoch === epoch);
   const valid = current.flatMap((answer) => (answer.kind === "promised" ? [answer] : []));
   if (current.length - valid.length >= MAJORITY) {
     return { kind: "final", verdict: { kind: "absent" } };
   }
   const [first, second] = valid;
   if (first !== undefined && second !== undefined) {
-    return { kind: "final", verdict: { kind: "promised", epoch, ...newestOf(first, second) } };
+    return { kind: "final", verdict: { kind: "promised", epoch, ...pickNewest(first, second) } };
   }
   // Fail now. The next round uses a higher ballot, and gets this voter's promise too.
   if (replies.some(({ answer }) => answer?.kind === "preempted")) {
-    return { kind: "final", verdict: roundFailureOf(replies) };
+    return { kind: "final", verdict: toRoundFailure(replies) };
   }
   return unfinished(replies, voters, valid.length);
 }
 
-type PromisedAnswer = Extract<PrepareAnswer, { readonly kind: "promised" }>;
+type PromisedResult = Extract<PrepareResult, { readonly kind: "promised" }>;
 
-function newestOf(first: PromisedAnswer, second: PromisedAnswer) {
+function pickNewest(first: PromisedResult, second: PromisedResult) {
   const isSame = first.ballot === second.ballot;
   const newest = isNewer(second, first) ? second : first;
   const nowMs = latestMs([first, second]);
@@ -135,14 +135,14 @@ function newestOf(first: PromisedAnswer, second: PromisedAnswer) {
  * another round.
  */
 function unfinished(
-  replies: readonly Reply<PrepareAnswer | AcceptAnswer>[],
+  replies: readonly VoterReply<PrepareResult | AcceptResult>[],
   voters: number,
   inFavour: number,
-): Opinion<RoundFailure> | null {
+): Evaluation<RoundFailure> | null {
   const open = voters - replies.length;
-  if (inFavour + open < MAJORITY) return { kind: "final", verdict: roundFailureOf(replies) };
+  if (inFavour + open < MAJORITY) return { kind: "final", verdict: toRoundFailure(replies) };
   const votes = replies.filter(({ answer }) => answer !== null && hasVote(answer)).length;
-  return votes === MAJORITY ? { kind: "leaning", verdict: roundFailureOf(replies) } : null;
+  return votes === MAJORITY ? { kind: "leaning", verdict: toRoundFailure(replies) } : null;
 }
 
 /**
@@ -177,11 +177,11 @@ export async function accept(
 ): Promise<Accepted | RoundFailure> {
   const { voters } = quorum;
   const { verdict, all } = await queryVoters<
-    AcceptAnswer,
+    AcceptResult,
     RoundFailure | Pick<Accepted, "kind" | "acks" | "failures">
   >(quorum, {
     first: voters.length,
-    ask: (voter) => askAccept(quorum, voter, name, proposed),
+    ask: (voter) => sendAccept(quorum, voter, name, proposed),
     judge: (replies) => {
       const acks = held + replies.filter(({ answer }) => answer?.kind === "accepted").length;
       const failures = held + replies.length - acks;
@@ -202,12 +202,12 @@ export async function accept(
   return { ...verdict, missed };
 }
 
-async function askAccept(
+async function sendAccept(
   { attempts: { clock }, peers }: Quorum,
   voter: Voter,
   name: string,
   { ballot, epoch, record, expiresAtMs }: Proposed,
-): Promise<AcceptAnswer> {
+): Promise<AcceptResult> {
   const askedAtMs = clock();
   const aheadMs = peers.aheadMs(voter.id, askedAtMs) ?? 0;
   const answer = await voter.accept(name, {
@@ -217,7 +217,7 @@ async function askAccept(
     expiresAtMs: expiresAtMs === null ? null : expiresAtMs + aheadMs,
   });
   if (answer.kind === "accepted" || answer.kind === "expired") {
-    noteTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
+    recordVoterTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
   }
   return answer;
 }

@@ -8,7 +8,7 @@ const PAGE = 200;
 export type ScanCursors = Map<number, string>;
 
 /** Yields the names of all records in a stripe, from all nodes, each name once. Resumes at `cursors`, and advances them. */
-export async function* namesIn(
+export async function* scanStripe(
   { attempts }: Quorum,
   nodes: readonly Node[],
   stripe: number,

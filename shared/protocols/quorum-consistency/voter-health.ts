@@ -11,7 +11,7 @@ import type { Random } from "../../kernel/time.ts";
 /** The timeout before any voter has responded. It is generous, because the voters may be on another continent. */
 const FIRST_TIMEOUT_MS = 500;
 /** The weight of one response in the moving average of the round-trip time. */
-const USUAL_PART = 1 / 8;
+const AVERAGE_WEIGHT = 1 / 8;
 /**
  * A voter is late after this multiple of the usual round-trip time, but no sooner than `LATE_MS_MIN`, and no later than
  * `LATE_MARGIN_MS_MAX` beyond the usual time.
@@ -69,10 +69,10 @@ export class VoterHealth {
     random: Random,
   ): readonly Voter[] {
     const from = Math.floor(random() * voters.length);
-    const turned = [...voters.slice(from), ...voters.slice(0, from)];
-    if (this.#late.size === 0) return turned;
+    const rotated = [...voters.slice(from), ...voters.slice(0, from)];
+    if (this.#late.size === 0) return rotated;
     const [tried, quick, late]: [Voter[], Voter[], Voter[]] = [[], [], []];
-    for (const voter of turned) {
+    for (const voter of rotated) {
       const sinceMs = this.#late.get(voter.id);
       if (sinceMs === undefined) quick.push(voter);
       else if (Math.abs(nowMs - sinceMs) < TRY_AFTER_MS) late.push(voter);
@@ -100,7 +100,7 @@ export class VoterHealth {
     this.#silentSinceMs.delete(voter);
     // Capped, so that one slow voter out of three does not skew the average.
     const countedMs = Math.min(tookMs, Math.max(LATE_MS_MIN, 2 * this.#usualMs));
-    this.#usualMs += (countedMs - this.#usualMs) * USUAL_PART;
+    this.#usualMs += (countedMs - this.#usualMs) * AVERAGE_WEIGHT;
   }
 
   /** Records that the voter was late, did not respond, or has no vote. */

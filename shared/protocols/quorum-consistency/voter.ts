@@ -34,7 +34,7 @@ export interface Timed {
   readonly nowMs: number | null;
 }
 
-export type ReadAnswer = ({ readonly kind: "holds" } & Timed & Held<VotedRecord>) | NoVote;
+export type ReadResult = ({ readonly kind: "holds" } & Timed & Held<VotedRecord>) | NoVote;
 
 /** A value that was read together with others. */
 export interface ReadValue {
@@ -44,7 +44,7 @@ export interface ReadValue {
   readonly valueBase64: string | null;
 }
 
-export type ReadManyAnswer =
+export type ReadManyResult =
   /** `records` are in the order of the names. An entry's `record` is null if it has no content. */
   | ({ readonly kind: "holds"; readonly records: readonly Held<ReadValue | null>[] } & Timed)
   | NoVote;
@@ -57,7 +57,7 @@ export interface ListNames {
   readonly most: number;
 }
 
-export type ListAnswer =
+export type ListResult =
   | {
       readonly kind: "lists";
       readonly epoch: string;
@@ -75,18 +75,18 @@ export interface ExpiredValue {
   readonly ballot: string;
 }
 
-export type DeleteExpiredAnswer =
+export type DeleteExpiredResult =
   /** For each value, null if the node now holds its tombstone, or else the ballot that the node has promised. */
   { readonly kind: "deleted"; readonly promised: readonly (string | null)[] } | NoVote;
 
-export type PrepareAnswer =
+export type PrepareResult =
   | ({ readonly kind: "promised" } & Timed & Held<RecordHead>)
   /** The node holds no record, and has promised nothing (`Prepare.needsRecord`). */
   | { readonly kind: "absent"; readonly epoch: string }
   | Preempted
   | NoVote;
 
-export type AcceptAnswer =
+export type AcceptResult =
   | ({ readonly kind: "accepted" } & Timed)
   | Preempted
   /** The node is in a different epoch from the round. */
@@ -121,12 +121,12 @@ export interface Accept {
  */
 export interface Voter {
   readonly id: string;
-  read(name: string): Promise<ReadAnswer>;
+  read(name: string): Promise<ReadResult>;
   /** @param valueBytes once the values total this many bytes, the rest are omitted */
-  readMany(names: readonly string[], valueBytes: number): Promise<ReadManyAnswer>;
-  list(asked: ListNames): Promise<ListAnswer>;
+  readMany(names: readonly string[], valueBytes: number): Promise<ReadManyResult>;
+  list(request: ListNames): Promise<ListResult>;
   /** Removes the content of these records, each under the successor of its ballot. */
-  deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredAnswer>;
-  prepare(name: string, prepare: Prepare): Promise<PrepareAnswer>;
-  accept(name: string, accept: Accept): Promise<AcceptAnswer>;
+  deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredResult>;
+  prepare(name: string, prepare: Prepare): Promise<PrepareResult>;
+  accept(name: string, accept: Accept): Promise<AcceptResult>;
 }

@@ -15,7 +15,7 @@ export type MakeVoters = (
  * Returns a factory for the first three nodes with the role `voter`. Their IDs form the member set, which each node
  * stores and checks.
  */
-export function votersOf(instance: string, nodes: readonly StoreNode[]): MakeVoters {
+export function createVoterFactory(instance: string, nodes: readonly StoreNode[]): MakeVoters {
   const voters = nodes.filter(({ role }) => role === "voter").slice(0, VOTERS);
   const members = voters
     .map(({ id }) => id)

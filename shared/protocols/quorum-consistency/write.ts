@@ -4,7 +4,7 @@
  * record, so that a replay is recognised.
  */
 import { assert } from "../../kernel/assert.ts";
-import { judge, knownOp } from "../records/write-conditions.ts";
+import { evaluateWrite, knownOp } from "../records/write-conditions.ts";
 import type { RecordWrite, RecordWritten } from "../records/write-types.ts";
 import { type Agreed, agree, type Change } from "./agree.ts";
 import { NO_BALLOT } from "./ballot.ts";
@@ -24,13 +24,13 @@ export interface QuorumWrite extends Omit<RecordWrite, "key"> {
 export function write(
   quorum: Quorum,
   name: string,
-  asked: QuorumWrite,
+  request: QuorumWrite,
 ): Promise<Agreed<RecordWritten>> {
   const { clock, deadline } = quorum.attempts;
-  const { condition, ttlMs } = asked;
+  const { condition, ttlMs } = request;
   const { kind } = condition;
-  const isNamed = isRepeatable(asked);
-  const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
+  const hasIdempotencyKey = isRetryable(request);
+  const write = { ...request, expiresAtMs: deadline.expiresAtMs };
   return agree(
     quorum,
     name,
@@ -38,14 +38,14 @@ export function write(
       // The time is missing only if no node has a record and the write requires one, in which case the write is
       // rejected.
       const endsAtMs = ttlMs === undefined || nowMs === null ? null : nowMs + ttlMs;
-      return changed(found, versionWith(ballot, endsAtMs), write, clock());
+      return applyWrite(found, versionWith(ballot, endsAtMs), write, clock());
     },
     {
       withTime: ttlMs !== undefined,
-      isDeletion: asked.content === null,
-      withContent: kind !== "none" && isNamed,
+      isDeletion: request.content === null,
+      withContent: kind !== "none" && hasIdempotencyKey,
       // If the caller can retry the write, even a rejection must be stored.
-      needsRecord: (kind === "exists" || kind === "version") && !isNamed,
+      needsRecord: (kind === "exists" || kind === "version") && !hasIdempotencyKey,
       decidedBy: kind === "none" ? undefined : (chosen) => decidedBy(chosen, write, clock()),
     },
   );
@@ -57,13 +57,17 @@ export function write(
  * been replaced, no duplicate can take effect, because versions only increase. With a client-generated key, the
  * response to a later retry does not matter.
  */
-function decidedBy(chosen: VotedRecord, asked: ExpiringWrite, nowMs: number): RecordWritten | null {
-  const { condition } = asked;
+function decidedBy(
+  chosen: VotedRecord,
+  request: ExpiringWrite,
+  nowMs: number,
+): RecordWritten | null {
+  const { condition } = request;
   const newest = chosen.history.at(-1) ?? NO_BALLOT;
   // The new version is irrelevant here, because a new record would need another round anyway.
-  const { record, answer } = changed(chosen, newest, asked, nowMs);
+  const { record, answer } = applyWrite(chosen, newest, request, nowMs);
   const isOutdated = condition.kind === "version" && condition.version < newest;
-  return record === null || (isOutdated && asked.isBrief) ? answer : null;
+  return record === null || (isOutdated && request.isBrief) ? answer : null;
 }
 
 type ExpiringWrite = QuorumWrite & { readonly expiresAtMs: number };
@@ -72,32 +76,38 @@ type ExpiringWrite = QuorumWrite & { readonly expiresAtMs: number };
  * Evaluates a write against the newest record, and returns the new record and the result.
  * @param next the version after the write
  */
-export function changed(
+export function applyWrite(
   found: RecordHead,
   next: string,
-  asked: ExpiringWrite,
+  request: ExpiringWrite,
   nowMs: number,
 ): Change<RecordWritten> {
   const version = versionOf(found);
-  const verdict = judge({ version, ops: found.ops }, asked, Math.min(nowMs, asked.expiresAtMs));
+  const verdict = evaluateWrite(
+    { version, ops: found.ops },
+    request,
+    Math.min(nowMs, request.expiresAtMs),
+  );
   assert(verdict.kind !== "expired", "only voters refuse a write that is late");
   switch (verdict.kind) {
     case "answered":
       return { record: null, answer: verdict.written };
     case "refused": {
       const answer = verdict.written;
-      if (!isRepeatable(asked) || found.content === "withheld") return { record: null, answer };
+      if (!isRetryable(request) || found.content === "withheld") return { record: null, answer };
       return { record: { ...found, content: found.content, ops: verdict.ops }, answer };
     }
     case "accepted": {
-      const effect = asked.content === null ? "deleted" : version === null ? "created" : "updated";
-      const known = knownOp(asked, effect, asked.content === null ? null : next);
+      const effect =
+        request.content === null ? "deleted" : version === null ? "created" : "updated";
+      const known = knownOp(request, effect, request.content === null ? null : next);
       const record: VotedRecord = {
-        content: asked.content,
+        content: request.content,
         history: historyWith(found.history, next),
-        ops: isRepeatable(asked) ? [...verdict.ops, known] : verdict.ops,
+        ops: isRetryable(request) ? [...verdict.ops, known] : verdict.ops,
       };
-      if (asked.content === null) return { record, answer: { kind: "deleted", isReplayed: false } };
+      if (request.content === null)
+        return { record, answer: { kind: "deleted", isReplayed: false } };
       const isCreated = version === null;
       return { record, answer: { kind: "written", version: next, isCreated, isReplayed: false } };
     }
@@ -105,6 +115,6 @@ export function changed(
 }
 
 /** A caller can retry a write only with an Idempotency-Key. Our own retries are recognised by their ballots. */
-function isRepeatable({ op }: Pick<RecordWrite, "op">): boolean {
+function isRetryable({ op }: Pick<RecordWrite, "op">): boolean {
   return op.body !== "";
 }

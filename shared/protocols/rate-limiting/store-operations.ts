@@ -7,13 +7,13 @@
 import type { Expired } from "../../kernel/attempts.ts";
 
 export interface Steps {
-  judgeLevels: Step<JudgeLevels, LevelsJudged | StaleLevels | OtherClock>;
+  judgeLevels: Step<EvaluateLevels, LevelsEvaluated | StaleLevels | ClockMismatch>;
   fixedWindow: Step<Counter & Charge, Passed & Pick<Counted, "used">>;
   slidingWindow: Step<Counter & Charge & { readonly previous: string }, Passed & Counted>;
   tokenBucket: Step<Bucket & Charge, Passed & Tokens>;
-  settleLevel: Step<SettleLevel, SettleReply<CheckResult> | StaleLevels | OtherClock | Expired>;
-  settleCounter: Step<Counter & Settle, SettleReply<Counted & Then> | Expired>;
-  settleBucket: Step<Bucket & Settle, SettleReply<Tokens & Then> | Expired>;
+  settleLevel: Step<SettleLevel, SettleReply<CheckResult> | StaleLevels | ClockMismatch | Expired>;
+  settleCounter: Step<Counter & Settle, SettleReply<Counted & SettledAt> | Expired>;
+  settleBucket: Step<Bucket & Settle, SettleReply<Tokens & SettledAt> | Expired>;
   /** Lists the names of levels, counters and buckets in one part of the store. */
   scanCounts: Step<
     CountsPart,
@@ -109,12 +109,12 @@ export interface Rate {
 }
 
 /** The key that a count belongs to. All counts of one key are in the same Durable Object. */
-interface OfKey {
+interface Keyed {
   readonly key: string;
 }
 
 /** Identifies a level, which is a key's usage of a `gcra` policy or a quota, and the rules by which it is counted. */
-export interface LevelRules extends OfKey {
+export interface LevelRules extends Keyed {
   readonly level: string;
   readonly rate: Rate;
   /**
@@ -131,7 +131,7 @@ export interface Hold {
   readonly ttlMs: number;
 }
 
-export interface JudgeLevels {
+export interface EvaluateLevels {
   readonly checks: readonly (LevelRules & { readonly cost: number })[];
   /** What happens if all checks pass: true charges their costs, a hold reserves them, and false does nothing. */
   readonly charges: boolean | Hold;
@@ -139,7 +139,7 @@ export interface JudgeLevels {
   readonly ends?: number;
 }
 
-export interface LevelsJudged {
+export interface LevelsEvaluated {
   readonly kind: "judged";
   /** Whether all checks passed. */
   readonly allowed: boolean;
@@ -153,12 +153,12 @@ interface StaleLevels {
 }
 
 /** Nothing was changed, because the store's current time is in none of the periods that the call listed. */
-interface OtherClock {
+interface ClockMismatch {
   readonly kind: "clock";
   readonly storeNowMs: number;
 }
 
-interface Window extends OfKey {
+interface Window extends Keyed {
   readonly limit: number;
   readonly windowMs: number;
   /** The current time by the Worker's clock. */
@@ -183,7 +183,7 @@ interface Bucket extends Window {
 
 interface ReadWindows {
   /** The counts to read, which must all be in the same Durable Object. */
-  readonly checks: readonly (OfKey & { readonly name: string })[];
+  readonly checks: readonly (Keyed & { readonly name: string })[];
   readonly areBuckets: boolean;
 }
 
@@ -197,7 +197,7 @@ type Passed = Pick<CheckResult, "allowed">;
 type Counted = Readonly<Record<"used" | "usedBefore", number>>;
 export type Tokens = Readonly<Record<"tokens" | "refilledAtMs", number>>;
 /** The limit and the time when the settlement was first applied. */
-type Then = Pick<Window, "limit" | "nowMs">;
+type SettledAt = Pick<Window, "limit" | "nowMs">;
 
 /**
  * A write that takes effect once. The store saves its result under `operation`, and rejects the write after
@@ -209,7 +209,7 @@ export interface Once {
   readonly answerUntilMs: number;
 }
 
-export interface Settle extends Once, OfKey {
+export interface Settle extends Once, Keyed {
   /** A negative number refunds units. */
   readonly units: number;
   readonly fingerprint: string;
@@ -234,7 +234,7 @@ export type SettleReply<State> =
   | { readonly kind: "idempotency_mismatch" };
 
 /** Number of store keys that one `scanCounts` call scans. */
-export const KEYS_LOOKED_AT = 1_000;
+export const KEYS_PER_SCAN = 1_000;
 
 /** The position at which a listing of keys resumes. */
 export interface ScanPosition {
@@ -249,7 +249,7 @@ interface CountsPart extends ScanPosition {
   readonly prefix: string;
 }
 
-interface Reset extends Once, OfKey {
+interface Reset extends Once, Keyed {
   /** The names of the levels, counters and buckets to reset. */
   readonly counts: readonly string[];
 }

@@ -6,27 +6,27 @@
 import type { Expired } from "../../kernel/attempts.ts";
 import type { RedisReply } from "../../redis/port.ts";
 import { expired, integer, list, MalformedReply, text } from "../../redis/reply.ts";
-import judgeSource from "./write-conditions.lua";
-import { type JudgedWrite, keptMsOf } from "./write-conditions.ts";
+import conditionsSource from "./write-conditions.lua";
+import { type ConditionalWrite, retentionMs } from "./write-conditions.ts";
 import type { RecordWritten } from "./write-types.ts";
 
 /** Prepends `write-conditions.lua` to a script, for `defineScript`. */
 export function conditionalScript(source: string): string {
-  return judgeSource + source.slice(source.indexOf("\n") + 1);
+  return conditionsSource + source.slice(source.indexOf("\n") + 1);
 }
 
 /** Builds the first seven arguments of a conditional script. The script's own arguments follow. */
-export function judgeArgs({ op, condition, expiresAtMs }: JudgedWrite) {
+export function conditionArgs({ op, condition, expiresAtMs }: ConditionalWrite) {
   const version = condition.kind === "version" ? condition.version : "";
-  const keptUntilMs = expiresAtMs + keptMsOf(op);
+  const keptUntilMs = expiresAtMs + retentionMs(op);
   const { kind, fence } = condition;
-  const wanted = fence === undefined ? kind : `${kind} ${fence.lock} ${fence.number}`;
-  return [expiresAtMs, keptUntilMs, op.id, op.body, op.nonce, wanted, version] as const;
+  const conditionText = fence === undefined ? kind : `${kind} ${fence.lock} ${fence.number}`;
+  return [expiresAtMs, keptUntilMs, op.id, op.body, op.nonce, conditionText, version] as const;
 }
 
 /** Decodes a reply of `write-conditions.lua`. Returns null if the reply comes from the script itself. */
-export function judgeReply(reply: RedisReply): RecordWritten | Expired | null {
-  const [kind, ...facts] = list(reply);
+export function decodeConditionReply(reply: RedisReply): RecordWritten | Expired | null {
+  const [kind, ...fields] = list(reply);
   switch (kind) {
     case "expired":
       return expired(reply);
@@ -35,30 +35,39 @@ export function judgeReply(reply: RedisReply): RecordWritten | Expired | null {
     case "too_many_fences":
       return { kind };
     case "stale_fence":
-      return { kind, highest: integer(facts[0]) };
+      return { kind, highest: integer(fields[0]) };
     case "refused":
-      return { kind, version: versionOf(facts[0]), isReplayed: false, ...doubtOf(facts[1]) };
+      return {
+        kind,
+        version: decodeVersion(fields[0]),
+        isReplayed: false,
+        ...decodeForgotten(fields[1]),
+      };
     case "answer": {
-      const written = answer(text(facts[0]), versionOf(facts[1]), integer(facts[2]) === 1);
-      return written.kind === "refused" ? { ...written, ...doubtOf(facts[3]) } : written;
+      const written = decodeResult(
+        text(fields[0]),
+        decodeVersion(fields[1]),
+        integer(fields[2]) === 1,
+      );
+      return written.kind === "refused" ? { ...written, ...decodeForgotten(fields[3]) } : written;
     }
     default:
       return null;
   }
 }
 
-function answer(effect: string, version: string | null, isReplayed: boolean): RecordWritten {
+function decodeResult(effect: string, version: string | null, isReplayed: boolean): RecordWritten {
   if (effect === "refused") return { kind: "refused", version, isReplayed };
   if (effect === "deleted") return { kind: "deleted", isReplayed };
   if (version === null) throw new MalformedReply();
   return { kind: "written", version, isCreated: effect === "created", isReplayed };
 }
 
-function doubtOf(reply: RedisReply | undefined): { readonly mayHaveForgotten?: true } {
+function decodeForgotten(reply: RedisReply | undefined): { readonly mayHaveForgotten?: true } {
   return integer(reply) === 1 ? { mayHaveForgotten: true } : {};
 }
 
-function versionOf(reply: RedisReply | undefined): string | null {
+function decodeVersion(reply: RedisReply | undefined): string | null {
   const version = text(reply);
   return version === "" ? null : version;
 }

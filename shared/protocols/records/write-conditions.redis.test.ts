@@ -2,10 +2,10 @@ import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../kernel/seeded-random.ts";
 import { defineScript } from "../../redis/script.ts";
-import { conditionalScript, judgeArgs, judgeReply } from "./conditional-script.ts";
+import { conditionArgs, conditionalScript, decodeConditionReply } from "./conditional-script.ts";
 import {
-  type JudgedWrite,
-  judge,
+  type ConditionalWrite,
+  evaluateWrite,
   type KnownOp,
   knownOp,
   OPS_MAX,
@@ -26,9 +26,9 @@ else redis.call('HSET', KEYS[1], 'version', ARGV[9]) end
 return { 'done' }
 `;
 
-const write = defineScript<[string], (string | number)[], ReturnType<typeof judgeReply>>(
+const write = defineScript<[string], (string | number)[], ReturnType<typeof decodeConditionReply>>(
   conditionalScript(WRITE),
-  judgeReply,
+  decodeConditionReply,
 );
 
 const redis = useDirectRedis();
@@ -38,9 +38,9 @@ interface Model {
   ops: readonly KnownOp[];
 }
 
-/** Does the same as the script, with `judge` from TypeScript. */
-function modelled(model: Model, asked: JudgedWrite, next: string | null, nowMs: number) {
-  const verdict = judge(model, asked, nowMs);
+/** Does the same as the script, with `evaluateWrite` from TypeScript. */
+function modelled(model: Model, asked: ConditionalWrite, next: string | null, nowMs: number) {
+  const verdict = evaluateWrite(model, asked, nowMs);
   if (verdict.kind === "answered") return verdict.written;
   if (verdict.kind === "expired") return { kind: "expired" };
   model.ops = verdict.ops;
@@ -95,7 +95,7 @@ describe("the judge in Redis", () => {
         const asked = { op, condition, expiresAtMs };
         const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
         const expected = modelled(model, asked, next, Date.now());
-        const reply = await write(redis, [key], [...judgeArgs(asked), effect, next ?? ""]);
+        const reply = await write(redis, [key], [...conditionArgs(asked), effect, next ?? ""]);
         expect(reply).toEqual(
           expected?.kind === "expired" ? expect.objectContaining(expected) : expected,
         );
@@ -124,7 +124,7 @@ describe("the judge in Redis", () => {
     const kept = (ops: readonly KnownOp[]) => {
       const op = { id: "new", body: "b", nonce: "n" };
       const asked = { op, condition: { kind: "none" }, expiresAtMs: nowMs + 2_000 } as const;
-      const verdict = judge({ version: "v", ops }, asked, nowMs);
+      const verdict = evaluateWrite({ version: "v", ops }, asked, nowMs);
       return verdict.kind === "accepted" ? verdict.ops : verdict;
     };
     const [over, underWay] = [nowMs + 58_999, nowMs + 59_000];
@@ -182,7 +182,7 @@ describe("the judge in Redis", () => {
     } as const;
     const replies = [
       modelled({ version: "v", ops: parseOps(ops) }, asked, "next", Date.now()),
-      await write(redis, [key], [...judgeArgs(asked), "updated", "next"]),
+      await write(redis, [key], [...conditionArgs(asked), "updated", "next"]),
     ];
     expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
   });
@@ -198,7 +198,7 @@ describe("the judge in Redis", () => {
     const kindOf = (effect: "refused" | "updated", kind: "exists" | "absent") => {
       const op = { id: "new", body: "", nonce: "" };
       const asked = { op, condition: { kind }, expiresAtMs: nowMs + 2_000 };
-      const verdict = judge({ version: "v", ops: full(effect) }, asked, nowMs);
+      const verdict = evaluateWrite({ version: "v", ops: full(effect) }, asked, nowMs);
       return verdict.kind === "answered" ? verdict.written.kind : verdict.kind;
     };
     expect([kindOf("refused", "exists"), kindOf("refused", "absent")]).toEqual([
@@ -218,7 +218,7 @@ describe("the judge in Redis", () => {
       const op = { id: `${at}`, body: "b", nonce: "n" };
       const fence = number === undefined ? {} : { fence: { lock: "s/a", number } };
       const asked = { op, condition: { ...none, ...fence }, expiresAtMs: at * 1_000_000 };
-      const verdict = judge({ version: "v", ops }, asked, at * 1_000_000);
+      const verdict = evaluateWrite({ version: "v", ops }, asked, at * 1_000_000);
       if (verdict.kind !== "accepted") return verdict;
       ops = [...verdict.ops, knownOp(asked, "updated", "v")];
       return "accepted";
@@ -239,7 +239,7 @@ describe("the judge in Redis", () => {
         redis,
         [key],
         [
-          ...judgeArgs({
+          ...conditionArgs({
             op: { id, body: "", nonce: "" },
             condition: { kind: "none" },
             expiresAtMs,

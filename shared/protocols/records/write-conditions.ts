@@ -60,55 +60,55 @@ export interface KnownOp extends Op {
   readonly version: string | null;
 }
 
-export interface JudgedRecord {
+export interface RecordState {
   /** Null when the record does not exist. */
   readonly version: string | null;
   readonly ops: readonly KnownOp[];
 }
 
-export interface JudgedWrite {
+export interface ConditionalWrite {
   readonly op: Op;
   readonly condition: Precondition;
   readonly expiresAtMs: number;
 }
 
-type Refused = Extract<RecordWritten, { readonly kind: "refused" }>;
+type Rejected = Extract<RecordWritten, { readonly kind: "refused" }>;
 
 export type WriteDecision =
   | { readonly kind: "answered"; readonly written: RecordWritten }
   | Expired
   /** The precondition does not hold. Save `ops` with the record, and change nothing else. */
-  | { readonly kind: "refused"; readonly written: Refused; readonly ops: readonly KnownOp[] }
+  | { readonly kind: "refused"; readonly written: Rejected; readonly ops: readonly KnownOp[] }
   /** Apply the write. Save `ops` and the write itself (`knownOp`) with the record. */
   | { readonly kind: "accepted"; readonly ops: readonly KnownOp[] };
 
-export function judge(
-  { version, ops }: JudgedRecord,
-  write: JudgedWrite,
+export function evaluateWrite(
+  { version, ops }: RecordState,
+  write: ConditionalWrite,
   nowMs: number,
 ): WriteDecision {
   const unexpired = ops.filter(({ untilMs }) => untilMs >= nowMs);
   // Count all entries, because earlier versions evicted a write to make room for any other write.
   const doubt = ops.length >= REPEATS_MAX - 1 ? ({ mayHaveForgotten: true } as const) : {};
-  const known = unexpired.find((op) => isAnswered(op, write.op));
+  const known = unexpired.find((op) => isReplay(op, write.op));
   if (known !== undefined) {
-    const written = answerOf(known, write.op);
+    const written = replayResult(known, write.op);
     return {
       kind: "answered",
       written: written.kind === "refused" ? { ...written, ...doubt } : written,
     };
   }
   if (nowMs > write.expiresAtMs) return { kind: "expired", storeNowMs: nowMs };
-  const spare = spareRepeats(unexpired, nowMs);
-  const live = spare.size === 0 ? unexpired : unexpired.filter((op) => !spare.has(op));
+  const evictable = evictableOps(unexpired, nowMs);
+  const live = evictable.size === 0 ? unexpired : unexpired.filter((op) => !evictable.has(op));
   const isAccepted = isMet(write.condition, version);
-  const open = live.filter((op) => !isOver(op, nowMs));
-  const refusals = open.filter(({ effect }) => effect === "refused").length;
-  const used = isAccepted ? open.length - refusals : refusals;
+  const open = live.filter((op) => !isPastFlight(op, nowMs));
+  const rejections = open.filter(({ effect }) => effect === "refused").length;
+  const used = isAccepted ? open.length - rejections : rejections;
   if (used >= OPS_MAX) return { kind: "answered", written: { kind: "too_many_ops" } };
   const { fence } = write.condition;
-  const objection = fence === undefined ? null : objectionTo(fence, live);
-  if (objection !== null) return { kind: "answered", written: objection };
+  const fenceRejection = fence === undefined ? null : checkFence(fence, live);
+  if (fenceRejection !== null) return { kind: "answered", written: fenceRejection };
   if (isAccepted) {
     return { kind: "accepted", ops: fence === undefined ? live : withFence(live, fence) };
   }
@@ -117,7 +117,7 @@ export function judge(
 }
 
 /** Whether this write is a replay of the remembered write, and therefore gets its result. */
-export function isAnswered(known: KnownOp, { id, body, nonce }: Op): boolean {
+export function isReplay(known: KnownOp, { id, body, nonce }: Op): boolean {
   if (known.id !== id) return false;
   if (known.effect !== "refused" || known.body !== body) return true;
   return conditionIn(known.nonce) === conditionIn(nonce);
@@ -130,31 +130,31 @@ export function conditionIn(nonce: string): string {
 }
 
 /** Chooses the writes to evict: the oldest that can no longer be in flight, so that fewer than `REPEATS_MAX` remain. */
-function spareRepeats(unexpired: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
-  const repeatable = unexpired.filter(({ body }) => body !== "");
-  const excess = Math.max(0, repeatable.length - REPEATS_MAX + 1);
-  return new Set(repeatable.filter((op) => isOver(op, nowMs)).slice(0, excess));
+function evictableOps(unexpired: readonly KnownOp[], nowMs: number): ReadonlySet<KnownOp> {
+  const retryable = unexpired.filter(({ body }) => body !== "");
+  const excess = Math.max(0, retryable.length - REPEATS_MAX + 1);
+  return new Set(retryable.filter((op) => isPastFlight(op, nowMs)).slice(0, excess));
 }
 
 /** Whether the write can no longer be in flight, so that only its caller could send it again. */
-export function isOver({ body, untilMs }: KnownOp, nowMs: number): boolean {
+export function isPastFlight({ body, untilMs }: KnownOp, nowMs: number): boolean {
   return body !== "" && untilMs - REPEATS_KEPT_MS + RESULT_MARGIN_MS < nowMs;
 }
 
 export function knownOp(
-  { op, expiresAtMs }: JudgedWrite,
+  { op, expiresAtMs }: ConditionalWrite,
   effect: Effect,
   version: string | null,
 ): KnownOp {
-  return { ...op, untilMs: expiresAtMs + keptMsOf(op), effect, version };
+  return { ...op, untilMs: expiresAtMs + retentionMs(op), effect, version };
 }
 
 /** How long a write is remembered after its expiry. */
-export function keptMsOf({ body }: Op): number {
+export function retentionMs({ body }: Op): number {
   return body === "" ? RESULT_MARGIN_MS : REPEATS_KEPT_MS;
 }
 
-function objectionTo(fence: Fence, live: readonly KnownOp[]): RecordWritten | null {
+function checkFence(fence: Fence, live: readonly KnownOp[]): RecordWritten | null {
   const marks = fencesIn(live);
   const own = marks.find(({ id }) => id === fence.lock);
   if (own === undefined) return marks.length < FENCES_MAX ? null : { kind: "too_many_fences" };
@@ -168,7 +168,7 @@ export function fencesIn(ops: readonly KnownOp[]): readonly KnownOp[] {
 }
 
 /** Returns the extra time for which a tombstone must be retained because it has fencing tokens. */
-export function keptLongerMs(ops: readonly KnownOp[]): number {
+export function extraRetentionMs(ops: readonly KnownOp[]): number {
   return fencesIn(ops).length > 0 ? FENCES_KEPT_MS : 0;
 }
 
@@ -195,7 +195,7 @@ function isMet(condition: Precondition, version: string | null): boolean {
   }
 }
 
-function answerOf({ body, nonce, effect, version }: KnownOp, op: Op): RecordWritten {
+function replayResult({ body, nonce, effect, version }: KnownOp, op: Op): RecordWritten {
   if (body !== op.body) return { kind: "mismatch" };
   const isReplayed = nonce !== op.nonce;
   if (effect === "refused") return { kind: "refused", version, isReplayed };

@@ -87,6 +87,6 @@ export type RecordWritten =
   | { readonly kind: "too_many_fences" };
 
 /** Whether the write changed nothing because of the state of the record. */
-export function isRefusal({ kind }: { readonly kind: string }): boolean {
+export function isRejection({ kind }: { readonly kind: string }): boolean {
   return kind === "refused" || kind === "stale_fence" || kind === "too_many_fences";
 }

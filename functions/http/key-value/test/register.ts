@@ -5,7 +5,7 @@
  */
 import * as z from "zod";
 import {
-  judge,
+  evaluateWrite,
   type KnownOp,
   knownOp,
 } from "../../../../shared/protocols/records/write-conditions.ts";
@@ -34,7 +34,7 @@ export function registerRoutes() {
   const write = (asked: RecordWrite): WriteOutcome => {
     const { record, ops } = registers.get(asked.key) ?? { record: null, ops: [] };
     const judged = { ...asked, expiresAtMs: Number.MAX_SAFE_INTEGER - 100_000 };
-    const verdict = judge({ version: record?.version ?? null, ops }, judged, Date.now());
+    const verdict = evaluateWrite({ version: record?.version ?? null, ops }, judged, Date.now());
     if (verdict.kind === "answered") return verdict.written;
     if (verdict.kind === "expired") return { kind: "ambiguous" };
     if (verdict.kind === "refused") {

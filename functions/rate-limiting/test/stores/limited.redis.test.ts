@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import {
-  KEYS_LOOKED_AT,
+  KEYS_PER_SCAN,
   type ScanPosition,
 } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { judgeGcra, levelOf } from "../../gcra.ts";
@@ -78,7 +78,7 @@ describe("the list of limited keys", () => {
     const policy = await stored(fixture, "api", HOURLY);
     const names = Array.from({ length: 50_000 }, (_, i) => `k.${i}`);
     // All in the last object, so that it is read in two parts.
-    const keys = names.filter((key) => hash32(key) % 32 === 31).slice(0, 1.3 * KEYS_LOOKED_AT);
+    const keys = names.filter((key) => hash32(key) % 32 === 31).slice(0, 1.3 * KEYS_PER_SCAN);
     const access = fixture.request({ deadlineMs: 50_000 });
     const checks = keys.map((key) => ({ ...levelOf(access, policy, key), cost: 2 }));
     await judgeGcra(access.store, checks, { charges: true });
@@ -94,7 +94,7 @@ describe("the list of limited keys", () => {
     const policy = await stored(fixture, "api", HOURLY);
     const access = fixture.request({ deadlineMs: 50_000 });
     for (let batch = 0; batch < 20; batch += 1) {
-      const checks = Array.from({ length: KEYS_LOOKED_AT }, (_, i) => ({
+      const checks = Array.from({ length: KEYS_PER_SCAN }, (_, i) => ({
         ...levelOf(access, policy, `${batch}.${i}`),
         cost: i === 0 ? 2 : 1,
       }));

@@ -1,5 +1,5 @@
 import { storeKey } from "../../../redis/keys.ts";
-import type { Keyed, RingKey } from "../node-interface.ts";
+import type { KeyedRecord, RingKey } from "../node-interface.ts";
 
 const RING = "coordinator-ring";
 
@@ -15,13 +15,13 @@ export interface NodeKeys {
 export function nodeKeys(instance: string): (node: string) => NodeKeys {
   const known = new Map<string, NodeKeys>();
   return (node) => {
-    const keys = known.get(node) ?? keysOf(instance, node);
+    const keys = known.get(node) ?? buildKeys(instance, node);
     known.set(node, keys);
     return keys;
   };
 }
 
-function keysOf(instance: string, node: string): NodeKeys {
+function buildKeys(instance: string, node: string): NodeKeys {
   const own = { instance, pattern: RING, node, tenant: "-" };
   const partitions = storeKey(own, "partition", "");
   const indexes = storeKey(own, "index", "");
@@ -37,7 +37,7 @@ function keysOf(instance: string, node: string): NodeKeys {
 export function recordKeys(
   keys: NodeKeys,
   partition: number,
-  records: readonly Pick<Keyed, "key">[],
+  records: readonly Pick<KeyedRecord, "key">[],
 ): string[] {
   return [
     keys.partition(partition),

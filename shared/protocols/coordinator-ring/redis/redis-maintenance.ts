@@ -23,7 +23,7 @@ import marksSource from "./list-marks.lua";
 import completeSource from "./mark-recovered.lua";
 import { recordKeys } from "./node-keys.ts";
 import { partitionScript, recordScript } from "./partition-script.ts";
-import toldSource from "./partition-status.lua";
+import statusSource from "./partition-status.lua";
 import probeSource from "./probe.lua";
 import {
   configurationArgs,
@@ -33,7 +33,7 @@ import {
   redisNodes,
 } from "./redis-nodes.ts";
 import refreshSource from "./refresh-marks.lua";
-import { markPage, plain, timely, toldOf } from "./replies.ts";
+import { decodeMarkPage, decodeStatus, decodeStatuses, decodeTimedStatus } from "./replies.ts";
 
 /** Maximum number of keys that one `forget` call removes. */
 const FORGET_MAX = 100;
@@ -45,34 +45,39 @@ const MARKS_PER_PAGE = 500;
 const BATCH_TIMEOUT_FACTOR = 2;
 
 type Args = readonly RedisArgument[];
-type Reply<Method extends keyof RingMaintenance> = Awaited<ReturnType<RingMaintenance[Method]>>;
+type MethodResult<Method extends keyof RingMaintenance> = Awaited<
+  ReturnType<RingMaintenance[Method]>
+>;
 
-const runTold = defineScript<string[], Args, Reply<"told">>(toldSource, toldOf);
-const runProbe = defineScript<[string], Args, Reply<"identity">>(probeSource, (reply) =>
-  nullable(reply, (found) => identityOf(text(found))),
+const runStatus = defineScript<string[], Args, MethodResult<"told">>(statusSource, decodeStatuses);
+const runProbe = defineScript<[string], Args, MethodResult<"identity">>(probeSource, (reply) =>
+  nullable(reply, (found) => parseIdentity(text(found))),
 );
-const runIdentify = defineScript<[string], [string], Reply<"identify">>(identifySource, (reply) => {
-  const [identity, nowMs] = list(reply);
-  return { identity: identityOf(text(identity)), nowMs: integer(nowMs) };
-});
-const runAdmit = defineScript<string[], Args, Reply<"admit">>(
+const runIdentify = defineScript<[string], [string], MethodResult<"identify">>(
+  identifySource,
+  (reply) => {
+    const [identity, nowMs] = list(reply);
+    return { identity: parseIdentity(text(identity)), nowMs: integer(nowMs) };
+  },
+);
+const runAdmit = defineScript<string[], Args, MethodResult<"admit">>(
   partitionScript(admitSource),
   oneOf("admitted", "refused"),
 );
-const runComplete = defineScript<string[], Args, Reply<"complete">>(
+const runComplete = defineScript<string[], Args, MethodResult<"complete">>(
   partitionScript(completeSource),
-  (reply) => list(reply).map(plain("completed")),
+  (reply) => list(reply).map(decodeStatus("completed")),
 );
-const runCollect = defineScript<string[], Args, Reply<"collect">>(
+const runCollect = defineScript<string[], Args, MethodResult<"collect">>(
   recordScript(collectSource),
-  timely("collected"),
+  decodeTimedStatus("collected"),
 );
-const runMarks = defineScript<[string], Args, Reply<"marks">>(marksSource, markPage);
-const runRefresh = defineScript<string[], Args, Reply<"refresh">>(
+const runMarks = defineScript<[string], Args, MethodResult<"marks">>(marksSource, decodeMarkPage);
+const runRefresh = defineScript<string[], Args, MethodResult<"refresh">>(
   recordScript(refreshSource),
-  plain("refreshed"),
+  decodeStatus("refreshed"),
 );
-const runForget = defineScript<string[], Args, Reply<"forget">>(
+const runForget = defineScript<string[], Args, MethodResult<"forget">>(
   forgetSource,
   oneOf("more", "forgotten", "refused"),
 );
@@ -84,14 +89,14 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
   return {
     ...nodes,
     told: (node, partitions) =>
-      runTold(redisOf(node), partitions.map(keysOf(node).partition), [], options()),
+      runStatus(redisOf(node), partitions.map(keysOf(node).partition), [], options()),
     ...admission(parts),
-    async list(node, ask) {
-      const { partition, epoch, minEpoch = 0 } = ask;
+    async list(node, request) {
+      const { partition, epoch, minEpoch = 0 } = request;
       const members = await listMembers(
         redisOf(node),
         keysOf(node).index(partition),
-        ask,
+        request,
         options(),
       );
       const keys = members.map(keyOfMember);
@@ -112,11 +117,11 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
         [epoch, covers ?? "", minEpoch, ...keys.map(indexMember)],
         options(),
       ),
-    complete: (node, asks) =>
+    complete: (node, requests) =>
       runComplete(
         evenIfFull(redisOf(node)),
-        asks.map(({ partition }) => keysOf(node).partition(partition)),
-        asks.flatMap(epochArgs),
+        requests.map(({ partition }) => keysOf(node).partition(partition)),
+        requests.flatMap(epochArgs),
         options(),
       ),
     collect(node, { partition, epoch, minEpoch = 0, expiresAtMs, records }) {
@@ -175,7 +180,10 @@ function admission(parts: RedisNodes) {
     admit: (node: string, { partitions, identity, expiresAtMs }: Admission) =>
       runAdmit(
         redisOf(node),
-        [keysOf(node).identity, ...partitions.map((one) => keysOf(node).partition(one.partition))],
+        [
+          keysOf(node).identity,
+          ...partitions.map((configured) => keysOf(node).partition(configured.partition)),
+        ],
         [expiresAtMs, identityText(identity), ...partitions.flatMap(configurationArgs)],
         options(),
       ),
@@ -192,7 +200,7 @@ function oneOf<Kind extends string>(...kinds: readonly Kind[]) {
 
 const identityText = ({ nonce, createdAt }: Identity) => `${nonce} ${createdAt}`;
 
-function identityOf(found: string): Identity {
+function parseIdentity(found: string): Identity {
   const [nonce = "", createdAt] = found.split(" ");
   return { nonce, createdAt: Number(createdAt) };
 }

@@ -9,18 +9,18 @@ import { evenIfFull } from "../../../redis/even-if-full.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
 import { defineScript, joinedSource } from "../../../redis/script.ts";
-import { conditionalScript, judgeArgs } from "../../records/conditional-script.ts";
+import { conditionArgs, conditionalScript } from "../../records/conditional-script.ts";
 import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
 import type {
-  Configured,
   InPartition,
-  Keyed,
-  ReadAsk,
+  KeyedRecord,
+  PartitionConfiguration,
+  ReadRequest,
   RingNodes,
   RingRecord,
-  WriteAsk,
   WriteReply,
+  WriteRequest,
 } from "../node-interface.ts";
 import { indexMember } from "../partition.ts";
 import acceptSource from "./accept.lua";
@@ -31,7 +31,14 @@ import { partitionScript, recordScript } from "./partition-script.ts";
 import promiseSource from "./promise.lua";
 import readSource from "./read.lua";
 import settleSource from "./recover-key.lua";
-import { inRange, type Ordered, ordered, plain, records, timely } from "./replies.ts";
+import {
+  decodeRange,
+  decodeRead,
+  decodeStatus,
+  decodeTimedStatus,
+  decodeWrite,
+  type LeaderWriteReply,
+} from "./replies.ts";
 import writeSource from "./write.lua";
 
 const READ_SOURCE = joinedSource(expirySource, readSource);
@@ -61,103 +68,113 @@ export function nodeGone(): UpstreamError {
 
 type Args = readonly RedisArgument[];
 
-const runWrite = defineScript<[string, string, string], Args, Ordered>(WRITE_SOURCE, ordered);
+const runWrite = defineScript<[string, string, string], Args, LeaderWriteReply>(
+  WRITE_SOURCE,
+  decodeWrite,
+);
 const runAccept = defineScript<string[], Args, Awaited<ReturnType<RingNodes["accept"]>>>(
   ACCEPT_SOURCE,
-  timely("held"),
+  decodeTimedStatus("held"),
 );
 const runSettle = defineScript<string[], Args, Awaited<ReturnType<RingNodes["settle"]>>>(
   recordScript(settleSource),
-  timely("settled"),
+  decodeTimedStatus("settled"),
 );
 const runRead = defineScript<string[], Args, Awaited<ReturnType<RingNodes["readAll"]>>>(
   READ_SOURCE,
-  (reply) => list(reply).map(records),
+  (reply) => list(reply).map(decodeRead),
 );
 const runRange = defineScript<string[], Args, Awaited<ReturnType<RingNodes["range"]>>>(
   rangeSource,
-  (reply) => list(reply).map(inRange),
+  (reply) => list(reply).map(decodeRange),
 );
 const runPromise = defineScript<string[], Args, Awaited<ReturnType<RingNodes["promise"]>>>(
   partitionScript(promiseSource),
-  (reply) => list(reply).map(plain("promised")),
+  (reply) => list(reply).map(decodeStatus("promised")),
 );
 
 export function redisNodes(parts: RedisNodes): RingNodes {
   const { keysOf, redisOf } = parts;
-  const options = (node: string) => optionsOf(parts, node);
+  const options = (node: string) => callOptions(parts, node);
   return {
-    ...readingOf(parts),
-    async write(node, ask) {
+    ...readMethods(parts),
+    async write(node, request) {
       const keys = keysOf(node);
       const reply = await runWrite(
-        ask.content === null ? evenIfFull(redisOf(node)) : redisOf(node),
-        [keys.partition(ask.partition), keys.record(ask.key), keys.index(ask.partition)],
+        request.content === null ? evenIfFull(redisOf(node)) : redisOf(node),
         [
-          ...judgeArgs(ask),
-          ask.epoch,
-          indexMember(ask.key),
-          ask.content === null ? "delete" : "put",
-          ask.content?.valueBase64 ?? "",
-          ask.content?.contentType ?? "",
-          ask.partition,
-          ask.minEpoch ?? 0,
-          ...(ask.ttlMs === undefined ? [] : [ask.ttlMs]),
+          keys.partition(request.partition),
+          keys.record(request.key),
+          keys.index(request.partition),
+        ],
+        [
+          ...conditionArgs(request),
+          request.epoch,
+          indexMember(request.key),
+          request.content === null ? "delete" : "put",
+          request.content?.valueBase64 ?? "",
+          request.content?.contentType ?? "",
+          request.partition,
+          request.minEpoch ?? 0,
+          ...(request.ttlMs === undefined ? [] : [request.ttlMs]),
         ],
         options(node),
       );
-      return reply.kind === "applied" ? appliedOf(ask, reply) : reply;
+      return reply.kind === "applied" ? toAppliedReply(request, reply) : reply;
     },
-    accept: (node, ask) =>
+    accept: (node, request) =>
       runAccept(
-        ask.records.every(isTombstone) ? evenIfFull(redisOf(node)) : redisOf(node),
-        recordKeys(keysOf(node), ask.partition, ask.records),
-        [ask.expiresAtMs, ...epochArgs(ask), ...ask.records.flatMap(recordArgs)],
+        request.records.every(isTombstone) ? evenIfFull(redisOf(node)) : redisOf(node),
+        recordKeys(keysOf(node), request.partition, request.records),
+        [request.expiresAtMs, ...epochArgs(request), ...request.records.flatMap(recordArgs)],
         options(node),
       ),
-    settle: (node, ask) =>
+    settle: (node, request) =>
       runSettle(
         evenIfFull(redisOf(node)),
-        recordKeys(keysOf(node), ask.partition, ask.records),
-        [ask.expiresAtMs, ...epochArgs(ask), ...ask.records.flatMap(recordArgs)],
+        recordKeys(keysOf(node), request.partition, request.records),
+        [request.expiresAtMs, ...epochArgs(request), ...request.records.flatMap(recordArgs)],
         options(node),
       ),
     promise: (node, { partitions }) =>
       runPromise(
         evenIfFull(redisOf(node)),
         partitions.map(({ partition }) => keysOf(node).partition(partition)),
-        partitions.flatMap((one) => [
-          ...configurationArgs(one),
-          minEpochOf(one.configuration, node),
+        partitions.flatMap((configured) => [
+          ...configurationArgs(configured),
+          minEpochOf(configured.configuration, node),
         ]),
         options(node),
       ),
   };
 }
 
-function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "range"> {
+function readMethods(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "range"> {
   const { keysOf, redisOf } = parts;
-  const readAll = (node: string, asks: readonly ReadAsk[], bytesMax: number) => {
+  const readAll = (node: string, requests: readonly ReadRequest[], bytesMax: number) => {
     const own = keysOf(node);
     return runRead(
       redisOf(node),
-      asks.flatMap(({ partition, keys }) => [own.partition(partition), ...keys.map(own.record)]),
+      requests.flatMap(({ partition, keys }) => [
+        own.partition(partition),
+        ...keys.map(own.record),
+      ]),
       [
         FENCES_KEPT_MS,
         bytesMax,
-        ...asks.flatMap(({ epoch, isWhole, keys, minEpoch = 0 }) => [
+        ...requests.flatMap(({ epoch, isWhole, keys, minEpoch = 0 }) => [
           epoch,
           isWhole ? 1 : 0,
           keys.length,
           minEpoch,
         ]),
       ],
-      optionsOf(parts, node),
+      callOptions(parts, node),
     );
   };
   return {
-    async read(node, ask) {
-      const [reply] = await readAll(node, [ask], Number.MAX_SAFE_INTEGER);
+    async read(node, request) {
+      const [reply] = await readAll(node, [request], Number.MAX_SAFE_INTEGER);
       if (reply === undefined) throw new RangeError("one reply for each partition");
       return reply;
     },
@@ -168,17 +185,17 @@ function readingOf(parts: RedisNodes): Pick<RingNodes, "read" | "readAll" | "ran
         redisOf(node),
         partitions.flatMap(({ partition }) => [own.partition(partition), own.index(partition)]),
         [limit, fromFirst, from, to, ...partitions.flatMap(epochArgs)],
-        optionsOf(parts, node),
+        callOptions(parts, node),
       );
     },
   };
 }
 
-function isTombstone({ record }: Keyed): boolean {
+function isTombstone({ record }: KeyedRecord): boolean {
   return record.value === null;
 }
 
-function optionsOf(parts: RedisNodes, node: string): RedisCallOptions {
+function callOptions(parts: RedisNodes, node: string): RedisCallOptions {
   const timeoutMs = parts.timeoutMs?.() ?? NODE_TIMEOUT_MS;
   return {
     timeoutMs,
@@ -190,13 +207,13 @@ export function epochArgs({ epoch, minEpoch = 0 }: InPartition): Args {
   return [epoch, minEpoch];
 }
 
-export function configurationArgs({ configuration }: Configured): Args {
+export function configurationArgs({ configuration }: PartitionConfiguration): Args {
   return [configuration.epoch, configurationText(configuration)];
 }
 
-function appliedOf(
-  { epoch, content }: WriteAsk,
-  { counter, isCreated, version, ops, atMs }: Ordered & { readonly kind: "applied" },
+function toAppliedReply(
+  { epoch, content }: WriteRequest,
+  { counter, isCreated, version, ops, atMs }: LeaderWriteReply & { readonly kind: "applied" },
 ): WriteReply {
   const value = content === null || version === null ? null : { ...content, version };
   return {
@@ -207,7 +224,7 @@ function appliedOf(
 }
 
 /** Encodes a record in the argument order that `keep` in `partition.lua` expects. */
-function recordArgs({ key, record: { ballot, value, ops, atMs } }: Keyed): Args {
+function recordArgs({ key, record: { ballot, value, ops, atMs } }: KeyedRecord): Args {
   return [
     indexMember(key),
     ballot.epoch,

@@ -5,7 +5,7 @@
 import type { Expired } from "../../../kernel/attempts.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { expired, integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
-import { judgeReply } from "../../records/conditional-script.ts";
+import { decodeConditionReply } from "../../records/conditional-script.ts";
 import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { NEVER } from "../ballot.ts";
 import type {
@@ -13,29 +13,29 @@ import type {
   Mark,
   MarkPage,
   NodePartitionStatus,
+  NodeRejection,
   Read,
-  Refusal,
   RingRecord,
   WriteReply,
 } from "../node-interface.ts";
 import { keyOfMember } from "../partition.ts";
 
 /** Creates a decoder for a reply that is either the bare status `done` or a rejection. */
-export function plain<Kind extends string>(done: Kind) {
-  return (reply: RedisReply): { readonly kind: Kind } | Refusal => {
+export function decodeStatus<Kind extends string>(done: Kind) {
+  return (reply: RedisReply): { readonly kind: Kind } | NodeRejection => {
     const [kind] = list(reply);
-    return kind === done ? { kind: done } : refusal(reply);
+    return kind === done ? { kind: done } : decodeRejection(reply);
   };
 }
 
 /** Like `decodeStatus`, for a call that may also have expired. */
-export function timely<Kind extends string>(done: Kind) {
-  const read = plain(done);
-  return (reply: RedisReply): { readonly kind: Kind } | Refusal | Expired =>
+export function decodeTimedStatus<Kind extends string>(done: Kind) {
+  const read = decodeStatus(done);
+  return (reply: RedisReply): { readonly kind: Kind } | NodeRejection | Expired =>
     list(reply)[0] === "expired" ? expired(reply) : read(reply);
 }
 
-function refusal(reply: RedisReply): Refusal {
+function decodeRejection(reply: RedisReply): NodeRejection {
   const [kind, epoch] = list(reply);
   if (kind === "absent") return { kind };
   if (kind === "stale") return { kind, epoch: integer(epoch) };
@@ -43,7 +43,7 @@ function refusal(reply: RedisReply): Refusal {
 }
 
 /** The reply of the leader's write script. It omits the value, which the caller already has. */
-export type Ordered =
+export type LeaderWriteReply =
   | Exclude<WriteReply, { readonly kind: "applied" }>
   | {
       readonly kind: "applied";
@@ -54,7 +54,7 @@ export type Ordered =
       readonly atMs: number;
     };
 
-export function ordered(reply: RedisReply): Ordered {
+export function decodeWrite(reply: RedisReply): LeaderWriteReply {
   const [kind, counter, effect, version, ops, atMs] = list(reply);
   if (kind === "unsettled") return { kind };
   if (kind === "applied") {
@@ -67,31 +67,31 @@ export function ordered(reply: RedisReply): Ordered {
       atMs: integer(atMs),
     };
   }
-  const written = judgeReply(reply);
-  if (written === null) return refusal(reply);
+  const written = decodeConditionReply(reply);
+  if (written === null) return decodeRejection(reply);
   return written.kind === "expired" ? written : { kind: "judged", written };
 }
 
 /** Decodes the key names of one partition. */
-export function inRange(reply: RedisReply): InRange | Refusal {
+export function decodeRange(reply: RedisReply): InRange | NodeRejection {
   const [kind, ...members] = list(reply);
-  return kind === "listed" ? { kind, members: members.map(text) } : refusal(reply);
+  return kind === "listed" ? { kind, members: members.map(text) } : decodeRejection(reply);
 }
 
 /** Decodes a node's state of one partition, and the requested records. */
-export function records(reply: RedisReply): Read | Refusal {
+export function decodeRead(reply: RedisReply): Read | NodeRejection {
   const [kind, promised, isComplete, ...found] = list(reply);
-  if (kind !== "read") return refusal(reply);
+  if (kind !== "read") return decodeRejection(reply);
   return {
     kind,
     promised: integer(promised),
     isComplete: integer(isComplete) === 1,
-    records: found.map(record),
+    records: found.map(decodeRecord),
   };
 }
 
 /** Fields that were not requested are empty. */
-function record(reply: RedisReply): RingRecord {
+function decodeRecord(reply: RedisReply): RingRecord {
   const [epoch, counter, version, atMs, endsAtMs, expiresInMs, ops, type, value] = list(reply);
   const known = nullable(version, text);
   const leftMs = nullable(expiresInMs, integer);
@@ -107,11 +107,11 @@ function record(reply: RedisReply): RingRecord {
         ? null
         : {
             version: known,
-            valueBase64: textOr(value),
-            contentType: textOr(type),
+            valueBase64: textOrEmpty(value),
+            contentType: textOrEmpty(type),
             ...(leftMs !== null && { expiresInMs: leftMs }),
           },
-    ops: textOr(ops),
+    ops: textOrEmpty(ops),
     atMs: nullable(atMs, integer) ?? 0,
     ...(endsMs !== null && { endsAtMs: endsMs }),
     ...(isLeftOut && { isLeftOut }),
@@ -119,7 +119,7 @@ function record(reply: RedisReply): RingRecord {
 }
 
 /** See `marks.lua` for the fields and their values. */
-export function markPage(reply: RedisReply): MarkPage {
+export function decodeMarkPage(reply: RedisReply): MarkPage {
   const [cursor, pairs, unmarked] = list(reply);
   const fields = list(pairs);
   const marks: Mark[] = [];
@@ -139,17 +139,17 @@ export function markPage(reply: RedisReply): MarkPage {
   };
 }
 
-const textOr = (reply: RedisReply | undefined) => nullable(reply, text) ?? "";
+const textOrEmpty = (reply: RedisReply | undefined) => nullable(reply, text) ?? "";
 
-export function toldOf(reply: RedisReply): readonly (NodePartitionStatus | null)[] {
+export function decodeStatuses(reply: RedisReply): readonly (NodePartitionStatus | null)[] {
   return list(reply).map((entry) => {
     const [promised, configuration, first, second] = list(entry);
     return promised === null || promised === undefined
       ? null
       : {
           promised: integer(promised),
-          text: textOr(configuration),
-          digest: `${textOr(first) || 0} ${textOr(second) || 0}`,
+          text: textOrEmpty(configuration),
+          digest: `${textOrEmpty(first) || 0} ${textOrEmpty(second) || 0}`,
         };
   });
 }

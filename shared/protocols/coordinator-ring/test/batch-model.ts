@@ -2,7 +2,7 @@
  * @module
  * What the model of a node answers to calls for several partitions.
  */
-import type { RangeAsk, ReadAsk, RingNodes } from "../node-interface.ts";
+import type { RangeRequest, ReadRequest, RingNodes } from "../node-interface.ts";
 import { indexMember } from "../partition.ts";
 import type { NodeModel } from "./node-model.ts";
 
@@ -10,7 +10,7 @@ type Replies<Method extends "readAll" | "range"> = Awaited<ReturnType<RingNodes[
 
 export function readAll(
   model: NodeModel,
-  asks: readonly ReadAsk[],
+  asks: readonly ReadRequest[],
   bytesMax: number,
 ): Replies<"readAll"> {
   let bytes = 0;
@@ -30,7 +30,7 @@ export function readAll(
   });
 }
 
-export function range(model: NodeModel, ask: RangeAsk): Replies<"range"> {
+export function range(model: NodeModel, ask: RangeRequest): Replies<"range"> {
   const replies: Replies<"range">[number][] = [];
   let left = ask.limit;
   for (const [at, partition] of ask.partitions.entries()) {

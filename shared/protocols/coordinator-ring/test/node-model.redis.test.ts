@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../kernel/seeded-random.ts";
 import type { Precondition } from "../../records/write-types.ts";
-import type { Keyed, RingRecord } from "../node-interface.ts";
+import type { KeyedRecord, RingRecord } from "../node-interface.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
 import { redisMaintenance } from "../redis/redis-maintenance.ts";
 import { range, readAll } from "./batch-model.ts";
@@ -72,7 +72,7 @@ class Pair {
     const keys = keysOf(partition);
     const key = pick(...keys);
     const some = (count: number) =>
-      keys.slice(0, count).map((key): Keyed => ({ key, record: this.#record() }));
+      keys.slice(0, count).map((key): KeyedRecord => ({ key, record: this.#record() }));
     const configuration = {
       epoch,
       leader: pick("a", "a", "b"),

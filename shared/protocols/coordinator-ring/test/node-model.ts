@@ -4,25 +4,25 @@
  * a script, each method is atomic.
  */
 import type { Expired } from "../../../kernel/attempts.ts";
-import { judge, knownOp, opsText, parseOps } from "../../records/write-conditions.ts";
+import { evaluateWrite, knownOp, opsText, parseOps } from "../../records/write-conditions.ts";
 import { type Ballot, compareBallots, NEVER } from "../ballot.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
-import { digestOf } from "../digest.ts";
+import { computeDigest } from "../digest.ts";
 import type {
   Admission,
   Identity,
   InPartition,
-  ListAsk,
+  ListRequest,
+  NodeRejection,
   PartitionReply,
-  PromiseAsk,
-  ReadAsk,
-  RecordsAsk,
-  Refusal,
+  PromiseRequest,
+  ReadRequest,
+  RecordsRequest,
   RingKey,
   RingMaintenance,
   RingRecord,
-  WriteAsk,
   WriteReply,
+  WriteRequest,
 } from "../node-interface.ts";
 import { indexMember, keyOfMember } from "../partition.ts";
 import { brief, expiring, expiryOf, whole } from "./record-model.ts";
@@ -58,7 +58,7 @@ export class NodeModel {
     this.nodeIdentity = null;
   }
 
-  write(ask: WriteAsk): WriteReply {
+  write(ask: WriteRequest): WriteReply {
     const meta = this.raised(ask);
     if ("kind" in meta) return meta;
     const record = this.recordOf(ask.partition, ask.key);
@@ -67,7 +67,7 @@ export class NodeModel {
     const { endsAtMs, ops } = expiryOf(record);
     const isOver = endsAtMs !== null && this.#clock() >= endsAtMs;
     const version = isOver ? null : (record.value?.version ?? null);
-    const verdict = judge({ version, ops: parseOps(ops) }, ask, this.#clock());
+    const verdict = evaluateWrite({ version, ops: parseOps(ops) }, ask, this.#clock());
     if (verdict.kind === "expired") return verdict;
     if (verdict.kind === "answered") return { kind: "judged", written: verdict.written };
     if (verdict.kind === "refused") {
@@ -98,7 +98,7 @@ export class NodeModel {
     return { kind: "applied", record: next, isCreated: effect === "created" };
   }
 
-  accept(ask: RecordsAsk): Reply<"accept"> {
+  accept(ask: RecordsRequest): Reply<"accept"> {
     const meta = this.raised(ask);
     if ("kind" in meta) return meta;
     const ballotOf = (key: RingKey) => this.recordOf(ask.partition, key).ballot;
@@ -111,7 +111,7 @@ export class NodeModel {
     return { kind: "held" };
   }
 
-  settle(ask: RecordsAsk): Reply<"settle"> {
+  settle(ask: RecordsRequest): Reply<"settle"> {
     const meta = this.raised(ask);
     if ("kind" in meta) return meta;
     if (this.#clock() > ask.expiresAtMs) return this.expired();
@@ -126,7 +126,7 @@ export class NodeModel {
     return { kind: "settled" };
   }
 
-  read(ask: ReadAsk): Reply<"read"> {
+  read(ask: ReadRequest): Reply<"read"> {
     const { partition, epoch, keys, isWhole } = ask;
     const meta = this.served(ask);
     if (meta === undefined) return { kind: "absent" };
@@ -143,7 +143,7 @@ export class NodeModel {
     };
   }
 
-  promise(node: string, { partitions }: PromiseAsk): readonly PartitionReply[] {
+  promise(node: string, { partitions }: PromiseRequest): readonly PartitionReply[] {
     return partitions.map(({ partition, configuration }) => {
       const { epoch } = configuration;
       const meta = this.raised({ partition, epoch, minEpoch: minEpochOf(configuration, node) });
@@ -160,7 +160,7 @@ export class NodeModel {
       const meta = this.partitions.get(partition);
       if (meta === undefined) return null;
       const records = [...(this.records.get(partition)?.values() ?? [])];
-      const digest = digestOf(records.map(({ ballot }) => ballot));
+      const digest = computeDigest(records.map(({ ballot }) => ballot));
       return { promised: meta.promised, text: meta.text, digest };
     });
   }
@@ -187,7 +187,7 @@ export class NodeModel {
     return "admitted";
   }
 
-  list(ask: ListAsk): Reply<"list"> {
+  list(ask: ListRequest): Reply<"list"> {
     const { partition, epoch, after, limit } = ask;
     const meta = this.served(ask);
     if (meta === undefined) return { kind: "absent" };
@@ -224,7 +224,7 @@ export class NodeModel {
     });
   }
 
-  collect(ask: RecordsAsk): Reply<"collect"> {
+  collect(ask: RecordsRequest): Reply<"collect"> {
     const meta = this.raised(ask);
     if ("kind" in meta) return meta;
     if (this.#clock() > ask.expiresAtMs) return this.expired();
@@ -249,7 +249,7 @@ export class NodeModel {
   }
 
   /** Whether a refused write may be repeated when another node leads. */
-  protected isKeptByAll({ op }: WriteAsk): boolean {
+  protected isKeptByAll({ op }: WriteRequest): boolean {
     return op.body !== "";
   }
 
@@ -264,7 +264,7 @@ export class NodeModel {
     return meta !== undefined && meta.promised >= minEpoch ? meta : undefined;
   }
 
-  protected raised(ask: InPartition): Partition | Refusal {
+  protected raised(ask: InPartition): Partition | NodeRejection {
     const { epoch } = ask;
     const meta = this.served(ask);
     if (meta === undefined) return { kind: "absent" };

@@ -2,7 +2,7 @@
  * @module
  * What the model of a node reads in a record: when its value expires, and what it tells of it.
  */
-import { keptLongerMs, parseOps } from "../../records/write-conditions.ts";
+import { extraRetentionMs, parseOps } from "../../records/write-conditions.ts";
 import type { RingRecord } from "../node-interface.ts";
 
 /** As in `expiry.lua`. */
@@ -35,7 +35,7 @@ export function brief(record: RingRecord): RingRecord {
     ballot,
     value: empty,
     ops: "",
-    atMs: atMs + (isKept ? keptLongerMs(parseOps(ops)) : 0),
+    atMs: atMs + (isKept ? extraRetentionMs(parseOps(ops)) : 0),
     ...(endsAtMs !== null && { endsAtMs }),
   };
 }

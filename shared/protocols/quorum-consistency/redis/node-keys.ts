@@ -39,7 +39,9 @@ export function markKeys({ mark }: NodeKeys): string[] {
 }
 
 export function deletedKeys({ deleted, expiring }: NodeKeys): string[] {
-  return [deleted, expiring].flatMap((of) => Array.from({ length: STRIPES }, (_, at) => of(at)));
+  return [deleted, expiring].flatMap((keyFor) =>
+    Array.from({ length: STRIPES }, (_, at) => keyFor(at)),
+  );
 }
 
 /** The tenant part is empty in all these keys, so no tenant can own one of them. */

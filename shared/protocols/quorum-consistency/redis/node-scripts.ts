@@ -11,14 +11,14 @@ import { type KnownOp, parseOps } from "../../records/write-conditions.ts";
 import type { Deleted, Probed, Standing } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import type {
-  AcceptAnswer,
-  DeleteExpiredAnswer,
+  AcceptResult,
+  DeleteExpiredResult,
   Held,
-  ListAnswer,
+  ListResult,
   NoVote,
-  PrepareAnswer,
-  ReadAnswer,
-  ReadManyAnswer,
+  PrepareResult,
+  ReadManyResult,
+  ReadResult,
   ReadValue,
 } from "../voter.ts";
 import acceptSource from "./accept.lua";
@@ -30,7 +30,7 @@ import joinSource from "./join-as-candidate.lua";
 import listSource from "./list.lua";
 import deletedSource from "./list-tombstones.lua";
 import prepareSource from "./prepare.lua";
-import lookSource from "./probe.lua";
+import probeSource from "./probe.lua";
 import readSource from "./read.lua";
 import ballotsSource from "./read-ballots.lua";
 import readManySource from "./read-many.lua";
@@ -39,13 +39,13 @@ import hintSource from "./store-hint.lua";
 
 type Keys = [record: string, mark: string];
 
-export const runRead = defineScript<Keys, [members: string, bytesMax: number | ""], ReadAnswer>(
+export const runRead = defineScript<Keys, [members: string, bytesMax: number | ""], ReadResult>(
   readSource,
   (reply) => {
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
     if (kind === "too_large") throw new ValueTooLarge();
     if (kind !== "holds") return noVote(kind);
-    const record = recordOf(history, ops, type, value);
+    const record = decodeRecord(history, ops, type, value);
     return {
       kind,
       epoch: text(epoch),
@@ -62,7 +62,7 @@ const PARTS = 5;
 export const runReadMany = defineScript<
   string[],
   [members: string, valueBytes: number],
-  ReadManyAnswer
+  ReadManyResult
 >(readManySource, (reply) => {
   const [kind, now, ...parts] = list(reply);
   if (kind !== "holds") return noVote(kind);
@@ -85,21 +85,21 @@ function heldValue(parts: readonly RedisReply[]): Held<ReadValue | null> {
 export const runList = defineScript<
   string[],
   [members: string, prefix: string, after: string, most: number],
-  ListAnswer
+  ListResult
 >(listSource, (reply) => {
   const [kind, epoch, born, ...names] = list(reply);
   if (kind !== "lists") return noVote(kind);
   return { kind, epoch: text(epoch), born: text(born), names: names.map(text) };
 });
 
-export const runPrepare = defineScript<Keys, (string | number)[], PrepareAnswer>(
+export const runPrepare = defineScript<Keys, (string | number)[], PrepareResult>(
   prepareSource,
   (reply) => {
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
     if (kind === "outbid") return { kind: "preempted", ballot: text(epoch) };
     if (kind === "absent") return { kind, epoch: text(epoch) };
     if (kind !== "promised") return noVote(kind);
-    const record = recordOf(history, ops, type, value);
+    const record = decodeRecord(history, ops, type, value);
     return {
       kind,
       epoch: text(epoch),
@@ -110,7 +110,7 @@ export const runPrepare = defineScript<Keys, (string | number)[], PrepareAnswer>
   },
 );
 
-export const runAccept = defineScript<string[], (string | number)[], AcceptAnswer>(
+export const runAccept = defineScript<string[], (string | number)[], AcceptResult>(
   acceptSource,
   (reply) => {
     const [kind, detail] = list(reply);
@@ -122,7 +122,7 @@ export const runAccept = defineScript<string[], (string | number)[], AcceptAnswe
   },
 );
 
-export const runDeleteExpired = defineScript<string[], (string | number)[], DeleteExpiredAnswer>(
+export const runDeleteExpired = defineScript<string[], (string | number)[], DeleteExpiredResult>(
   deleteExpiredSource,
   (reply) => {
     const [kind, ...promised] = list(reply);
@@ -140,7 +140,7 @@ export const runBegin = defineScript<
   return kind === "voting" ? { kind, epoch: text(epoch) } : noVote(kind);
 });
 
-export const runLook = defineScript<string[], [members: string], Probed>(lookSource, (reply) => {
+export const runProbe = defineScript<string[], [members: string], Probed>(probeSource, (reply) => {
   const [kind, epoch, born] = list(reply);
   return kind === "voting" ? { kind, epoch: text(epoch), born: text(born) } : noVote(kind);
 });
@@ -181,7 +181,7 @@ function noVote(kind: RedisReply | undefined): NoVote {
 
 const NO_OPS: readonly KnownOp[] = [];
 
-function recordOf(
+function decodeRecord(
   history: RedisReply | undefined,
   ops: RedisReply | undefined,
   type: RedisReply | undefined,

@@ -11,21 +11,21 @@ import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { listMembers } from "../../../redis/members.ts";
 import type { RedisPort } from "../../../redis/port.ts";
 import { integer, list, text } from "../../../redis/reply.ts";
-import { FENCES_KEPT_MS, keptLongerMs, opsText } from "../../records/write-conditions.ts";
-import { successorOf } from "../ballot.ts";
+import { extraRetentionMs, FENCES_KEPT_MS, opsText } from "../../records/write-conditions.ts";
+import { successorBallot } from "../ballot.ts";
 import type { Deleted, Hints, Node, Probed, Standing } from "../node-interface.ts";
 import { STRIPES, stripeOf } from "../stripe.ts";
 import type {
   Accept,
-  AcceptAnswer,
-  DeleteExpiredAnswer,
+  AcceptResult,
+  DeleteExpiredResult,
   ExpiredValue,
-  ListAnswer,
   ListNames,
+  ListResult,
   Prepare,
-  PrepareAnswer,
-  ReadAnswer,
-  ReadManyAnswer,
+  PrepareResult,
+  ReadManyResult,
+  ReadResult,
 } from "../voter.ts";
 import { deletedKeys, expiringKey, markKeys, type NodeKeys, recordKeys } from "./node-keys.ts";
 import {
@@ -39,8 +39,8 @@ import {
   runHint,
   runJoin,
   runList,
-  runLook,
   runPrepare,
+  runProbe,
   runRead,
   runReadMany,
   runRelist,
@@ -81,57 +81,63 @@ export class RedisNode implements Node {
   readonly #redis: RedisPort;
   readonly #keys: NodeKeys;
   readonly #members: string;
-  readonly #given: RedisNodeOptions;
+  readonly #settings: RedisNodeOptions;
   #open = 0;
 
-  constructor({ id, keys, members }: RedisMember, redis: RedisPort, given: RedisNodeOptions = {}) {
+  constructor(
+    { id, keys, members }: RedisMember,
+    redis: RedisPort,
+    settings: RedisNodeOptions = {},
+  ) {
     this.id = id;
     this.#redis = redis;
     this.#keys = keys;
     this.#members = members;
-    this.#given = given;
+    this.#settings = settings;
   }
 
-  read(name: string): Promise<ReadAnswer> {
+  read(name: string): Promise<ReadResult> {
     const keys: [string, string] = [this.#keys.record(name), this.#keys.mark(stripeOf(name))];
-    const bytesMax = this.#given.readBytesMax ?? "";
-    return this.#ask(() => runRead(this.#redis, keys, [this.#members, bytesMax], this.#options));
+    const bytesMax = this.#settings.readBytesMax ?? "";
+    return this.#limited(() =>
+      runRead(this.#redis, keys, [this.#members, bytesMax], this.#options),
+    );
   }
 
-  readMany(names: readonly string[], valueBytes: number): Promise<ReadManyAnswer> {
+  readMany(names: readonly string[], valueBytes: number): Promise<ReadManyResult> {
     const keys = names.flatMap((name) => [
       this.#keys.record(name),
       this.#keys.mark(stripeOf(name)),
     ]);
-    return this.#ask(() =>
+    return this.#limited(() =>
       runReadMany(this.#redis, keys, [this.#members, valueBytes], this.#options),
     );
   }
 
-  list({ prefix, after, most }: ListNames): Promise<ListAnswer> {
+  list({ prefix, after, most }: ListNames): Promise<ListResult> {
     const from = after === "" ? 0 : stripeOf(after);
     const stripes = Array.from({ length: STRIPES - from }, (_, at) => this.#keys.names(from + at));
     const keys = [this.#keys.mark(0), ...stripes];
     const args: [string, string, string, number] = [this.#members, prefix, after, most];
-    return this.#ask(() => runList(this.#redis, keys, args, this.#options));
+    return this.#limited(() => runList(this.#redis, keys, args, this.#options));
   }
 
-  prepare(name: string, asked: Prepare): Promise<PrepareAnswer> {
+  prepare(name: string, request: Prepare): Promise<PrepareResult> {
     const keys: [string, string] = [this.#keys.record(name), this.#keys.mark(stripeOf(name))];
-    const { epoch, ballot, withContent, needsRecord, withTime } = asked;
+    const { epoch, ballot, withContent, needsRecord, withTime } = request;
     const caller = [this.#members, epoch, ballot] as const;
-    const wanted = [needsRecord ? 1 : 0, withTime ? 1 : 0] as const;
-    const args = [...caller, withContent ? "value" : "", PROMISE_MS, this.id, ...wanted];
-    const redis = asked.isDeletion ? evenIfFull(this.#redis) : this.#redis;
-    return this.#ask(async () => {
-      const answer = await runPrepare(redis, keys, args, this.#options);
-      return answer.kind === "promised" && !withContent && answer.record.content !== null
-        ? { ...answer, record: { ...answer.record, content: "withheld" } }
-        : answer;
+    const flags = [needsRecord ? 1 : 0, withTime ? 1 : 0] as const;
+    const args = [...caller, withContent ? "value" : "", PROMISE_MS, this.id, ...flags];
+    const redis = request.isDeletion ? evenIfFull(this.#redis) : this.#redis;
+    return this.#limited(async () => {
+      const reply = await runPrepare(redis, keys, args, this.#options);
+      return reply.kind === "promised" && !withContent && reply.record.content !== null
+        ? { ...reply, record: { ...reply.record, content: "withheld" } }
+        : reply;
     });
   }
 
-  accept(name: string, { epoch, ballot, expiresAtMs, record }: Accept): Promise<AcceptAnswer> {
+  accept(name: string, { epoch, ballot, expiresAtMs, record }: Accept): Promise<AcceptResult> {
     const { content, history, ops } = record;
     const args = [
       this.#members,
@@ -141,23 +147,23 @@ export class RedisNode implements Node {
       name,
       history.join(" "),
       opsText(ops),
-      ...(content === null ? [keptLongerMs(ops)] : [content.contentType, content.valueBase64]),
+      ...(content === null ? [extraRetentionMs(ops)] : [content.contentType, content.valueBase64]),
     ];
     const keys = [...recordKeys(this.#keys, name), expiringKey(this.#keys, name)];
     const redis = content === null ? evenIfFull(this.#redis) : this.#redis;
-    return this.#ask(() => runAccept(redis, keys, args, this.#options));
+    return this.#limited(() => runAccept(redis, keys, args, this.#options));
   }
 
-  deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredAnswer> {
+  deleteExpired(values: readonly ExpiredValue[]): Promise<DeleteExpiredResult> {
     const keys = values.flatMap(({ name }) => {
       const [record, mark, , deleted] = recordKeys(this.#keys, name);
       return [record, mark, deleted, expiringKey(this.#keys, name)];
     });
     const args = values.flatMap(({ name, epoch, ballot }) => {
-      return [epoch.split(" ")[0] ?? "", ballot, successorOf(ballot), name];
+      return [epoch.split(" ")[0] ?? "", ballot, successorBallot(ballot), name];
     });
     const all = [this.#members, FENCES_KEPT_MS, ...args];
-    return this.#ask(() => runDeleteExpired(evenIfFull(this.#redis), keys, all, this.#options));
+    return this.#limited(() => runDeleteExpired(evenIfFull(this.#redis), keys, all, this.#options));
   }
 
   standing(): Promise<Standing> {
@@ -171,7 +177,7 @@ export class RedisNode implements Node {
 
   /** Checks whether the node has its data. Costs two commands, whereas `standing` reads the epoch of every stripe. */
   look(): Promise<Probed> {
-    return runLook(this.#redis, markKeys(this.#keys), [this.#members], this.#options);
+    return runProbe(this.#redis, markKeys(this.#keys), [this.#members], this.#options);
   }
 
   join(nonce: string): Promise<string | null> {
@@ -254,12 +260,12 @@ export class RedisNode implements Node {
   async discard(stripe: number): Promise<void> {
     const { names, deleted, expiring } = this.#keys;
     for (let after = ""; ; ) {
-      const some = await this.names(stripe, after, DISCARDED_AT_ONCE);
-      if (some.length === 0) break;
-      await this.#delete(some.map(this.#keys.record));
-      after = some.at(-1) ?? "";
+      const page = await this.names(stripe, after, DISCARDED_AT_ONCE);
+      if (page.length === 0) break;
+      await this.#delete(page.map(this.#keys.record));
+      after = page.at(-1) ?? "";
     }
-    await this.#delete([names, deleted, expiring].map((of) => of(stripe)));
+    await this.#delete([names, deleted, expiring].map((keyFor) => keyFor(stripe)));
   }
 
   async #delete(keys: readonly string[]): Promise<void> {
@@ -267,16 +273,16 @@ export class RedisNode implements Node {
   }
 
   get #options() {
-    return { timeoutMs: this.#given.timeoutMs?.() ?? NODE_TIMEOUT_MS };
+    return { timeoutMs: this.#settings.timeoutMs?.() ?? NODE_TIMEOUT_MS };
   }
 
-  async #ask<Answer>(question: () => Promise<Answer>): Promise<Answer> {
-    if (this.#open >= (this.#given.openMax ?? Number.POSITIVE_INFINITY)) {
+  async #limited<Result>(call: () => Promise<Result>): Promise<Result> {
+    if (this.#open >= (this.#settings.openMax ?? Number.POSITIVE_INFINITY)) {
       throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "not_applied" });
     }
     this.#open += 1;
     try {
-      return await question();
+      return await call();
     } finally {
       this.#open -= 1;
     }

@@ -6,7 +6,7 @@ import { subrequestLimitError } from "../../../kernel/errors.ts";
 import { Network } from "../../../testing/simulation/network.ts";
 import type { Simulation } from "../../../testing/simulation/simulation.ts";
 import type { Node } from "../node-interface.ts";
-import type { KeepingQuorum } from "../recover-node.ts";
+import type { MaintenanceQuorum } from "../recover-node.ts";
 import { ModelNode } from "./model-node.ts";
 import { Process } from "./process.ts";
 
@@ -42,7 +42,7 @@ export class Cluster {
     return new Process(name, this.world, this.network);
   }
 
-  quorum(process: Process, deadlineMs: number): KeepingQuorum {
+  quorum(process: Process, deadlineMs: number): MaintenanceQuorum {
     return {
       voters: [...this.nodes].map(([id, node]) => this.#node(process, id, node)),
       attempts: process.attempts(deadlineMs),

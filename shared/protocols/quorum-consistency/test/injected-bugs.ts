@@ -5,21 +5,21 @@
 import type { RecordWritten } from "../../records/write-types.ts";
 import { later, NO_BALLOT, newBallot } from "../ballot.ts";
 import { hasExpired } from "../expiry.ts";
-import { MAJORITY, type Quorum, queryVoters, type Reply } from "../query-voters.ts";
+import { MAJORITY, type Quorum, queryVoters, type VoterReply } from "../query-voters.ts";
 import { present } from "../read.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
 import { accept } from "../round.ts";
 import { NoAgreement } from "../round-failure.ts";
 import type {
   Accept,
-  AcceptAnswer,
+  AcceptResult,
   Held,
   Prepare,
-  PrepareAnswer,
-  ReadAnswer,
+  PrepareResult,
+  ReadResult,
   Voter,
 } from "../voter.ts";
-import { changed, write } from "../write.ts";
+import { applyWrite, write } from "../write.ts";
 import type { Subject } from "./chaos-run.ts";
 import { FIRST_EPOCH } from "./cluster.ts";
 import { ModelNode } from "./model-node.ts";
@@ -30,7 +30,7 @@ async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> 
   const { verdict } = await queryVoters(quorum, {
     first: MAJORITY,
     ask: (voter) => voter.read(name),
-    judge: (replies: readonly Reply<ReadAnswer>[]) => {
+    judge: (replies: readonly VoterReply<ReadResult>[]) => {
       const held = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
       const isEnough = held.length >= MAJORITY;
       if (!isEnough && replies.length < quorum.voters.length) return null;
@@ -64,7 +64,7 @@ const writeUnpromised =
     const found = await newest(quorum, name);
     const ballot = newBallot(clock, random, isAboveFound ? found.ballot : NO_BALLOT);
     const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
-    const { record, answer } = changed(found.record, ballot, write, clock());
+    const { record, answer } = applyWrite(found.record, ballot, write, clock());
     if (record === null) return answer;
     const proposed = { ballot, epoch: found.epoch, record, expiresAtMs: write.expiresAtMs };
     const accepted = await accept(quorum, name, proposed);
@@ -73,7 +73,7 @@ const writeUnpromised =
   };
 
 /** The same quorum, but `change` is applied to every promise. */
-function withPromises(quorum: Quorum, change: (answer: PrepareAnswer) => PrepareAnswer): Quorum {
+function withPromises(quorum: Quorum, change: (answer: PrepareResult) => PrepareResult): Quorum {
   const voters = quorum.voters.map(
     (voter): Voter => ({
       ...voter,
@@ -84,7 +84,7 @@ function withPromises(quorum: Quorum, change: (answer: PrepareAnswer) => Prepare
 }
 
 /** Removes from a record the list of the writes that led to it. */
-function withoutHistory(answer: PrepareAnswer): PrepareAnswer {
+function withoutHistory(answer: PrepareResult): PrepareResult {
   if (answer.kind !== "promised") return answer;
   const { record } = answer;
   return { ...answer, record: { ...record, history: [NO_BALLOT, ...record.history.slice(-1)] } };
@@ -101,11 +101,11 @@ class Refusal extends Error {
 /** A refusal leaves as soon as the newest record is seen. */
 const refuseEarly: Register["write"] = async (quorum, name, asked) => {
   const { deadline, clock } = quorum.attempts;
-  const look = (answer: PrepareAnswer) => {
+  const look = (answer: PrepareResult) => {
     if (answer.kind !== "promised") return answer;
     const version = versionOf(answer.record);
     const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
-    const { answer: written } = changed(answer.record, "", write, clock());
+    const { answer: written } = applyWrite(answer.record, "", write, clock());
     if (written.kind === "refused" && version !== null) throw new Refusal(written);
     return answer;
   };
@@ -143,12 +143,12 @@ class Amnesiac extends ModelNode {
 
 /** Forgets a value when it expires, as if its record had a TTL. */
 class Forgetful extends ModelNode {
-  override read(members: string, name: string, nowMs: number): ReadAnswer {
+  override read(members: string, name: string, nowMs: number): ReadResult {
     this.#forget(name, nowMs);
     return super.read(members, name, nowMs);
   }
 
-  override prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareAnswer {
+  override prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareResult {
     this.#forget(name, nowMs);
     return super.prepare(members, name, asked, nowMs);
   }
@@ -161,7 +161,7 @@ class Forgetful extends ModelNode {
 
 /** Ignores epochs. Only one run in a thousand finds this, so `lost-promise.test.ts` tests it directly. */
 export class Timeless extends ModelNode {
-  override accept(members: string, name: string, asked: Accept, nowMs: number): AcceptAnswer {
+  override accept(members: string, name: string, asked: Accept, nowMs: number): AcceptResult {
     const held = this.read(members, name, nowMs);
     const epoch = held.kind === "holds" ? held.epoch : asked.epoch;
     return super.accept(members, name, { ...asked, epoch }, nowMs);

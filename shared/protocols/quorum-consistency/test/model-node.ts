@@ -3,24 +3,24 @@
  * What the scripts of a node do inside Redis, in TypeScript. The simulation uses it, and a test compares it with the
  * scripts.
  */
-import { keptLongerMs } from "../../records/write-conditions.ts";
-import { later, NO_BALLOT, successorOf } from "../ballot.ts";
+import { extraRetentionMs } from "../../records/write-conditions.ts";
+import { later, NO_BALLOT, successorBallot } from "../ballot.ts";
 import { leftMs, withoutContent } from "../expiry.ts";
 import type { Deleted, Standing } from "../node-interface.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
 import { STRIPES, stripeOf } from "../stripe.ts";
 import type {
   Accept,
-  AcceptAnswer,
-  DeleteExpiredAnswer,
+  AcceptResult,
+  DeleteExpiredResult,
   ExpiredValue,
-  ListAnswer,
   ListNames,
+  ListResult,
   NoVote,
   Prepare,
-  PrepareAnswer,
-  ReadAnswer,
-  ReadManyAnswer,
+  PrepareResult,
+  ReadManyResult,
+  ReadResult,
 } from "../voter.ts";
 
 interface Mark {
@@ -55,14 +55,14 @@ export class ModelNode {
     this.id = id;
   }
 
-  read(members: string, name: string, nowMs: number): ReadAnswer {
+  read(members: string, name: string, nowMs: number): ReadResult {
     const mark = this.#markOf(members, name);
     if ("kind" in mark) return mark;
     const held = this.#held(name, mark);
     return { kind: "holds", nowMs: doesExpire(held.record) ? nowMs : null, ...held };
   }
 
-  readMany(members: string, names: readonly string[], nowMs: number): ReadManyAnswer {
+  readMany(members: string, names: readonly string[], nowMs: number): ReadManyResult {
     const answers = names.map((name) => this.read(members, name, nowMs));
     const held = answers.flatMap((answer) => (answer.kind === "holds" ? [answer] : []));
     const records = held.map(({ epoch, ballot, record }) => {
@@ -74,7 +74,7 @@ export class ModelNode {
     return answers.find(hasNoVote) ?? { kind: "holds", nowMs: told, records };
   }
 
-  list(members: string, { prefix, after, most }: ListNames): ListAnswer {
+  list(members: string, { prefix, after, most }: ListNames): ListResult {
     const mark = this.#markOf(members, after);
     if ("kind" in mark) return mark;
     const stripe = after === "" ? 0 : stripeOf(after);
@@ -87,7 +87,7 @@ export class ModelNode {
     return { kind: "lists", epoch, born, names: names.slice(0, most) };
   }
 
-  prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareAnswer {
+  prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareResult {
     const mark = this.#markOf(members, name);
     if ("kind" in mark) return mark;
     if (asked.epoch > mark.epoch) {
@@ -108,7 +108,7 @@ export class ModelNode {
     return { kind: "promised", ...timed, ...held, record: { ...held.record, content: "withheld" } };
   }
 
-  accept(members: string, name: string, asked: Accept, nowMs: number): AcceptAnswer {
+  accept(members: string, name: string, asked: Accept, nowMs: number): AcceptResult {
     const mark = this.#markOf(members, name);
     if ("kind" in mark) return mark;
     const { epoch, ballot, expiresAtMs, record } = asked;
@@ -122,7 +122,7 @@ export class ModelNode {
     const left = leftMs(versionOf(record), nowMs);
     this.#deletedAtMs.delete(name);
     this.#endsAtMs.delete(name);
-    if (record.content === null) this.#deletedAtMs.set(name, nowMs + keptLongerMs(record.ops));
+    if (record.content === null) this.#deletedAtMs.set(name, nowMs + extraRetentionMs(record.ops));
     else if (left !== null) this.#endsAtMs.set(name, nowMs + left);
     return {
       kind: "accepted",
@@ -134,9 +134,9 @@ export class ModelNode {
     members: string,
     values: readonly ExpiredValue[],
     nowMs: number,
-  ): DeleteExpiredAnswer {
+  ): DeleteExpiredResult {
     const promised = values.map(({ name, epoch, ballot }) => {
-      const after = successorOf(ballot);
+      const after = successorBallot(ballot);
       const isCurrent = bornIn(this.marks.get(stripeOf(name))?.epoch ?? "") === bornIn(epoch);
       const { record = null, ...held } = this.registers.get(name) ?? { promised: "", accepted: "" };
       if (isCurrent && held.accepted === after) return null;
@@ -149,7 +149,7 @@ export class ModelNode {
         record: withoutContent(record),
       });
       this.#endsAtMs.delete(name);
-      this.#deletedAtMs.set(name, nowMs + keptLongerMs(record.ops));
+      this.#deletedAtMs.set(name, nowMs + extraRetentionMs(record.ops));
       return null;
     });
     if (this.marks.size === 0) return { kind: "empty" };
@@ -267,5 +267,5 @@ export class ModelNode {
 }
 
 const bornIn = (epoch: string) => epoch.split(" ")[0] ?? "";
-const hasNoVote = (answer: ReadAnswer): answer is NoVote => answer.kind !== "holds";
+const hasNoVote = (answer: ReadResult): answer is NoVote => answer.kind !== "holds";
 const doesExpire = (record: VotedRecord) => leftMs(versionOf(record), 0) !== null;

@@ -5,7 +5,7 @@ import { listNames } from "../list.ts";
 import type { Node } from "../node-interface.ts";
 import type { Quorum } from "../query-voters.ts";
 import { read } from "../read.ts";
-import { beginRecovery, continueRecovery, type KeepingQuorum } from "../recover-node.ts";
+import { beginRecovery, continueRecovery, type MaintenanceQuorum } from "../recover-node.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
 
@@ -19,7 +19,7 @@ async function whileRecovering<Result>(call: (quorum: Quorum) => Promise<Result>
   cluster.network.conditions = RELIABLE_NETWORK;
   const [writer, keeper, caller] = ["writer", "keeper", "caller"].map((name) =>
     cluster.quorum(cluster.process(name), 5_000),
-  ) as [KeepingQuorum, KeepingQuorum, KeepingQuorum];
+  ) as [MaintenanceQuorum, MaintenanceQuorum, MaintenanceQuorum];
   const [lost] = keeper.voters as [Node];
   let isAdmitted = () => {};
   const admitted = new Promise<void>((resolve) => {

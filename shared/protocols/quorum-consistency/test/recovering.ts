@@ -2,7 +2,7 @@ import type { Node } from "../node-interface.ts";
 import {
   beginRecovery,
   continueRecovery,
-  type KeepingQuorum,
+  type MaintenanceQuorum,
   type Recovery,
 } from "../recover-node.ts";
 
@@ -13,7 +13,7 @@ export interface Notes {
 
 /** Runs all steps of a recovery. */
 export async function recover(
-  quorum: KeepingQuorum,
+  quorum: MaintenanceQuorum,
   lost: Node,
   nonce: string,
   notes: Notes = { recovery: null },

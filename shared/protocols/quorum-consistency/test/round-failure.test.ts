@@ -2,25 +2,26 @@ import { describe, it } from "vitest";
 import { UpstreamError, type UpstreamFault } from "../../../kernel/errors.ts";
 import { Simulation } from "../../../testing/simulation/simulation.ts";
 import { newBallot } from "../ballot.ts";
-import type { Reply } from "../query-voters.ts";
+import type { VoterReply } from "../query-voters.ts";
 import { readMany } from "../read-many.ts";
-import { roundFailureOf } from "../round-failure.ts";
-import type { ReadAnswer, Voter } from "../voter.ts";
+import { toRoundFailure } from "../round-failure.ts";
+import type { ReadResult, Voter } from "../voter.ts";
 import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
 
 const voter = {} as Voter;
 
-function failed(fault: UpstreamFault): Reply<ReadAnswer> {
+function failed(fault: UpstreamFault): VoterReply<ReadResult> {
   const error = new UpstreamError({ dependency: "redis", fault, outcome: "not_applied" });
   return { voter, answer: null, error };
 }
 
-const empty: Reply<ReadAnswer> = { voter, answer: { kind: "empty" }, error: null };
+const empty: VoterReply<ReadResult> = { voter, answer: { kind: "empty" }, error: null };
 
 describe("a round without a majority", () => {
   it("blames the deadline, not the nodes, when they may only be slow", ({ expect }) => {
-    const reasonOf = (...replies: readonly Reply<ReadAnswer>[]) => roundFailureOf(replies).reason;
+    const reasonOf = (...replies: readonly VoterReply<ReadResult>[]) =>
+      toRoundFailure(replies).reason;
     const [slow, down] = [failed("timeout"), failed("unreachable")];
     expect(reasonOf(slow, slow, slow)).toBe("deadline");
     expect(reasonOf(slow, down)).toBe("deadline");

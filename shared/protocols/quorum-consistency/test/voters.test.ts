@@ -1,11 +1,11 @@
 import { it } from "vitest";
 import type { RedisPort } from "../../../redis/port.ts";
-import { votersOf } from "../voters.ts";
+import { createVoterFactory } from "../voters.ts";
 
 it("only the first three voters are used", ({ expect }) => {
   const nodes = ["d", "spare", "b", "c", "a"].map(
     (id) => ({ id, role: id === "spare" ? "spare" : "voter", database: id }) as const,
   );
-  const voters = votersOf("i", nodes)(() => ({}) as RedisPort);
+  const voters = createVoterFactory("i", nodes)(() => ({}) as RedisPort);
   expect(voters.map(({ id }) => id)).toEqual(["d", "b", "c"]);
 });

@@ -9,7 +9,7 @@ import type { RecordWrite, RecordWritten } from "../../records/write-types.ts";
 import type { Quorum } from "../query-voters.ts";
 import { read } from "../read.ts";
 import { type VotedRecord, versionOf } from "../record.ts";
-import type { KeepingQuorum } from "../recover-node.ts";
+import type { MaintenanceQuorum } from "../recover-node.ts";
 import { handOff } from "../repair.ts";
 import { NoAgreement } from "../round-failure.ts";
 import { write } from "../write.ts";
@@ -20,7 +20,7 @@ import type { Process } from "./process.ts";
 export interface Register {
   read(quorum: Quorum, name: string): Promise<VotedRecord>;
   write(
-    quorum: KeepingQuorum,
+    quorum: MaintenanceQuorum,
     name: string,
     asked: Omit<RecordWrite, "key">,
   ): Promise<RecordWritten>;

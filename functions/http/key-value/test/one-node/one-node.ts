@@ -6,9 +6,9 @@
 import { attemptRead, attemptWrite, type Expired } from "../../../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../../../shared/kernel/errors.ts";
 import {
+  conditionArgs,
   conditionalScript,
-  judgeArgs,
-  judgeReply,
+  decodeConditionReply,
 } from "../../../../../shared/protocols/records/conditional-script.ts";
 import type {
   RecordWrite,
@@ -44,7 +44,7 @@ return { 'done', effect, ARGV[8] }
 const writeScript = defineScript<[string], (string | number)[], RecordWritten | Expired>(
   conditionalScript(WRITE),
   (reply) => {
-    const judged = judgeReply(reply);
+    const judged = decodeConditionReply(reply);
     if (judged !== null) return judged;
     const [, effect, version] = list(reply);
     return effect === "deleted"
@@ -109,7 +109,7 @@ async function write(
     writeScript(
       redis,
       [keyOf(deps, node, key)],
-      [...judgeArgs({ op, condition, expiresAtMs }), ...record],
+      [...conditionArgs({ op, condition, expiresAtMs }), ...record],
       { timeoutMs },
     );
   if (node.flaw !== "denies what it does not know") {
