@@ -49,7 +49,7 @@ export async function createBoard(
       return await send(evenIfFull(context.redis));
     }
   });
-  context.known.set(keys.board, reply.board, context.attempts.clock());
+  context.boards.set(keys.board, reply.board, context.attempts.clock());
   return reply;
 }
 
@@ -91,6 +91,6 @@ async function clear(
       ),
     ),
   );
-  context.known.delete(keys.board);
+  context.boards.delete(keys.board);
   return reply;
 }

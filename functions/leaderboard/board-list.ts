@@ -35,7 +35,7 @@ export interface ListPosition {
 export interface BoardsQuery {
   readonly prefix: string;
   readonly limit: number;
-  readonly place: ListPosition;
+  readonly position: ListPosition;
 }
 
 /**
@@ -44,28 +44,28 @@ export interface BoardsQuery {
  */
 export function listBoards(
   context: LeaderboardContext,
-  { place, ...query }: BoardsQuery,
+  { position, ...query }: BoardsQuery,
 ): Promise<ScanResult<string, ListPosition>> {
   return skipEmptyPages(context.attempts.deadline, (from: ListPosition | null) =>
-    scanBoards(context, { ...query, place: from ?? place }),
+    scanBoards(context, { ...query, position: from ?? position }),
   );
 }
 
 async function scanBoards(
   context: LeaderboardContext,
-  { prefix, limit, place }: BoardsQuery,
+  { prefix, limit, position }: BoardsQuery,
 ): Promise<ScanResult<string, ListPosition>> {
-  const { glob, nameIn } = boardKeyMatcher(context.space, prefix);
-  const { from, rest, keys = KEYS_PER_SCAN } = place;
+  const { glob, parseName } = boardKeyMatcher(context.space, prefix);
+  const { from, rest, keys = KEYS_PER_SCAN } = position;
   const count = rest === null ? keys : 2 * keys;
   const found = await attemptRead(context.attempts, (timeoutMs) =>
     scanKeys(context.redis, { from, glob, count }, { timeoutMs }),
   );
   const names = found.keys
-    .flatMap((key) => nameIn(key) ?? [])
+    .flatMap((key) => parseName(key) ?? [])
     .filter((name) => name > (rest?.after ?? ""))
     .sort();
-  const next = nextPosition(place, { limit, names, next: found.next ?? SCAN_START });
+  const next = nextPosition(position, { limit, names, next: found.next ?? SCAN_START });
   return { items: names.slice(0, limit), next };
 }
 

@@ -28,7 +28,7 @@ export interface LeaderboardContext {
   /** Returns 128 random bits as base64url. */
   readonly newId: () => string;
   /** The isolate's cache of board configurations, by Redis key. */
-  readonly known: BoundedCache<Board>;
+  readonly boards: BoundedCache<Board>;
   /**
    * The definition that the caller declared, encoded by `encodeDefinition`, or null if it is invalid. This call treats
    * a board with a different definition as missing.
@@ -44,11 +44,11 @@ export interface NoSuchBoard {
 }
 
 function boardConfig(
-  { space, known }: Pick<LeaderboardContext, "space" | "known">,
+  { space, boards }: Pick<LeaderboardContext, "space" | "known">,
   name: string,
 ): CachedConfig<Board> {
   const key = boardKeys(space, name).board;
-  return { cache: known, key, command: ["GET", key], parse: parseBoard };
+  return { cache: boards, key, command: ["GET", key], parse: parseBoard };
 }
 
 /** Reads the board from the store, not from the cache. One round trip. */
@@ -62,7 +62,7 @@ export function readBoard(
 
 /** Caches the stored board that a script returned in response to a guess. */
 export function rememberBoard(context: LeaderboardContext, name: string, board: Board): void {
-  context.known.set(boardKeys(context.space, name).board, board, context.attempts.clock());
+  context.boards.set(boardKeys(context.space, name).board, board, context.attempts.clock());
 }
 
 /** Whether the board differs from the definition that the caller declared. */
@@ -86,16 +86,16 @@ export async function withBoard<Reply extends { readonly kind: string }>(
   { mayGuess, ...options }: BoardCallOptions,
   send: (board: Board, day: number) => Promise<Reply | Correction>,
 ): Promise<Reply | NoSuchBoard> {
-  const { definition, known } = context;
+  const { definition, boards } = context;
   if (definition === null) return { kind: "no_such_board" };
   let nowMs = context.attempts.clock();
   const config = {
     ...boardConfig(context, name),
     guess: mayGuess && (() => guessBoard(definition)),
   };
-  const cached = known.get(config.key, nowMs);
+  const cached = boards.get(config.key, nowMs);
   // A mismatch must be confirmed by the store, because the board may have been recreated.
-  if (cached && differsFromDefinition(context, cached)) known.delete(config.key);
+  if (cached && differsFromDefinition(context, cached)) boards.delete(config.key);
   const reply = await withConfig<Board, Reply | NoSuchBoard>(
     context,
     config,

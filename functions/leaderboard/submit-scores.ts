@@ -68,6 +68,6 @@ export const describeChange = (board: Board, day: number) => ({
   day,
   mode: board.mode,
   rankings: openRankings(board, day),
-  keptIds: closedRankingIds(board, day),
+  otherRankingIds: closedRankingIds(board, day),
   membersMax: MEMBERS_MAX,
 });

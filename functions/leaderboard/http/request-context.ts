@@ -13,7 +13,7 @@ export function createContext(
     redis,
     attempts,
     newId,
-    known: caches.named<Board>("leaderboard.boards", BOARD_CACHE),
+    boards: caches.named<Board>("leaderboard.boards", BOARD_CACHE),
     space: { instance: config.instance, tenant: call.principal.tenant },
     definition: call.definition && encodeCallerDefinition(call.definition.body),
   };

@@ -32,9 +32,9 @@ import { rejectInvalid, scoreRoutes } from "./score-routes.ts";
 export const leaderboardRoutes = [
   endpoint("GET /boards", LIST_BOARDS, async (call) => {
     const { cursor, ...query } = call.query;
-    const place = decodePosition(cursor);
-    assert(place !== null, "the declaration has checked the cursor");
-    const { items, next } = await listBoards(createContext(call), { ...query, place });
+    const position = decodePosition(cursor);
+    assert(position !== null, "the declaration has checked the cursor");
+    const { items, next } = await listBoards(createContext(call), { ...query, position });
     const boards = items.map((board) => ({ board }));
     return json({ boards, cursor: next === null ? null : encodePosition(next) }, 200);
   }),

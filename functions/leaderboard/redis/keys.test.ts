@@ -36,16 +36,16 @@ describe("keys of a board", () => {
   it("tell the board's name, and only one of them does", ({ expect }) => {
     fc.assert(
       fc.property(someName, someName, fc.nat(12), (tenant, board, length) => {
-        const { nameIn } = boardKeyMatcher({ ...space, tenant }, board.slice(0, length));
-        expect(all(tenant, board).flatMap((key) => nameIn(key) ?? [])).toEqual([board]);
+        const { parseName } = boardKeyMatcher({ ...space, tenant }, board.slice(0, length));
+        expect(all(tenant, board).flatMap((key) => parseName(key) ?? [])).toEqual([board]);
       }),
     );
   });
 
   it("tell no name of another tenant, whose glob may match them", ({ expect }) => {
-    const { nameIn } = boardKeyMatcher({ ...space, tenant: "a*" }, "");
-    expect(all("acme", "arena").map(nameIn)).toEqual(Array(6).fill(null));
+    const { parseName } = boardKeyMatcher({ ...space, tenant: "a*" }, "");
+    expect(all("acme", "arena").map(parseName)).toEqual(Array(6).fill(null));
     const key = boardKeys(space, "arena").operation("board");
-    expect(boardKeyMatcher(space, "").nameIn(key)).toBeNull();
+    expect(boardKeyMatcher(space, "").parseName(key)).toBeNull();
   });
 });

@@ -44,7 +44,7 @@ export function boardKeyMatcher(space: BoardSpace, prefix: string) {
     /** This glob can also match keys that are not boards. */
     glob: `${begin}*${end}`,
     /** Returns the board's name, or null if the key is not a board's configuration. */
-    nameIn(key: string): string | null {
+    parseName(key: string): string | null {
       if (!key.startsWith(begin) || !key.endsWith(end)) return null;
       const name = key.slice(start.length, -end.length);
       return name === "" || name.includes(":") ? null : decodeURIComponent(name);

@@ -39,7 +39,7 @@ export interface SubmitCall {
   /** The rankings to update. The result describes the first ranking. */
   readonly rankings: readonly Ranking[];
   /** The ids of the board's other retained rankings, which are not updated. */
-  readonly keptIds: readonly string[];
+  readonly otherRankingIds: readonly string[];
   readonly submissions: readonly Submission[];
   readonly operation: Operation;
   readonly membersMax: number;
@@ -78,7 +78,7 @@ export async function sendSubmit(
       board.tie,
       board.rankMode,
       call.membersMax,
-      ` ${call.keptIds.join(" ")} `,
+      ` ${call.otherRankingIds.join(" ")} `,
       board.order,
       ...rankings.flatMap(({ id, expiresAtMs }) => [id, expiresAtMs ?? 0]),
       ...submissions.flatMap(({ member, score, metadata }) => [

@@ -78,7 +78,7 @@ export async function restoreScores(
           day,
           mode,
           rankings: [ranking],
-          keptIds: retainedRankingIds(board, day).filter((id) => id !== ranking.id),
+          otherRankingIds: retainedRankingIds(board, day).filter((id) => id !== ranking.id),
           submissions,
           operation,
           membersMax: MEMBERS_MAX,

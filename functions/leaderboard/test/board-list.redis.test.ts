@@ -19,11 +19,15 @@ async function fixtureWith(names: readonly string[]): Promise<Fixture> {
 
 async function pages(fixture: Fixture, { prefix = "", limit = 100 } = {}): Promise<string[][]> {
   const found: string[][] = [];
-  let place: ListPosition | null = FIRST;
-  while (place !== null) {
-    const { items: boards, next } = await listBoards(fixture.request(), { prefix, limit, place });
+  let position: ListPosition | null = FIRST;
+  while (position !== null) {
+    const { items: boards, next } = await listBoards(fixture.request(), {
+      prefix,
+      limit,
+      position,
+    });
     found.push([...boards]);
-    place = next;
+    position = next;
   }
   return found;
 }
@@ -80,17 +84,17 @@ describe("the list of boards", () => {
     const add = (name: string, keys: number) =>
       fixture.request().redis.command(["EVAL", fill, 0, name, keys]);
     await add("first", 3 * KEYS_PER_SCAN);
-    const none = { prefix: "chess-", limit: 7, place: FIRST };
+    const none = { prefix: "chess-", limit: 7, position: FIRST };
     expect(await listBoards(fixture.request(), none)).toEqual({ items: [], next: null });
     const listed: string[] = [];
-    let place: ListPosition | null = FIRST;
+    let position: ListPosition | null = FIRST;
     let looks = 0;
-    while (place !== null) {
-      const page = await listBoards(fixture.request(), { prefix: "", limit: 7, place });
+    while (position !== null) {
+      const page = await listBoards(fixture.request(), { prefix: "", limit: 7, position });
       expect(page.items.length).toBeLessThanOrEqual(7);
       expect(page.items.length > 0 || page.next === null).toBe(true);
       listed.push(...page.items);
-      place = page.next;
+      position = page.next;
       looks += 1;
       await add(`more-${looks}-`, 100);
     }

@@ -22,10 +22,10 @@ export interface Fixture extends Isolate<LeaderboardContext> {
 
 export function createFixture(database: IsolateDatabase, options: IsolateOptions = {}): Fixture {
   const isolate = createIsolate(database, options);
-  const known = boundedCache<Board>(BOARD_CACHE);
+  const boards = boundedCache<Board>(BOARD_CACHE);
   return {
     ...isolate,
-    request: (timed) => ({ ...isolate.request(timed), known }),
+    request: (timed) => ({ ...isolate.request(timed), boards }),
     keys: (board) => boardKeys(isolate.space, board),
     another: () => createFixture(database, { ...options, instance: isolate.instance }),
   };
