@@ -44,7 +44,7 @@ export interface NoSuchBoard {
 }
 
 function boardConfig(
-  { space, boards }: Pick<LeaderboardContext, "space" | "known">,
+  { space, boards }: Pick<LeaderboardContext, "space" | "boards">,
   name: string,
 ): CachedConfig<Board> {
   const key = boardKeys(space, name).board;
