@@ -136,9 +136,10 @@ function devVarsNotice(): string {
   return `Wrangler prefers .dev.vars to this run's variables, so tests may write to the databases in that file. See "Tests" in ${pagePath("docs/local-development.md")}.`;
 }
 
-// Starts the stores for `exec --stores-only`: empty instances of just the stores that the project's code uses, without
-// the service.
-
+/**
+ * Starts the stores for `exec --stores-only`: empty instances of just the stores that the project's code uses, without
+ * the service.
+ */
 async function startAppStores({ name, dir, stopped, say }: Run): Promise<RunStack> {
   const project = findProject() ?? unconfiguredProject(process.cwd());
   const needed = neededStores(projectSources(project), project);

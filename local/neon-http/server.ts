@@ -16,7 +16,7 @@ import { serveSession } from "./tcp-proxy/session.ts";
 // The Postgres wire protocol over a WebSocket, as used by `Pool` and `Client` of `@neondatabase/serverless`.
 
 /** The WebSocket path of Neon's proxy. */
-const PATH = "/v2";
+const WEB_SOCKET_PATH = "/v2";
 /** Maximum size of a WebSocket message. The driver sends each query as a single message. */
 const MESSAGE_MAX_BYTES = 100 * 1024 * 1024;
 
@@ -29,7 +29,7 @@ const NOT_FOUND = "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length
 function acceptWebSockets(http: HttpServer, onPostgres: (client: Duplex) => void): void {
   const sockets = new WebSocketServer({ noServer: true, maxPayload: MESSAGE_MAX_BYTES });
   http.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    if (request.url?.split("?")[0] !== PATH) {
+    if (request.url?.split("?")[0] !== WEB_SOCKET_PATH) {
       socket.end(NOT_FOUND);
       return;
     }

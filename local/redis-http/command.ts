@@ -1,12 +1,5 @@
 import type { Reply } from "./wire/reply-json.ts";
 
-/** A command in the form in which it is sent to Redis. */
-export interface Translated {
-  readonly command: Command;
-  /** Converts Redis's reply to the one that the client expects. Absent if no conversion is needed. */
-  readonly restore?: (reply: Reply) => Reply;
-}
-
 /** A command argument. Strings are sent as UTF-8, and buffers unchanged. */
 export type Arg = string | Buffer;
 
@@ -26,4 +19,11 @@ export function runsScript({ name }: Command): boolean {
 /** Returns the argument at `index` in upper case, or "" if there is none. Use it for keywords, not for values. */
 export function keyword({ args }: Command, index: number): string {
   return args[index]?.toString().toUpperCase() ?? "";
+}
+
+/** A command in the form in which it is sent to Redis. */
+export interface Translated {
+  readonly command: Command;
+  /** Converts Redis's reply to the one that the client expects. Absent if no conversion is needed. */
+  readonly restore?: (reply: Reply) => Reply;
 }

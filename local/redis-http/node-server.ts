@@ -141,7 +141,7 @@ export class NodeServer {
     const format = readFormat(request.headers, work.value);
     if (format.kind === "bad") return reject(400, format.error);
     if (work.value.kind === "stream") return this.#stream(work.value, permissions, exchange);
-    const job = { work: work.value, format: format.value, access: permissions };
+    const job = { work: work.value, format: format.value, permissions };
     await replyWithFaults({
       faults,
       client,

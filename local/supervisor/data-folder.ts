@@ -1,29 +1,11 @@
 /**
  * @module
- * Keeps a stack from overwriting the user's files when `--data` names a folder that is already in use.
+ * Inspects a data folder before a stack uses it: checks that the stack would not overwrite the user's files, and decides
+ * which tenant the folder, and therefore its API key, belongs to.
  */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MAIN_TENANT } from "../../shared/config/scopes-and-tenants.ts";
-
-// Decides which tenant a data folder, and therefore its API key, belongs to.
-
-/** The tenant of stacks from commit 60eb3bcd and earlier, which did not record it. */
-const FORMER_TENANT = "local";
-
-const DATA = ["redis", "postgres", "worker"];
-
-/**
- * Returns the folder's tenant. It is recorded before the first data is written, so that the data stays reachable for as
- * long as it exists. The folder must exist, and the stack must not be running.
- */
-export function resolveTenant(dataDir: string): string {
-  const path = join(dataDir, "tenant");
-  const isEmpty = !DATA.some((folder) => existsSync(join(dataDir, folder)));
-  if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : FORMER_TENANT;
-  writeFileSync(path, `${MAIN_TENANT}\n`);
-  return MAIN_TENANT;
-}
 
 /** The files that a stack replaces or deletes, each with a pattern that matches what any version has written to it. */
 const SIGNATURES: Readonly<Record<string, RegExp>> = {
@@ -61,4 +43,21 @@ function isForeign(path: string, signature: RegExp): boolean {
   const text = readFileSync(path, "utf8").trim();
   // A crash can leave a file empty.
   return text !== "" && !signature.test(text);
+}
+
+/** The tenant of stacks from commit 60eb3bcd and earlier, which did not record it. */
+const FORMER_TENANT = "local";
+
+const DATA = ["redis", "postgres", "worker"];
+
+/**
+ * Returns the folder's tenant. It is recorded before the first data is written, so that the data stays reachable for as
+ * long as it exists. The folder must exist, and the stack must not be running.
+ */
+export function resolveTenant(dataDir: string): string {
+  const path = join(dataDir, "tenant");
+  const isEmpty = !DATA.some((folder) => existsSync(join(dataDir, folder)));
+  if (!isEmpty) return existsSync(path) ? readFileSync(path, "utf8").trim() : FORMER_TENANT;
+  writeFileSync(path, `${MAIN_TENANT}\n`);
+  return MAIN_TENANT;
 }

@@ -10,18 +10,6 @@ import type { KeyScope } from "../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import { readTextFile } from "../command/text-file.ts";
 
-// The scopes of a local stack's second API key. It can only read leaderboards, so it is safe to embed in a web page.
-
-export const PAGE_KEY_SCOPES: readonly KeyScope[] = ["leaderboard:read"];
-
-/**
- * Derives the page key from the stack's main key, so that it survives restarts. The result does not reveal the main
- * key.
- */
-export function derivePageKey(key: string): string {
-  return `page_${createHmac("sha256", key).update("page").digest("hex")}`;
-}
-
 export interface Secrets {
   /** The API key that has every scope. */
   readonly key: string;
@@ -79,4 +67,17 @@ function withMissingTokens(
 /** Hex, so that the secret needs no escaping in URLs, headers or redis.conf. */
 function random(): string {
   return randomBytes(SECRET_BYTES).toString("hex");
+}
+
+/**
+ * The scopes of a local stack's second API key. It can only read leaderboards, so it is safe to embed in a web page.
+ */
+export const PAGE_KEY_SCOPES: readonly KeyScope[] = ["leaderboard:read"];
+
+/**
+ * Derives the page key from the stack's main key, so that it survives restarts. The result does not reveal the main
+ * key.
+ */
+export function derivePageKey(key: string): string {
+  return `page_${createHmac("sha256", key).update("page").digest("hex")}`;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Creates the data folder of the built-in Postgres with initdb.
+ * Initializes the built-in Postgres: creates its data folder with initdb, and its roles and databases.
  *
  * 1. The folder appears only when it is complete: initdb works in `<folder>.partial`, which is renamed at the end. If
  *    initdb is killed, the next call starts over.

@@ -1,6 +1,8 @@
 /**
  * @module
- * Converts Postgres text values to typed JSON, for clients that do not request raw text. It follows Neon's proxy
+ * Converts between JSON and the Postgres text format: parameters on the way in, and results on the way out.
+ *
+ * Results are converted to typed JSON for clients that do not request raw text. This follows Neon's proxy
  * (`pg_text_to_json` in proxy/src/serverless/json.rs): booleans, int2, int4 and finite floats become JSON values, json
  * and jsonb are embedded unchanged, arrays become JSON arrays, and everything else stays a string.
  */

@@ -8,9 +8,6 @@ import * as z from "zod";
 import type { IsolationLevel, SqlRequest, SqlStatement, TransactionMode } from "../database.ts";
 import { keepDigits, paramText } from "./json-values.ts";
 
-// Reads a request body up to a limit. The excess is read and discarded, up to a second limit, because a client that is
-// still sending does not read the response.
-
 export const REQUEST_MAX_BYTES = 10 * 1024 * 1024;
 const DRAIN_MAX_BYTES = 10 * REQUEST_MAX_BYTES;
 
@@ -20,7 +17,10 @@ export type Body =
   /** The client disconnected. */
   | { readonly kind: "broken" };
 
-/** Never rejects. */
+/**
+ * Reads a request body up to a limit, and never rejects. The excess is read and discarded, up to a second limit, because
+ * a client that is still sending does not read the response.
+ */
 export function readBody(request: IncomingMessage): Promise<Body> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];

@@ -6,8 +6,7 @@
  * FUNCTION LIST WITHCODE shows the original code, provided that this process loaded it.
  */
 
-import type { Translated } from "../command.ts";
-import { type Arg, type Command, keyword } from "../command.ts";
+import { type Arg, type Command, keyword, type Translated } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
 import type { Reply } from "../wire/reply-json.ts";
 import { guardLibrary } from "./key-guard.ts";

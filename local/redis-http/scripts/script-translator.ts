@@ -8,8 +8,7 @@
  * 3. An evicted translation costs the client one NOSCRIPT and one EVAL.
  */
 import { createHash } from "node:crypto";
-import type { Translated } from "../command.ts";
-import { type Command, keyword } from "../command.ts";
+import { type Command, keyword, type Translated } from "../command.ts";
 import type { CommandTable } from "../command-table.ts";
 import { isErrorReply, type Reply } from "../wire/reply-json.ts";
 import { guardScript } from "./key-guard.ts";

@@ -28,7 +28,7 @@ const FAILURES: Readonly<Record<StoreFailure, { readonly status: number; readonl
 export interface CommandRequest {
   readonly work: Exclude<Work, { kind: "stream" }>;
   readonly format: Format;
-  readonly access: Permissions;
+  readonly permissions: Permissions;
 }
 
 /** Sends the commands and builds the response. A `StoreError` becomes an error response. */
@@ -51,23 +51,23 @@ export function storeFailure(failure: StoreFailure, message: string): HttpReply 
 }
 
 async function runCommands(
-  { work, format, access }: CommandRequest,
+  { work, format, permissions }: CommandRequest,
   executor: Executor,
 ): Promise<HttpReply> {
   if (format === "resp2") {
     const commands = work.kind === "command" ? [work.command] : work.commands;
-    const replies = await executor.pipelineAsBytes(commands, access);
+    const replies = await executor.pipelineAsBytes(commands, permissions);
     const failed = work.kind === "command" && replies.some(isEncodedError);
     return { status: failed ? 400 : 200, headers: BYTES_TYPE, body: Buffer.concat(replies) };
   }
   if (work.kind === "command") {
-    const reply = await executor.single(work.command, access);
+    const reply = await executor.single(work.command, permissions);
     return json(isErrorReply(reply) ? 400 : 200, replyJson(reply, format));
   }
   if (work.kind === "pipeline") {
-    return json(200, repliesJson(await executor.pipeline(work.commands, access), format));
+    return json(200, repliesJson(await executor.pipeline(work.commands, permissions), format));
   }
-  const replies = await executor.transaction(work.commands, access);
+  const replies = await executor.transaction(work.commands, permissions);
   return "message" in replies
     ? json(400, errorJson(replies.message))
     : json(200, repliesJson(replies, format));

@@ -14,7 +14,7 @@ import { FAULTS_MAX, type Fault } from "../../faults/fault.ts";
 import type { ManagedProcess } from "../processes/managed-process.ts";
 
 /** A process that applies faults. */
-export type FaultCarrier = Pick<ManagedProcess, "ask">;
+export type FaultCarrier = Pick<ManagedProcess, "sendRequest">;
 
 const EVERY_TARGET = "*";
 const POSTGRES = "postgres";

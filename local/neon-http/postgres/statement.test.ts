@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import type { SqlText } from "../database.ts";
-import { ResultBudget } from "../postgres/statement.ts";
+import { ResultBudget } from "./statement.ts";
 
 /** The size of the rows as they are sent, without the outer brackets and the last comma. */
 const sizeBytes = (rows: readonly (readonly SqlText[])[]) =>
