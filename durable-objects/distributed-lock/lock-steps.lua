@@ -1,10 +1,10 @@
 #!lua flags=allow-key-locking
 -- Runs one step on each of several locks in a space (lock-node.ts). A lock's value is `<object>.<fence>.<random>`.
 --
--- KEYS[1]    the highest fence of the space; it only rises and has no TTL
+-- KEYS[1]    the highest fence of the space; it only increases and has no TTL
 -- KEYS[2..]  the lock of each step
--- ARGV[1]    object
--- ARGV[2..]  per step: verb, fence, value, ttlMs
+-- ARGV[1]    id of the Durable Object
+-- ARGV[2..]  per step: verb, fence, value, ttl_ms
 --
 -- Returns the highest fence before this call, then two values per step. The first is 1 if the step is done, 0 if
 --   someone else holds the lock, or -1 if the store is full. The second is the PTTL of someone else's lock, otherwise
@@ -12,42 +12,46 @@
 -- Retry: returns the same result. A late `take` or `keep` never replaces a higher fence or a value that another client
 --   has set.
 
-local prefix = ARGV[1] .. '.'
-local found = redis.call('MGET', unpack(KEYS))
-local highest = tonumber(found[1] or '0')
-local raised = nil
+local fence_key = KEYS[1]
+local object_id = ARGV[1]
+
+local prefix = object_id .. '.'
+local stored_values = redis.call('MGET', unpack(KEYS))
+local highest = tonumber(stored_values[1] or '0')
+local new_highest = nil
 -- Reply positions of the steps that only count once the store has recorded their fence.
-local unknown = {}
+local unconfirmed = {}
 local reply = { highest }
 -- Each lock's value after the steps so far, and the locks to delete at the end.
 local values, freed = {}, {}
 for i = 2, #KEYS do
-  values[KEYS[i]] = found[i]
+  values[KEYS[i]] = stored_values[i]
 end
 
-local function isError(stored)
+local function is_error(stored)
   return type(stored) == 'table' and stored.err
 end
 
-local function fenceOf(value)
+-- Returns nil unless this object set the value.
+local function parse_own_fence(value)
   if not value or string.sub(value, 1, #prefix) ~= prefix then
     return nil
   end
   return tonumber(string.match(value, '^%d+', #prefix + 1) or '')
 end
 
-local function set(key, value, ttlMs)
+local function set_lock(key, value, ttl_ms)
   -- MGET does not find a key of another type, and NX does not replace it.
   local stored
   if values[key] or freed[key] then
-    stored = redis.pcall('SET', key, value, 'PX', ttlMs)
+    stored = redis.pcall('SET', key, value, 'PX', ttl_ms)
   else
-    stored = redis.pcall('SET', key, value, 'PX', ttlMs, 'NX')
+    stored = redis.pcall('SET', key, value, 'PX', ttl_ms, 'NX')
   end
   if not stored then
     return 0
   end
-  if isError(stored) then
+  if is_error(stored) then
     return -1
   end
   values[key], freed[key] = value, nil
@@ -60,57 +64,57 @@ for i = 2, #KEYS do
   local verb = ARGV[at]
   local fence = tonumber(ARGV[at + 1])
   local value = ARGV[at + 2]
-  local ttlMs = ARGV[at + 3]
-  local present = values[key]
-  local own = fenceOf(present)
-  local done = 1
-  local leftMs = -2
+  local ttl_ms = ARGV[at + 3]
+  local current = values[key]
+  local own_fence = parse_own_fence(current)
+  local status = 1
+  local remaining_ms = -2
   if verb == 'take' or verb == 'keep' then
-    if present == value then
+    if current == value then
       if verb == 'keep' then
-        redis.call('PEXPIRE', key, ttlMs, 'GT')
+        redis.call('PEXPIRE', key, ttl_ms, 'GT')
       end
-    elseif not present or (own and own < fence) then
-      done = set(key, value, ttlMs)
+    elseif not current or (own_fence and own_fence < fence) then
+      status = set_lock(key, value, ttl_ms)
     else
-      done = 0
+      status = 0
     end
-    if done == 1 and fence > reply[1] then
-      unknown[#unknown + 1] = #reply + 1
+    if status == 1 and fence > reply[1] then
+      unconfirmed[#unconfirmed + 1] = #reply + 1
     end
-    if done == 1 and fence > highest then
+    if status == 1 and fence > highest then
       highest = fence
-      raised = ARGV[at + 1]
+      new_highest = ARGV[at + 1]
     end
   elseif verb == 'free' then
-    if own and own <= fence then
+    if own_fence and own_fence <= fence then
       values[key], freed[key] = false, true
     end
-  elseif not own and not freed[key] then
+  elseif not own_fence and not freed[key] then
     if verb == 'drop' then
       redis.call('DEL', key)
       values[key] = false
     else
-      leftMs = redis.call('PTTL', key)
-      done = leftMs == -2 and 1 or 0
+      remaining_ms = redis.call('PTTL', key)
+      status = remaining_ms == -2 and 1 or 0
     end
   end
-  if done == 0 and verb ~= 'look' then
-    leftMs = redis.call('PTTL', key)
+  if status == 0 and verb ~= 'look' then
+    remaining_ms = redis.call('PTTL', key)
   end
-  reply[#reply + 1] = done
-  reply[#reply + 1] = leftMs
+  reply[#reply + 1] = status
+  reply[#reply + 1] = remaining_ms
 end
 
-local gone = {}
+local freed_keys = {}
 for key in pairs(freed) do
-  gone[#gone + 1] = key
+  freed_keys[#freed_keys + 1] = key
 end
-if #gone > 0 then
-  redis.call('DEL', unpack(gone))
+if #freed_keys > 0 then
+  redis.call('DEL', unpack(freed_keys))
 end
-if raised and isError(redis.pcall('SET', KEYS[1], raised)) then
-  for _, at in ipairs(unknown) do
+if new_highest and is_error(redis.pcall('SET', fence_key, new_highest)) then
+  for _, at in ipairs(unconfirmed) do
     reply[at] = -1
   end
 end

@@ -27,6 +27,7 @@ import {
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
 import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
 import { trimmingSource } from "../../shared/protocols/line-streams/trimming.ts";
+import { withClock } from "../../shared/redis/clock.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
@@ -221,7 +222,7 @@ const runTrim = defineScript<
   [topic: string, ...streams: string[]],
   [topic: string, lengthMax: number, retentionMs: number, trimMax: number],
   { readonly trimmed: number; readonly tooOldInMs: number | null; readonly hadOld: boolean }
->(trimmingSource(trimSource), (reply) => {
+>(withClock(trimmingSource(trimSource)), (reply) => {
   const [kind, trimmed, tooOldInMs, hadOld] = list(reply);
   if (kind === "stale") return { trimmed: 0, tooOldInMs: 0, hadOld: true };
   if (kind !== "trimmed") throw new MalformedReply();

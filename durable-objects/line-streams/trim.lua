@@ -6,34 +6,37 @@
 -- ARGV[1]    topic config as the caller read it
 -- ARGV[2]    length_max, or 0
 -- ARGV[3]    retention_ms, or 0
--- ARGV[4]    approximate maximum of messages to trim
+-- ARGV[4]    approximate maximum number of messages to trim
 --
 -- Returns { 'trimmed', count, ms until the next message is too old or -1, whether any was too old }, or
 --   { 'stale', topic } without any change. Sets no TTL.
 -- Retry: trims whatever is left.
 --
--- Needs from trim-floor.lua: behind, floor_of, numbers
+-- Needs from trim-floor.lua: find_trim_floor, next_id, parse_id
+-- Needs from clock.lua: now_ms
 
-local config = redis.call('HGET', KEYS[1], 'config')
-if config ~= ARGV[1] then
+local topic_key = KEYS[1]
+local cached_config = ARGV[1]
+local length_max = tonumber(ARGV[2])
+local retention_ms = tonumber(ARGV[3])
+local trim_max = tonumber(ARGV[4])
+
+local config = redis.call('HGET', topic_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
-local length_max = tonumber(ARGV[2])
-local retention = tonumber(ARGV[3])
-local trim_max = tonumber(ARGV[4])
-local time = retention > 0 and redis.call('TIME') or { 0, 0 }
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local cutoff = now - retention
+local now = retention_ms > 0 and now_ms() or 0
+local cutoff_ms = now - retention_ms
 local trimmed = 0
 local next_ms = -1
-local has_old = 0
+local found_old = 0
 
 local function trim(stream, excess)
-  local floor = floor_of(stream)
+  local floor = find_trim_floor(stream)
   local last = nil
   for i, entry in ipairs(redis.call('XRANGE', stream, '-', floor and '(' .. floor or '+', 'COUNT', trim_max)) do
-    if i <= excess or numbers(entry[1]) < cutoff then
-      last = behind(entry[1])
+    if i <= excess or parse_id(entry[1]) < cutoff_ms then
+      last = next_id(entry[1])
     end
   end
   return last and redis.call('XTRIM', stream, 'MINID', '=', last) or 0
@@ -41,13 +44,13 @@ end
 
 for i = 2, #KEYS do
   local excess = length_max > 0 and redis.call('XLEN', KEYS[i]) - length_max or 0
-  local first = retention > 0 and redis.call('XRANGE', KEYS[i], '-', '+', 'COUNT', 1)[1]
-  local too_old_ms = first and numbers(first[1]) - cutoff or math.huge
-  if trimmed < trim_max and (excess > 0 or too_old_ms < 0) then
+  local first = retention_ms > 0 and redis.call('XRANGE', KEYS[i], '-', '+', 'COUNT', 1)[1]
+  local expires_in_ms = first and parse_id(first[1]) - cutoff_ms or math.huge
+  if trimmed < trim_max and (excess > 0 or expires_in_ms < 0) then
     trimmed = trimmed + trim(KEYS[i], excess)
-    has_old = 1
-  elseif too_old_ms < math.huge and (next_ms < 0 or too_old_ms < next_ms) then
-    next_ms = math.max(0, too_old_ms)
+    found_old = 1
+  elseif expires_in_ms < math.huge and (next_ms < 0 or expires_in_ms < next_ms) then
+    next_ms = math.max(0, expires_in_ms)
   end
 end
-return { 'trimmed', trimmed, next_ms, has_old }
+return { 'trimmed', trimmed, next_ms, found_old }

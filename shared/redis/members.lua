@@ -9,4 +9,8 @@
 -- Returns the members in order.
 -- Retry: safe, changes nothing.
 
-return redis.call('ZRANGEBYLEX', KEYS[1], ARGV[1], '+', 'LIMIT', 0, ARGV[2])
+local set_key = KEYS[1]
+local lower_bound = ARGV[1]
+local limit = ARGV[2]
+
+return redis.call('ZRANGEBYLEX', set_key, lower_bound, '+', 'LIMIT', 0, limit)

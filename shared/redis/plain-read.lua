@@ -8,8 +8,10 @@
 -- Returns the command's reply.
 -- Retry: safe, changes nothing.
 
+local command = ARGV[1]
+
 local args = { unpack(KEYS) }
 for i = 2, #ARGV do
   args[#args + 1] = ARGV[i]
 end
-return redis.call(ARGV[1], unpack(args))
+return redis.call(command, unpack(args))

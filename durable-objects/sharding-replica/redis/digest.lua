@@ -2,13 +2,15 @@
 -- Computes a digest of each slot. Two shards have the same digest if every key has the same last change.
 --
 -- KEYS[1..]  per slot: live, expiring
--- ARGV[1]    cutoff: records that are deleted before this time do not count, because one shard may have deleted them
---            already
+-- ARGV[1]    cutoff_ms: records that Redis deletes before this time are skipped, because one shard may already have
+--            dropped them
 --
 -- Returns per slot the number of keys and a polynomial hash of their sequence numbers. A sequence number identifies one
 --   change of one key in its slot, so the names need no hashing. Upstash is not known to offer a hash function to
 --   scripts.
 -- Retry: safe, read-only.
+
+local cutoff_ms = tonumber(ARGV[1])
 
 local PRIME, BASE = 34359738337, 48271 -- their product is below 2^53, so every step is exact
 local digests = {}
@@ -24,7 +26,7 @@ for i = 1, #KEYS / 2 do
   end
   local expiring = redis.call('ZRANGE', KEYS[2 * i], 0, -1, 'WITHSCORES')
   for at = 2, #expiring, 2 do
-    if tonumber(string.match(expiring[at - 1], '^%d+')) >= tonumber(ARGV[1]) then
+    if tonumber(string.match(expiring[at - 1], '^%d+')) >= cutoff_ms then
       add(expiring[at])
     end
   end

@@ -7,12 +7,14 @@
 -- Returns per record { change, writes, version, type, value, expiry }, all null if the record does not exist.
 -- Retry: safe, read-only.
 
+local bytes_max = tonumber(ARGV[1])
+
 local bytes = 0
 local records = {}
 for i, record in ipairs(KEYS) do
   records[i] = redis.call('HMGET', record, 'c', 'o', 'v', 't', 'b', 'x')
   bytes = bytes + #(records[i][5] or '')
-  if bytes > tonumber(ARGV[1]) then
+  if bytes > bytes_max then
     break
   end
 end

@@ -10,41 +10,45 @@
 -- Returns the slots that have a different mark. TTLs are the same as in write.lua.
 -- Retry: changes nothing. Neither does a late call, because the slot has a different mark by then.
 --
--- Needs from expiring.lua: entry_of, expiry_of, index_expiring, time_of
+-- Needs from expiring.lua: deletion_time, index_entry, index_expiring, parse_expiry
 
-local function parts(change)
+local tombstone_ms = ARGV[1]
+local guarded_ms = ARGV[2]
+
+local function parse_change(change)
   local epoch, sequence = string.match(change, '^(%d+)%.(%d+)')
   return tonumber(epoch), tonumber(sequence)
 end
 
-local function newer(change, held)
-  local epoch, sequence = parts(change)
-  local heldEpoch, heldSequence = parts(held)
-  return epoch > heldEpoch or (epoch == heldEpoch and sequence > heldSequence)
+local function is_newer(change, old_change)
+  local epoch, sequence = parse_change(change)
+  local old_epoch, old_sequence = parse_change(old_change)
+  return epoch > old_epoch or (epoch == old_epoch and sequence > old_sequence)
 end
 
-local refused = {}
+local rejected = {}
 for i = 0, #KEYS / 6 - 1 do
   local stripe, live, dead, guarded, expiring, record = unpack(KEYS, 6 * i + 1, 6 * i + 6)
-  local slot, wanted, member, change, ops, version, type, value, x = unpack(ARGV, 9 * i + 3, 9 * i + 11)
+  local slot, expected_mark, member, change, ops, version, content_type, value, expiry_field =
+    unpack(ARGV, 9 * i + 3, 9 * i + 11)
   local mark, last = unpack(redis.call('HMGET', stripe, slot, 'last'))
-  local held, heldOps, heldX = unpack(redis.call('HMGET', record, 'c', 'o', 'x'))
-  if mark ~= wanted then
-    refused[#refused + 1] = slot
-  elseif newer(change, held or '0.0.0') then
-    local _, sequence = parts(change)
-    local expires_at, heldExpiry = expiry_of(change, x), expiry_of(held, heldX)
-    local entry = expires_at and entry_of(member, expires_at, ops, ARGV[1], ARGV[2])
-    local heldEntry = heldExpiry and entry_of(member, heldExpiry, heldOps, ARGV[1], ARGV[2])
+  local old_change, old_ops, old_expiry_field = unpack(redis.call('HMGET', record, 'c', 'o', 'x'))
+  if mark ~= expected_mark then
+    rejected[#rejected + 1] = slot
+  elseif is_newer(change, old_change or '0.0.0') then
+    local _, sequence = parse_change(change)
+    local expires_at, old_expires_at = parse_expiry(change, expiry_field), parse_expiry(old_change, old_expiry_field)
+    local entry = expires_at and index_entry(member, expires_at, ops, tombstone_ms, guarded_ms)
+    local old_entry = old_expires_at and index_entry(member, old_expires_at, old_ops, tombstone_ms, guarded_ms)
     local index = live
-    local keep_ms = nil
+    local retention_ms = nil
     if version == '' then
-      index, keep_ms = dead, ARGV[1]
+      index, retention_ms = dead, tombstone_ms
       if string.find(ops, ',fenced,', 1, true) then
-        index, keep_ms = guarded, ARGV[2]
+        index, retention_ms = guarded, guarded_ms
       end
     end
-    -- The index goes first, because it may be full. A retry then finds the record unchanged.
+    -- Update the index first, because it may be full. A retry then finds the record unchanged.
     if entry then
       index_expiring(expiring, sequence, entry)
     else
@@ -54,19 +58,19 @@ for i = 0, #KEYS / 6 - 1 do
     redis.call('DEL', record)
     redis.call('HSET', record, 'c', change, 'o', ops)
     if entry then
-      redis.call('HSET', record, 'x', x, 't', type, 'b', value)
-      redis.call('PEXPIREAT', record, time_of(entry))
+      redis.call('HSET', record, 'x', expiry_field, 't', content_type, 'b', value)
+      redis.call('PEXPIREAT', record, deletion_time(entry))
       redis.call('ZREM', live, member)
     elseif version == '' then
-      redis.call('PEXPIRE', record, keep_ms)
+      redis.call('PEXPIRE', record, retention_ms)
       redis.call('ZREM', live, member)
-      redis.call('PEXPIRE', index, keep_ms)
+      redis.call('PEXPIRE', index, retention_ms)
     else
-      redis.call('HSET', record, 'v', version, 't', type, 'b', value)
+      redis.call('HSET', record, 'v', version, 't', content_type, 'b', value)
     end
-    if heldEntry and heldEntry ~= entry then
-      redis.call('ZREM', expiring, heldEntry)
+    if old_entry and old_entry ~= entry then
+      redis.call('ZREM', expiring, old_entry)
     end
   end
 end
-return refused
+return rejected

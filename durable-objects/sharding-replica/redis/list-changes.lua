@@ -2,12 +2,14 @@
 -- Lists the records of slots that changed after a sequence number, oldest change first.
 --
 -- KEYS[1..]  per slot: stripe, live, dead, guarded, expiring
--- ARGV[1]    maximum of members to return from each index
+-- ARGV[1]    maximum number of members to return from each index
 -- ARGV[2..]  per slot: its number and the sequence number
 --
 -- Returns per slot { mark, last sequence of the stripe, live, dead, guarded, expiring }. Each index is a list of
 --   member, sequence, ...
 -- Retry: safe, read-only.
+
+local limit = ARGV[1]
 
 local slots = {}
 for i = 0, #KEYS / 5 - 1 do
@@ -16,7 +18,7 @@ for i = 0, #KEYS / 5 - 1 do
   slots[i + 1] = redis.call('HMGET', KEYS[5 * i + 1], slot, 'last')
   for index = 2, 5 do
     local key = KEYS[5 * i + index]
-    slots[i + 1][index + 1] = redis.call('ZRANGE', key, after, '+inf', 'BYSCORE', 'LIMIT', 0, ARGV[1], 'WITHSCORES')
+    slots[i + 1][index + 1] = redis.call('ZRANGE', key, after, '+inf', 'BYSCORE', 'LIMIT', 0, limit, 'WITHSCORES')
   end
 end
 return slots

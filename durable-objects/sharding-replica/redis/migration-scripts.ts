@@ -14,6 +14,7 @@ import {
   parseMark,
 } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
 import { stripeOf } from "../../../shared/protocols/sharding-replica/slots.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
@@ -60,7 +61,7 @@ export async function mark(
 }
 
 const runMark = defineScript<string[], (string | number)[], ReadonlyMap<number, Mark | null>>(
-  markSource,
+  withClock(markSource),
   (reply) => {
     const rejected = list(reply);
     return new Map(

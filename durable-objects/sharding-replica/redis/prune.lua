@@ -10,11 +10,11 @@
 local pruned = {}
 for i = 0, #KEYS / 6 - 1 do
   local stripe, live, _, _, expiring, record = unpack(KEYS, 6 * i + 1, 6 * i + 6)
-  local slot, wanted, member, entry, sequence = unpack(ARGV, 5 * i + 1, 5 * i + 5)
+  local slot, expected_mark, member, entry, sequence = unpack(ARGV, 5 * i + 1, 5 * i + 5)
   local index = entry == '' and live or expiring
   local name = entry == '' and member or entry
   local is_listed = tonumber(redis.call('ZSCORE', index, name) or 0) == tonumber(sequence)
-  if is_listed and redis.call('HGET', stripe, slot) == wanted then
+  if is_listed and redis.call('HGET', stripe, slot) == expected_mark then
     redis.call('ZREM', index, name)
     if string.match(redis.call('HGET', record, 'c') or '', '^%d+%.(%d+)') == sequence then
       redis.call('DEL', record)

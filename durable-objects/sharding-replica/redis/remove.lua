@@ -8,12 +8,14 @@
 -- Returns the slots that have a different mark.
 -- Retry: changes nothing, and neither does a late call.
 
-local refused = {}
+local expected_mark = ARGV[1]
+
+local rejected = {}
 for i = 0, #KEYS / 6 - 1 do
   local stripe, live, dead, guarded, expiring, record = unpack(KEYS, 6 * i + 1, 6 * i + 6)
   local slot, member, entry = unpack(ARGV, 3 * i + 2, 3 * i + 4)
-  if redis.call('HGET', stripe, slot) ~= ARGV[1] then
-    refused[#refused + 1] = slot
+  if redis.call('HGET', stripe, slot) ~= expected_mark then
+    rejected[#rejected + 1] = slot
   else
     redis.call('DEL', record)
     redis.call('ZREM', live, member)
@@ -24,4 +26,4 @@ for i = 0, #KEYS / 6 - 1 do
     end
   end
 end
-return refused
+return rejected

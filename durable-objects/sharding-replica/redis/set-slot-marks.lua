@@ -5,36 +5,40 @@
 -- ARGV[1]    epoch
 -- ARGV[2]    state
 -- ARGV[3]    the states that it may replace (`absent` for a slot without a mark)
--- ARGV[4]    the sequence number that stripes with a new mark have reached
+-- ARGV[4]    minimum sequence number for stripes that get a new mark
 -- ARGV[5..]  per key: its slots
 --
 -- Returns the marks that it did not replace: slot, mark, slot, mark, ...
 -- Retry: changes nothing.
+--
+-- Needs from clock.lua: now_ms
 
-local epoch = tonumber(ARGV[1])
+local epoch_text = ARGV[1]
 local state = ARGV[2]
-local reached = tonumber(ARGV[4])
-local refused = {}
+local replaceable_states = ARGV[3]
+local min_sequence = tonumber(ARGV[4])
+
+local epoch = tonumber(epoch_text)
+local rejected = {}
 if state == 'fenced' then
   -- The next owner of the slots must not use an earlier time than this shard did.
-  local time = redis.call('TIME')
-  reached = 8 * (time[1] * 1000 + math.floor(time[2] / 1000))
+  min_sequence = 8 * now_ms()
 end
 for i, stripe in ipairs(KEYS) do
-  local is_new = false
+  local is_changed = false
   for slot in string.gmatch(ARGV[i + 4], '%d+') do
     local mark = redis.call('HGET', stripe, slot) or '0 absent'
-    local since, before = string.match(mark, '^(%d+) (%a+)$')
-    if tonumber(since) < epoch and string.find(ARGV[3], before, 1, true) then
-      redis.call('HSET', stripe, slot, ARGV[1] .. ' ' .. state)
-      is_new = true
-    elseif tonumber(since) ~= epoch or before ~= state then
-      refused[#refused + 1] = slot
-      refused[#refused + 1] = mark
+    local old_epoch, old_state = string.match(mark, '^(%d+) (%a+)$')
+    if tonumber(old_epoch) < epoch and string.find(replaceable_states, old_state, 1, true) then
+      redis.call('HSET', stripe, slot, epoch_text .. ' ' .. state)
+      is_changed = true
+    elseif tonumber(old_epoch) ~= epoch or old_state ~= state then
+      rejected[#rejected + 1] = slot
+      rejected[#rejected + 1] = mark
     end
   end
-  if is_new and reached > tonumber(redis.call('HGET', stripe, 'last') or 0) then
-    redis.call('HSET', stripe, 'last', reached)
+  if is_changed and min_sequence > tonumber(redis.call('HGET', stripe, 'last') or 0) then
+    redis.call('HSET', stripe, 'last', min_sequence)
   end
 end
-return refused
+return rejected

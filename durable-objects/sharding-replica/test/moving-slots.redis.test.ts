@@ -53,12 +53,12 @@ const isFence = (args: readonly (string | number)[]) => args[1] === "fenced";
 
 const EMPTIES_WHEN_FENCED = `
 if state == 'fenced' then redis.call('DEL', (string.gsub(stripe, 'stripe:%d+$', 'live:' .. slot))) end
-if tonumber(since) < epoch`;
+if tonumber(old_epoch) < epoch`;
 
 const BUGS: readonly [name: string, plant: Plant][] = [
   [
     "a copied record replaced a newer one",
-    BLIND(changed("elseif newer(change, held or '0.0.0') then", "else")),
+    BLIND(changed("elseif is_newer(change, old_change or '0.0.0') then", "else")),
   ],
   [
     "the source was not fenced before the switch",
@@ -83,12 +83,17 @@ const BUGS: readonly [name: string, plant: Plant][] = [
   ],
   [
     "copied keys expired later than the originals",
-    BLIND(changed("'x', x, 't'", "'x', (string.gsub(x, ' (%d+) ', ' %19 ')), 't'")),
+    BLIND(
+      changed(
+        "'x', expiry_field, 't'",
+        "'x', (string.gsub(expiry_field, ' (%d+) ', ' %19 ')), 't'",
+      ),
+    ),
   ],
   ["a shard served slots that it does not own", changed("'^(%d+) own$'", "'^(%d+) %a+$'")],
   [
     "the source was emptied before the target had everything",
-    BLIND(changed("if tonumber(since) < epoch", EMPTIES_WHEN_FENCED)),
+    BLIND(changed("if tonumber(old_epoch) < epoch", EMPTIES_WHEN_FENCED)),
   ],
 ];
 

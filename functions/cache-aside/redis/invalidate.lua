@@ -9,10 +9,10 @@
 -- Returns the number of ids for which something was cached or being loaded.
 -- Retry: safe; it only counts what was added in between.
 
-local dropped = 0
+local invalidated = 0
 for i = 1, #KEYS, 4 do
   if redis.call('DEL', unpack(KEYS, i, i + 3)) > 0 then
-    dropped = dropped + 1
+    invalidated = invalidated + 1
   end
 end
-return dropped
+return invalidated

@@ -8,20 +8,24 @@
 -- Returns 1 if the grant was deleted, 0 if it was already gone.
 -- Retry: safe, even when late: it deletes no other grant.
 
-local lease = redis.call('MGET', KEYS[1])[1] or ''
-local given = ' ' .. ARGV[1] .. ' ' .. ARGV[2]
-local first, last = string.find(lease .. ' ', given .. ' ', 1, true)
+local lease_key = KEYS[1]
+local token = ARGV[1]
+local grant = ARGV[2]
+
+local lease = redis.call('MGET', lease_key)[1] or ''
+local own_grant = ' ' .. token .. ' ' .. grant
+local first, last = string.find(lease .. ' ', own_grant .. ' ', 1, true)
 if not first then
   return 0
 end
 local newest, others = string.match(string.sub(lease, 1, first - 1) .. string.sub(lease, last), '^(%d+)(.*)$')
 if others == '' then
-  redis.call('DEL', KEYS[1])
+  redis.call('DEL', lease_key)
 else
   -- The newest grant is the last one.
   if last > #lease then
     newest = '0'
   end
-  redis.call('SET', KEYS[1], newest .. others, 'KEEPTTL')
+  redis.call('SET', lease_key, newest .. others, 'KEEPTTL')
 end
 return 1

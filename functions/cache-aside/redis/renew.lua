@@ -9,14 +9,19 @@
 -- Returns 1, or 0 if the grant is no longer valid.
 -- Retry: safe, even when late: it never shortens a lease, and never restores a grant that was used or invalidated.
 
-local lease = redis.call('MGET', KEYS[1])[1] or ''
-if not string.find(lease .. ' ', ' ' .. ARGV[1] .. ' ' .. ARGV[2] .. ' ', 1, true) then
+local lease_key = KEYS[1]
+local token = ARGV[1]
+local grant = ARGV[2]
+local extra_ms = tonumber(ARGV[3])
+
+local lease = redis.call('MGET', lease_key)[1] or ''
+if not string.find(lease .. ' ', ' ' .. token .. ' ' .. grant .. ' ', 1, true) then
   return 0
 end
 local newest, grants = string.match(lease, '^(%d+)(.*)$')
 local time = redis.call('TIME')
-local renewed_us = tonumber(time[1]) * 1000000 + tonumber(time[2]) + tonumber(ARGV[3]) * 1000
+local renewed_us = tonumber(time[1]) * 1000000 + tonumber(time[2]) + extra_ms * 1000
 if renewed_us > tonumber(newest) then
-  redis.call('SET', KEYS[1], string.format('%.0f', renewed_us) .. grants, 'KEEPTTL')
+  redis.call('SET', lease_key, string.format('%.0f', renewed_us) .. grants, 'KEEPTTL')
 end
 return 1

@@ -3,16 +3,17 @@
 --
 -- Such a Worker sends a guess as ARGV[1]. With the revision `?`, the stored board must have the same definition. With
 -- `*`, KEYS and ARGV are those of a board with dense ranks, ascending order and all three windows in UTC, and are
--- narrowed down to the stored board. Windows in another time zone are beyond a script.
+-- narrowed down to the stored board. That fails for windows in another time zone, which a script cannot compute.
 --
--- adopt returns whether it has replaced the guess with the stored board.
+-- adopt returns whether the stored board can be used in place of the guess. It may also replace KEYS from 6 on and ARGV
+-- from 8 on, so read those only afterwards.
 --
 -- Defines: adopt
 
 local KEYS = KEYS
 local ARGV = ARGV
 
-local function narrow(definition)
+local function narrow_arguments(definition)
   local order, mode, tie, windows, rank_mode, zone =
     string.match(definition, '^[12] (%S+) (%S+) (%S+) (%S+) (%S+) ?(%S*)$')
   if not order or windows ~= '-' and zone ~= '' and zone ~= 'UTC' then
@@ -20,16 +21,16 @@ local function narrow(definition)
   end
   local keys = { unpack(KEYS, 1, 5) }
   local args = { unpack(ARGV, 1, 13) }
-  local scores = {}
+  local score_keys = {}
   for i, window in ipairs({ '', 'daily', 'weekly', 'monthly' }) do
     if i == 1 or string.find(windows, window, 1, true) then
       table.insert(keys, KEYS[5 + i])
-      table.insert(scores, KEYS[9 + i])
+      table.insert(score_keys, KEYS[9 + i])
       table.insert(args, ARGV[12 + 2 * i])
       table.insert(args, ARGV[13 + 2 * i])
     end
   end
-  for _, key in ipairs(rank_mode == 'dense' and scores or {}) do
+  for _, key in ipairs(rank_mode == 'dense' and score_keys or {}) do
     table.insert(keys, key)
   end
   for at = 22, #ARGV, 3 do
@@ -46,12 +47,11 @@ local function narrow(definition)
   return true
 end
 
-local function adopt(board)
-  local revision, guessed = string.match(ARGV[1], '^(%S+) %S+ (.*)$')
+local function adopt(guess, board)
+  local revision, guessed_definition = string.match(guess, '^(%S+) %S+ (.*)$')
   local definition = string.match(board or '', '^%S+ %S+ (.*)$')
-  if revision == '?' and definition == guessed or revision == '*' and definition and narrow(definition) then
-    ARGV[1] = board
-    return true
+  if revision == '?' then
+    return definition == guessed_definition
   end
-  return false
+  return revision == '*' and definition ~= nil and narrow_arguments(definition)
 end

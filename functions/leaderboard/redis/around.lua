@@ -1,5 +1,5 @@
 #!lua flags=no-writes,allow-key-locking
--- Reads a member and its neighbours in one ranking. Near the top or bottom, the other side gets more entries.
+-- Reads a member and its neighbors in one ranking. Near the top or bottom, the other side gets more entries.
 --
 -- KEYS[1]  board
 -- KEYS[2]  ranking
@@ -12,38 +12,46 @@
 -- ARGV[4]  member
 -- ARGV[5]  radius
 --
--- Returns { 'page', ... } as in page.lua, { 'no_such_member' }, or as read-board.lua says.
+-- Returns { 'page', ... } as in page.lua, { 'no_such_member' }, or a reply of read-board.lua.
 -- Retry: safe, read-only.
 --
--- Needs from read-board.lua: checked, rank_mode, tie
+-- Needs from read-board.lua: rank_mode, tie, validated
 
-local element = ARGV[4]
-local skip = 0
+local ranking_key = KEYS[2]
+local metadata_key = KEYS[3]
+local members_key = KEYS[4]
+local scores_key = KEYS[5]
+local ranking_id = ARGV[3]
+local member = ARGV[4]
+local radius = ARGV[5]
+
+local element = member
+local prefix_length = 0
 if tie ~= 'member' then
   element = ''
-  for place, id in string.gmatch(redis.call('HGET', KEYS[4], ARGV[4]) or '', '%S+ (%S+) ([^;]+);') do
-    if id == ARGV[3] then
-      element, skip = place .. ':' .. ARGV[4], #place + 1
+  for place, id in string.gmatch(redis.call('HGET', members_key, member) or '', '%S+ (%S+) ([^;]+);') do
+    if id == ranking_id then
+      element, prefix_length = place .. ':' .. member, #place + 1
     end
   end
 end
 
-local position = redis.call('ZRANK', KEYS[2], element)
+local position = redis.call('ZRANK', ranking_key, element)
 if not position then
-  return checked(false, { 'no_such_member' })
+  return validated(false, { 'no_such_member' })
 end
-local total = redis.call('ZCARD', KEYS[2])
-local size = 2 * ARGV[5] + 1
-local from = math.max(0, math.min(position - ARGV[5], total - size))
-local entries = redis.call('ZRANGE', KEYS[2], from, from + size - 1, 'WITHSCORES')
-local better = from
+local total = redis.call('ZCARD', ranking_key)
+local size = 2 * radius + 1
+local from = math.max(0, math.min(position - radius, total - size))
+local entries = redis.call('ZRANGE', ranking_key, from, from + size - 1, 'WITHSCORES')
+local better_count = from
 local members = {}
 if rank_mode ~= 'ordinal' then
-  better = redis.call('ZCOUNT', KEYS[rank_mode == 'dense' and 5 or 2], '-inf', '(' .. entries[2])
+  better_count = redis.call('ZCOUNT', rank_mode == 'dense' and scores_key or ranking_key, '-inf', '(' .. entries[2])
 end
 for i = 1, #entries, 2 do
-  members[#members + 1] = string.sub(entries[i], skip + 1)
+  members[#members + 1] = string.sub(entries[i], prefix_length + 1)
 end
-local metadata = redis.call('HMGET', KEYS[3], '\255', unpack(members))
+local metadata = redis.call('HMGET', metadata_key, '\255', unpack(members))
 local revision = table.remove(metadata, 1)
-return checked(revision, { 'page', total, from, better, entries, metadata })
+return validated(revision, { 'page', total, from, better_count, entries, metadata })

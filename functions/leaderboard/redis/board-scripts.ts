@@ -3,6 +3,7 @@
  * The scripts that create, reset and delete a board, with their types.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, parseBoard } from "../board-config.ts";
@@ -25,7 +26,7 @@ export const runCreateBoard = defineScript<
   [operation: string, board: string, metadata: string],
   [definition: string, revision: string, expiresAtMs: number, answerUntilMs: number],
   CreateResult | Expired
->(createSource, (reply) => {
+>(withClock(createSource), (reply) => {
   const [kind, stored] = list(reply);
   switch (kind) {
     case "created":
@@ -41,7 +42,7 @@ export const runClearBoard = defineScript<
   [operation: string, board: string, ...rest: string[]],
   [revision: string, expiresAtMs: number, answerUntilMs: number, day: number],
   ClearResult | OtherDay | Expired
->(clearSource, (reply) => {
+>(withClock(clearSource), (reply) => {
   const [kind, removed] = list(reply);
   switch (kind) {
     case "cleared":

@@ -6,44 +6,54 @@
 -- KEYS[3..]  its other keys: metadata, members, sequence, rankings and their scores; KEYS[6] is the all-time ranking
 -- ARGV[1]    random part of the new revision, or '' to delete the board
 -- ARGV[2]    expires_at_ms
--- ARGV[3]    answer_until_ms
+-- ARGV[3]    result_until_ms
 -- ARGV[4]    the UTC day whose current and previous windows, in any time zone, are in KEYS
 --
 -- Returns { 'cleared', members removed } or { 'no_such_board', 0 }; or, without any change, { 'expired' | 'day', now }.
 -- Retry: returns the stored result and clears nothing newer. A submit that was sent earlier has the old revision and is
 --   rejected. On a full store, the operation is recorded after the rest is deleted.
+--
+-- Needs from clock.lua: now_ms
 
-local known, board = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
-if known then
-  return { string.match(known, '^(%S+) ?(%d*)$') }
+local operation_key = KEYS[1]
+local board_key = KEYS[2]
+local metadata_key = KEYS[3]
+local all_time_key = KEYS[6]
+local revision_prefix = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local utc_day = tonumber(ARGV[4])
+
+local recorded, board = unpack(redis.call('MGET', operation_key, board_key))
+if recorded then
+  return { string.match(recorded, '^(%S+) ?(%d*)$') }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
-if math.floor(now / 86400000) ~= tonumber(ARGV[4]) then
+if math.floor(now / 86400000) ~= utc_day then
   return { 'day', now }
 end
 
-local answer = board and 'cleared' or 'no_such_board'
-local removed = board and redis.call('ZCARD', KEYS[6]) or 0
+local result = board and 'cleared' or 'no_such_board'
+local removed = board and redis.call('ZCARD', all_time_key) or 0
 
-local function remember()
-  return redis.pcall('SET', KEYS[1], answer .. ' ' .. removed, 'PXAT', ARGV[3]).ok
+local function record_result()
+  return redis.pcall('SET', operation_key, result .. ' ' .. removed, 'PXAT', result_until_ms).ok
 end
 
-local is_remembered = remember()
+local is_recorded = record_result()
 if board then
-  redis.call('UNLINK', unpack(KEYS, ARGV[1] == '' and 2 or 3))
-  if ARGV[1] ~= '' then
-    local revision = ARGV[1] .. '-' .. string.format('%.0f', now)
-    redis.call('SET', KEYS[2], revision .. string.match(board, ' .*$'))
+  redis.call('UNLINK', unpack(KEYS, revision_prefix == '' and 2 or 3))
+  if revision_prefix ~= '' then
+    local revision = revision_prefix .. '-' .. string.format('%.0f', now)
+    redis.call('SET', board_key, revision .. string.match(board, ' .*$'))
     -- Optional: the revision only makes reads cheaper.
-    redis.pcall('HSET', KEYS[3], '\255', revision)
+    redis.pcall('HSET', metadata_key, '\255', revision)
   end
 end
-if not is_remembered then
-  remember()
+if not is_recorded then
+  record_result()
 end
-return { answer, removed }
+return { result, removed }

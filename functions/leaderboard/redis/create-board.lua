@@ -7,39 +7,48 @@
 -- ARGV[1]  definition
 -- ARGV[2]  random part of the revision
 -- ARGV[3]  expires_at_ms
--- ARGV[4]  answer_until_ms
+-- ARGV[4]  result_until_ms
 --
 -- Returns { 'created' | 'unchanged' | 'differs', board }; or, without any change, { 'expired', now } or an OOM error if
 --   the store is full.
 -- Retry: returns the stored result and does not recreate a deleted board.
+--
+-- Needs from clock.lua: now_ms
 
-local known, board = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
-if known then
-  return { string.match(known, '^(%S+) (.*)$') }
+local operation_key = KEYS[1]
+local board_key = KEYS[2]
+local metadata_key = KEYS[3]
+local definition = ARGV[1]
+local revision_prefix = ARGV[2]
+local expires_at_ms = tonumber(ARGV[3])
+local result_until_ms = ARGV[4]
+
+local recorded, board = unpack(redis.call('MGET', operation_key, board_key))
+if recorded then
+  return { string.match(recorded, '^(%S+) (.*)$') }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[3]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local answer = 'created'
+local result = 'created'
 if board then
-  answer = string.match(board, '^%S+ %S+ (.*)$') == ARGV[1] and 'unchanged' or 'differs'
+  result = string.match(board, '^%S+ %S+ (.*)$') == definition and 'unchanged' or 'differs'
 else
-  local now_ms = string.format('%.0f', now)
-  board = ARGV[2] .. '-' .. now_ms .. ' ' .. now_ms .. ' ' .. ARGV[1]
+  local created_at_ms = string.format('%.0f', now)
+  board = revision_prefix .. '-' .. created_at_ms .. ' ' .. created_at_ms .. ' ' .. definition
 end
 -- A full store still confirms an existing board.
-local remember = answer == 'created' and redis.call or redis.pcall
-remember('SET', KEYS[1], answer .. ' ' .. board, 'PXAT', ARGV[4])
-local made = answer == 'created' and redis.pcall('SET', KEYS[2], board) or {}
-if made.err then
-  redis.call('DEL', KEYS[1])
-  return redis.error_reply('OOM ' .. made.err)
+local call = result == 'created' and redis.call or redis.pcall
+call('SET', operation_key, result .. ' ' .. board, 'PXAT', result_until_ms)
+local stored = result == 'created' and redis.pcall('SET', board_key, board) or {}
+if stored.err then
+  redis.call('DEL', operation_key)
+  return redis.error_reply('OOM ' .. stored.err)
 end
 -- Optional: the revision only makes reads cheaper.
-if answer == 'created' then
-  redis.pcall('HSET', KEYS[3], '\255', string.match(board, '^%S+'))
+if result == 'created' then
+  redis.pcall('HSET', metadata_key, '\255', string.match(board, '^%S+'))
 end
-return { answer, board }
+return { result, board }

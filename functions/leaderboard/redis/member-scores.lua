@@ -15,21 +15,25 @@
 -- is the board's revision if known.
 --
 -- Needs from read-board.lua: tie
--- Defines: elements, members, revision, scores
+-- Defines: elements, members, ranking_key, revision, scores
+
+local ranking_key = KEYS[2]
+local members_key = KEYS[3]
+local ranking_id = ARGV[3]
 
 local members = { unpack(ARGV, 5) }
 local elements = members
 local scores = {}
 local revision = nil
 if tie == 'member' then
-  scores = redis.call('ZMSCORE', KEYS[2], unpack(members))
+  scores = redis.call('ZMSCORE', ranking_key, unpack(members))
 else
-  local records = redis.call('HMGET', KEYS[3], '\255', unpack(members))
+  local records = redis.call('HMGET', members_key, '\255', unpack(members))
   elements, revision = {}, string.match(table.remove(records, 1) or '', '%S+$')
   for i, record in ipairs(records) do
     elements[i], scores[i] = '', false
     for score, place, id in string.gmatch(record or '', '(%S+) (%S+) ([^;]+);') do
-      if id == ARGV[3] then
+      if id == ranking_id then
         elements[i], scores[i] = place .. ':' .. members[i], score
       end
     end

@@ -13,12 +13,20 @@
 -- ARGV[6]  element of that entry
 --
 -- Returns { 'page', total, position of the first entry, number of strictly better entries,
---   { element, stored score, ... }, { metadata or false, ... } }, or as read-board.lua says.
+--   { element, stored score, ... }, { metadata or false, ... } }, or a reply of read-board.lua.
 -- Retry: safe, read-only.
 --
 -- If the last entry read is gone, a binary search among equal scores finds its position.
 --
--- Needs from read-board.lua: checked, rank_mode, tie
+-- Needs from read-board.lua: rank_mode, tie, validated
+
+local ranking_key = KEYS[2]
+local metadata_key = KEYS[3]
+local scores_key = KEYS[4]
+local limit = tonumber(ARGV[3])
+local position = ARGV[4]
+local last_score = ARGV[5]
+local last_element = ARGV[6]
 
 -- Redis orders equal scores by bytes, but Lua compares strings by locale.
 local function is_after(element, other)
@@ -32,15 +40,15 @@ local function is_after(element, other)
 end
 
 local function position_after(score, element)
-  local stored = redis.call('ZSCORE', KEYS[2], element)
+  local stored = redis.call('ZSCORE', ranking_key, element)
   if stored and stored - score == 0 then
-    return redis.call('ZRANK', KEYS[2], element) + 1
+    return redis.call('ZRANK', ranking_key, element) + 1
   end
-  local low = redis.call('ZCOUNT', KEYS[2], '-inf', '(' .. score)
-  local high = low + redis.call('ZCOUNT', KEYS[2], score, score)
+  local low = redis.call('ZCOUNT', ranking_key, '-inf', '(' .. score)
+  local high = low + redis.call('ZCOUNT', ranking_key, score, score)
   while low < high do
     local middle = math.floor((low + high) / 2)
-    if is_after(redis.call('ZRANGE', KEYS[2], middle, middle)[1], element) then
+    if is_after(redis.call('ZRANGE', ranking_key, middle, middle)[1], element) then
       high = middle
     else
       low = middle + 1
@@ -49,23 +57,22 @@ local function position_after(score, element)
   return low
 end
 
-local from = ARGV[4] ~= '' and tonumber(ARGV[4]) or position_after(ARGV[5], ARGV[6])
-local limit = tonumber(ARGV[3])
-local entries = redis.call('ZRANGE', KEYS[2], from, from + limit - 1, 'WITHSCORES')
-local is_end = #entries < 2 * limit and (#entries > 0 or from == 0)
-local total = is_end and from + #entries / 2 or redis.call('ZCARD', KEYS[2])
-local better = from
+local from = position ~= '' and tonumber(position) or position_after(last_score, last_element)
+local entries = redis.call('ZRANGE', ranking_key, from, from + limit - 1, 'WITHSCORES')
+local is_last_page = #entries < 2 * limit and (#entries > 0 or from == 0)
+local total = is_last_page and from + #entries / 2 or redis.call('ZCARD', ranking_key)
+local better_count = from
 local members = {}
 local metadata = { false }
-local place_length = tie == 'member' and 0 or 17
+local prefix_length = tie == 'member' and 0 or 17
 for i = 1, #entries, 2 do
-  members[#members + 1] = string.sub(entries[i], place_length + 1)
+  members[#members + 1] = string.sub(entries[i], prefix_length + 1)
 end
 if #members > 0 then
-  metadata = redis.call('HMGET', KEYS[3], '\255', unpack(members))
+  metadata = redis.call('HMGET', metadata_key, '\255', unpack(members))
 end
 local revision = table.remove(metadata, 1)
 if rank_mode ~= 'ordinal' and #members > 0 then
-  better = redis.call('ZCOUNT', KEYS[rank_mode == 'dense' and 4 or 2], '-inf', '(' .. entries[2])
+  better_count = redis.call('ZCOUNT', rank_mode == 'dense' and scores_key or ranking_key, '-inf', '(' .. entries[2])
 end
-return checked(revision, { 'page', total, from, better, entries, metadata })
+return validated(revision, { 'page', total, from, better_count, entries, metadata })

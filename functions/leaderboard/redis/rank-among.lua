@@ -3,15 +3,17 @@
 --
 -- KEYS and ARGV: see member-scores.lua.
 --
--- Returns { 'among', { element, ... }, { stored score or false, ... }, { metadata or false, ... } } or
---   as read-board.lua says.
+-- Returns { 'among', { element, ... }, { stored score or false, ... }, { metadata or false, ... } } or a reply of
+--   read-board.lua.
 -- Retry: safe, read-only.
 --
--- It runs as many commands for a hundred members as for one, so it does not read their ranks on the whole board.
+-- It does not read their ranks on the whole board, so a hundred members take no more commands than one.
 --
--- Needs from read-board.lua: checked
+-- Needs from read-board.lua: validated
 -- Needs from member-scores.lua: elements, members, scores
 
-local metadata = redis.call('HMGET', KEYS[4], '\255', unpack(members))
+local metadata_key = KEYS[4]
+
+local metadata = redis.call('HMGET', metadata_key, '\255', unpack(members))
 local revision = table.remove(metadata, 1)
-return checked(revision, { 'among', elements, scores, metadata })
+return validated(revision, { 'among', elements, scores, metadata })

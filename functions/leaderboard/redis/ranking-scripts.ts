@@ -2,9 +2,10 @@
  * @module
  * The scripts that read a ranking, with their types.
  */
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, parseBoard } from "../board-config.ts";
 import type { RankingSlice } from "../entries.ts";
 import { isScore } from "../score-encoding.ts";
@@ -31,14 +32,14 @@ export const runPage = defineScript<
   [board: string, ranking: string, metadata: string, scores: string],
   [...Guard, limit: number, position: number | "", storedScore: number | "", element: string],
   ReadResult<RankingSlice> | Correction
->(joinedSource(readBoardSource, pageSource), (reply) => decodeRead(reply, decodeSlice));
+>(withClock(readBoardSource, pageSource), (reply) => decodeRead(reply, decodeSlice));
 
 /** Reads a member's entry and its neighbours. The reply is null if the member is not in the ranking. */
 export const runAround = defineScript<
   [board: string, ranking: string, metadata: string, members: string, scores: string],
   [...Guard, rankingId: string, member: string, radius: number],
   ReadResult<RankingSlice | null> | Correction
->(joinedSource(readBoardSource, aroundSource), (reply) =>
+>(withClock(readBoardSource, aroundSource), (reply) =>
   decodeRead(reply, (fields) => (fields[0] === "no_such_member" ? null : decodeSlice(fields))),
 );
 
@@ -57,7 +58,7 @@ export const runRanks = defineScript<
   [board: string, ranking: string, members: string, scores: string],
   MemberScoresArgs,
   ReadResult<FoundRanks> | Correction
->(joinedSource(readBoardSource, memberScoresSource, ranksSource), (reply) =>
+>(withClock(readBoardSource, memberScoresSource, ranksSource), (reply) =>
   decodeRead(reply, ([kind, flat, total]) => {
     if (kind !== "ranks") throw new MalformedReply();
     const found = pairs(list(flat)).map(([rank, score]) =>
@@ -78,7 +79,7 @@ export const runAmong = defineScript<
   [board: string, ranking: string, members: string, metadata: string],
   MemberScoresArgs,
   ReadResult<readonly (FoundMember | null)[]> | Correction
->(joinedSource(readBoardSource, memberScoresSource, amongSource), (reply) =>
+>(withClock(readBoardSource, memberScoresSource, amongSource), (reply) =>
   decodeRead(reply, ([kind, elements, scores, metadata]) => {
     if (kind !== "among") throw new MalformedReply();
     const [elementList, metadataList] = [list(elements), list(metadata)];

@@ -5,42 +5,45 @@
 -- ARGV[1]  board as cached by the Worker, or a guess, whose revision is `?` or `*`: then the stored board is used
 -- ARGV[2]  day as `<from_ms> <until_ms>`, or '' for the all-time ranking
 --
--- Returns { 'day', now } if the day has changed, and { 'stale', false } if there is no board behind a guess.
+-- Returns { 'day', now } if the day has changed, and { 'stale', false } if it got a guess and the board does not exist.
 -- Retry: safe, read-only.
 --
--- A script returns checked(revision, reply). That is { 'stale', board } if the cached board is outdated, and after a
--- guess { 'adopted', reply, board, now or 0 }. The metadata and members hashes hold the board's revision, so a cached
--- board is only read when the one that the script has seen there is missing or different.
+-- Scripts end with `return validated(revision, reply)`. That returns { 'stale', board } if the cached board is
+-- outdated, and { 'adopted', reply, board, now or 0 } after a guess. `revision` is the copy of the board's revision in
+-- the metadata or members hash, so the board's own key is only read if that copy is missing or differs from the cache.
 --
--- Defines: checked, rank_mode, tie
+-- Needs from clock.lua: now_ms
+-- Defines: rank_mode, tie, validated
+
+local board_key = KEYS[1]
+local board = ARGV[1]
+local day = ARGV[2]
 
 local now = 0
-if ARGV[2] ~= '' then
-  local time = redis.call('TIME')
-  local from_ms, until_ms = string.match(ARGV[2], '(%d+) (%d+)')
-  now = time[1] * 1000 + math.floor(time[2] / 1000)
+if day ~= '' then
+  local from_ms, until_ms = string.match(day, '(%d+) (%d+)')
+  now = now_ms()
   if now < tonumber(from_ms) or now >= tonumber(until_ms) then
     return { 'day', now }
   end
 end
 
-local board = ARGV[1]
 local is_guess = string.find(board, '^[?*] ')
 if is_guess then
-  board = redis.call('GET', KEYS[1])
+  board = redis.call('GET', board_key)
 end
 if not board then
   return { 'stale', false }
 end
 local tie, rank_mode = string.match(board, '^%S+ %S+ %S+ %S+ %S+ (%S+) %S+ (%S+)')
 
-local function checked(revision, reply)
+local function validated(revision, reply)
   if is_guess then
     return { 'adopted', reply, board, now }
   end
   if revision == string.match(board, '^%S+') then
     return reply
   end
-  local stored = redis.call('GET', KEYS[1])
+  local stored = redis.call('GET', board_key)
   return stored == board and reply or { 'stale', stored }
 end

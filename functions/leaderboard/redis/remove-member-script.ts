@@ -1,4 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { NoSuchBoard } from "../context.ts";
@@ -17,7 +18,7 @@ export const runRemoveMember = defineScript<
     ...idsThenDefinition: string[],
   ],
   RemoveResult | OtherDay | Expired
->(removeSource, (reply) => {
+>(withClock(removeSource), (reply) => {
   const [kind] = list(reply);
   if (kind === "removed" || kind === "no_such_board") return { kind };
   return otherDayOrExpired(reply);

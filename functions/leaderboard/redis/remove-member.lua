@@ -9,71 +9,81 @@
 --            have. Then the scores of each ranking
 -- ARGV[1]    member
 -- ARGV[2]    expires_at_ms
--- ARGV[3]    answer_until_ms
+-- ARGV[3]    result_until_ms
 -- ARGV[4]    the UTC day of the periods
 -- ARGV[5..]  ranking ids, in the order of KEYS. Last, the definition that the board must have, or ''
 --
 -- Returns { 'removed' | 'no_such_board' }; or, without any change, { 'expired', now } or { 'day', now }.
 -- Retry: returns the stored result and removes no newer score. On a full store, the operation is recorded after the
 --   rest is deleted.
+--
+-- Needs from clock.lua: now_ms
 
-local known, board = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
-if known then
-  return { known }
+local operation_key = KEYS[1]
+local board_key = KEYS[2]
+local metadata_key = KEYS[3]
+local members_key = KEYS[4]
+local member = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local utc_day = tonumber(ARGV[4])
+local definition = ARGV[#ARGV]
+
+local recorded, board = unpack(redis.call('MGET', operation_key, board_key))
+if recorded then
+  return { recorded }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
-if math.floor(now / 86400000) ~= tonumber(ARGV[4]) then
+if math.floor(now / 86400000) ~= utc_day then
   return { 'day', now }
 end
 
-local definition = ARGV[#ARGV]
 if board and definition ~= '' and definition ~= string.match(board, '^%S+ %S+ (.*)$') then
   board = false
 end
-local last = #ARGV - 1
-local answer = board and 'removed' or 'no_such_board'
+local last_ranking = #ARGV - 1
+local result = board and 'removed' or 'no_such_board'
 
-local function remember()
-  return redis.pcall('SET', KEYS[1], answer, 'PXAT', ARGV[3]).ok
+local function record_result()
+  return redis.pcall('SET', operation_key, result, 'PXAT', result_until_ms).ok
 end
 
-local is_remembered = remember()
+local is_recorded = record_result()
 if board then
   local tie, windows, rank_mode, zone = string.match(board, '^%S+ %S+ %d %S+ %S+ (%S+) (%S+) (%S+) ?(%S*)')
-  local element_in = {}
+  local element_by_ranking = {}
   if tie == 'member' then
     for i, window in ipairs({ '', 'daily', 'daily', 'weekly', 'weekly', 'monthly', 'monthly' }) do
       if string.find(windows, window, 1, true) then
-        element_in[ARGV[4 + i]] = ARGV[1]
+        element_by_ranking[ARGV[4 + i]] = member
       end
     end
-    for i = 12, zone ~= '' and last or 0 do
-      element_in[ARGV[i]] = ARGV[1]
+    for i = 12, zone ~= '' and last_ranking or 0 do
+      element_by_ranking[ARGV[i]] = member
     end
   else
     -- The bare name is never removed here: it could look like the element of another member.
-    for place, id in string.gmatch(redis.call('HGET', KEYS[4], ARGV[1]) or '', '%S+ (%S+) ([^;]+);') do
-      element_in[id] = place .. ':' .. ARGV[1]
+    for place, id in string.gmatch(redis.call('HGET', members_key, member) or '', '%S+ (%S+) ([^;]+);') do
+      element_by_ranking[id] = place .. ':' .. member
     end
-    redis.call('HDEL', KEYS[4], ARGV[1])
+    redis.call('HDEL', members_key, member)
   end
-  for i = 5, last do
-    local element = element_in[ARGV[i]]
+  for i = 5, last_ranking do
+    local element = element_by_ranking[ARGV[i]]
     local score = element and rank_mode == 'dense' and redis.call('ZSCORE', KEYS[i], element)
     if element then
       redis.call('ZREM', KEYS[i], element)
     end
     if score and redis.call('ZCOUNT', KEYS[i], score, score) == 0 then
-      redis.call('ZREMRANGEBYSCORE', KEYS[i + last - 4], score, score)
+      redis.call('ZREMRANGEBYSCORE', KEYS[i + last_ranking - 4], score, score)
     end
   end
-  redis.call('HDEL', KEYS[3], ARGV[1])
+  redis.call('HDEL', metadata_key, member)
 end
-if not is_remembered then
-  remember()
+if not is_recorded then
+  record_result()
 end
-return { answer }
+return { result }

@@ -1,4 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import setSource from "./set-metadata.lua";
@@ -12,7 +13,7 @@ export const runSetMetadata = defineScript<
   [operation: string, board: string, metadata: string, members: string, ranking: string],
   [member: string, metadata: string, expiresAtMs: number, answerUntilMs: number],
   SetMetadataResult | Expired
->(setSource, (reply) => {
+>(withClock(setSource), (reply) => {
   const [kind] = list(reply);
   switch (kind) {
     case "replaced":

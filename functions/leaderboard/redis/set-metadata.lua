@@ -9,46 +9,57 @@
 -- ARGV[1]  member
 -- ARGV[2]  metadata
 -- ARGV[3]  expires_at_ms
--- ARGV[4]  answer_until_ms
+-- ARGV[4]  result_until_ms
 --
 -- Returns { 'replaced' }; or, without replacing anything, { 'no_such_board' | 'no_such_member' | 'metadata_full' },
 --   { 'expired', now } or an OOM error if the store is full.
 -- Retry: returns the stored result and replaces nothing newer.
+--
+-- Needs from clock.lua: now_ms
 
-local known, board = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
-if known then
-  return { known }
+local operation_key = KEYS[1]
+local board_key = KEYS[2]
+local metadata_key = KEYS[3]
+local members_key = KEYS[4]
+local all_time_key = KEYS[5]
+local member = ARGV[1]
+local metadata = ARGV[2]
+local expires_at_ms = tonumber(ARGV[3])
+local result_until_ms = ARGV[4]
+
+local recorded, board = unpack(redis.call('MGET', operation_key, board_key))
+if recorded then
+  return { recorded }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[3]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local function finish(answer)
-  redis.call('SET', KEYS[1], answer, 'PXAT', ARGV[4])
-  return { answer }
+local function finish(result)
+  redis.call('SET', operation_key, result, 'PXAT', result_until_ms)
+  return { result }
 end
 
 if not board then
   return finish('no_such_board')
 end
-local is_known
+local is_member
 if string.match(board, '^%S+ %S+ %d %S+ %S+ (%S+)') == 'member' then
-  is_known = redis.call('ZSCORE', KEYS[5], ARGV[1])
+  is_member = redis.call('ZSCORE', all_time_key, member)
 else
-  is_known = redis.call('HEXISTS', KEYS[4], ARGV[1]) == 1
+  is_member = redis.call('HEXISTS', members_key, member) == 1
 end
-if not is_known then
+if not is_member then
   return finish('no_such_member')
 end
 local reply = finish('replaced')
-local stored = redis.pcall('HSET', KEYS[3], '\255', string.match(board, '^%S+'), ARGV[1], ARGV[2])
+local stored = redis.pcall('HSET', metadata_key, '\255', string.match(board, '^%S+'), member, metadata)
 if type(stored) ~= 'table' then
   return reply
 end
 if string.find(stored.err, 'record size', 1, true) then
   return finish('metadata_full')
 end
-redis.call('DEL', KEYS[1])
+redis.call('DEL', operation_key)
 return redis.error_reply('OOM ' .. stored.err)

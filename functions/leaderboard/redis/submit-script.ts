@@ -4,9 +4,10 @@
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, type Mode, parseBoard } from "../board-config.ts";
 import type { Ranking } from "../open-rankings.ts";
 import { flipForOrder } from "../score-encoding.ts";
@@ -120,7 +121,7 @@ const runSubmit = defineScript<
     ...rankingsThenScores: (string | number)[],
   ],
   SubmitOutcome | Adopted | Correction | Expired
->(joinedSource(adoptSource, submitSource), (reply) => {
+>(withClock(adoptSource, submitSource), (reply) => {
   const [kind, storedResult, isReplay, board] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind !== "answer") return decodeCorrection(reply);

@@ -1,7 +1,7 @@
 #!lua flags=allow-key-locking
 -- Submits scores to a board and its windows, all or none, and returns the rank of each.
 --
--- KEYS[1]     operation (string): `<fingerprint> <nonce>@<revision of the board> <answer>`
+-- KEYS[1]     operation (string): `<fingerprint> <nonce>@<revision of the board> <result>`
 -- KEYS[2]     board
 -- KEYS[3]     metadata
 -- KEYS[4]     members
@@ -9,8 +9,8 @@
 -- KEYS[6..]   rankings: all-time, then the windows. With dense ranks, the scores of each ranking follow
 -- ARGV[1]     board as cached by the Worker, or a guess (adopt-board.lua)
 -- ARGV[2]     expires_at_ms
--- ARGV[3]     answer_until_ms
--- ARGV[4]     refusal_until_ms
+-- ARGV[3]     result_until_ms
+-- ARGV[4]     rejection_until_ms
 -- ARGV[5]     fingerprint
 -- ARGV[6]     nonce
 -- ARGV[7]     day: `<from_ms> <until_ms>`
@@ -22,108 +22,130 @@
 -- ARGV[13]    order
 -- ARGV[14..]  per ranking: id, expires_at_ms (0 for never). Then per score: member, stored score, metadata or ''
 --
--- Returns { 'answer', text, replayed, the board behind a guess } (submit-result.ts describes the text), or an OOM error
---   if the store is full; or, without any change, { 'mismatch' }, { 'stale', board }, { 'expired', now } or
+-- Returns { 'answer', text, replayed, the stored board after a guess } (submit-result.ts describes the text), or an OOM
+--   error if the store is full; or, without any change, { 'mismatch' }, { 'stale', board }, { 'expired', now } or
 --   { 'day', now }.
 -- Retry: returns the stored result. After the board was reset or deleted, it counts as a new submit.
 --
--- TTLs: the operation lives until answer_until_ms (refusal_until_ms if rejected) and a window until its expires_at_ms.
--- The other keys have none.
+-- TTLs: the operation lives until result_until_ms (rejection_until_ms if rejected) and a window until its
+-- expires_at_ms. The other keys have none.
 --
 -- A record in `members` is `<score> <place> <id>;...`, with one part per ranking. entries.ts describes the elements. No
 -- member can be named `\255`, which is not valid UTF-8. That field holds `<last place used> <revision>` in `members`
 -- and `<revision>` in `metadata`.
 --
+-- Needs from clock.lua: now_ms
 -- Needs from adopt-board.lua: adopt
 
-local seen = redis.call('MGET', KEYS[1], KEYS[2], KEYS[5])
-if seen[1] and seen[2] then
-  local mark, nonce, revision, answer = string.match(seen[1], '^(%S+) ([^%s@]+)@?(%S*) (.*)$')
-  local is_own = nonce == ARGV[6]
-  local is_known = revision == string.match(seen[2], '^%S+')
+local operation_key = KEYS[1]
+local board_key = KEYS[2]
+local metadata_key = KEYS[3]
+local members_key = KEYS[4]
+local sequence_key = KEYS[5]
+local cached_board = ARGV[1]
+local expires_at_ms = ARGV[2]
+local result_until_ms = ARGV[3]
+local rejection_until_ms = ARGV[4]
+local fingerprint = ARGV[5]
+local nonce = ARGV[6]
+local day = ARGV[7]
+
+local recorded, board, sequence = unpack(redis.call('MGET', operation_key, board_key, sequence_key))
+if recorded and board then
+  local recorded_fingerprint, recorded_nonce, revision, result = string.match(recorded, '^(%S+) ([^%s@]+)@?(%S*) (.*)$')
+  local is_retry = recorded_nonce == nonce
+  local is_same_board = revision == string.match(board, '^%S+')
   if revision == '' then
-    -- A result stored by release 543c6cd. It belongs to the board, unless it is older than the time at the end of the
-    -- revision.
-    local written = 2 * ARGV[2] - ARGV[3] + redis.call('PTTL', KEYS[1])
-    is_known = written >= tonumber(string.match(seen[2], '^%S+%-(%d+) ') or 0)
+    -- Release 543c6cd stored no revision. Its result belongs to this board unless it predates the timestamp at the end
+    -- of the board's revision.
+    local written_at_ms = 2 * expires_at_ms - result_until_ms + redis.call('PTTL', operation_key)
+    is_same_board = written_at_ms >= tonumber(string.match(board, '^%S+%-(%d+) ') or 0)
   end
-  if is_known and mark ~= ARGV[5] then
+  if is_same_board and recorded_fingerprint ~= fingerprint then
     return { 'mismatch' }
   end
-  if is_known or is_own then
-    return { 'answer', answer, is_own and 0 or 1 }
+  if is_same_board or is_retry then
+    return { 'answer', result, is_retry and 0 or 1 }
   end
 end
-local is_adopted = seen[2] ~= ARGV[1] and adopt(seen[2])
-if seen[2] ~= ARGV[1] then
-  return { 'stale', seen[2] }
+local is_adopted = board ~= cached_board and adopt(cached_board, board)
+if board ~= cached_board and not is_adopted then
+  return { 'stale', board }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local now = now_ms()
+if now > tonumber(expires_at_ms) then
   return { 'expired', now }
 end
-local day_from_ms, day_until_ms = string.match(ARGV[7], '(%d+) (%d+)')
+local day_from_ms, day_until_ms = string.match(day, '(%d+) (%d+)')
 if now < tonumber(day_from_ms) or now >= tonumber(day_until_ms) then
   return { 'day', now }
 end
 
-local revision = string.match(ARGV[1], '^%S+')
+-- These are read only now, because adopt may have replaced them.
+local all_time_key = KEYS[6]
+local mode = ARGV[8]
+local tie = ARGV[9]
+local rank_mode = ARGV[10]
+local members_max = tonumber(ARGV[11])
+local retained_ids = ARGV[12]
+local order = ARGV[13]
 
-local function finish(answer, until_ms)
-  redis.call('SET', KEYS[1], ARGV[5] .. ' ' .. ARGV[6] .. '@' .. revision .. ' ' .. answer, 'PXAT', until_ms)
-  return { 'answer', answer, 0, is_adopted and seen[2] }
+local revision = string.match(board, '^%S+')
+
+local function finish(result, until_ms)
+  redis.call('SET', operation_key, fingerprint .. ' ' .. nonce .. '@' .. revision .. ' ' .. result, 'PXAT', until_ms)
+  return { 'answer', result, 0, is_adopted and board }
 end
 
-local is_dense = ARGV[10] == 'dense'
-local rankings = (#KEYS - 5) / (is_dense and 2 or 1)
-local sequenced = ARGV[9] ~= 'member'
-local ranking_of = {}
-for i = 1, rankings do
-  ranking_of[ARGV[12 + 2 * i]] = i
+local is_dense = rank_mode == 'dense'
+local ranking_count = (#KEYS - 5) / (is_dense and 2 or 1)
+local is_sequenced = tie ~= 'member'
+local ranking_index = {}
+for i = 1, ranking_count do
+  ranking_index[ARGV[12 + 2 * i]] = i
 end
-local first = 14 + 2 * rankings
+local first_score = 14 + 2 * ranking_count
 local members = {}
 local entries = {}
-for at = first, #ARGV, 3 do
+for at = first_score, #ARGV, 3 do
   members[#members + 1] = ARGV[at]
 end
-local records = sequenced and redis.call('HMGET', KEYS[4], '\255', unpack(members)) or {}
+local records = is_sequenced and redis.call('HMGET', members_key, '\255', unpack(members)) or {}
 for n, member in ipairs(members) do
-  local entry = { score = {}, element = {}, closed = '', record = records[n + 1] }
+  local entry = { score = {}, element = {}, retained = '', record = records[n + 1] }
   for part, score, place, id in string.gmatch(entry.record or '', '((%S+) (%S+) ([^;]+);)') do
-    local i = ranking_of[id]
+    local i = ranking_index[id]
     if i then
       entry.score[i], entry.element[i] = tonumber(score), place .. ':' .. member
-    elseif string.find(ARGV[12], ' ' .. id .. ' ', 1, true) then
-      entry.closed = entry.closed .. part
+    elseif string.find(retained_ids, ' ' .. id .. ' ', 1, true) then
+      entry.retained = entry.retained .. part
     end
   end
   entries[member] = entry
 end
-for i = 1, sequenced and 0 or rankings do
+for i = 1, is_sequenced and 0 or ranking_count do
   for n, score in ipairs(redis.call('ZMSCORE', KEYS[5 + i], unpack(members))) do
     entries[members[n]].score[i] = score and score + 0 or nil -- gopher-lua's tonumber rejects 1e+15
   end
 end
 
--- A place is a number that was never used before. They are reserved by the thousand, and the sequence is the last one
--- reserved. Version 543c6cd reserves one at a time: when the sequence is no multiple of 1,000, the rest of the thousand
--- is left out.
-local reserved = tonumber(seen[3] or 0)
+-- A place is a unique, increasing number that breaks ties. Places are reserved in blocks of 1,000, and the sequence key
+-- holds the last one reserved. Release 543c6cd reserves them one at a time, so if the sequence is not a multiple of
+-- 1,000, the rest of that block is skipped.
+local reserved = tonumber(sequence or 0)
 local used = tonumber(string.match(records[1] or '0', '^%d+'))
 
 local function new_element(member)
-  if not sequenced then
+  if not is_sequenced then
     return member
   end
   if reserved % 1000 ~= 0 or used >= reserved or used <= reserved - 1000 then
     used = math.ceil(reserved / 1000) * 1000
     reserved = used + 1000
-    redis.call('SET', KEYS[5], string.format('%.0f', reserved))
+    redis.call('SET', sequence_key, string.format('%.0f', reserved))
   end
   used = used + 1
-  return string.format('%016.0f:', ARGV[9] == 'earliest' and used or 9007199254740991 - used) .. member
+  return string.format('%016.0f:', tie == 'earliest' and used or 9007199254740991 - used) .. member
 end
 
 -- Apply the scores in order. If one is rejected, or the store is full, all earlier writes are undone.
@@ -134,131 +156,139 @@ end
 local undo = {}
 local metadata = {}
 local results = {}
-local full = 'board_full'
+local full_reason = 'board_full'
 
-local function digits(number)
+local function format_integer(number)
   return string.format('%.0f', number)
 end
 
-local function combined(old, score)
-  if not old or ARGV[8] == 'set' then
+local function combine(old, score)
+  if not old or mode == 'set' then
     return score
   end
-  return ARGV[8] == 'keep' and old or ARGV[8] == 'best' and math.min(old, score) or old + score
+  return mode == 'keep' and old or mode == 'best' and math.min(old, score) or old + score
 end
 
-local function record(member, before, after)
-  redis.call('HSET', KEYS[4], member, after, '\255', digits(used) .. ' ' .. revision)
-  undo[#undo + 1] = before and { 'HSET', KEYS[4], member, before } or { 'HDEL', KEYS[4], member }
+local function store_record(member, before, after)
+  redis.call('HSET', members_key, member, after, '\255', format_integer(used) .. ' ' .. revision)
+  undo[#undo + 1] = before and { 'HSET', members_key, member, before } or { 'HDEL', members_key, member }
   return after
 end
 
+-- A move replaces element `from` with score `old` by element `to` with score `new` in ranking i.
 local function add(i, to, new, from, old)
-  local key, scores = KEYS[5 + i], KEYS[5 + rankings + i]
-  redis.call('ZADD', key, digits(new), to)
-  undo[#undo + 1] = to == from and { 'ZADD', key, digits(old), from } or { 'ZREM', key, to }
-  if scores and redis.call('ZADD', scores, digits(new), digits(new)) == 1 then
-    undo[#undo + 1] = { 'ZREM', scores, digits(new) }
+  local key, scores_key = KEYS[5 + i], KEYS[5 + ranking_count + i]
+  redis.call('ZADD', key, format_integer(new), to)
+  undo[#undo + 1] = to == from and { 'ZADD', key, format_integer(old), from } or { 'ZREM', key, to }
+  if scores_key and redis.call('ZADD', scores_key, format_integer(new), format_integer(new)) == 1 then
+    undo[#undo + 1] = { 'ZREM', scores_key, format_integer(new) }
   end
   if from or ARGV[13 + 2 * i] == '0' then
     return
   end
-  for _, one in ipairs({ key, scores }) do
-    redis.call('PEXPIREAT', one, ARGV[13 + 2 * i])
+  for _, expiring_key in ipairs({ key, scores_key }) do
+    redis.call('PEXPIREAT', expiring_key, ARGV[13 + 2 * i])
   end
 end
 
 local function remove(i, to, _, from, old)
-  local function take(key, element)
+  local function remove_element(key, element)
     redis.call('ZREM', key, element)
-    undo[#undo + 1] = { 'ZADD', key, digits(old), element }
+    undo[#undo + 1] = { 'ZADD', key, format_integer(old), element }
   end
   if from and to ~= from then
-    take(KEYS[5 + i], from)
+    remove_element(KEYS[5 + i], from)
   end
-  if from and is_dense and redis.call('ZCOUNT', KEYS[5 + i], digits(old), digits(old)) == 0 then
-    take(KEYS[5 + rankings + i], digits(old))
+  if from and is_dense and redis.call('ZCOUNT', KEYS[5 + i], format_integer(old), format_integer(old)) == 0 then
+    remove_element(KEYS[5 + ranking_count + i], format_integer(old))
   end
 end
 
-local answer
+local result
 
 local function apply()
-  local total = redis.call('ZCARD', KEYS[6])
-  for at = first, #ARGV, 3 do
+  local total = redis.call('ZCARD', all_time_key)
+  for at = first_score, #ARGV, 3 do
     local member = ARGV[at]
     local score = tonumber(ARGV[at + 1])
-    local entry = entries[ARGV[at]]
+    local entry = entries[member]
     local previous = entry.score[1]
     local to = nil
     local moves = {}
-    local parts = { entry.closed }
-    if not previous and total >= tonumber(ARGV[11]) then
+    local parts = { entry.retained }
+    if not previous and total >= members_max then
       return 'board_full'
     end
-    for i = 1, rankings do
+    for i = 1, ranking_count do
       local old = entry.score[i]
-      local new = combined(entry.score[i], score)
+      local new = combine(entry.score[i], score)
       if math.abs(new) > 9007199254740991 then
-        return 'score_range ' .. (at - first) / 3
+        return 'score_range ' .. (at - first_score) / 3
       end
       if new ~= old then
         to = to or new_element(member)
         moves[#moves + 1] = { i, to, new, old and (entry.element[i] or member), old }
         entry.score[i], entry.element[i] = new, to
       end
-      parts[i + 1] = digits(new) .. ' ' .. string.sub(entry.element[i] or '', 1, 16) .. ' ' .. ARGV[12 + 2 * i] .. ';'
+      parts[i + 1] = format_integer(new)
+        .. ' '
+        .. string.sub(entry.element[i] or '', 1, 16)
+        .. ' '
+        .. ARGV[12 + 2 * i]
+        .. ';'
     end
     for _, move in ipairs(moves) do
       add(unpack(move, 1, 5))
     end
-    if to and sequenced then
-      entry.record = record(member, entry.record, table.concat(parts))
+    if to and is_sequenced then
+      entry.record = store_record(member, entry.record, table.concat(parts))
     end
     for _, move in ipairs(moves) do
       remove(unpack(move, 1, 5))
     end
     local is_worse = score > entry.score[1]
     local is_better = not previous or score < previous
-    local is_kept = ARGV[8] == 'best' and is_worse or ARGV[8] == 'keep' or ARGV[8] == 'add'
-    if ARGV[at + 2] ~= '' and (not is_kept or ARGV[8] ~= 'best' and redis.call('HEXISTS', KEYS[3], member) == 0) then
+    local keeps_metadata = mode == 'best' and is_worse or mode == 'keep' or mode == 'add'
+    if
+      ARGV[at + 2] ~= '' and (not keeps_metadata or mode ~= 'best' and redis.call('HEXISTS', metadata_key, member) == 0)
+    then
       metadata[#metadata + 1], metadata[#metadata + 2] = member, ARGV[at + 2]
     end
-    local stored = digits(entry.score[1])
+    local stored = format_integer(entry.score[1])
     local ahead = nil
-    if ARGV[10] ~= 'ordinal' then
-      ahead = redis.call('ZCOUNT', KEYS[is_dense and 6 + rankings or 6], '-inf', '(' .. stored)
+    if rank_mode ~= 'ordinal' then
+      ahead = redis.call('ZCOUNT', is_dense and KEYS[6 + ranking_count] or all_time_key, '-inf', '(' .. stored)
     else
-      ahead = redis.call('ZRANK', KEYS[6], entry.element[1] or member)
+      ahead = redis.call('ZRANK', all_time_key, entry.element[1] or member)
     end
     total = total + (previous and 0 or 1)
-    local applied = (ARGV[8] ~= 'best' or is_better) and 1 or 0
+    local applied = (mode ~= 'best' or is_better) and 1 or 0
     results[#results + 1] =
-      table.concat({ applied, previous and digits(previous) or 'n', stored, ahead + 1, total }, ' ')
+      table.concat({ applied, previous and format_integer(previous) or 'n', stored, ahead + 1, total }, ' ')
   end
-  answer = finish('done ' .. ARGV[13] .. ' ' .. table.concat(results, ';'), ARGV[3])
-  full = 'board_full metadata'
+  result = finish('done ' .. order .. ' ' .. table.concat(results, ';'), result_until_ms)
+  full_reason = 'board_full metadata'
   if #metadata > 0 then
-    redis.call('HSET', KEYS[3], '\255', revision, unpack(metadata))
+    redis.call('HSET', metadata_key, '\255', revision, unpack(metadata))
   end
 end
 
-local is_run, refusal = pcall(apply)
-if is_run and answer then
-  return answer
+local succeeded, rejection = pcall(apply)
+if succeeded and result then
+  return result
 end
-if answer then
-  redis.call('DEL', KEYS[1])
+if result then
+  redis.call('DEL', operation_key)
 end
 for i = #undo, 1, -1 do
   redis.call(unpack(undo[i]))
 end
-if is_run then
-  return finish(refusal, ARGV[4])
+if succeeded then
+  return finish(rejection, rejection_until_ms)
 end
-refusal = type(refusal) == 'table' and refusal.err or refusal
-if string.find(refusal, 'record size', 1, true) then
-  return finish(full, ARGV[4])
+rejection = type(rejection) == 'table' and rejection.err or rejection
+if string.find(rejection, 'record size', 1, true) then
+  return finish(full_reason, rejection_until_ms)
 end
-redis.call('DEL', KEYS[1])
-return redis.error_reply('OOM ' .. refusal)
+redis.call('DEL', operation_key)
+return redis.error_reply('OOM ' .. rejection)

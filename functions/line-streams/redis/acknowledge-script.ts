@@ -1,7 +1,8 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import type { ReceiptStatus } from "../identifiers/receipt.ts";
 import settleSource from "./acknowledge.lua";
 import addLetterSource from "./dead-letters/add.lua";
@@ -40,7 +41,7 @@ export const runSettle = defineScript<
     }
   | Stale
   | Expired
->(joinedSource(addLetterSource, settleSource), (reply) => {
+>(withClock(addLetterSource, settleSource), (reply) => {
   const [kind, letters, isAwaited, dead] = list(reply);
   if (kind !== "settled") return staleOrExpired(reply);
   const statuses = [...text(letters)].map((letter) => STATUSES.get(letter) ?? malformed());

@@ -2,13 +2,13 @@
 -- Acknowledges messages, requeues them or extends their visibility timeout, for any caller with valid receipts. All
 -- receipts are checked before anything changes.
 --
--- KEYS[1]    operation: lives until answer_until_ms; no other key has a TTL
+-- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
 -- KEYS[2]    group
 -- KEYS[3..]  per partition: stream, due, held; see poll.lua. With ARGV[8], dead and letters follow. The last key is
---            the operation as the first release named it
+--            the operation under the name that the first release used
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    expires_at_ms
--- ARGV[3]    answer_until_ms
+-- ARGV[3]    result_until_ms
 -- ARGV[4]    'ack', 'nack', 'extend', or 'return' if the consumer never received the messages, so that the delivery
 --            does not count
 -- ARGV[5]    delay or visibility timeout in ms
@@ -20,33 +20,47 @@
 -- ARGV[11]   letters_max
 -- ARGV[12..] per receipt: index of the partition in KEYS (from 1), id, nonce
 --
--- Returns { 'settled', one letter per receipt: o(k), s(tale) or g(one), whether a poll may be waiting, ids of new
+-- Returns { 'settled', one character per receipt: o(k), s(tale) or g(one), whether a poll may be waiting, ids of new
 --   dead letters }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result, without the dead letters.
 --
+-- Needs from clock.lua: now_ms
 -- Needs from add.lua: add_letter, new_letters
 
-local group = redis.call('HMGET', KEYS[2], 'config', 'waiting', 'quiet')
-if group[1] ~= ARGV[1] then
-  return { 'stale', group[1] }
+local operation_key = KEYS[1]
+local group_key = KEYS[2]
+local cached_config = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local action = ARGV[4]
+local delay_ms = ARGV[5]
+local is_ordered = ARGV[6] == '1'
+local group_name = ARGV[7]
+local failure_kind = ARGV[8]
+local error_text = ARGV[9]
+local deliveries_max = tonumber(ARGV[10])
+local letters_max = tonumber(ARGV[11])
+
+local config, waiting_until_ms, quiet_until_ms = unpack(redis.call('HMGET', group_key, 'config', 'waiting', 'quiet'))
+if config ~= cached_config then
+  return { 'stale', config }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local is_awaited = tonumber(group[2] or 0) > now and 1 or 0
-local due_ms = now + ARGV[5]
-local ids_in = {}
-local asked = {}
+local now = now_ms()
+local has_waiter = tonumber(waiting_until_ms or 0) > now and 1 or 0
+local due_ms = now + delay_ms
+local ids_by_partition = {}
+local is_listed = {}
 local stored = {}
 for at = 12, #ARGV, 3 do
   local i = tonumber(ARGV[at])
   local id = ARGV[at + 1]
-  ids_in[i], asked[i] = ids_in[i] or {}, asked[i] or {}
-  if not asked[i][id] then
-    table.insert(ids_in[i], id)
+  ids_by_partition[i], is_listed[i] = ids_by_partition[i] or {}, is_listed[i] or {}
+  if not is_listed[i][id] then
+    table.insert(ids_by_partition[i], id)
   end
-  asked[i][id] = true
+  is_listed[i][id] = true
 end
-for i, ids in pairs(ids_in) do
+for i, ids in pairs(ids_by_partition) do
   stored[i] = {}
   for n, record in ipairs(redis.call('HMGET', KEYS[3 * i + 2], unpack(ids))) do
     local nonce, deliveries, holder = string.match(record or '', '^(%S+) (%S+) (%S+)$')
@@ -55,67 +69,68 @@ for i, ids in pairs(ids_in) do
     end
   end
 end
-local answer = ''
-local good_in = {}
-local held_by = {}
+local result = ''
+local valid_by_partition = {}
+local count_by_holder = {}
 for at = 12, #ARGV, 3 do
   local i = tonumber(ARGV[at])
   local id = ARGV[at + 1]
-  local found = stored[i][id]
-  local letter = not found and 'g' or found.nonce ~= ARGV[at + 2] and 's' or 'o'
-  if letter == 'o' and not found.is_counted then
-    good_in[i], found.is_counted = good_in[i] or {}, true
-    table.insert(good_in[i], id)
-    held_by[found.holder] = (held_by[found.holder] or 0) + 1
+  local delivery = stored[i][id]
+  local status = not delivery and 'g' or delivery.nonce ~= ARGV[at + 2] and 's' or 'o'
+  if status == 'o' and not delivery.is_valid then
+    valid_by_partition[i], delivery.is_valid = valid_by_partition[i] or {}, true
+    table.insert(valid_by_partition[i], id)
+    count_by_holder[delivery.holder] = (count_by_holder[delivery.holder] or 0) + 1
   end
-  answer = answer .. letter
+  result = result .. status
 end
--- An applied call has invalidated its receipts, unless it was an `extend`. So a stored result can only exist if one of
--- them is invalid.
-local known = (ARGV[4] == 'extend' or string.find(answer, '[^o]')) and redis.call('MGET', KEYS[1], KEYS[#KEYS]) or {}
-if known[1] or known[2] then
-  return { 'settled', known[1] or known[2], is_awaited }
+-- Every action except `extend` invalidates its receipts. So for those, a stored result can only exist if a receipt is
+-- invalid.
+local recorded = (action == 'extend' or string.find(result, '[^o]')) and redis.call('MGET', operation_key, KEYS[#KEYS])
+  or {}
+if recorded[1] or recorded[2] then
+  return { 'settled', recorded[1] or recorded[2], has_waiter }
 end
-if now > tonumber(ARGV[2]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 -- A full store cannot record the result, but still accepts an `ack`, which frees space. An `extend` is recorded after
 -- it is applied.
-local remember = ARGV[4] == 'ack' and redis.pcall or redis.call
-if ARGV[4] ~= 'extend' then
-  remember('SET', KEYS[1], answer, 'PXAT', ARGV[3])
+local call = action == 'ack' and redis.pcall or redis.call
+if action ~= 'extend' then
+  call('SET', operation_key, result, 'PXAT', result_until_ms)
 end
 
--- Sets when messages are due. All but an `extend` also make their receipts invalid.
-local function put_back(i, ids, at_ms)
+-- Sets when messages are due. Every action except `extend` also invalidates their receipts.
+local function reschedule(i, ids, at_ms)
   if #ids == 0 then
     return
   end
   local records, dues = {}, {}
   for n, id in ipairs(ids) do
-    local found = stored[i][id] or {}
+    local delivery = stored[i][id] or {}
     local deliveries, holder =
-      string.match(found.record or redis.call('HGET', KEYS[3 * i + 2], id), '^%S+ (%S+) (%S+)$')
-    if ARGV[4] == 'return' and found.is_counted then
+      string.match(delivery.record or redis.call('HGET', KEYS[3 * i + 2], id), '^%S+ (%S+) (%S+)$')
+    if action == 'return' and delivery.is_valid then
       deliveries = deliveries - 1
     end
     records[2 * n - 1], records[2 * n] = id, string.format('- %d %s', tonumber(deliveries), holder)
     dues[2 * n - 1], dues[2 * n] = at_ms, id
   end
-  if ARGV[4] ~= 'extend' then
+  if action ~= 'extend' then
     redis.call('HSET', KEYS[3 * i + 2], unpack(records))
   end
   redis.call('ZADD', KEYS[3 * i + 1], unpack(dues))
 end
 
--- Removes messages from the pending ones, with their stored errors.
+-- Removes pending messages and their stored errors.
 local function remove(i, ids)
   local fields = {}
   for n, id in ipairs(ids) do
     fields[2 * n - 1] = id
     fields[2 * n] = 'e ' .. id
   end
-  redis.call('XACK', KEYS[3 * i], ARGV[7], unpack(ids))
+  redis.call('XACK', KEYS[3 * i], group_name, unpack(ids))
   redis.call('ZREM', KEYS[3 * i + 1], unpack(ids))
   redis.call('HDEL', KEYS[3 * i + 2], unpack(fields))
 end
@@ -123,71 +138,71 @@ end
 -- Dead-letters the failed messages that must not be redelivered. Stores the error of the others, and returns those.
 local function fail(i, ids)
   local keys = { stream = KEYS[3 * i], held = KEYS[3 * i + 2], dead = KEYS[#KEYS - 2], letters = KEYS[#KEYS - 1] }
-  local left = {}
+  local retried = {}
   for _, id in ipairs(ids) do
-    local found = stored[i][id]
+    local delivery = stored[i][id]
     local message = {
       id = id,
       partition = string.match(keys.stream, '%d+$'),
-      deliveries = found.deliveries,
-      holder = found.holder,
-      last_error = ARGV[9] ~= '' and ARGV[9],
-      is_permanent = ARGV[8] == 'permanent',
+      deliveries = delivery.deliveries,
+      holder = delivery.holder,
+      last_error = error_text ~= '' and error_text,
+      is_permanent = failure_kind == 'permanent',
     }
-    local is_final = message.is_permanent or found.deliveries >= tonumber(ARGV[10])
-    if is_final and add_letter(keys, message, tonumber(ARGV[11]), now) then
-      found.is_dead = true
+    local is_final = message.is_permanent or delivery.deliveries >= deliveries_max
+    if is_final and add_letter(keys, message, letters_max, now) then
+      delivery.is_dead = true
       remove(i, { id })
-      redis.pcall('HINCRBY', KEYS[2], 'c ' .. found.holder, -1)
+      redis.pcall('HINCRBY', group_key, 'c ' .. delivery.holder, -1)
     else
-      left[#left + 1] = id
+      retried[#retried + 1] = id
       if message.last_error then
         redis.pcall('HSET', keys.held, 'e ' .. id, message.last_error)
       end
     end
   end
-  return left
+  return retried
 end
 
 -- poll.lua uses `quiet` to skip its check for due messages.
-if ARGV[4] ~= 'ack' and due_ms < tonumber(group[3] or 0) then
-  redis.call('HDEL', KEYS[2], 'quiet')
+if action ~= 'ack' and due_ms < tonumber(quiet_until_ms or 0) then
+  redis.call('HDEL', group_key, 'quiet')
 end
-for i, ids in pairs(good_in) do
-  if ARGV[4] == 'ack' then
+for i, ids in pairs(valid_by_partition) do
+  if action == 'ack' then
     remove(i, ids)
-  elseif ARGV[4] ~= 'extend' and ARGV[6] == '1' then
+  elseif action ~= 'extend' and is_ordered then
     -- Messages behind a requeued one are requeued too, so that they cannot overtake it.
-    local behind = {}
-    local is_behind = false
-    for _, entry in ipairs(redis.call('XPENDING', KEYS[3 * i], ARGV[7], '-', '+', 1000)) do
-      is_behind = is_behind or stored[i][entry[1]] and stored[i][entry[1]].is_counted
-      if is_behind then
-        behind[#behind + 1] = entry[1]
+    local blocked = {}
+    local is_blocked = false
+    for _, entry in ipairs(redis.call('XPENDING', KEYS[3 * i], group_name, '-', '+', 1000)) do
+      is_blocked = is_blocked or stored[i][entry[1]] and stored[i][entry[1]].is_valid
+      if is_blocked then
+        blocked[#blocked + 1] = entry[1]
       end
     end
-    local left = ARGV[8] == '' and ids or fail(i, ids)
+    local retried = failure_kind == '' and ids or fail(i, ids)
     local requeued = {}
-    for _, id in ipairs(behind) do
+    for _, id in ipairs(blocked) do
       if not (stored[i][id] or {}).is_dead then
         requeued[#requeued + 1] = id
       end
     end
-    -- Nothing has to wait for a dead letter.
-    put_back(i, requeued, #left > 0 and due_ms or now)
+    -- If all of them were dead-lettered, the messages behind them are due immediately.
+    reschedule(i, requeued, #retried > 0 and due_ms or now)
   else
-    put_back(i, ARGV[8] == '' and ids or fail(i, ids), due_ms)
+    reschedule(i, failure_kind == '' and ids or fail(i, ids), due_ms)
   end
 end
-for holder, n in pairs(held_by) do
-  if ARGV[4] == 'ack' then
-    redis.pcall('HINCRBY', KEYS[2], 'c ' .. holder, -n)
+for holder, n in pairs(count_by_holder) do
+  if action == 'ack' then
+    redis.pcall('HINCRBY', group_key, 'c ' .. holder, -n)
   end
-  if ARGV[4] == 'extend' then
-    redis.pcall('HSET', KEYS[2], 's ' .. holder, string.format('%.0f', now))
+  if action == 'extend' then
+    redis.pcall('HSET', group_key, 's ' .. holder, string.format('%.0f', now))
   end
 end
-if ARGV[4] == 'extend' then
-  redis.pcall('SET', KEYS[1], answer, 'PXAT', ARGV[3])
+if action == 'extend' then
+  redis.pcall('SET', operation_key, result, 'PXAT', result_until_ms)
 end
-return { 'settled', answer, is_awaited, new_letters }
+return { 'settled', result, has_waiter, new_letters }

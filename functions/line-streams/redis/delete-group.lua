@@ -10,31 +10,42 @@
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    group name
 -- ARGV[3]    expires_at_ms
--- ARGV[4]    answer_until_ms
+-- ARGV[4]    result_until_ms
 --
 -- Returns { 'deleted' }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result and does not delete a newer group.
+--
+-- Needs from clock.lua: now_ms
 
-if redis.call('EXISTS', KEYS[1]) == 1 then
+local operation_key = KEYS[1]
+local topic_key = KEYS[2]
+local group_key = KEYS[3]
+local dead_key = KEYS[4]
+local letters_key = KEYS[5]
+local cached_config = ARGV[1]
+local group_name = ARGV[2]
+local expires_at_ms = tonumber(ARGV[3])
+local result_until_ms = ARGV[4]
+
+if redis.call('EXISTS', operation_key) == 1 then
   return { 'deleted' }
 end
-local config = redis.call('HGET', KEYS[3], 'config')
-if config ~= ARGV[1] then
+local config = redis.call('HGET', group_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[3]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-redis.call('HDEL', KEYS[2], 'g ' .. ARGV[2])
-redis.call('UNLINK', KEYS[3], KEYS[4], KEYS[5])
+redis.call('HDEL', topic_key, 'g ' .. group_name)
+redis.call('UNLINK', group_key, dead_key, letters_key)
 for i = 6, #KEYS, 3 do
   if redis.call('EXISTS', KEYS[i]) == 1 then
-    redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2])
+    redis.call('XGROUP', 'DESTROY', KEYS[i], group_name)
   end
   redis.call('UNLINK', KEYS[i + 1], KEYS[i + 2])
 end
-redis.pcall('SET', KEYS[1], '1', 'PXAT', ARGV[4]) -- a full store still deletes
+redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms) -- a full store still deletes
 return { 'deleted' }

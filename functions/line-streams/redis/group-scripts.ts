@@ -1,7 +1,8 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../shared/redis/script.ts";
+import { defineScript } from "../../../shared/redis/script.ts";
 import { parseGroup, type StoredGroup, storedGroup } from "../group-config.ts";
 import appendDueSource from "./delayed/append-due.lua";
 import deleteSource from "./delete-group.lua";
@@ -39,7 +40,7 @@ export const runPutGroup = defineScript<
   | { readonly kind: "too_many_groups" }
   | Stale
   | Expired
->(joinedSource(appendDueSource, putSource), (reply) => {
+>(withClock(appendDueSource, putSource), (reply) => {
   const [kind, defined, config] = list(reply);
   switch (kind) {
     case "too_many":
@@ -70,7 +71,7 @@ export const runDeleteGroup = defineScript<
   [operation: string, topic: string, group: string, ...rest: string[]],
   [group: string, name: string, expiresAtMs: number, answerUntilMs: number],
   { readonly kind: "deleted" } | Stale | Expired
->(deleteSource, (reply) => {
+>(withClock(deleteSource), (reply) => {
   const [kind] = list(reply);
   return kind === "deleted" ? { kind } : staleOrExpired(reply);
 });

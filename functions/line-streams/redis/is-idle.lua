@@ -12,16 +12,23 @@
 --   are after until_ms, otherwise 0.
 -- Retry: safe, changes nothing.
 
-local group = redis.call('HMGET', KEYS[1], 'config', 's ' .. ARGV[2], 'waiting', 'delayed')
-if group[1] ~= ARGV[1] then
+local group_key = KEYS[1]
+local cached_config = ARGV[1]
+local consumer = ARGV[2]
+local until_ms = tonumber(ARGV[3])
+local since_id = ARGV[4]
+
+local config, seen_ms, waiting_until_ms, delayed_until_ms =
+  unpack(redis.call('HMGET', group_key, 'config', 's ' .. consumer, 'waiting', 'delayed'))
+if config ~= cached_config then
   return 0
 end
-local delayed_ms = tonumber(group[4] or 0) % 1e13 -- ASIDE of append-due.lua
-if math.min(tonumber(group[2] or 0), tonumber(group[3] or 0), delayed_ms) <= tonumber(ARGV[3]) then
+local delayed_ms = tonumber(delayed_until_ms or 0) % 1e13 -- PARKED_OFFSET of append-due.lua
+if math.min(tonumber(seen_ms or 0), tonumber(waiting_until_ms or 0), delayed_ms) <= until_ms then
   return 0
 end
-local read = { 'XREAD', 'COUNT', 1, 'STREAMS', unpack(KEYS, 2) }
+local command = { 'XREAD', 'COUNT', 1, 'STREAMS', unpack(KEYS, 2) }
 for _ = 2, #KEYS do
-  read[#read + 1] = ARGV[4]
+  command[#command + 1] = since_id
 end
-return next(redis.call(unpack(read)) or {}) and 0 or 1
+return next(redis.call(unpack(command)) or {}) and 0 or 1

@@ -14,32 +14,39 @@
 --   { 'stale', group }.
 -- Retry: safe, read-only.
 
-local config = redis.call('HGET', KEYS[1], 'config')
-if config ~= ARGV[1] then
+local group_key = KEYS[1]
+local cached_config = ARGV[1]
+local group_name = ARGV[2]
+local consumer = ARGV[3]
+local limit = tonumber(ARGV[4])
+local start_id = ARGV[5]
+
+local config = redis.call('HGET', group_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
-local out = {}
-local left = tonumber(ARGV[4])
+local rows = {}
+local remaining = limit
 for i = 1, (#KEYS - 1) / 2 do
-  local from = i == 1 and ARGV[5] or '-'
-  local ids, found = {}, {}
-  if left > 0 then
-    if ARGV[3] == '' then
-      found = redis.call('XPENDING', KEYS[2 * i], ARGV[2], from, '+', left)
+  local from = i == 1 and start_id or '-'
+  local ids, entries = {}, {}
+  if remaining > 0 then
+    if consumer == '' then
+      entries = redis.call('XPENDING', KEYS[2 * i], group_name, from, '+', remaining)
     else
-      found = redis.call('XPENDING', KEYS[2 * i], ARGV[2], from, '+', left, ARGV[3])
+      entries = redis.call('XPENDING', KEYS[2 * i], group_name, from, '+', remaining, consumer)
     end
   end
-  for n, entry in ipairs(found) do
+  for n, entry in ipairs(entries) do
     ids[n] = entry[1]
   end
   local records = #ids > 0 and redis.call('HMGET', KEYS[2 * i + 1], unpack(ids)) or {}
-  for n, entry in ipairs(found) do
+  for n, entry in ipairs(entries) do
     local deliveries = string.match(records[n] or '- 0 -', '^%S+ (%S+)')
     for _, value in ipairs({ i, entry[1], entry[2], deliveries, entry[3] }) do
-      out[#out + 1] = value
+      rows[#rows + 1] = value
     end
   end
-  left = left - #found
+  remaining = remaining - #entries
 end
-return { 'pending', out }
+return { 'pending', rows }

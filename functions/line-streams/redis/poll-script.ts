@@ -1,6 +1,7 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { withPendingLimit } from "../../../shared/protocols/line-streams/pending-limit.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -13,13 +14,15 @@ import againSource from "./poll/poll-redeliver.lua";
 import waitSource from "./poll/poll-wait.lua";
 import { toRows } from "./reply-rows.ts";
 
-const POLL_SOURCE = withPendingLimit(
-  addLetterSource,
-  appendDueSource,
-  pollSource,
-  againSource,
-  newSource,
-  waitSource,
+const POLL_SOURCE = withClock(
+  withPendingLimit(
+    addLetterSource,
+    appendDueSource,
+    pollSource,
+    againSource,
+    newSource,
+    waitSource,
+  ),
 );
 
 export interface DeliveredMessage extends MessagePosition {

@@ -9,46 +9,54 @@
 -- ARGV[9]     trim_max
 -- ARGV[10..]  per message: index of its partition in KEYS, partition, key or '', payload
 --
--- Returns as produce.lua does. The rejections are `backlog_full`, `partition_full` and `beyond_length`. The time with
---   nothing to trim is only included if the script checked.
+-- Returns a reply of produce.lua. The rejections are `backlog_full`, `partition_full` and `beyond_length`. The time
+--   with nothing to trim is only included if the script checked.
 -- Retry: see produce.lua.
 --
+-- Needs from clock.lua: now_ms
 -- Needs from produce-trim.lua: trim
--- Needs from produce.lua: adopted, assign_partitions, calm_ms, finish, full, is_expired, now, revision
+-- Needs from produce.lua: adopted_config, assign_partitions, finish, is_expired, now, rejection_until_ms,
+--   result_until_ms, revision, skip_trim_ms, store_full_reply
 
-if adopted then
-  local length_max, retention_ms = string.match(adopted, '(%S+) (%S+)$')
-  ARGV[7] = length_max == '-' and ARGV[7] or length_max
-  ARGV[8] = retention_ms == '-' and '0' or retention_ms
+local length_max = ARGV[7]
+local retention_ms = ARGV[8]
+local trim_max = ARGV[9]
+
+if adopted_config then
+  local topic_length_max, topic_retention_ms = string.match(adopted_config, '(%S+) (%S+)$')
+  if topic_length_max ~= '-' then
+    length_max = topic_length_max
+  end
+  retention_ms = topic_retention_ms == '-' and '0' or topic_retention_ms
   assign_partitions(10, 4)
 end
 
-local adding, ids = {}, {}
-calm_ms = ARGV[7] ~= '0' and 60000
+local count_by_partition, ids = {}, {}
+skip_trim_ms = length_max ~= '0' and 60000
 for at = 10, #ARGV, 4 do
-  adding[ARGV[at]] = (adding[ARGV[at]] or 0) + 1
+  count_by_partition[ARGV[at]] = (count_by_partition[ARGV[at]] or 0) + 1
 end
-for place, count in pairs(ARGV[7] == '0' and {} or adding) do
-  if count > tonumber(ARGV[7]) then
-    return finish('beyond_length', ARGV[4])
+for partition_index, count in pairs(length_max == '0' and {} or count_by_partition) do
+  if count > tonumber(length_max) then
+    return finish('beyond_length', rejection_until_ms)
   end
-  local excess = redis.call('XLEN', KEYS[2 * place]) + count - ARGV[7]
-  calm_ms = math.max(0, math.min(calm_ms, -excess / 1000)) -- no Redis appends more than 1,000 in a millisecond
-  if excess > 0 or ARGV[8] ~= '0' then
-    local time = now and {} or redis.call('TIME')
-    now = now or time[1] * 1000 + math.floor(time[2] / 1000)
+  local excess = redis.call('XLEN', KEYS[2 * partition_index]) + count - length_max
+  -- No Redis appends more than 1,000 messages in a millisecond.
+  skip_trim_ms = math.max(0, math.min(skip_trim_ms, -excess / 1000))
+  if excess > 0 or retention_ms ~= '0' then
+    now = now or now_ms()
     if is_expired() then
       return { 'expired', now }
     end
-    local has_room, first_ms = trim(KEYS[2 * place], excess, now)
+    local has_room, first_ms = trim(KEYS[2 * partition_index], excess, now, tonumber(retention_ms), trim_max)
     if not has_room then
-      return finish('backlog_full', ARGV[4])
+      return finish('backlog_full', rejection_until_ms)
     end
-    calm_ms = math.max(0, math.min(calm_ms, (first_ms or 0) + ARGV[8] - now))
+    skip_trim_ms = math.max(0, math.min(skip_trim_ms, (first_ms or 0) + retention_ms - now))
   end
 end
 -- The store may reject a write mid-script, and the appends are then undone. They are also undone if the first id, which
--- starts with the store's time, shows that the call has come too late.
+-- starts with the store's time, shows that the call arrived too late.
 local is_done, reply = pcall(function()
   for at = 10, #ARGV, 4 do
     local id = redis.call('XADD', KEYS[2 * ARGV[at]], '*', 'p', ARGV[at + 3], 'k', ARGV[at + 2])
@@ -58,7 +66,7 @@ local is_done, reply = pcall(function()
       error('expired')
     end
   end
-  return finish(table.concat(ids, ';') .. ' ' .. revision, ARGV[3])
+  return finish(table.concat(ids, ';') .. ' ' .. revision, result_until_ms)
 end)
 if is_done then
   return reply
@@ -69,4 +77,4 @@ end
 if now and is_expired() then
   return { 'expired', now }
 end
-return full(reply)
+return store_full_reply(reply)

@@ -1,6 +1,7 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { trimmingSource } from "../../../shared/protocols/line-streams/trimming.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -11,7 +12,7 @@ import produceSource from "./produce.lua";
 import appendSource from "./produce-append.lua";
 import trimSource from "./produce-trim.lua";
 
-const PRODUCE_SOURCE = trimmingSource(trimSource, produceSource, appendSource);
+const PRODUCE_SOURCE = withClock(trimmingSource(trimSource, produceSource, appendSource));
 
 export type Appended =
   | {

@@ -14,7 +14,7 @@
 -- ARGV[5]    definition: `from`, then the mutable settings
 -- ARGV[6]    stream id to start after
 -- ARGV[7]    expires_at_ms
--- ARGV[8]    answer_until_ms
+-- ARGV[8]    result_until_ms
 -- ARGV[9]    groups_max
 -- ARGV[10]   revision of the definition, or 0 to neither compare nor change the stored one
 -- ARGV[11]   original creation time of a restored group that starts from `latest`, or 0. A group that was created later
@@ -25,96 +25,121 @@
 --   } or { 'too_many' }; or, without any change, { 'stale', topic } or { 'expired', now }.
 -- Retry: returns the stored result. It neither recreates a deleted group nor undoes a later change.
 --
+-- Needs from clock.lua: now_ms
 -- Needs from append-due.lua: append_due
 
-local known = redis.call('GET', KEYS[1])
-if known then
-  return { string.match(known, '^(%S+) (%d+) (.*)$') }
+local operation_key = KEYS[1]
+local topic_key = KEYS[2]
+local group_key = KEYS[3]
+local delayed_key = KEYS[4]
+local messages_key = KEYS[5]
+local cached_config = ARGV[1]
+local group_name = ARGV[2]
+local revision = ARGV[3]
+local partitions = ARGV[4]
+local definition = ARGV[5]
+local start_id = ARGV[6]
+local expires_at_ms = tonumber(ARGV[7])
+local result_until_ms = ARGV[8]
+local groups_max = tonumber(ARGV[9])
+local requested_text = ARGV[10]
+local requested_revision = tonumber(requested_text)
+local restored_at_ms = tonumber(ARGV[11])
+local keeps_existing = ARGV[12] == 'keep'
+
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  return { string.match(recorded, '^(%S+) (%d+) (.*)$') }
 end
-local topic = redis.call('HGET', KEYS[2], 'config')
-if topic ~= ARGV[1] then
+local topic = redis.call('HGET', topic_key, 'config')
+if topic ~= cached_config then
   return { 'stale', topic }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[7]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local group = redis.call('HMGET', KEYS[3], 'config', 'defined')
-local answer = 'created'
-local config = group[1]
-local defined = group[1] and group[2] or '0'
-local wanted = tonumber(ARGV[10])
-local is_newer = wanted > tonumber(defined)
-local highest = is_newer and ARGV[10] or defined
-local since = tonumber(ARGV[11])
-local last = 5 + ARGV[4]
-local is_kept = ARGV[12] == 'keep'
-if since > 0 and not is_kept and tonumber(string.match(config or '', '^1 %S+ (%d+) %S+ latest ') or 0) > since then
-  for i = 6, last do
-    redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2])
+local old_config, old_revision = unpack(redis.call('HMGET', group_key, 'config', 'defined'))
+local result = 'created'
+local config = old_config
+local defined_revision = old_config and old_revision or '0'
+local is_newer = requested_revision > tonumber(defined_revision)
+local new_revision = is_newer and requested_text or defined_revision
+local last_stream = 5 + partitions
+if
+  restored_at_ms > 0
+  and not keeps_existing
+  and tonumber(string.match(config or '', '^1 %S+ (%d+) %S+ latest ') or 0) > restored_at_ms
+then
+  for i = 6, last_stream do
+    redis.call('XGROUP', 'DESTROY', KEYS[i], group_name)
   end
-  redis.call('UNLINK', KEYS[3], unpack(KEYS, last + 1))
+  redis.call('UNLINK', group_key, unpack(KEYS, last_stream + 1))
   config = nil
 end
 if config then
   local head, from, settings = string.match(config, '^(1 %S+ %S+ %S+) (%S+) (.*)$')
-  if is_kept or wanted > 0 and wanted < tonumber(defined) then
-    answer, highest = 'unchanged', defined
-  elseif from ~= string.match(ARGV[5], '^%S+') then
-    answer, highest = 'differs', defined
-  elseif from .. ' ' .. settings == ARGV[5] then
-    answer = 'unchanged'
+  if keeps_existing or requested_revision > 0 and requested_revision < tonumber(defined_revision) then
+    result, new_revision = 'unchanged', defined_revision
+  elseif from ~= string.match(definition, '^%S+') then
+    result, new_revision = 'differs', defined_revision
+  elseif from .. ' ' .. settings == definition then
+    result = 'unchanged'
     if is_newer then
-      redis.call('HSET', KEYS[3], 'defined', highest)
+      redis.call('HSET', group_key, 'defined', new_revision)
     end
-  elseif wanted > 0 and not is_newer then
-    answer = 'same_revision'
+  elseif requested_revision > 0 and not is_newer then
+    result = 'same_revision'
   else
-    answer, config = 'changed', head .. ' ' .. ARGV[5]
-    redis.call('HSET', KEYS[2], 'g ' .. ARGV[2], config)
-    redis.call('HSET', KEYS[3], 'config', config, 'defined', highest)
-    redis.call('HDEL', KEYS[3], 'quiet') -- with a shorter visibility, messages can be due earlier; see poll.lua
+    result, config = 'changed', head .. ' ' .. definition
+    redis.call('HSET', topic_key, 'g ' .. group_name, config)
+    redis.call('HSET', group_key, 'config', config, 'defined', new_revision)
+    redis.call('HDEL', group_key, 'quiet') -- with a shorter visibility, messages can be due earlier; see poll.lua
   end
-elseif not group[1] and redis.call('HLEN', KEYS[2]) > tonumber(ARGV[9]) then
+elseif not old_config and redis.call('HLEN', topic_key) > groups_max then
   return { 'too_many', '' }
 else
-  config = table.concat({ '1', ARGV[3], string.format('%.0f', since > 0 and since or now), ARGV[4], ARGV[5] }, ' ')
-  -- Delayed messages that are due by now are older than the group, and it has to know when the next one is due.
-  local delayed_ms, refusal
+  config = table.concat(
+    { '1', revision, string.format('%.0f', restored_at_ms > 0 and restored_at_ms or now), partitions, definition },
+    ' '
+  )
+  -- Append the delayed messages that are already due, because they predate the group, and find when the next is due.
+  local delayed_ms, rejection
   for _ = 1, 10 do
     local streams = {}
-    for i = 6, last do
+    for i = 6, last_stream do
       streams[tostring(i - 6)] = KEYS[i]
     end
-    delayed_ms = append_due(KEYS[4], KEYS[5], streams, last - 5, now)
+    delayed_ms = append_due(delayed_key, messages_key, streams, last_stream - 5, now)
     if delayed_ms > now then
       break
     end
   end
-  for i = 6, last do
-    local made = refusal or redis.pcall('XGROUP', 'CREATE', KEYS[i], ARGV[2], ARGV[6], 'MKSTREAM')
-    -- A call of the first release that stopped here, because the store was full, has left it.
-    if string.find(made.err or '', 'BUSYGROUP', 1, true) then
-      made = redis.pcall('XGROUP', 'SETID', KEYS[i], ARGV[2], ARGV[6])
+  for i = 6, last_stream do
+    local created = rejection or redis.pcall('XGROUP', 'CREATE', KEYS[i], group_name, start_id, 'MKSTREAM')
+    -- The first release could leave the group behind when a full store stopped it here.
+    if string.find(created.err or '', 'BUSYGROUP', 1, true) then
+      created = redis.pcall('XGROUP', 'SETID', KEYS[i], group_name, start_id)
     end
-    refusal = made.err and made
+    rejection = created.err and created
   end
-  local fields = { 'config', config, 'defined', highest, 'delayed', string.format('%.0f', delayed_ms) }
-  for i = 2, refusal and 0 or 3 do
-    local stored = refusal or redis.pcall('HSET', KEYS[i], unpack(i == 2 and { 'g ' .. ARGV[2], config } or fields))
-    refusal = type(stored) == 'table' and stored
+  local fields = { 'config', config, 'defined', new_revision, 'delayed', string.format('%.0f', delayed_ms) }
+  for i = 2, rejection and 0 or 3 do -- the topic, then the group
+    local stored = rejection
+      or redis.pcall('HSET', KEYS[i], unpack(i == 2 and { 'g ' .. group_name, config } or fields))
+    rejection = type(stored) == 'table' and stored
   end
-  if refusal then -- The store is full. A group that stayed on a stream would keep its old messages from being trimmed.
-    redis.call('HDEL', KEYS[2], 'g ' .. ARGV[2])
-    for i = 6, last do
+  if rejection then
+    -- The store is full. Roll back, because a group left on a stream would block trimming.
+    redis.call('HDEL', topic_key, 'g ' .. group_name)
+    for i = 6, last_stream do
       if redis.call('EXISTS', KEYS[i]) == 1 then
-        redis.call('XGROUP', 'DESTROY', KEYS[i], ARGV[2])
+        redis.call('XGROUP', 'DESTROY', KEYS[i], group_name)
       end
     end
-    return redis.error_reply('OOM ' .. refusal.err)
+    return redis.error_reply('OOM ' .. rejection.err)
   end
 end
-redis.pcall('SET', KEYS[1], answer .. ' ' .. highest .. ' ' .. config, 'PXAT', ARGV[8])
-return { answer, highest, config }
+redis.pcall('SET', operation_key, result .. ' ' .. new_revision .. ' ' .. config, 'PXAT', result_until_ms)
+return { result, new_revision, config }

@@ -12,24 +12,30 @@
 -- Returns { 'places', number of free slots }; or, without any change, { 'stale', group }.
 -- Retry: finds the slots already free.
 
+local group_key = KEYS[1]
+local cached_config = ARGV[1]
+local group_name = ARGV[2]
+local consumers_max = ARGV[3]
+local slots_needed = ARGV[4]
+
 local fields = {}
-local holds = {}
+local has_pending = {}
 local idle = {}
-local flat = redis.call('HGETALL', KEYS[1])
+local flat = redis.call('HGETALL', group_key)
 for at = 1, #flat, 2 do
   fields[flat[at]] = flat[at + 1]
 end
-if fields.config ~= ARGV[1] then
+if fields.config ~= cached_config then
   return { 'stale', fields.config or false }
 end
 for i = 2, #KEYS do
-  for _, consumer in ipairs(redis.call('XPENDING', KEYS[i], ARGV[2])[4] or {}) do
-    holds[consumer[1]] = true
+  for _, consumer in ipairs(redis.call('XPENDING', KEYS[i], group_name)[4] or {}) do
+    has_pending[consumer[1]] = true
   end
 end
 for field, seen_ms in pairs(fields) do
   local name = string.match(field, '^s (.+)$')
-  if name and not holds[name] then
+  if name and not has_pending[name] then
     idle[#idle + 1] = { name = name, seen_ms = tonumber(seen_ms) }
   end
 end
@@ -37,14 +43,14 @@ table.sort(idle, function(a, b)
   return a.seen_ms < b.seen_ms
 end)
 
-local free = ARGV[3] - (fields.consumers or 0)
-for n = 1, math.min(#idle, ARGV[4] - free) do
+local free_slots = consumers_max - (fields.consumers or 0)
+for n = 1, math.min(#idle, slots_needed - free_slots) do
   local name = idle[n].name
   for i = 2, #KEYS do
-    redis.call('XGROUP', 'DELCONSUMER', KEYS[i], ARGV[2], name)
+    redis.call('XGROUP', 'DELCONSUMER', KEYS[i], group_name, name)
   end
-  redis.call('HDEL', KEYS[1], 's ' .. name, 'c ' .. name)
-  redis.call('HINCRBY', KEYS[1], 'consumers', -1)
-  free = free + 1
+  redis.call('HDEL', group_key, 's ' .. name, 'c ' .. name)
+  redis.call('HINCRBY', group_key, 'consumers', -1)
+  free_slots = free_slots + 1
 end
-return { 'places', free }
+return { 'places', free_slots }

@@ -1,5 +1,6 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import resumeSource from "./resume.lua";
@@ -29,7 +30,7 @@ export const runResume = defineScript<
     ...unsent: string[],
   ],
   Resumed | Stale | Expired
->(resumeSource, (reply) => {
+>(withClock(resumeSource), (reply) => {
   const [kind, resumed] = list(reply);
   return kind === "resumed" ? { kind, resumed: integer(resumed) } : staleOrExpired(reply);
 });

@@ -1,12 +1,12 @@
 #!lua flags=allow-key-locking
 -- Requeues the messages that were sent to a consumer after a given delivery, because it never received them.
 --
--- KEYS[1]    operation: lives until answer_until_ms; no other key has a TTL
+-- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
 -- KEYS[2]    group
 -- KEYS[3..]  per partition: stream, due, held; see poll.lua
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    expires_at_ms
--- ARGV[3]    answer_until_ms
+-- ARGV[3]    result_until_ms
 -- ARGV[4]    group name
 -- ARGV[5]    consumer
 -- ARGV[6]    pending_max
@@ -16,36 +16,49 @@
 --
 -- Returns { 'resumed', number requeued }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result.
+--
+-- Needs from clock.lua: now_ms
 
-local config = redis.call('HGET', KEYS[2], 'config')
-if config ~= ARGV[1] then
+local operation_key = KEYS[1]
+local group_key = KEYS[2]
+local cached_config = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local group_name = ARGV[4]
+local consumer = ARGV[5]
+local pending_max = ARGV[6]
+local last_claimed_ms = tonumber(ARGV[7])
+local last_nonce = ARGV[8]
+
+local config = redis.call('HGET', group_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
-local known = redis.call('GET', KEYS[1])
-if known then
-  return { 'resumed', known }
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  return { 'resumed', recorded }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
+-- From this many attempts on, a missed delivery counts, so that a message cannot be requeued forever.
 local SENT_MAX = 10
-local unheard = {}
+local is_missed = {}
 local resumed = 0
 for at = 9, #ARGV do
-  unheard[ARGV[at]] = true
+  is_missed[ARGV[at]] = true
 end
 for i = 1, (#KEYS - 2) / 3 do
   local stream, due, held = KEYS[3 * i], KEYS[3 * i + 1], KEYS[3 * i + 2]
-  for _, pending in ipairs(redis.call('XPENDING', stream, ARGV[4], '-', '+', ARGV[6], ARGV[5])) do
+  for _, pending in ipairs(redis.call('XPENDING', stream, group_name, '-', '+', pending_max, consumer)) do
     local id = pending[1]
     local nonce, deliveries = string.match(redis.call('HGET', held, id) or '', '^(%S+) (%S+)')
-    local is_later = nonce and nonce ~= '-' and nonce ~= ARGV[8] and now - pending[3] >= tonumber(ARGV[7])
-    if is_later or nonce == ARGV[8] and unheard[i .. ' ' .. id] then
-      local counted = pending[4] < SENT_MAX and deliveries - 1 or deliveries
-      redis.call('HSET', held, id, string.format('- %d %s', tonumber(counted), ARGV[5]))
+    local is_later = nonce and nonce ~= '-' and nonce ~= last_nonce and now - pending[3] >= last_claimed_ms
+    if is_later or nonce == last_nonce and is_missed[i .. ' ' .. id] then
+      local new_deliveries = pending[4] < SENT_MAX and deliveries - 1 or deliveries
+      redis.call('HSET', held, id, string.format('- %d %s', tonumber(new_deliveries), consumer))
       redis.call('ZADD', due, now, id)
       resumed = resumed + 1
     end
@@ -53,7 +66,7 @@ for i = 1, (#KEYS - 2) / 3 do
 end
 -- poll.lua uses `quiet` to skip its check for due messages.
 if resumed > 0 then
-  redis.call('HDEL', KEYS[2], 'quiet')
+  redis.call('HDEL', group_key, 'quiet')
 end
-redis.pcall('SET', KEYS[1], resumed, 'PXAT', ARGV[3])
+redis.pcall('SET', operation_key, resumed, 'PXAT', result_until_ms)
 return { 'resumed', resumed }

@@ -1,3 +1,4 @@
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -34,7 +35,7 @@ export const runStats = defineScript<
   [topic: string, ...rest: string[]],
   [topic: string, partitions: number, lagCountedMax: number, ...groups: string[]],
   StatsReply | { readonly kind: "stale" }
->(statsSource, (reply) => {
+>(withClock(statsSource), (reply) => {
   const [kind, nowMs, partitions, flat, delayed, due] = list(reply);
   if (kind === "stale") return { kind };
   if (kind !== "stats") throw new MalformedReply();

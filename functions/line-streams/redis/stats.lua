@@ -6,7 +6,7 @@
 --            delayed/append-due.lua
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    partitions
--- ARGV[3]    maximum of entries to count where Redis does not know the lag
+-- ARGV[3]    maximum number of entries to count where Redis does not know the lag
 -- ARGV[4..]  group names
 --
 -- Returns { 'stats', now, streams, groups, number of delayed messages, number of those that are due } or { 'stale' }.
@@ -15,16 +15,23 @@
 -- * reads: { index of the stream (from 1), last entry that the group has read, entries after it, 1 if there may be
 --   more, ... }
 -- Retry: safe, read-only.
+--
+-- Needs from clock.lua: now_ms
 
+local topic_key = KEYS[1]
+local cached_config = ARGV[1]
 local partitions = tonumber(ARGV[2])
-local names = #ARGV - 3
-local now = redis.call('TIME')
-if redis.call('HGET', KEYS[1], 'config') ~= ARGV[1] or redis.call('HLEN', KEYS[1]) ~= names + 1 then
+local count_max = ARGV[3]
+local delayed_key = KEYS[#KEYS]
+
+local group_count = #ARGV - 3
+local now = now_ms()
+if redis.call('HGET', topic_key, 'config') ~= cached_config or redis.call('HLEN', topic_key) ~= group_count + 1 then
   return { 'stale' }
 end
 local streams = {}
-local out = {}
-local of = {}
+local group_rows = {}
+local totals = {}
 for i = 1, partitions do
   local stream = KEYS[1 + i]
   local redriven = redis.call('HGET', KEYS[1 + partitions + i], 'redriven') or ''
@@ -38,12 +45,12 @@ for i = 1, partitions do
     for n = 1, #info, 2 do
       fields[info[n]] = info[n + 1]
     end
-    local total = of[fields.name] or { reads = {}, pending = 0, oldest = '' }
-    of[fields.name] = total
+    local total = totals[fields.name] or { reads = {}, pending = 0, oldest = '' }
+    totals[fields.name] = total
     local last = fields['last-delivered-id']
-    local behind = fields.lag or #redis.call('XRANGE', stream, '(' .. last, '+', 'COUNT', ARGV[3])
-    local is_cut = not fields.lag and behind == tonumber(ARGV[3])
-    for _, value in ipairs({ i, last, behind, is_cut and 1 or 0 }) do
+    local lag = fields.lag or #redis.call('XRANGE', stream, '(' .. last, '+', 'COUNT', count_max)
+    local is_truncated = not fields.lag and lag == tonumber(count_max)
+    for _, value in ipairs({ i, last, lag, is_truncated and 1 or 0 }) do
       total.reads[#total.reads + 1] = value
     end
     total.pending = total.pending + fields.pending
@@ -55,8 +62,8 @@ for i = 1, partitions do
     end
   end
 end
-for n = 1, names do
-  local total = of[ARGV[3 + n]] or { reads = {}, pending = 0, oldest = '' }
+for n = 1, group_count do
+  local total = totals[ARGV[3 + n]] or { reads = {}, pending = 0, oldest = '' }
   local group, dead = KEYS[2 * partitions + 2 * n], KEYS[2 * partitions + 2 * n + 1]
   for _, value in ipairs({
     total.reads,
@@ -65,11 +72,10 @@ for n = 1, names do
     redis.call('ZCARD', dead),
     redis.call('HGETALL', group),
   }) do
-    out[#out + 1] = value
+    group_rows[#group_rows + 1] = value
   end
 end
-local now_ms = now[1] * 1000 + math.floor(now[2] / 1000)
-local delayed = redis.call('ZCARD', KEYS[#KEYS])
--- From this score on are messages that are due, and whose partition is full.
-local later = delayed > 0 and redis.call('ZCOUNT', KEYS[#KEYS], string.format('(%.0f', now_ms), '(10000000000000') or 0
-return { 'stats', now_ms, streams, out, delayed, delayed - later }
+local delayed = redis.call('ZCARD', delayed_key)
+-- Scores from 1e13 on belong to parked messages, which are due but whose partition is full.
+local later = delayed > 0 and redis.call('ZCOUNT', delayed_key, string.format('(%.0f', now), '(10000000000000') or 0
+return { 'stats', now, streams, group_rows, delayed, delayed - later }

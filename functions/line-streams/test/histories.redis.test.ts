@@ -88,35 +88,35 @@ interface Planted extends Omit<PlantedBug, "source"> {
 const PLANTED: Readonly<Record<string, Planted>> = {
   "accepts the old receipt after a nack": {
     script: "acknowledge.lua",
-    right: "found.nonce ~= ARGV[at + 2] and 's' or 'o'",
+    right: "delivery.nonce ~= ARGV[at + 2] and 's' or 'o'",
     wrong: "'o'",
     caught: /ack was accepted after a nack with the same receipt/,
   },
   "trims past a pending message": {
     script: "produce-trim.lua",
-    right: "local floor = floor_of(stream)",
+    right: "local floor = find_trim_floor(stream)",
     wrong: "local floor = nil",
     options: { maxLength: 20 },
     caught: /was never delivered|no dead letter/,
   },
   "appends again when a response was lost": {
     script: "produce.lua",
-    right: "local known = redis.call('GET', KEYS[1])",
-    wrong: "local known = false",
+    right: "local recorded = redis.call('GET', operation_key)",
+    wrong: "local recorded = false",
     losesAnswers: true,
     caught: /was appended \d times/,
   },
   "delivers a message behind an unacknowledged one of an ordered group": {
     script: "poll/poll-redeliver.lua",
-    right: "not is_ordered or redis.call('ZCARD', due_of(i)) == 0",
+    right: "not is_ordered or redis.call('ZCARD', due_key(i)) == 0",
     wrong: "true",
     options: { isOrdered: true },
     caught: /overtook/,
   },
   "does not count deliveries": {
     script: "poll/poll-redeliver.lua",
-    right: "ARGV[4] .. ' ' .. deliveries + 1)",
-    wrong: "ARGV[4] .. ' ' .. 1)",
+    right: "nonce .. ' ' .. deliveries + 1)",
+    wrong: "nonce .. ' ' .. 1)",
     // It shows with the third delivery of a message.
     options: { putsBack: 0.4 },
     caught: /delivered twice as delivery/,

@@ -2,22 +2,22 @@
 -- Fragment: reads and stores a token bucket, for token-bucket.lua and settle-bucket.lua.
 --
 -- A bucket is a hash that holds `tokens` as of `refilledAt`. A missing bucket is full, so it expires once it is full.
--- `tokens` is stored minus `base`. With the burst as base, what is used stays used when the burst changes.
+-- `tokens` is stored minus `base`. With the burst as base, usage is preserved when the burst changes.
 --
--- Defines: read_bucket, storing
+-- Defines: read_bucket, store_commands
 
-local function read_bucket(key, limit, window, burst, now, base)
+local function read_bucket(key, limit, window_ms, burst, now, base)
   local bucket = redis.call('HMGET', key, 'refilledAt', 'tokens')
   local refilled_at = tonumber(bucket[1] or now)
   local tokens = bucket[2] and tonumber(bucket[2]) + base or burst
-  local refills = math.max(0, math.floor((now - refilled_at) / window))
-  return math.min(burst, tokens + refills * limit), refilled_at + refills * window
+  local refills = math.max(0, math.floor((now - refilled_at) / window_ms))
+  return math.min(burst, tokens + refills * limit), refilled_at + refills * window_ms
 end
 
--- The commands that store a bucket.
-local function storing(key, tokens, refilled_at, limit, window, burst, base)
+-- Returns the commands that store a bucket.
+local function store_commands(key, tokens, refilled_at, limit, window_ms, burst, base)
   return {
     { 'HSET', key, 'refilledAt', string.format('%.0f', refilled_at), 'tokens', string.format('%.0f', tokens - base) },
-    { 'PEXPIRE', key, string.format('%.0f', math.ceil((burst - tokens) / limit) * window) },
+    { 'PEXPIRE', key, string.format('%.0f', math.ceil((burst - tokens) / limit) * window_ms) },
   }
 end

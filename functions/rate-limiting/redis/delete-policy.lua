@@ -7,30 +7,39 @@
 -- KEYS[4]  defined (hash, no TTL): name to the revision of the definition
 -- ARGV[1]  name
 -- ARGV[2]  expires_at_ms
--- ARGV[3]  answer_until_ms
+-- ARGV[3]  result_until_ms
 --
 -- Returns { 'deleted', 0 }, even if there was no such policy; or, without any change, { 'expired', now }.
 -- Retry: finds its operation and does nothing, so it cannot delete a newer policy.
+--
+-- Needs from clock.lua: now_ms
 
-if redis.call('EXISTS', KEYS[1]) == 1 then
+local operation_key = KEYS[1]
+local policies_key = KEYS[2]
+local former_key = KEYS[3]
+local defined_key = KEYS[4]
+local name = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+
+if redis.call('EXISTS', operation_key) == 1 then
   return { 'deleted', 0 }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
-local policy = redis.call('HGET', KEYS[2], ARGV[1]) or ''
-local algorithm, window, burst = string.match(policy, '^%d+ %d+ (%S+) %d+ (%d+) (%d+)')
+local policy = redis.call('HGET', policies_key, name) or ''
+local algorithm, window_ms, burst = string.match(policy, '^%d+ %d+ (%S+) %d+ (%d+) (%d+)')
 if algorithm and algorithm ~= 'gcra' then
-  -- A counter lives for two windows and a second, and a bucket at most for one window for each unit. Other isolates may
-  -- count by this policy for five seconds more.
-  local life = math.min(9000000000000000, (algorithm == 'token-bucket' and burst + 1 or 2) * window) + 10000
-  local left = math.max(life, redis.call('PTTL', KEYS[3]))
-  redis.call('SET', KEYS[3], '1', 'PX', string.format('%.0f', left))
+  -- A counter lives for two windows and a second, and a bucket for at most one window per token. Other isolates may
+  -- keep using this policy for five more seconds.
+  local lifetime_ms = math.min(9000000000000000, (algorithm == 'token-bucket' and burst + 1 or 2) * window_ms) + 10000
+  local ttl_ms = math.max(lifetime_ms, redis.call('PTTL', former_key))
+  redis.call('SET', former_key, '1', 'PX', string.format('%.0f', ttl_ms))
 end
 -- Written second, because a full store may reject either write.
-redis.call('SET', KEYS[1], '1', 'PXAT', ARGV[3])
-redis.call('HDEL', KEYS[2], ARGV[1])
-redis.call('HDEL', KEYS[4], ARGV[1])
+redis.call('SET', operation_key, '1', 'PXAT', result_until_ms)
+redis.call('HDEL', policies_key, name)
+redis.call('HDEL', defined_key, name)
 return { 'deleted', 0 }

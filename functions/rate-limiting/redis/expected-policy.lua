@@ -13,12 +13,17 @@
 local guess = table.remove(ARGV)
 local stored_policy, stored_revision, stored_since
 if guess ~= '' then
-  local guessed_name, guessed_since, guessed = string.match(guess, '^(%S+) (%S+) (.*)$')
+  local guessed_name, guessed_since, guessed_definition = string.match(guess, '^(%S+) (%S+) (.*)$')
   stored_policy = redis.call('HGET', table.remove(KEYS), guessed_name) or ''
-  local number, definition, first, zone = string.match(stored_policy, '^(%d+) (%S+ %S+ %S+ %S+ %S+ %S+) ?(%d*) ?(%S*)$')
-  stored_revision = number
-  stored_since = first ~= '' and first or '0'
-  if not number or definition .. ' ' .. zone ~= guessed or (guessed_since ~= '*' and guessed_since ~= stored_since) then
+  local revision, definition, since, zone =
+    string.match(stored_policy, '^(%d+) (%S+ %S+ %S+ %S+ %S+ %S+) ?(%d*) ?(%S*)$')
+  stored_revision = revision
+  stored_since = since ~= '' and since or '0'
+  if
+    not revision
+    or definition .. ' ' .. zone ~= guessed_definition
+    or (guessed_since ~= '*' and guessed_since ~= stored_since)
+  then
     return { 'other_policy', stored_policy }
   end
 end

@@ -13,12 +13,16 @@
 --
 -- Needs from expected-policy.lua: with_policy
 
-local limit, cost = tonumber(ARGV[1]), tonumber(ARGV[3])
-local used = redis.call('INCRBY', KEYS[1], ARGV[3])
-if used == cost then
-  redis.call('PEXPIRE', KEYS[1], ARGV[2])
+local counter_key = KEYS[1]
+local limit = tonumber(ARGV[1])
+local window_ms = ARGV[2]
+local cost = ARGV[3]
+
+local used = redis.call('INCRBY', counter_key, cost)
+if used == tonumber(cost) then
+  redis.call('PEXPIRE', counter_key, window_ms)
 end
 if used <= limit then
   return with_policy({ 1, used })
 end
-return with_policy({ 0, redis.call('DECRBY', KEYS[1], ARGV[3]) })
+return with_policy({ 0, redis.call('DECRBY', counter_key, cost) })

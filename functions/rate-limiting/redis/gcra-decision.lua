@@ -1,44 +1,44 @@
 #!lua flags=allow-key-locking
 -- Fragment: turns a level from gcra-state.lua into the result of a check, and into the command that stores it.
 --
--- Defines: storing, verdict, wait_ms
+-- Defines: compute_wait_ms, decision, store_command
 
-local function reset_ms(found)
-  local last = found.holds[#found.holds]
-  local drain = found.level > 0 and math.ceil(found.level / found.limit) + found.behind or 0
-  return found.left or math.max(drain, last and last[3] - found.now or 0)
+local function compute_reset_ms(state)
+  local last = state.holds[#state.holds]
+  local drain_ms = state.level > 0 and math.ceil(state.level / state.limit) + state.behind_ms or 0
+  return state.period_left_ms or math.max(drain_ms, last and last[3] - state.now or 0)
 end
 
--- Returns the ms until a cost is allowed, or 0 if it is allowed now. It tries now and the end of each hold, each with
--- the time that the level needs to drain. A level has at most 1,000 holds.
-local function wait_ms(found, cost, is_hold)
-  local held, best = found.held, math.huge
-  for i = 0, #found.holds do
-    local hold = found.holds[i] or { 0, 0, found.now }
+-- Returns the ms until a cost is allowed, or 0 if it is allowed now. The candidates are now and the expiry of each
+-- hold, or later if the level has not drained enough by then. A level has at most 1,000 holds.
+local function compute_wait_ms(state, cost, is_hold)
+  local held, shortest_ms = state.held, math.huge
+  for i = 0, #state.holds do
+    local hold = state.holds[i] or { 0, 0, state.now }
     held = held - hold[2]
-    if (held == 0 or held + cost <= found.burst) and not (is_hold and #found.holds - i >= 1000) then
-      local over = found.level + (held + cost - found.burst) * found.unit
-      local drain = over > 0 and (found.left or math.ceil(over / found.limit) + found.behind) or 0
-      best = math.min(best, math.max(hold[3] - found.now, drain))
+    if (held == 0 or held + cost <= state.burst) and not (is_hold and #state.holds - i >= 1000) then
+      local excess = state.level + (held + cost - state.burst) * state.unit
+      local drain_ms = excess > 0 and (state.period_left_ms or math.ceil(excess / state.limit) + state.behind_ms) or 0
+      shortest_ms = math.min(shortest_ms, math.max(hold[3] - state.now, drain_ms))
     end
   end
-  return best
+  return shortest_ms
 end
 
--- The command that stores the level. It is kept while it counts, and at least for keep_ms_min.
-local function storing(key, found, keep_ms_min)
+-- Returns the command that stores the level. It expires once it no longer matters, but not before ttl_ms_min.
+local function store_command(key, state, ttl_ms_min)
   local text = string.format(
     '%.0f %.0f %.0f %.0f %.0f %.0f %.0f',
-    found.level * (found.window / found.unit),
-    found.at,
-    found.revision,
-    found.limit,
-    found.window,
-    found.burst,
-    found.back
+    state.level * (state.window_ms / state.unit),
+    state.at_ms,
+    state.revision,
+    state.limit,
+    state.window_ms,
+    state.burst,
+    state.back_ms
   )
   local parts = { text }
-  for i, hold in ipairs(found.holds) do
+  for i, hold in ipairs(state.holds) do
     parts[i + 1] = string.format('%.0f %.0f %.0f', unpack(hold))
   end
   return {
@@ -46,12 +46,13 @@ local function storing(key, found, keep_ms_min)
     key,
     table.concat(parts, ' '),
     'PX',
-    math.max(reset_ms(found), tonumber(keep_ms_min)) + (found.left and 3600000 or 0),
+    math.max(compute_reset_ms(state), tonumber(ttl_ms_min)) + (state.period_left_ms and 3600000 or 0),
   }
 end
 
--- Returns 1 if a check with this wait is allowed, then remaining, reset_ms, retry_ms.
-local function verdict(found, wait)
-  local remaining = math.max(0, found.burst - math.ceil(found.level / found.unit) - found.held)
-  return wait == 0 and 1 or 0, remaining, reset_ms(found), wait
+-- Returns four values: 1 if a check with this wait is allowed, the remaining units, the ms until the reset, and the
+-- wait.
+local function decision(state, wait_ms)
+  local remaining = math.max(0, state.burst - math.ceil(state.level / state.unit) - state.held)
+  return wait_ms == 0 and 1 or 0, remaining, compute_reset_ms(state), wait_ms
 end

@@ -3,13 +3,13 @@
 --
 -- A level is the string `<level> <at_ms> <revision> <limit> <window_ms> <burst> <back_ms>`; a missing level means no
 -- usage. Each hold appends ` <id> <units> <until_ms>`, earliest expiry first. Held units are reserved: they count as
--- used and do not drain. The hold with the id `ends` is skipped. Earlier releases ignore holds.
+-- used and do not drain. The hold with the id `ending_hold_id` is skipped. Earlier releases ignore holds.
 --
 -- `since` is the revision at which the policy was created, or 0. A level with a lower revision belongs to a deleted
 -- policy of the same name and counts as missing.
 --
 -- `others` lists ` <limit> <window_ms> <burst> ` for every other policy that an app has declared under this name. A
--- level with those numbers belongs to that policy, which counted here before a deployment changed their order. It also
+-- level with those numbers belongs to that policy, which used this key before a deployment changed their order. It also
 -- counts as missing.
 --
 -- One unit raises the level by window_ms, and each millisecond lowers it by limit, so all numbers are integers below
@@ -26,68 +26,68 @@
 -- Needs from quota.lua: read_quota
 -- Defines: read_level
 
-local function read_level(text, now, revision, since, limit, window, burst, periods, others, ends)
-  local found =
-    { revision = tonumber(revision), limit = tonumber(limit), window = tonumber(window), burst = tonumber(burst) }
-  local kept = {}
+local function read_level(text, now, revision, since, limit, window_ms, burst, periods, others, ending_hold_id)
+  local state =
+    { revision = tonumber(revision), limit = tonumber(limit), window_ms = tonumber(window_ms), burst = tonumber(burst) }
+  local stored = {}
   for part in string.gmatch(text or '', '%d+') do
     -- Without a decimal point, gopher-lua parses only what fits in 64 bits.
-    kept[#kept + 1] = tonumber(part .. '.0')
+    stored[#stored + 1] = tonumber(part .. '.0')
   end
-  if kept[1] and kept[3] < tonumber(since) then
-    kept = {}
+  if stored[1] and stored[3] < tonumber(since) then
+    stored = {}
   end
-  if kept[1] and string.find(others, string.format(' %.0f %.0f %.0f ', unpack(kept, 4, 6)), 1, true) then
-    kept = {}
+  if stored[1] and string.find(others, string.format(' %.0f %.0f %.0f ', unpack(stored, 4, 6)), 1, true) then
+    stored = {}
   end
-  found.newer = kept[1] and kept[3] > found.revision and { unpack(kept, 3, 6) }
-  found.is_outdated = kept[1] and kept[3] < found.revision
-  found.now = now
-  found.holds = {}
-  found.held = 0
-  for i = 8, #kept, 3 do
-    if kept[i + 2] > now and kept[i] == tonumber(ends or 0) then
-      found.was_held = true
-    elseif kept[i + 2] > now then
-      found.holds[#found.holds + 1], found.held = { unpack(kept, i, i + 2) }, found.held + kept[i + 1]
+  state.newer = stored[1] and stored[3] > state.revision and { unpack(stored, 3, 6) }
+  state.is_outdated = stored[1] and stored[3] < state.revision
+  state.now = now
+  state.holds = {}
+  state.held = 0
+  for i = 8, #stored, 3 do
+    if stored[i + 2] > now and stored[i] == tonumber(ending_hold_id or 0) then
+      state.was_held = true
+    elseif stored[i + 2] > now then
+      state.holds[#state.holds + 1], state.held = { unpack(stored, i, i + 2) }, state.held + stored[i + 1]
     end
   end
   if periods ~= '' then
-    local units = kept[1] and math.floor(kept[1] / kept[5] + 0.5) or 0
-    found.level, found.at, found.left = read_quota(units, kept[2] or 0, now, periods)
-    found.unit = 1
-    -- The list of limited keys reads a key's plan from its level.
-    found.is_outdated = found.is_outdated or kept[1] and kept[4] ~= found.limit
-    found.back, found.behind = 0, 0
-    return found
+    local units = stored[1] and math.floor(stored[1] / stored[5] + 0.5) or 0
+    state.level, state.at_ms, state.period_left_ms = read_quota(units, stored[2] or 0, now, periods)
+    state.unit = 1
+    -- The list of limited keys takes each key's limit from its level, so a changed limit must be stored.
+    state.is_outdated = state.is_outdated or stored[1] and stored[4] ~= state.limit
+    state.back_ms, state.behind_ms = 0, 0
+    return state
   end
-  local level = kept[1] or 0
-  local at = kept[2] or now
-  local back = kept[7] or 0
-  if at <= now then
-    back = 0
-  elseif back == 0 or back > now then
-    back = now
+  local level = stored[1] or 0
+  local at_ms = stored[2] or now
+  local back_ms = stored[7] or 0
+  if at_ms <= now then
+    back_ms = 0
+  elseif back_ms == 0 or back_ms > now then
+    back_ms = now
   end
-  local from = back > 0 and math.min(at, back + found.window) or at
-  if kept[1] and now >= from then
-    level = math.max(0, level - kept[4] * (now - from))
-    at = now
-    back = 0
+  local drain_from_ms = back_ms > 0 and math.min(at_ms, back_ms + state.window_ms) or at_ms
+  if stored[1] and now >= drain_from_ms then
+    level = math.max(0, level - stored[4] * (now - drain_from_ms))
+    at_ms = now
+    back_ms = 0
   end
-  if kept[1] and kept[5] ~= found.window then
+  if stored[1] and stored[5] ~= state.window_ms then
     -- Usage under a much larger plan can exceed what this one can represent.
-    local level_max = math.max(9000000000000000, (found.burst + found.limit) * found.window)
-    level = math.min(level_max, math.ceil(level / kept[5] * found.window))
+    local level_max = math.max(9000000000000000, (state.burst + state.limit) * state.window_ms)
+    level = math.min(level_max, math.ceil(level / stored[5] * state.window_ms))
   end
-  found.unit = found.window
-  found.level = level
-  found.at = at
-  found.back = back
-  found.behind = math.max(0, from - now)
+  state.unit = state.window_ms
+  state.level = level
+  state.at_ms = at_ms
+  state.back_ms = back_ms
+  state.behind_ms = math.max(0, drain_from_ms - now)
   -- A level drains at the rate stored in it. So even a denied check must store a changed rate, or its retry_ms would be
   -- wrong.
-  found.is_outdated = found.is_outdated
-    or kept[1] and ((kept[7] or 0) ~= back or kept[4] ~= found.limit or kept[5] ~= found.window)
-  return found
+  state.is_outdated = state.is_outdated
+    or stored[1] and ((stored[7] or 0) ~= back_ms or stored[4] ~= state.limit or stored[5] ~= state.window_ms)
+  return state
 end

@@ -3,65 +3,70 @@
 --
 -- KEYS[i]         level of check i
 -- ARGV[8i-7..8i]  of check i: revision, since, limit, window_ms, burst, periods of a quota or '', others, cost
--- ARGV[8n+1]      keep_ms_min
--- ARGV[8n+2]      1 to charge what is allowed, 0 to peek, `<id> <ttl_ms>` to reserve it
+-- ARGV[8n+1]      ttl_ms_min
+-- ARGV[8n+2]      mode: 1 to charge what is allowed, 0 to peek, `<id> <ttl_ms>` to reserve it
 --
 -- Returns { 'judged', 1 if all are allowed, then per check: 1 if allowed, remaining, reset_ms, retry_ms }. Without any
 --   change, it returns { 'stale', then per check the newer policy of its level: revision, limit, window_ms, burst, or 0
 --   0 0 0 }, or { 'clock', now } if `periods` does not include the current period.
 -- Retry: charges again, so a check is sent only once.
 --
+-- Needs from clock.lua: now_ms
 -- Needs from expected-policy.lua: stored_revision, stored_since, with_policy
 -- Needs from gcra-state.lua: read_level
--- Needs from gcra-decision.lua: storing, verdict, wait_ms
+-- Needs from gcra-decision.lua: compute_wait_ms, decision, store_command
 
+local ttl_ms_min = ARGV[#ARGV - 1]
+local mode = ARGV[#ARGV]
+
+-- With a guess, revision 0 means that the first check takes its revision and `since` from the stored policy.
 if stored_revision and ARGV[1] == '0' then
   ARGV[1] = stored_revision
   ARGV[2] = stored_since
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local now = now_ms()
 local levels = redis.call('MGET', unpack(KEYS))
-local hold_id, hold_ms = string.match(ARGV[#ARGV], '^(%d+) (%d+)$')
+local hold_id, hold_ttl_ms = string.match(mode, '^(%d+) (%d+)$')
 local checks = {}
-local newer = { 'stale' }
+local stale_reply = { 'stale' }
 local is_stale = false
-local passes = true
+local is_allowed = true
 for i = 1, #KEYS do
   local check = read_level(levels[i], now, unpack(ARGV, 8 * i - 7, 8 * i - 1))
   if not check.level then
     return with_policy({ 'clock', now })
   end
   for part = 1, 4 do
-    newer[#newer + 1] = check.newer and check.newer[part] or 0
+    stale_reply[#stale_reply + 1] = check.newer and check.newer[part] or 0
   end
   is_stale = is_stale or check.newer
-  check.wait = wait_ms(check, tonumber(ARGV[8 * i]), hold_id)
-  passes = passes and check.wait == 0
+  check.wait_ms = compute_wait_ms(check, tonumber(ARGV[8 * i]), hold_id)
+  is_allowed = is_allowed and check.wait_ms == 0
   checks[i] = check
 end
 if is_stale then
-  return with_policy(newer)
+  return with_policy(stale_reply)
 end
-local reply = { 'judged', passes and 1 or 0 }
-local is_peek = ARGV[#ARGV] == '0'
-local charges = passes and not is_peek
+local reply = { 'judged', is_allowed and 1 or 0 }
+local is_peek = mode == '0'
+local should_charge = is_allowed and not is_peek
 for i, check in ipairs(checks) do
-  if charges and hold_id then
+  local cost = ARGV[8 * i]
+  if should_charge and hold_id then
     local at = #check.holds + 1
-    while at > 1 and check.holds[at - 1][3] > now + hold_ms do
+    while at > 1 and check.holds[at - 1][3] > now + hold_ttl_ms do
       at = at - 1
     end
-    table.insert(check.holds, at, { tonumber(hold_id), tonumber(ARGV[8 * i]), now + hold_ms })
-    check.held = check.held + ARGV[8 * i]
-  elseif charges then
-    check.level = check.level + ARGV[8 * i] * check.unit
+    table.insert(check.holds, at, { tonumber(hold_id), tonumber(cost), now + hold_ttl_ms })
+    check.held = check.held + cost
+  elseif should_charge then
+    check.level = check.level + cost * check.unit
   end
-  if charges or (check.is_outdated and not is_peek) then
-    redis.call(unpack(storing(KEYS[i], check, ARGV[#ARGV - 1])))
+  if should_charge or (check.is_outdated and not is_peek) then
+    redis.call(unpack(store_command(KEYS[i], check, ttl_ms_min)))
   end
-  for _, fact in ipairs({ verdict(check, check.wait) }) do
-    reply[#reply + 1] = fact
+  for _, value in ipairs({ decision(check, check.wait_ms) }) do
+    reply[#reply + 1] = value
   end
 end
 return with_policy(reply)

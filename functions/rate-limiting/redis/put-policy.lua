@@ -6,13 +6,13 @@
 -- KEYS[3]  revision (string, no TTL): the last revision issued
 -- KEYS[4]  former (string): marks that counters of a deleted policy of this name may exist
 -- KEYS[5]  defined (hash, no TTL): name to the caller-chosen revision of the definition. It is separate from `policies`
---          because earlier releases cannot read a policy with an extra word
+--          because earlier releases cannot read a policy with an extra field
 -- ARGV[1]  name
 -- ARGV[2]  definition
 -- ARGV[3]  continuity: the part that must not change
 -- ARGV[4]  policies_max
 -- ARGV[5]  expires_at_ms
--- ARGV[6]  answer_until_ms
+-- ARGV[6]  result_until_ms
 -- ARGV[7]  time zone of a quota, or ''
 -- ARGV[8]  revision of the definition, or 0 to neither compare nor change the stored one
 --
@@ -26,67 +26,82 @@
 -- `since` is the revision at which the policy was created, and updates preserve it. Every new gcra policy and quota has
 -- it, because levels refer to revisions. For other algorithms it is part of the counter keys, and only a policy with a
 -- predecessor has it.
+--
+-- Needs from clock.lua: now_ms
 
-local known = redis.call('GET', KEYS[1])
-if known then
-  return { string.match(known, '^(%S+) (%d+) (.*)$') }
+local operation_key = KEYS[1]
+local policies_key = KEYS[2]
+local revision_key = KEYS[3]
+local former_key = KEYS[4]
+local defined_key = KEYS[5]
+local name = ARGV[1]
+local definition = ARGV[2]
+local continuity = ARGV[3]
+local policies_max = tonumber(ARGV[4])
+local expires_at_ms = tonumber(ARGV[5])
+local result_until_ms = ARGV[6]
+local zone = ARGV[7]
+local requested_text = ARGV[8]
+local requested_revision = tonumber(requested_text)
+
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  return { string.match(recorded, '^(%S+) (%d+) (.*)$') }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[5]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local defined = redis.call('HGET', KEYS[5], ARGV[1]) or '0'
-local wanted = tonumber(ARGV[8])
+local defined_revision = redis.call('HGET', defined_key, name) or '0'
 
 local function decide()
-  local policy = redis.call('HGET', KEYS[2], ARGV[1])
+  local policy = redis.call('HGET', policies_key, name)
   local since = ''
   if policy then
-    if wanted > 0 and wanted < tonumber(defined) then
+    if requested_revision > 0 and requested_revision < tonumber(defined_revision) then
       return 'unchanged', policy
     end
-    local definition, zone, algorithm, window, burst
-    definition, since, zone = string.match(policy, '^%d+ (%S+ %S+ %S+ %S+ %S+ %S+)( ?%d*) ?(%S*)$')
-    algorithm, window, burst = string.match(definition, '^%d+ (%S+) %d+ (%d+) (%d+)')
-    local continuity = algorithm
-      .. (algorithm == 'gcra' and '' or '/' .. window)
+    local old_definition, old_zone, algorithm, window_ms, burst
+    old_definition, since, old_zone = string.match(policy, '^%d+ (%S+ %S+ %S+ %S+ %S+ %S+)( ?%d*) ?(%S*)$')
+    algorithm, window_ms, burst = string.match(old_definition, '^%d+ (%S+) %d+ (%d+) (%d+)')
+    local old_continuity = algorithm
+      .. (algorithm == 'gcra' and '' or '/' .. window_ms)
       .. (algorithm == 'token-bucket' and '/' .. burst or '')
-    if zone ~= '' then
-      continuity = 'quota/' .. window .. '/' .. zone
+    if old_zone ~= '' then
+      old_continuity = 'quota/' .. window_ms .. '/' .. old_zone
     end
-    if definition == ARGV[2] and zone == ARGV[7] then
+    if old_definition == definition and old_zone == zone then
       return 'unchanged', policy
     end
-    if continuity ~= ARGV[3] then
+    if old_continuity ~= continuity then
       return 'differs', policy
     end
-    if wanted > 0 and wanted == tonumber(defined) then
+    if requested_revision > 0 and requested_revision == tonumber(defined_revision) then
       return 'same_revision', policy
     end
-  elseif redis.call('HLEN', KEYS[2]) >= tonumber(ARGV[4]) then
+  elseif redis.call('HLEN', policies_key) >= policies_max then
     return 'too_many', ''
-  elseif defined ~= '0' then -- left by an earlier release that deleted the policy
-    redis.call('HDEL', KEYS[5], ARGV[1])
-    defined = '0'
+  elseif defined_revision ~= '0' then -- left by an earlier release that deleted the policy
+    redis.call('HDEL', defined_key, name)
+    defined_revision = '0'
   end
-  local revision = string.format('%.0f', redis.call('INCR', KEYS[3]))
-  if not policy and (ARGV[3] == 'gcra' or ARGV[7] ~= '' or redis.call('EXISTS', KEYS[4]) == 1) then
+  local revision = string.format('%.0f', redis.call('INCR', revision_key))
+  if not policy and (continuity == 'gcra' or zone ~= '' or redis.call('EXISTS', former_key) == 1) then
     since = ' ' .. revision
   end
-  local stored = revision .. ' ' .. ARGV[2] .. since .. (ARGV[7] ~= '' and ' ' .. ARGV[7] or '')
-  redis.call('HSET', KEYS[2], ARGV[1], stored)
+  local stored = revision .. ' ' .. definition .. since .. (zone ~= '' and ' ' .. zone or '')
+  redis.call('HSET', policies_key, name, stored)
   return policy and 'changed' or 'created', stored
 end
 
-local answer, policy = decide()
+local result, policy = decide()
 -- Written after the policy: if a full store rejects this, a retry can still complete it.
-if wanted > tonumber(defined) and answer ~= 'differs' and answer ~= 'too_many' then
-  defined = ARGV[8]
-  redis.call('HSET', KEYS[5], ARGV[1], defined)
+if requested_revision > tonumber(defined_revision) and result ~= 'differs' and result ~= 'too_many' then
+  defined_revision = requested_text
+  redis.call('HSET', defined_key, name, defined_revision)
 end
 -- A full store still confirms an existing policy.
-local remember = answer == 'unchanged' and redis.pcall or redis.call
-remember('SET', KEYS[1], answer .. ' ' .. defined .. ' ' .. policy, 'PXAT', ARGV[6])
-return { answer, defined, policy }
+local call = result == 'unchanged' and redis.pcall or redis.call
+call('SET', operation_key, result .. ' ' .. defined_revision .. ' ' .. policy, 'PXAT', result_until_ms)
+return { result, defined_revision, policy }

@@ -16,7 +16,7 @@ local function read_quota(level, period, now, periods)
   for part in string.gmatch(periods, '%d+') do
     starts[#starts + 1] = tonumber(part)
   end
-  local first = table.remove(starts, 1)
+  local first_period = table.remove(starts, 1)
   local i = 1
   while starts[i + 1] and now >= starts[i + 1] do
     i = i + 1
@@ -24,7 +24,7 @@ local function read_quota(level, period, now, periods)
   if now < starts[1] or not starts[i + 2] then
     return
   end
-  local current = first + i - 1
+  local current = first_period + i - 1
   if period == current + 1 then
     return level, period, starts[i + 2] - now
   end

@@ -8,20 +8,24 @@
 -- Returns { name, policy, revision of its definition or 0, ... }.
 -- Retry: safe, read-only.
 
-if ARGV[1] ~= '' then
-  local policy = redis.call('HGET', KEYS[1], ARGV[1])
-  return policy and { ARGV[1], policy, redis.call('HGET', KEYS[2], ARGV[1]) or '0' } or {}
+local policies_key = KEYS[1]
+local defined_key = KEYS[2]
+local name = ARGV[1]
+
+if name ~= '' then
+  local policy = redis.call('HGET', policies_key, name)
+  return policy and { name, policy, redis.call('HGET', defined_key, name) or '0' } or {}
 end
-local policies = redis.call('HGETALL', KEYS[1])
-local flat = redis.call('HGETALL', KEYS[2])
+local policies = redis.call('HGETALL', policies_key)
+local flat = redis.call('HGETALL', defined_key)
 local defined = {}
-local out = {}
+local reply = {}
 for i = 1, #flat, 2 do
   defined[flat[i]] = flat[i + 1]
 end
 for i = 1, #policies, 2 do
   for _, value in ipairs({ policies[i], policies[i + 1], defined[policies[i]] or '0' }) do
-    out[#out + 1] = value
+    reply[#reply + 1] = value
   end
 end
-return out
+return reply

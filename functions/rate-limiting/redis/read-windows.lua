@@ -5,10 +5,12 @@
 -- ARGV[1]  1 if they are buckets
 --
 -- Returns for each key { used } of a counter, { tokens, refilled_at_ms } of a bucket, or {} if it does not exist.
--- Retry: safe, it writes nothing.
+-- Retry: safe, read-only.
+
+local are_buckets = ARGV[1] == '1'
 
 local reply = {}
-if ARGV[1] == '1' then
+if are_buckets then
   for i, key in ipairs(KEYS) do
     local bucket = redis.call('HMGET', key, 'tokens', 'refilledAt')
     reply[i] = bucket[1] and bucket or {}

@@ -17,6 +17,7 @@ import {
   type SettleReply,
   type StepName,
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type {
   RedisArgument,
@@ -133,7 +134,7 @@ function decodedWrite<Result>(decode: () => Result): Result {
 
 const LEVEL_SOURCE = joinedSource(quotaSource, levelSource, verdictSource);
 
-const GCRA_SOURCE: string = joinedSource(LEVEL_SOURCE, gcraSource);
+const GCRA_SOURCE: string = withClock(LEVEL_SOURCE, gcraSource);
 
 const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   judgeLevels: checkScript<"judgeLevels">(
@@ -175,7 +176,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   settleLevel: script<"settleLevel">(
     defineScript(
-      joinedSource(LEVEL_SOURCE, settleSource, settleLevelSource),
+      withClock(LEVEL_SOURCE, settleSource, settleLevelSource),
       fromList(
         (reply) =>
           corrected(reply) ??
@@ -192,7 +193,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   settleCounter: script<"settleCounter">(
     defineScript(
-      joinedSource(settleSource, settleCounterSource),
+      withClock(settleSource, settleCounterSource),
       fromList((reply) =>
         answered(reply, ([limit = 0, nowMs = 0, used = 0, usedBefore = 0]) => {
           return { limit, nowMs, used, usedBefore };
@@ -206,7 +207,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   settleBucket: script<"settleBucket">(
     defineScript(
-      joinedSource(bucketSource, settleSource, settleBucketSource),
+      withClock(bucketSource, settleSource, settleBucketSource),
       fromList((reply) =>
         answered(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
           return { limit, nowMs, tokens, refilledAtMs };
@@ -246,7 +247,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   reset: script<"reset">(
     defineScript(
-      resetSource,
+      withClock(resetSource),
       fromList((reply) => (reply[0] === "reset" ? { kind: "reset" } : expired(reply))),
     ),
     ({ operation, counts, expiresAtMs, answerUntilMs }) => [
@@ -255,7 +256,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     ],
   ),
   putPolicy: script<"putPolicy">(
-    defineScript(putPolicySource, fromList(policyPut)),
+    defineScript(withClock(putPolicySource), fromList(policyPut)),
     (call, space) => {
       const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
       const { policies, revision, former, defined } = limitKeys(space);
@@ -268,7 +269,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   ),
   deletePolicy: script<"deletePolicy">(
     defineScript(
-      deletePolicySource,
+      withClock(deletePolicySource),
       fromList((reply) => (reply[0] === "deleted" ? { kind: "deleted" } : expired(reply))),
     ),
     ({ operation, name, expiresAtMs, answerUntilMs }, space) => {

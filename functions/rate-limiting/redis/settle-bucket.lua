@@ -11,20 +11,23 @@
 -- ARGV[9]     units, negative for a refund
 -- ARGV[10]    base, see bucket-state.lua
 --
--- Returns as settle.lua does. The answer is: units applied, limit, now_ms, tokens, refilled_at_ms. A key in debt has
---   fewer than 0 tokens.
+-- Returns a reply of settle.lua, whose result is: units applied, limit, now_ms, tokens, refilled_at_ms. A key in debt
+--   has a negative number of tokens.
 -- Retry: see settle.lua.
 --
--- Needs from bucket-state.lua: read_bucket, storing
--- Needs from settle.lua: effective, finish
+-- Needs from bucket-state.lua: read_bucket, store_commands
+-- Needs from settle.lua: clamp_units, finish
 
+local bucket_key = KEYS[2]
 local limit = tonumber(ARGV[5])
-local window = tonumber(ARGV[6])
+local window_ms = tonumber(ARGV[6])
 local burst = tonumber(ARGV[7])
-local now_ms = tonumber(ARGV[8])
+local worker_now_ms = tonumber(ARGV[8])
+local units = tonumber(ARGV[9])
 local base = tonumber(ARGV[10])
-local tokens, refilled_at = read_bucket(KEYS[2], limit, window, burst, now_ms, base)
-local by = effective(tonumber(ARGV[9]), burst - tokens, burst + limit)
-tokens = tokens - by
-local commands = by ~= 0 and storing(KEYS[2], tokens, refilled_at, limit, window, burst, base) or {}
-return finish({ by, limit, now_ms, tokens, refilled_at }, commands)
+
+local tokens, refilled_at = read_bucket(bucket_key, limit, window_ms, burst, worker_now_ms, base)
+local applied = clamp_units(units, burst - tokens, burst + limit)
+tokens = tokens - applied
+local commands = applied ~= 0 and store_commands(bucket_key, tokens, refilled_at, limit, window_ms, burst, base) or {}
+return finish({ applied, limit, worker_now_ms, tokens, refilled_at }, commands)

@@ -10,26 +10,35 @@
 -- ARGV[7]     the Worker's now_ms
 -- ARGV[8]     units, negative for a refund
 --
--- Returns as settle.lua does. The answer is: units applied, limit, now_ms, units used in this window, units used in the
---   previous one.
+-- Returns a reply of settle.lua, whose result is: units applied, limit, now_ms, units used in this window, units used
+--   in the previous one.
 -- Retry: see settle.lua.
 --
 -- The check may have happened in the previous window. A refund that exceeds this window's usage therefore comes out of
--- the previous one, as far as that still counts.
+-- the previous one, up to its usage.
 --
--- Needs from settle.lua: effective, finish, stored
+-- Needs from settle.lua: clamp_units, finish, stored
 
-local limit, units = tonumber(ARGV[5]), tonumber(ARGV[8])
-local used, before = tonumber(stored[2] or 0), tonumber(stored[3] or 0)
-local by = effective(units, used, 2 * limit)
-local earlier = effective(units - by, before, before)
+local current_key = KEYS[2]
+local previous_key = KEYS[3]
+local limit = tonumber(ARGV[5])
+local window_ms = ARGV[6]
+local worker_now_ms = ARGV[7]
+local units = tonumber(ARGV[8])
+
+local used, used_before = tonumber(stored[2] or 0), tonumber(stored[3] or 0)
+local applied = clamp_units(units, used, 2 * limit)
+local applied_before = clamp_units(units - applied, used_before, used_before)
 local commands = {}
-if stored[2] and by ~= 0 then
-  commands[1] = { 'INCRBY', KEYS[2], by }
-elseif by ~= 0 then
-  commands[1] = { 'SET', KEYS[2], by, 'PX', KEYS[3] and ARGV[6] * 2 + 1000 or ARGV[6] }
+if stored[2] and applied ~= 0 then
+  commands[1] = { 'INCRBY', current_key, applied }
+elseif applied ~= 0 then
+  commands[1] = { 'SET', current_key, applied, 'PX', previous_key and window_ms * 2 + 1000 or window_ms }
 end
-if earlier ~= 0 then
-  commands[#commands + 1] = { 'INCRBY', KEYS[3], earlier }
+if applied_before ~= 0 then
+  commands[#commands + 1] = { 'INCRBY', previous_key, applied_before }
 end
-return finish({ by + earlier, limit, ARGV[7], used + by, before + earlier }, commands)
+return finish(
+  { applied + applied_before, limit, worker_now_ms, used + applied, used_before + applied_before },
+  commands
+)

@@ -4,29 +4,34 @@
 -- KEYS[1]      see settle.lua
 -- KEYS[2]      level
 -- ARGV[1..4]   see settle.lua
--- ARGV[5]      keep_ms_min
+-- ARGV[5]      ttl_ms_min
 -- ARGV[6..12]  revision, since, limit, window_ms, burst, periods of a quota or '', others
 -- ARGV[13]     id of a hold to end, or 0
 -- ARGV[14]     units, negative for a refund
 --
--- Returns as settle.lua does. The answer is: units applied, limit, 1 if a check of cost 1 would be allowed, remaining,
---   reset_ms, retry_ms. Without any change, it can also return { 'stale', revision, limit, window_ms, burst } of the
---   newer policy that the level refers to, or { 'clock', now } if `periods` does not include the current period.
+-- Returns a reply of settle.lua, whose result is: units applied, limit, 1 if a check of cost 1 would be allowed,
+--   remaining, reset_ms, retry_ms. Without any change, it can also return
+--   { 'stale', revision, limit, window_ms, burst } of the newer policy that the level refers to, or { 'clock', now } if
+--   `periods` does not include the current period.
 -- Retry: see settle.lua.
 --
 -- Needs from gcra-state.lua: read_level
--- Needs from gcra-decision.lua: storing, verdict, wait_ms
--- Needs from settle.lua: effective, finish, now, stored
+-- Needs from gcra-decision.lua: compute_wait_ms, decision, store_command
+-- Needs from settle.lua: clamp_units, finish, now, stored
 
-local found = read_level(stored[2], now, unpack(ARGV, 6, 13))
-if not found.level then
+local level_key = KEYS[2]
+local ttl_ms_min = ARGV[5]
+local units = ARGV[14]
+
+local state = read_level(stored[2], now, unpack(ARGV, 6, 13))
+if not state.level then
   return { 'clock', now }
 end
-if found.newer then
-  return { 'stale', unpack(found.newer) }
+if state.newer then
+  return { 'stale', unpack(state.newer) }
 end
-local by = effective(ARGV[14] * found.unit, found.level, (found.burst + found.limit) * found.unit)
-found.level = found.level + by
--- Rounded, because a unit may have come back in part.
-local answer = { math.floor(by / found.unit + 0.5), found.limit, verdict(found, wait_ms(found, 1)) }
-return finish(answer, (by ~= 0 or found.was_held) and { storing(KEYS[2], found, ARGV[5]) } or {})
+local applied = clamp_units(units * state.unit, state.level, (state.burst + state.limit) * state.unit)
+state.level = state.level + applied
+-- Rounded, because a refund may cover a fraction of a unit.
+local result = { math.floor(applied / state.unit + 0.5), state.limit, decision(state, compute_wait_ms(state, 1)) }
+return finish(result, (applied ~= 0 or state.was_held) and { store_command(level_key, state, ttl_ms_min) } or {})

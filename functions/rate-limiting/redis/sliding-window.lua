@@ -1,6 +1,6 @@
 #!lua flags=allow-key-locking
 -- Checks a request against a sliding window, and charges it if it is allowed. The current window counts in full, and
--- the previous one by the share that is less than one window ago.
+-- the previous one in proportion to its overlap with the last window_ms.
 --
 -- KEYS[1]  counter of this window (string): units used; lives for two windows and a second
 -- KEYS[2]  counter of the previous window
@@ -14,16 +14,20 @@
 --
 -- Needs from expected-policy.lua: with_policy
 
+local current_key = KEYS[1]
+local previous_key = KEYS[2]
 local limit = tonumber(ARGV[1])
-local window = tonumber(ARGV[2])
-local cost = tonumber(ARGV[3])
-local counters = redis.call('MGET', KEYS[1], KEYS[2])
-local used, before = tonumber(counters[1] or 0), tonumber(counters[2] or 0)
-if math.floor((1 - ARGV[4] / window) * before) + used + cost > limit then
-  return with_policy({ 0, used, before })
+local window_ms = tonumber(ARGV[2])
+local cost = ARGV[3]
+local elapsed_ms = ARGV[4]
+
+local counters = redis.call('MGET', current_key, previous_key)
+local used, used_before = tonumber(counters[1] or 0), tonumber(counters[2] or 0)
+if math.floor((1 - elapsed_ms / window_ms) * used_before) + used + tonumber(cost) > limit then
+  return with_policy({ 0, used, used_before })
 end
-used = redis.call('INCRBY', KEYS[1], ARGV[3])
-if used == cost then
-  redis.call('PEXPIRE', KEYS[1], window * 2 + 1000)
+used = redis.call('INCRBY', current_key, cost)
+if used == tonumber(cost) then
+  redis.call('PEXPIRE', current_key, window_ms * 2 + 1000)
 end
-return with_policy({ 1, used, before })
+return with_policy({ 1, used, used_before })

@@ -13,20 +13,22 @@
 -- Retry: charges again, so a check is sent only once.
 --
 -- Needs from expected-policy.lua: with_policy
--- Needs from bucket-state.lua: read_bucket, storing
+-- Needs from bucket-state.lua: read_bucket, store_commands
 
+local bucket_key = KEYS[1]
 local limit = tonumber(ARGV[1])
-local window = tonumber(ARGV[2])
+local window_ms = tonumber(ARGV[2])
 local burst = tonumber(ARGV[3])
 local now = tonumber(ARGV[4])
 local cost = tonumber(ARGV[5])
 local base = tonumber(ARGV[6])
-local tokens, refilled_at = read_bucket(KEYS[1], limit, window, burst, now, base)
+
+local tokens, refilled_at = read_bucket(bucket_key, limit, window_ms, burst, now, base)
 if tokens < cost then
   return with_policy({ 0, tokens, refilled_at })
 end
 tokens = tokens - cost
-for _, command in ipairs(storing(KEYS[1], tokens, refilled_at, limit, window, burst, base)) do
+for _, command in ipairs(store_commands(bucket_key, tokens, refilled_at, limit, window_ms, burst, base)) do
   redis.call(unpack(command))
 end
 return with_policy({ 1, tokens, refilled_at })

@@ -5,6 +5,7 @@
 
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
@@ -31,13 +32,16 @@ export function sendListOfUser(
   return runList(redis, [userKey], [], { timeoutMs });
 }
 
-const runList = defineScript<[user: string], [], UserSessionsFound>(listSource, (reply) => {
-  const [now, flat] = list(reply);
-  return { nowMs: integer(now), sessions: listedSessions(flat) };
-});
+const runList = defineScript<[user: string], [], UserSessionsFound>(
+  withClock(listSource),
+  (reply) => {
+    const [now, flat] = list(reply);
+    return { nowMs: integer(now), sessions: listedSessions(flat) };
+  },
+);
 
 /** Takes the keys of users. */
-export const countOfUsers = defineScript(countSource, (reply) =>
+export const countOfUsers = defineScript(withClock(countSource), (reply) =>
   list(reply).map((user) => {
     const [count, seen, publicId] = list(user);
     return { sessions: integer(count), lastSeenAtMs: integer(seen), publicId: text(publicId) };
@@ -72,7 +76,7 @@ const runEnd = defineScript<
   [user: string, session: string],
   [publicId: string, expiresAtMs: number],
   { readonly kind: "ended" } | Expired
->(endSource, (reply) => {
+>(withClock(endSource), (reply) => {
   const [kind] = list(reply);
   return kind === "ended" ? { kind } : expired(reply);
 });
@@ -110,7 +114,7 @@ const runEndAll = defineScript<
   [operation: string, user: string],
   [expiresAtMs: number, answerUntilMs: number],
   AllEnded | Expired
->(endAllSource, (reply) => {
+>(withClock(endAllSource), (reply) => {
   const [kind, count, ended] = list(reply);
   if (kind !== "ended") return expired(reply);
   return { kind, count: integer(count), ended: list(ended).map(text) };

@@ -1,5 +1,6 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import type { Fields } from "../changes.ts";
@@ -131,7 +132,7 @@ const runCreate = defineScript<
     ...facts: string[],
   ],
   CreationReply | Expired
->(createSource, (reply) => {
+>(withClock(createSource), (reply) => {
   const [kind, nonce, answer, isReplay, ended] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "session_ended") return { kind };

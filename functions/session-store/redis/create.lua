@@ -1,14 +1,14 @@
 #!lua flags=allow-key-locking
 -- Creates a session. It can replace another session, which is then revoked, and adopt that one's cart and fields.
 --
--- KEYS[1]     operation (string): `<fingerprint> <nonce> <answer>`
+-- KEYS[1]     operation (string): `<fingerprint> <nonce> <result>`
 -- KEYS[2]     session (hash, see record.ts)
 -- KEYS[3]     user (hash): `epoch` and `s:<public id>`, see list-script.ts
 -- KEYS[4]     optional: the session to replace
 -- KEYS[5]     optional: that session's user
 -- ARGV[1]     expires_at_ms
--- ARGV[2]     answer_until_ms
--- ARGV[3]     refusal_until_ms
+-- ARGV[2]     result_until_ms
+-- ARGV[3]     rejection_until_ms
 -- ARGV[4]     fingerprint
 -- ARGV[5]     nonce
 -- ARGV[6]     kid
@@ -32,134 +32,158 @@
 -- Retry: returns the stored result. A different request with the same idempotency key gets that result only while the
 --   session is active, and not if it was a rejection. Neither revives a session that has ended.
 --
--- TTLs: the operation expires at answer_until_ms (refusal_until_ms if rejected), the session at its idle timeout, and
+-- TTLs: the operation expires at result_until_ms (rejection_until_ms if rejected), the session at its idle timeout, and
 -- the user no earlier than the session's absolute timeout.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local known = redis.call('GET', KEYS[1])
-if known then
-  local mark, nonce, answer = string.match(known, '^(%S+) (%S+) (.*)$')
-  if mark ~= ARGV[4] then
+local operation_key = KEYS[1]
+local session_key = KEYS[2]
+local user_key = KEYS[3]
+local old_session_key = KEYS[4]
+local old_user_key = KEYS[5]
+local expires_at_ms = tonumber(ARGV[1])
+local result_until_ms = ARGV[2]
+local rejection_until_ms = ARGV[3]
+local fingerprint = ARGV[4]
+local nonce = ARGV[5]
+local kid = ARGV[6]
+local public_id = ARGV[7]
+local token_hash = ARGV[8]
+local user_id = ARGV[9]
+local device = ARGV[10]
+local idle_ms = tonumber(ARGV[11])
+local absolute_ms = tonumber(ARGV[12])
+local sessions_max = tonumber(ARGV[13])
+local bytes_max = tonumber(ARGV[14])
+local fields_max = tonumber(ARGV[15])
+local old_token_hash = ARGV[16]
+local adoption = ARGV[17]
+
+local now = now_ms()
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  local recorded_fingerprint, recorded_nonce, result = string.match(recorded, '^(%S+) (%S+) (.*)$')
+  if recorded_fingerprint ~= fingerprint then
     return { 'mismatch' }
   end
-  if nonce == ARGV[5] then
-    return { 'answer', nonce, answer, 0, {} }
+  if recorded_nonce == nonce then
+    return { 'answer', recorded_nonce, result, 0, {} }
   end
-  local public_id = string.match(answer, '^created %S+ (%S+)')
-  local entry = public_id and redis.call('HGET', KEYS[3], 's:' .. public_id)
-  local is_open = entry and tonumber(string.match(entry, '^%S+ %S+ (%S+) ')) > now
-  if public_id and not is_open then
+  local recorded_id = string.match(result, '^created %S+ (%S+)')
+  local entry = recorded_id and redis.call('HGET', user_key, 's:' .. recorded_id)
+  local is_active = entry and tonumber(string.match(entry, '^%S+ %S+ (%S+) ')) > now
+  if recorded_id and not is_active then
     return { 'session_ended' }
   end
   -- A rejected adoption may succeed next time.
-  if public_id or answer == 'too_many_sessions' then
-    return { 'answer', nonce, answer, 1, {} }
+  if recorded_id or result == 'too_many_sessions' then
+    return { 'answer', recorded_nonce, result, 1, {} }
   end
 end
-if now > tonumber(ARGV[1]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local function remember(answer, until_ms)
-  redis.call('SET', KEYS[1], ARGV[4] .. ' ' .. ARGV[5] .. ' ' .. answer, 'PXAT', until_ms)
-  return { 'answer', ARGV[5], answer, 0, {} }
+local function record_result(result, until_ms)
+  redis.call('SET', operation_key, fingerprint .. ' ' .. nonce .. ' ' .. result, 'PXAT', until_ms)
+  return { 'answer', nonce, result, 0, {} }
 end
 
--- What the session has, by name. `replaced` is the entry that the replaced session has with its user.
-local facts = {}
-local replaced = nil
-local adopted = false
-if KEYS[4] then
-  local flat = redis.call('HGETALL', KEYS[4])
-  local s = {}
+-- The new session's fields by name. `replaced_field` is the field of the replaced session in its user's hash.
+local fields = {}
+local replaced_field = nil
+local is_adopted = false
+if old_session_key then
+  local flat = redis.call('HGETALL', old_session_key)
+  local old_session = {}
   for i = 1, #flat, 2 do
-    s[flat[i]] = flat[i + 1]
+    old_session[flat[i]] = flat[i + 1]
   end
-  local grace = string.match(s['p:' .. ARGV[16]] or '', '^%S+')
-  local is_open = s['m:token']
-    and tonumber(s['m:until']) > now
-    and (s['m:token'] == ARGV[16] or tonumber(grace or 0) > now)
-  local user = is_open and redis.call('HMGET', KEYS[5], 'epoch', 's:' .. s['m:public'])
-  if user and user[2] and tonumber(s['m:epoch']) >= tonumber(user[1] or 0) then
-    replaced, adopted = 's:' .. s['m:public'], ARGV[17] == 'adopt'
+  local grace_until_ms = string.match(old_session['p:' .. old_token_hash] or '', '^%S+')
+  local is_active = old_session['m:token']
+    and tonumber(old_session['m:until']) > now
+    and (old_session['m:token'] == old_token_hash or tonumber(grace_until_ms or 0) > now)
+  local user = is_active and redis.call('HMGET', old_user_key, 'epoch', 's:' .. old_session['m:public'])
+  if user and user[2] and tonumber(old_session['m:epoch']) >= tonumber(user[1] or 0) then
+    replaced_field, is_adopted = 's:' .. old_session['m:public'], adoption == 'adopt'
   end
-  if adopted then
-    if not s['m:guest'] and s['m:user'] ~= ARGV[9] then
-      return remember('other_user', ARGV[3])
+  if is_adopted then
+    if not old_session['m:guest'] and old_session['m:user'] ~= user_id then
+      return record_result('other_user', rejection_until_ms)
     end
-    for name, value in pairs(s) do
+    for name, value in pairs(old_session) do
       if string.find(name, '^[cd]:') then
-        facts[name] = value
+        fields[name] = value
       end
-      -- The versions of the new session begin at 1.
+      -- `o:` holds the version in which an item was added. Rebase it, because the new session starts at version 1.
       if string.find(name, '^o:') then
-        facts[name] = string.format('%.0f', value - s['m:version'])
+        fields[name] = string.format('%.0f', value - old_session['m:version'])
       end
     end
   end
 end
 for i = 18, #ARGV, 2 do
-  facts[ARGV[i]] = ARGV[i + 1]
+  fields[ARGV[i]] = ARGV[i + 1]
 end
 
 -- Store the session. If the user then has too many, evict the least recently used.
-local function digits(number)
+local function format_integer(number)
   return string.format('%.0f', number)
 end
 
-local parts = {}
+local flat_fields = {}
 local bytes = 0
 local count = { ['d:'] = 0, ['c:'] = 0, ['m:'] = 0, ['o:'] = 0 }
-for name, value in pairs(facts) do
+for name, value in pairs(fields) do
   local kind = string.sub(name, 1, 2)
   count[kind] = count[kind] + 1
   if kind == 'd:' or kind == 'c:' then
     bytes = bytes + #name - 2 + #value
   end
-  parts[#parts + 1] = name
-  parts[#parts + 1] = value
+  flat_fields[#flat_fields + 1] = name
+  flat_fields[#flat_fields + 1] = value
 end
-if bytes > tonumber(ARGV[14]) then
-  return remember('too_large', ARGV[3])
+if bytes > bytes_max then
+  return record_result('too_large', rejection_until_ms)
 end
-if count['d:'] > tonumber(ARGV[15]) then
-  return remember('too_many_fields', ARGV[3])
+if count['d:'] > fields_max then
+  return record_result('too_many_fields', rejection_until_ms)
 end
 
-local user = redis.call('HGETALL', KEYS[3])
+local user = redis.call('HGETALL', user_key)
 local epoch = '0'
-local open = {}
-local gone = {}
+local active = {}
+local obsolete = {}
 for i = 1, #user, 2 do
-  local seen, until_ms = string.match(user[i + 1], '^%S+ (%S+) (%S+) ')
+  local seen_ms, until_ms = string.match(user[i + 1], '^%S+ (%S+) (%S+) ')
   if user[i] == 'epoch' then
     epoch = user[i + 1]
-  elseif user[i] == replaced or tonumber(until_ms) <= now then
-    gone[#gone + 1] = user[i]
+  elseif user[i] == replaced_field or tonumber(until_ms) <= now then
+    obsolete[#obsolete + 1] = user[i]
   else
-    open[#open + 1] = { field = user[i], seen = tonumber(seen) }
+    active[#active + 1] = { field = user[i], seen_ms = tonumber(seen_ms) }
   end
 end
 
-local absolute = now + tonumber(ARGV[12])
-local until_ms = math.min(now + tonumber(ARGV[11]), absolute)
-local times = { digits(now), digits(until_ms), digits(absolute) }
-local answer = 'created '
-  .. ARGV[6]
+local absolute_until_ms = now + absolute_ms
+local until_ms = math.min(now + idle_ms, absolute_until_ms)
+local times = { format_integer(now), format_integer(until_ms), format_integer(absolute_until_ms) }
+local result = 'created '
+  .. kid
   .. ' '
-  .. ARGV[7]
+  .. public_id
   .. ' '
   .. table.concat(times, ' ')
-  .. (adopted and ' adopted' or '')
+  .. (is_adopted and ' adopted' or '')
 local session = {
-  KEYS[2],
+  session_key,
   'm:public',
-  ARGV[7],
+  public_id,
   'm:token',
-  ARGV[8],
+  token_hash,
   'm:user',
-  ARGV[9],
+  user_id,
   'm:epoch',
   epoch,
   'm:created',
@@ -178,41 +202,41 @@ local session = {
   count['d:'],
   'm:skus',
   count['c:'],
-  unpack(parts),
+  unpack(flat_fields),
 }
-local entry = { KEYS[3], 's:' .. ARGV[7], table.concat({ times[1], times[1], times[2], ARGV[10] }, ' ') }
-local reply = remember(answer, ARGV[2])
+local entry = { user_key, 's:' .. public_id, table.concat({ times[1], times[1], times[2], device }, ' ') }
+local reply = record_result(result, result_until_ms)
 for _, write in ipairs({ session, entry }) do
   -- A full store can reject a write mid-script. Nothing of the session then remains, and the replaced one stays active.
   local stored = redis.pcall('HSET', unpack(write))
   if type(stored) == 'table' then
-    redis.call('DEL', KEYS[1], KEYS[2])
+    redis.call('DEL', operation_key, session_key)
     return stored
   end
 end
-redis.call('PEXPIREAT', KEYS[2], times[2])
--- A new key has no expiry yet, which counts as the latest one.
+redis.call('PEXPIREAT', session_key, times[2])
+-- GT treats a key without a TTL as never expiring, so it would not set one on a new key.
 if #user == 0 then
-  redis.call('PEXPIREAT', KEYS[3], times[3])
+  redis.call('PEXPIREAT', user_key, times[3])
 else
-  redis.call('PEXPIREAT', KEYS[3], times[3], 'GT')
+  redis.call('PEXPIREAT', user_key, times[3], 'GT')
 end
 
-table.sort(open, function(a, b)
-  return a.seen < b.seen
+table.sort(active, function(a, b)
+  return a.seen_ms < b.seen_ms
 end)
-for i = 1, #open + 1 - tonumber(ARGV[13]) do
-  gone[#gone + 1] = open[i].field
-  reply[5][i] = string.sub(open[i].field, 3)
+for i = 1, #active + 1 - sessions_max do
+  obsolete[#obsolete + 1] = active[i].field
+  reply[5][i] = string.sub(active[i].field, 3)
 end
--- Not earlier: Redis deletes an empty hash, and its TTL with it.
-if #gone > 0 then
-  redis.call('HDEL', KEYS[3], unpack(gone))
+-- Only after adding the new entry: Redis deletes an empty hash, and its TTL with it.
+if #obsolete > 0 then
+  redis.call('HDEL', user_key, unpack(obsolete))
 end
-if replaced then
-  redis.call('DEL', KEYS[4])
-  if KEYS[5] ~= KEYS[3] then
-    redis.call('HDEL', KEYS[5], replaced)
+if replaced_field then
+  redis.call('DEL', old_session_key)
+  if old_user_key ~= user_key then
+    redis.call('HDEL', old_user_key, replaced_field)
   end
 end
 return reply

@@ -5,6 +5,9 @@
 --
 -- Returns { now, { field, value, ... } of the user }.
 -- Retry: safe, read-only.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-return { time[1] * 1000 + math.floor(time[2] / 1000), redis.call('HGETALL', KEYS[1]) }
+local user_key = KEYS[1]
+
+return { now_ms(), redis.call('HGETALL', user_key) }

@@ -8,6 +8,7 @@
  * The field is written when the session is created or touched. Without it the session has ended. The list leaves out
  * expired sessions; the next creation removes their fields.
  */
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -56,7 +57,7 @@ const runList = defineScript<
   [session: string, user: string, ...linked: string[]],
   [tokenHash: string],
   SessionsFound | NoSession
->(listSource, (reply) => {
+>(withClock(listSource), (reply) => {
   const [kind, now, kid, until, absolute, flat, idle] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "sessions") throw new MalformedReply();

@@ -9,29 +9,46 @@
 -- Returns { 'sessions', now, kid, until, absolute, { field, value, ... } of the user, idle_ms if the caller's session
 --   has its own } or { 'no_session' }. read.lua describes `kid`.
 -- Retry: safe, read-only.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local s =
-  redis.call('HMGET', KEYS[1], 'm:token', 'm:until', 'm:epoch', 'p:' .. ARGV[1], 'm:absolute', 'm:public', 'm:idle')
-local grace, kid = string.match(s[4] or '', '^(%S+) (%S+)$')
-if not s[1] or tonumber(s[2]) <= now then
+local session_key = KEYS[1]
+local user_key = KEYS[2]
+local linked_user_key = KEYS[3]
+local token_hash = ARGV[1]
+
+local now = now_ms()
+local current_hash, until_ms, epoch, predecessor, absolute_until_ms, public_id, idle_ms = unpack(
+  redis.call(
+    'HMGET',
+    session_key,
+    'm:token',
+    'm:until',
+    'm:epoch',
+    'p:' .. token_hash,
+    'm:absolute',
+    'm:public',
+    'm:idle'
+  )
+)
+local grace_until_ms, kid = string.match(predecessor or '', '^(%S+) (%S+)$')
+if not current_hash or tonumber(until_ms) <= now then
   return { 'no_session' }
 end
-if s[1] ~= ARGV[1] and not (grace and tonumber(grace) > now) then
+if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
   return { 'no_session' }
 end
-local flat = redis.call('HGETALL', KEYS[2])
+local flat = redis.call('HGETALL', user_key)
 local user = {}
 for i = 1, #flat, 2 do
   user[flat[i]] = flat[i + 1]
 end
-if not user['s:' .. s[6]] or tonumber(s[3]) < tonumber(user.epoch or 0) then
+if not user['s:' .. public_id] or tonumber(epoch) < tonumber(user.epoch or 0) then
   return { 'no_session' }
 end
-if KEYS[3] then
-  for _, part in ipairs(redis.call('HGETALL', KEYS[3])) do
+if linked_user_key then
+  for _, part in ipairs(redis.call('HGETALL', linked_user_key)) do
     flat[#flat + 1] = part
   end
 end
-return { 'sessions', now, s[1] == ARGV[1] and '' or kid, s[2], s[5], flat, s[7] }
+return { 'sessions', now, current_hash == token_hash and '' or kid, until_ms, absolute_until_ms, flat, idle_ms }

@@ -1,3 +1,4 @@
+import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
@@ -30,7 +31,7 @@ const runRead = defineScript<
   [session: string, user: string],
   [tokenHash: string],
   SessionFound | NoSession
->(readSource, (reply) => {
+>(withClock(readSource), (reply) => {
   const [kind, now, kid, flat, idle] = list(reply);
   if (kind === "no_session") return { kind };
   if (kind !== "session") throw new MalformedReply();

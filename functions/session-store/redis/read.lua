@@ -8,24 +8,29 @@
 -- Returns { 'session', now, kid, { field, value, ... }, idle_ms if it has its own } or { 'no_session' }. `kid` is ''
 --   for the current token. For an older token it identifies the secret from which the successor is derived.
 -- Retry: safe, read-only.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local flat = redis.call('HGETALL', KEYS[1])
-local s = {}
+local session_key = KEYS[1]
+local user_key = KEYS[2]
+local token_hash = ARGV[1]
+
+local now = now_ms()
+local flat = redis.call('HGETALL', session_key)
+local session = {}
 for i = 1, #flat, 2 do
-  s[flat[i]] = flat[i + 1]
+  session[flat[i]] = flat[i + 1]
 end
-local token = s['m:token']
-local grace, kid = string.match(s['p:' .. ARGV[1]] or '', '^(%S+) (%S+)$')
-if not token or tonumber(s['m:until']) <= now then
+local current_hash = session['m:token']
+local grace_until_ms, kid = string.match(session['p:' .. token_hash] or '', '^(%S+) (%S+)$')
+if not current_hash or tonumber(session['m:until']) <= now then
   return { 'no_session' }
 end
-if token ~= ARGV[1] and not (grace and tonumber(grace) > now) then
+if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
   return { 'no_session' }
 end
-local user = redis.call('HMGET', KEYS[2], 'epoch', 's:' .. s['m:public'])
-if not user[2] or tonumber(s['m:epoch']) < tonumber(user[1] or 0) then
+local user_epoch, user_entry = unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public']))
+if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) then
   return { 'no_session' }
 end
-return { 'session', now, token == ARGV[1] and '' or kid, flat, s['m:idle'] }
+return { 'session', now, current_hash == token_hash and '' or kid, flat, session['m:idle'] }

@@ -8,13 +8,19 @@
 --
 -- Returns { 'ended' }, even if the user has no such session; or, without any change, { 'expired', now }.
 -- Retry: revokes nothing else.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local user_key = KEYS[1]
+local session_key = KEYS[2]
+local public_id = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
-if redis.call('HDEL', KEYS[1], 's:' .. ARGV[1]) == 1 then
-  redis.call('DEL', KEYS[2])
+if redis.call('HDEL', user_key, 's:' .. public_id) == 1 then
+  redis.call('DEL', session_key)
 end
 return { 'ended' }

@@ -1,5 +1,6 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -62,7 +63,7 @@ const runEndOthers = defineScript<
     answerUntilMs: number,
   ],
   OthersEndingDone | NoSession | Expired
->(endOthersSource, (reply) => {
+>(withClock(endOthersSource), (reply) => {
   const [kind, fact, , lifeMs] = list(reply);
   switch (kind) {
     case "ended":

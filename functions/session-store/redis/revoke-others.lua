@@ -1,7 +1,7 @@
 #!lua flags=allow-key-locking
 -- Revokes every session of a user except the caller's, and makes their in-flight writes fail.
 --
--- KEYS[1]  operation (string): `<ended> <is fresh>`, plus life_ms if it is fresh; lives until answer_until_ms
+-- KEYS[1]  operation (string): `<count> <is fresh>`, plus life_ms if it is fresh; lives until result_until_ms
 -- KEYS[2]  session (hash, see record.ts): the caller's
 -- KEYS[3]  user (hash): `epoch` and `s:<public id>`, see list-script.ts. Its TTL does not change: it already covers the
 --          absolute timeout of every session
@@ -10,25 +10,36 @@
 -- ARGV[2]  public id of the caller's session
 -- ARGV[3]  hash of a fresh token
 -- ARGV[4]  expires_at_ms
--- ARGV[5]  answer_until_ms
+-- ARGV[5]  result_until_ms
 --
 -- Returns { 'ended', count, is fresh, life_ms if fresh }; or, without any change, { 'no_session' } or
 --   { 'expired', now }. `is fresh` means that the caller's token had a successor, so the fresh token replaces both.
 --   Older tokens of the caller's session are revoked either way. update.lua describes life_ms.
 -- Retry: returns the stored result and does not revoke sessions created since.
+--
+-- Needs from clock.lua: now_ms
 
-local known = redis.call('GET', KEYS[1])
-if known then
+local operation_key = KEYS[1]
+local session_key = KEYS[2]
+local user_key = KEYS[3]
+local linked_user_key = KEYS[4]
+local token_hash = ARGV[1]
+local public_id = ARGV[2]
+local fresh_token_hash = ARGV[3]
+local expires_at_ms = tonumber(ARGV[4])
+local result_until_ms = ARGV[5]
+
+local recorded = redis.call('GET', operation_key)
+if recorded then
   local reply = { 'ended' }
-  for part in string.gmatch(known, '%S+') do
+  for part in string.gmatch(recorded, '%S+') do
     reply[#reply + 1] = part
   end
   return reply
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local now = now_ms()
 
-local function read(key)
+local function read_hash(key)
   local flat = redis.call('HGETALL', key)
   local fields = {}
   for i = 1, #flat, 2 do
@@ -37,60 +48,60 @@ local function read(key)
   return fields
 end
 
-local s = read(KEYS[2])
-local grace = string.match(s['p:' .. ARGV[1]] or '', '^%S+')
-if not s['m:token'] or tonumber(s['m:until']) <= now then
+local session = read_hash(session_key)
+local grace_until_ms = string.match(session['p:' .. token_hash] or '', '^%S+')
+if not session['m:token'] or tonumber(session['m:until']) <= now then
   return { 'no_session' }
 end
-local is_fresh = s['m:token'] ~= ARGV[1]
-if is_fresh and not (grace and tonumber(grace) > now) then
+local is_fresh = session['m:token'] ~= token_hash
+if is_fresh and not (grace_until_ms and tonumber(grace_until_ms) > now) then
   return { 'no_session' }
 end
-local user = read(KEYS[3])
-local mine = 's:' .. ARGV[2]
-if not user[mine] or tonumber(s['m:epoch']) < tonumber(user.epoch or 0) then
+local user = read_hash(user_key)
+local own_field = 's:' .. public_id
+if not user[own_field] or tonumber(session['m:epoch']) < tonumber(user.epoch or 0) then
   return { 'no_session' }
 end
-if now > tonumber(ARGV[4]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
 local others = {}
-local older = {}
-local ended = 0
+local predecessors = {}
+local revoked = 0
 for field, value in pairs(user) do
-  if field ~= 'epoch' and field ~= mine then
+  if field ~= 'epoch' and field ~= own_field then
     if tonumber(string.match(value, '^%S+ %S+ (%S+) ')) > now then
-      ended = ended + 1
+      revoked = revoked + 1
     end
     others[#others + 1] = field
   end
 end
 local linked = {}
-for field, value in pairs(KEYS[4] and read(KEYS[4]) or {}) do
+for field, value in pairs(linked_user_key and read_hash(linked_user_key) or {}) do
   if field ~= 'epoch' then
     linked[#linked + 1] = field
     if tonumber(string.match(value, '^%S+ %S+ (%S+) ')) > now then
-      ended = ended + 1
+      revoked = revoked + 1
     end
   end
 end
-for field in pairs(s) do
+for field in pairs(session) do
   if string.sub(field, 1, 2) == 'p:' then
-    older[#older + 1] = field
+    predecessors[#predecessors + 1] = field
   end
 end
-local life_ms = is_fresh and string.format('%.0f', s['m:absolute'] - s['m:created']) or nil
+local life_ms = is_fresh and string.format('%.0f', session['m:absolute'] - session['m:created']) or nil
 -- A full store still revokes the others, unless it has to store a fresh token.
-local remember = is_fresh and redis.call or redis.pcall
-remember('SET', KEYS[1], ended .. ' ' .. (is_fresh and '1 ' .. life_ms or '0'), 'PXAT', ARGV[5])
+local call = is_fresh and redis.call or redis.pcall
+call('SET', operation_key, revoked .. ' ' .. (is_fresh and '1 ' .. life_ms or '0'), 'PXAT', result_until_ms)
 
--- In this order the caller's session stays active, whichever write a full store rejects. A retry must then not find the
--- operation.
+-- This order keeps the caller's session active, whichever write a full store rejects. If the fresh token cannot be
+-- stored, the operation is deleted, so that a retry does not report success.
 local epoch = string.format('%.0f', (user.epoch or 0) + 1)
-local writes = { { KEYS[2], 'm:epoch', epoch }, { KEYS[3], 'epoch', epoch } }
+local writes = { { session_key, 'm:epoch', epoch }, { user_key, 'epoch', epoch } }
 if is_fresh then
-  writes[3] = { KEYS[2], 'm:token', ARGV[3] }
+  writes[3] = { session_key, 'm:token', fresh_token_hash }
 end
 for _, write in ipairs(writes) do
   local stored = redis.pcall('HSET', unpack(write))
@@ -98,19 +109,19 @@ for _, write in ipairs(writes) do
     if not is_fresh then
       break
     end
-    redis.call('DEL', KEYS[1])
+    redis.call('DEL', operation_key)
     return stored
   end
 end
-if #older > 0 then
-  redis.call('HDEL', KEYS[2], unpack(older))
+if #predecessors > 0 then
+  redis.call('HDEL', session_key, unpack(predecessors))
 end
 if #others > 0 then
-  redis.call('HDEL', KEYS[3], unpack(others))
+  redis.call('HDEL', user_key, unpack(others))
 end
 if #linked > 0 then
   -- As in revoke-all-by-user.lua.
-  redis.pcall('HINCRBY', KEYS[4], 'epoch', 1)
-  redis.call('HDEL', KEYS[4], unpack(linked))
+  redis.pcall('HINCRBY', linked_user_key, 'epoch', 1)
+  redis.call('HDEL', linked_user_key, unpack(linked))
 end
-return { 'ended', tostring(ended), is_fresh and '1' or '0', life_ms }
+return { 'ended', tostring(revoked), is_fresh and '1' or '0', life_ms }

@@ -1,4 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -45,7 +46,7 @@ const runEnd = defineScript<
   [session: string, user: string, toEnd: string, ...linked: string[]],
   [tokenHash: string, publicId: string, expiresAtMs: number],
   EndReply | Expired
->(endSource, (reply) => {
+>(withClock(endSource), (reply) => {
   const [kind] = list(reply);
   switch (kind) {
     case "ended":

@@ -13,28 +13,40 @@
 --   { 'left_behind' } or { 'expired', now }. `left_behind` means that the caller's session is active but the token is
 --   no longer valid for it.
 -- Retry: revokes nothing else. If the caller revoked their own session, it returns `no_session`.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local s = redis.call('HMGET', KEYS[1], 'm:token', 'm:until', 'm:epoch', 'p:' .. ARGV[1], 'm:public')
-local grace = string.match(s[4] or '', '^%S+')
-if not s[1] or tonumber(s[2]) <= now then
+local session_key = KEYS[1]
+local user_key = KEYS[2]
+local target_key = KEYS[3]
+local linked_user_key = KEYS[4]
+local linked_target_key = KEYS[5]
+local token_hash = ARGV[1]
+local target_id = ARGV[2]
+local expires_at_ms = tonumber(ARGV[3])
+
+local now = now_ms()
+local current_hash, until_ms, epoch, predecessor, public_id =
+  unpack(redis.call('HMGET', session_key, 'm:token', 'm:until', 'm:epoch', 'p:' .. token_hash, 'm:public'))
+local grace_until_ms = string.match(predecessor or '', '^%S+')
+if not current_hash or tonumber(until_ms) <= now then
   return { 'no_session' }
 end
-local user = redis.call('HMGET', KEYS[2], 'epoch', 's:' .. s[5], 's:' .. ARGV[2])
-if not user[2] or tonumber(s[3]) < tonumber(user[1] or 0) then
+local user_epoch, user_entry, target_entry =
+  unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. public_id, 's:' .. target_id))
+if not user_entry or tonumber(epoch) < tonumber(user_epoch or 0) then
   return { 'no_session' }
 end
-if s[1] ~= ARGV[1] and not (grace and tonumber(grace) > now) then
+if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
   return { 'left_behind' }
 end
-if now > tonumber(ARGV[3]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
-if user[3] then
-  redis.call('DEL', KEYS[3])
-  redis.call('HDEL', KEYS[2], 's:' .. ARGV[2])
-elseif KEYS[4] and redis.call('HDEL', KEYS[4], 's:' .. ARGV[2]) == 1 then
-  redis.call('DEL', KEYS[5])
+if target_entry then
+  redis.call('DEL', target_key)
+  redis.call('HDEL', user_key, 's:' .. target_id)
+elseif linked_user_key and redis.call('HDEL', linked_user_key, 's:' .. target_id) == 1 then
+  redis.call('DEL', linked_target_key)
 end
 return { 'ended' }

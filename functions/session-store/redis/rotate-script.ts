@@ -1,4 +1,5 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
@@ -53,7 +54,7 @@ const runRotate = defineScript<
     predecessorsMax: number,
   ],
   RotationDone | NoSession | Expired
->(rotateSource, (reply) => {
+>(withClock(rotateSource), (reply) => {
   const [kind, fact, created, until, absolute, now, idle] = list(reply);
   switch (kind) {
     case "rotated":

@@ -14,68 +14,79 @@
 --   { 'no_session' } or { 'expired', now }. `kid` belongs to the stored successor, because a token has only one.
 -- Retry: finds the successor and returns it; a random successor is found as the current token. A late duplicate finds a
 --   different current token, or has expired.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local flat = redis.call('HGETALL', KEYS[1])
-local s = {}
+local session_key = KEYS[1]
+local user_key = KEYS[2]
+local token_hash = ARGV[1]
+local successor_hash = ARGV[2]
+local successor_kid = ARGV[3]
+local expires_at_ms = tonumber(ARGV[4])
+local grace_ms = ARGV[5]
+local predecessors_max = tonumber(ARGV[6])
+
+local now = now_ms()
+local flat = redis.call('HGETALL', session_key)
+local session = {}
 for i = 1, #flat, 2 do
-  s[flat[i]] = flat[i + 1]
+  session[flat[i]] = flat[i + 1]
 end
-local token, until_ms = s['m:token'], s['m:until']
-local grace, kid = string.match(s['p:' .. ARGV[1]] or '', '^(%S+) (%S+)$')
-local is_login = ARGV[5] == '0'
-local is_mine = ARGV[5] == '0' and token == ARGV[2]
-if not token or tonumber(until_ms) <= now then
+local current_hash, until_ms = session['m:token'], session['m:until']
+local grace_until_ms, kid = string.match(session['p:' .. token_hash] or '', '^(%S+) (%S+)$')
+local is_login = grace_ms == '0'
+local is_retry = grace_ms == '0' and current_hash == successor_hash
+if not current_hash or tonumber(until_ms) <= now then
   return { 'no_session' }
 end
-if token ~= ARGV[1] and not is_mine and not (grace and tonumber(grace) > now) then
+if current_hash ~= token_hash and not is_retry and not (grace_until_ms and tonumber(grace_until_ms) > now) then
   return { 'no_session' }
 end
-local user = redis.call('HMGET', KEYS[2], 'epoch', 's:' .. s['m:public'])
-if not user[2] or tonumber(s['m:epoch']) < tonumber(user[1] or 0) then
+local user_epoch, user_entry = unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public']))
+if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) then
   return { 'no_session' }
 end
 
 local function rotated(kid)
-  return { 'rotated', kid, s['m:created'], until_ms, s['m:absolute'], now, s['m:idle'] }
+  return { 'rotated', kid, session['m:created'], until_ms, session['m:absolute'], now, session['m:idle'] }
 end
 
-if token ~= ARGV[1] and not is_login then
+if current_hash ~= token_hash and not is_login then
   return rotated(kid)
 end
-if now > tonumber(ARGV[4]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
 -- Each grace period ends at a different millisecond, so that the oldest token is known.
-local working = 0
+local valid_count = 0
 local oldest = nil
-local oldest_until = nil
-local ends = now + tonumber(ARGV[5])
-local gone = {}
-for field, value in pairs(s) do
+local oldest_until_ms = nil
+local new_until_ms = now + tonumber(grace_ms)
+local obsolete = {}
+for field, value in pairs(session) do
   if string.sub(field, 1, 2) == 'p:' then
-    local ends_ms = tonumber(string.match(value, '^%S+'))
-    if is_login or ends_ms <= now then
-      gone[#gone + 1] = field
+    local valid_until_ms = tonumber(string.match(value, '^%S+'))
+    if is_login or valid_until_ms <= now then
+      obsolete[#obsolete + 1] = field
     else
-      working, ends = working + 1, math.max(ends, ends_ms + 1)
-      if not oldest or ends_ms < oldest_until then
-        oldest, oldest_until = field, ends_ms
+      valid_count, new_until_ms = valid_count + 1, math.max(new_until_ms, valid_until_ms + 1)
+      if not oldest or valid_until_ms < oldest_until_ms then
+        oldest, oldest_until_ms = field, valid_until_ms
       end
     end
   end
 end
-if working >= tonumber(ARGV[6]) then
-  gone[#gone + 1] = oldest
+if valid_count >= predecessors_max then
+  obsolete[#obsolete + 1] = oldest
 end
-local set = { 'm:token', ARGV[2] }
+local updates = { 'm:token', successor_hash }
 if not is_login then
-  set = { 'm:token', ARGV[2], 'p:' .. ARGV[1], string.format('%.0f', ends) .. ' ' .. ARGV[3] }
+  updates =
+    { 'm:token', successor_hash, 'p:' .. token_hash, string.format('%.0f', new_until_ms) .. ' ' .. successor_kid }
 end
-redis.call('HSET', KEYS[1], unpack(set))
-if #gone > 0 then
-  redis.call('HDEL', KEYS[1], unpack(gone))
+redis.call('HSET', session_key, unpack(updates))
+if #obsolete > 0 then
+  redis.call('HDEL', session_key, unpack(obsolete))
 end
-return rotated(ARGV[3])
+return rotated(successor_kid)

@@ -3,7 +3,7 @@
 --
 -- KEYS[1..]  session (hash, see record.ts)
 --
--- Returns per session { user id, 1 for a guest }, with nil for what it lacks.
+-- Returns per session { user id, 1 for a guest }, with nil for missing fields.
 -- Retry: safe, read-only.
 
 local reply = {}

@@ -1,5 +1,6 @@
 import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import {
   expired,
   integer,
@@ -98,7 +99,7 @@ const runUpdate = defineScript<
     ...changes: (string | number)[],
   ],
   UpdateReply
->(updateSource, (reply) => {
+>(withClock(updateSource), (reply) => {
   const [kind, fact, isReplay, kid, lifeMs] = list(reply);
   switch (kind) {
     case "answer":

@@ -1,13 +1,13 @@
 #!lua flags=allow-key-locking
 -- Updates a session's fields and cart, all or nothing. It also restarts the idle timeout, even without changes.
 --
--- KEYS[1]     operation (string): `<fingerprint> <nonce> <answer>`
+-- KEYS[1]     operation (string): `<fingerprint> <nonce> <result>`
 -- KEYS[2]     session (hash, see record.ts)
 -- KEYS[3]     user (hash): `epoch` and `s:<public id>`, see list-script.ts
 -- ARGV[1]     token hash
 -- ARGV[2]     expires_at_ms
--- ARGV[3]     answer_until_ms
--- ARGV[4]     refusal_until_ms
+-- ARGV[3]     result_until_ms
+-- ARGV[4]     rejection_until_ms
 -- ARGV[5]     fingerprint
 -- ARGV[6]     nonce
 -- ARGV[7]     expected version of the session, or ''
@@ -20,29 +20,48 @@
 -- ARGV[14..]  per change: set | unset | add, name, value
 --
 -- Returns { 'answer', text, replayed, kid, life_ms }. The text is `done <version> <sku>=<quantity>=<added in> ...`,
---   `version <version> <asked>`, `too_large`, `too_many_fields`, `cart_full` or `quantity_range`. read.lua describes
+--   `version <version> <expected>`, `too_large`, `too_many_fields`, `cart_full` or `quantity_range`. read.lua describes
 --   `kid`. life_ms, the time from creation to the absolute timeout, only accompanies a kid. Without any change, it
 --   returns { 'no_session' }, { 'mismatch' } or { 'expired', now }.
 -- Retry: returns the stored result. A different request with the same idempotency key gets that result only while the
 --   session is active, and not if the first request was rejected for a different expected version.
 --
--- TTLs: the operation expires at answer_until_ms (refusal_until_ms if rejected) and is not stored if there are no
+-- TTLs: the operation expires at result_until_ms (rejection_until_ms if rejected) and is not stored if there are no
 -- changes. The session's expiry slides with its idle timeout, but never past its absolute timeout.
+--
+-- Needs from clock.lua: now_ms
 
-local first = 14
-local known = #ARGV >= first and redis.call('GET', KEYS[1])
-local mark, nonce, answer = string.match(known or '', '^(%S+) (%S+) (.*)$')
-if known and nonce == ARGV[6] then
-  return { 'answer', answer, 0, '' }
+local operation_key = KEYS[1]
+local session_key = KEYS[2]
+local user_key = KEYS[3]
+local token_hash = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local rejection_until_ms = ARGV[4]
+local fingerprint = ARGV[5]
+local nonce = ARGV[6]
+local expected_version = ARGV[7]
+local default_idle_ms = ARGV[8]
+local bytes_max = tonumber(ARGV[9])
+local fields_max = tonumber(ARGV[10])
+local skus_max = tonumber(ARGV[11])
+local quantity_max = tonumber(ARGV[12])
+local include = ARGV[13]
+
+local FIRST_CHANGE = 14
+local recorded = #ARGV >= FIRST_CHANGE and redis.call('GET', operation_key)
+local recorded_fingerprint, recorded_nonce, result = string.match(recorded or '', '^(%S+) (%S+) (.*)$')
+if recorded and recorded_nonce == nonce then
+  return { 'answer', result, 0, '' }
 end
 
--- What the session has, by name: all of it with 'cart', else these and what is to be changed.
-local s = {}
+-- The session's fields by name. With 'cart' all are read, otherwise only the metadata and the fields to change.
+local session = {}
 local names = {
   'm:token',
   'm:until',
   'm:epoch',
-  'p:' .. ARGV[1],
+  'p:' .. token_hash,
   'm:version',
   'm:bytes',
   'm:fields',
@@ -52,79 +71,78 @@ local names = {
   'm:created',
   'm:idle',
 }
-for i = first, #ARGV, 3 do
+for i = FIRST_CHANGE, #ARGV, 3 do
   names[#names + 1] = ARGV[i + 1]
 end
-if ARGV[13] == 'cart' then
-  local flat = redis.call('HGETALL', KEYS[2])
+if include == 'cart' then
+  local flat = redis.call('HGETALL', session_key)
   for i = 1, #flat, 2 do
-    s[flat[i]] = flat[i + 1]
+    session[flat[i]] = flat[i + 1]
   end
 else
-  for i, value in ipairs(redis.call('HMGET', KEYS[2], unpack(names))) do
-    s[names[i]] = value
+  for i, value in ipairs(redis.call('HMGET', session_key, unpack(names))) do
+    session[names[i]] = value
   end
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local token = s['m:token']
-local grace, kid = string.match(s['p:' .. ARGV[1]] or '', '^(%S+) (%S+)$')
-if not token or tonumber(s['m:until']) <= now then
+local now = now_ms()
+local current_hash = session['m:token']
+local grace_until_ms, kid = string.match(session['p:' .. token_hash] or '', '^(%S+) (%S+)$')
+if not current_hash or tonumber(session['m:until']) <= now then
   return { 'no_session' }
 end
-if token ~= ARGV[1] and not (grace and tonumber(grace) > now) then
+if current_hash ~= token_hash and not (grace_until_ms and tonumber(grace_until_ms) > now) then
   return { 'no_session' }
 end
-local user = redis.call('HMGET', KEYS[3], 'epoch', 's:' .. s['m:public'])
-if not user[2] or tonumber(s['m:epoch']) < tonumber(user[1] or 0) then
+local user_epoch, user_entry = unpack(redis.call('HMGET', user_key, 'epoch', 's:' .. session['m:public']))
+if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) then
   return { 'no_session' }
 end
 
-local life_ms = token ~= ARGV[1] and s['m:absolute'] - s['m:created'] or nil
-kid = token == ARGV[1] and '' or kid
-if known and mark ~= ARGV[5] then
+local life_ms = current_hash ~= token_hash and session['m:absolute'] - session['m:created'] or nil
+kid = current_hash == token_hash and '' or kid
+if recorded and recorded_fingerprint ~= fingerprint then
   return { 'mismatch' }
 end
-local asked = string.match(answer or '', '^version %S+ (%S+)$')
-if known and (not asked or asked == ARGV[7]) then
-  return { 'answer', answer, 1, kid, life_ms }
+local recorded_expectation = string.match(result or '', '^version %S+ (%S+)$')
+if recorded and (not recorded_expectation or recorded_expectation == expected_version) then
+  return { 'answer', result, 1, kid, life_ms }
 end
-if now > tonumber(ARGV[2]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
 local function finish(text, until_ms)
-  if #ARGV >= first then
-    redis.call('SET', KEYS[1], ARGV[5] .. ' ' .. ARGV[6] .. ' ' .. text, 'PXAT', until_ms)
+  if #ARGV >= FIRST_CHANGE then
+    redis.call('SET', operation_key, fingerprint .. ' ' .. nonce .. ' ' .. text, 'PXAT', until_ms)
   end
   return { 'answer', text, 0, kid, life_ms }
 end
 
-if ARGV[7] ~= '' and ARGV[7] ~= s['m:version'] then
-  return finish('version ' .. s['m:version'] .. ' ' .. ARGV[7], ARGV[4])
+if expected_version ~= '' and expected_version ~= session['m:version'] then
+  return finish('version ' .. session['m:version'] .. ' ' .. expected_version, rejection_until_ms)
 end
 
 -- Check the limits, then apply the changes.
-local function digits(number)
+local function format_integer(number)
   return string.format('%.0f', number)
 end
 
 local set = {}
 local unset = {}
-local grown = { bytes = 0, ['d:'] = 0, ['c:'] = 0 }
-for i = first, #ARGV, 3 do
+local growth = { bytes = 0, ['d:'] = 0, ['c:'] = 0 }
+for i = FIRST_CHANGE, #ARGV, 3 do
   local name, new = ARGV[i + 1], ARGV[i + 2]
-  local old = s[name]
+  local old = session[name]
   if ARGV[i] == 'unset' then
     new = false
   end
   if ARGV[i] == 'add' then
     -- An item whose quantity drops below one leaves the cart.
     local quantity = (old or 0) + new
-    if quantity > tonumber(ARGV[12]) then
-      return finish('quantity_range', ARGV[4])
+    if quantity > quantity_max then
+      return finish('quantity_range', rejection_until_ms)
     end
-    new = quantity > 0 and digits(quantity)
+    new = quantity > 0 and format_integer(quantity)
   end
   if new and new ~= old then
     set[#set + 1] = name
@@ -136,74 +154,74 @@ for i = first, #ARGV, 3 do
   local function size(value)
     return value and #name - 2 + #value or 0
   end
-  grown.bytes = grown.bytes + size(new) - size(old)
+  growth.bytes = growth.bytes + size(new) - size(old)
   local kind = string.sub(name, 1, 2)
-  local place = 'o:' .. string.sub(name, 3)
+  local order_field = 'o:' .. string.sub(name, 3)
   if kind == 'c:' and new and not old then
-    s[place] = digits(s['m:version'] + 1)
-    set[#set + 1] = place
-    set[#set + 1] = s[place]
+    session[order_field] = format_integer(session['m:version'] + 1)
+    set[#set + 1] = order_field
+    set[#set + 1] = session[order_field]
   elseif kind == 'c:' and old and not new then
-    unset[#unset + 1] = place
+    unset[#unset + 1] = order_field
   end
-  grown[kind] = grown[kind] + (new and 1 or 0) - (old and 1 or 0)
-  s[name] = new
+  growth[kind] = growth[kind] + (new and 1 or 0) - (old and 1 or 0)
+  session[name] = new
 end
-local bytes = s['m:bytes'] + grown.bytes
-local fields = s['m:fields'] + grown['d:']
-local skus = s['m:skus'] + grown['c:']
-if grown.bytes > 0 and bytes > tonumber(ARGV[9]) then
-  return finish('too_large', ARGV[4])
+local bytes = session['m:bytes'] + growth.bytes
+local fields = session['m:fields'] + growth['d:']
+local skus = session['m:skus'] + growth['c:']
+if growth.bytes > 0 and bytes > bytes_max then
+  return finish('too_large', rejection_until_ms)
 end
-if grown['d:'] > 0 and fields > tonumber(ARGV[10]) then
-  return finish('too_many_fields', ARGV[4])
+if growth['d:'] > 0 and fields > fields_max then
+  return finish('too_many_fields', rejection_until_ms)
 end
-if grown['c:'] > 0 and skus > tonumber(ARGV[11]) then
-  return finish('cart_full', ARGV[4])
+if growth['c:'] > 0 and skus > skus_max then
+  return finish('cart_full', rejection_until_ms)
 end
 
-local changed = #set + #unset > 0
-if changed then
-  s['m:version'] = digits(s['m:version'] + 1)
+local is_changed = #set + #unset > 0
+if is_changed then
+  session['m:version'] = format_integer(session['m:version'] + 1)
 end
-local text = 'done ' .. s['m:version']
-for name, quantity in pairs(ARGV[13] == 'cart' and s or {}) do
+local text = 'done ' .. session['m:version']
+for name, quantity in pairs(include == 'cart' and session or {}) do
   local sku = quantity and string.match(name, '^c:(.*)')
   if sku then
-    text = text .. ' ' .. table.concat({ sku, quantity, s['o:' .. sku] }, '=')
+    text = text .. ' ' .. table.concat({ sku, quantity, session['o:' .. sku] }, '=')
   end
 end
-local reply = finish(text, ARGV[3])
+local reply = finish(text, result_until_ms)
 
-local absolute = tonumber(s['m:absolute'])
-local idle_ms = tonumber(s['m:idle'] or ARGV[8])
-local is_used = tonumber(s['m:until']) < absolute
-local seen, until_ms = digits(now), digits(math.min(now + idle_ms, absolute))
+local absolute_until_ms = tonumber(session['m:absolute'])
+local idle_ms = tonumber(session['m:idle'] or default_idle_ms)
+local is_renewable = tonumber(session['m:until']) < absolute_until_ms
+local seen_ms, until_ms = format_integer(now), format_integer(math.min(now + idle_ms, absolute_until_ms))
 
-local function also(...)
+local function add_to_set(...)
   for _, part in ipairs({ ... }) do
     set[#set + 1] = part
   end
 end
 
-if changed then
-  also('m:version', s['m:version'], 'm:bytes', bytes, 'm:fields', fields, 'm:skus', skus)
+if is_changed then
+  add_to_set('m:version', session['m:version'], 'm:bytes', bytes, 'm:fields', fields, 'm:skus', skus)
 end
-if is_used then
-  also('m:seen', seen, 'm:until', until_ms)
+if is_renewable then
+  add_to_set('m:seen', seen_ms, 'm:until', until_ms)
 end
--- A full store can reject a write mid-script. A retry must then not find the operation.
-local stored = #set > 0 and redis.pcall('HSET', KEYS[2], unpack(set))
+-- A full store can reject a write mid-script. Delete the operation then, so that a retry does not report success.
+local stored = #set > 0 and redis.pcall('HSET', session_key, unpack(set))
 if type(stored) == 'table' then
-  redis.call('DEL', KEYS[1])
+  redis.call('DEL', operation_key)
   return stored
 end
 if #unset > 0 then
-  redis.call('HDEL', KEYS[2], unpack(unset))
+  redis.call('HDEL', session_key, unpack(unset))
 end
-if is_used then
-  local created, device = string.match(user[2], '^(%S+) %S+ %S+ (.*)$')
-  redis.call('PEXPIREAT', KEYS[2], until_ms)
-  redis.call('HSET', KEYS[3], 's:' .. s['m:public'], table.concat({ created, seen, until_ms, device }, ' '))
+if is_renewable then
+  local created, device = string.match(user_entry, '^(%S+) %S+ %S+ (.*)$')
+  redis.call('PEXPIREAT', session_key, until_ms)
+  redis.call('HSET', user_key, 's:' .. session['m:public'], table.concat({ created, seen_ms, until_ms, device }, ' '))
 end
 return reply

@@ -11,49 +11,52 @@
 -- Returns per slot { mark, last sequence of the stripe, cursor or null at the end, member, ... }. Once enough members
 --   were found or scanned, the remaining slots return their cursor unchanged.
 -- Retry: safe, read-only.
+--
+-- Needs from clock.lua: now_ms
 
 local prefix = ARGV[1]
-local wanted = tonumber(ARGV[2])
-local left = tonumber(ARGV[3])
+local find_max = tonumber(ARGV[2])
+local scan_max = tonumber(ARGV[3])
 local tombstone_ms = tonumber(ARGV[4])
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local expiring = {}
+
+local scan_budget = scan_max
+local now = now_ms()
+local expiring_keys = {}
 for i = 3, #KEYS, 3 do
-  expiring[i / 3] = KEYS[i]
+  expiring_keys[i / 3] = KEYS[i]
 end
-local some_expire = redis.call('EXISTS', unpack(expiring)) > 0
+local has_expiring = redis.call('EXISTS', unpack(expiring_keys)) > 0
 
 -- Returns the next members of an index, and a cursor if there may be more.
-local function members_of(index, after, count)
+local function scan_index(index, after, count)
   local members = redis.call('ZRANGE', index, '(' .. after, '+inf', 'BYSCORE', 'LIMIT', 0, count)
-  left = left - #members
+  scan_budget = scan_budget - #members
   return members, #members == count and tonumber(redis.call('ZSCORE', index, members[count]))
 end
 
-local function find(live, expiring, after)
-  local count = left
+local function scan_slot(live, expiring, after)
+  local count = scan_budget
   local found = { false, false, false }
-  local function see(member)
+  local function collect(member)
     if string.sub(member, 1, #prefix) == prefix then
       found[#found + 1] = member
     end
   end
-  local members, next = members_of(live, after, count)
+  local members, cursor = scan_index(live, after, count)
   for _, member in ipairs(members) do
-    see(member)
+    collect(member)
   end
-  if some_expire then
-    local entries, other = members_of(expiring, after, count)
+  if has_expiring then
+    local entries, expiring_cursor = scan_index(expiring, after, count)
     for _, entry in ipairs(entries) do
-      local forgotten_at, member = string.match(entry, '^(%d+) (.*)$')
-      if tonumber(forgotten_at) > now + tombstone_ms then
-        see(member)
+      local deleted_at_ms, member = string.match(entry, '^(%d+) (.*)$')
+      if tonumber(deleted_at_ms) > now + tombstone_ms then
+        collect(member)
       end
     end
-    next = next and other and math.min(next, other) or next or other
+    cursor = cursor and expiring_cursor and math.min(cursor, expiring_cursor) or cursor or expiring_cursor
   end
-  found[3] = next
+  found[3] = cursor
   return found
 end
 
@@ -70,7 +73,7 @@ for i = 1, #KEYS / 3 do
       stripes[stripe][fields[at]] = fields[at + 1]
     end
   end
-  local found = left > 0 and total < wanted and find(live, expiring, after) or { false, false, after }
+  local found = scan_budget > 0 and total < find_max and scan_slot(live, expiring, after) or { false, false, after }
   found[1], found[2] = stripes[stripe][slot] or false, stripes[stripe]['last'] or false
   total = total + #found - 3
   replies[i] = found

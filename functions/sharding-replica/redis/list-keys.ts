@@ -1,6 +1,7 @@
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -48,7 +49,7 @@ export function findNames(
 }
 
 const runNames = defineScript<string[], (string | number)[], readonly NamesReply[]>(
-  namesSource,
+  withClock(namesSource),
   (reply) => list(reply).map(parseNames),
 );
 

@@ -9,31 +9,30 @@
 --   omitted value is null but still has its version. If the key expires, its expiry and the current time follow.
 -- Retry: safe, read-only.
 --
--- Needs from expiring.lua: expiry_of
+-- Needs from clock.lua: now_ms
+-- Needs from expiring.lua: parse_expiry
+
+local bytes_max = ARGV[1]
 
 local bytes = 0
 local replies = {}
 local now = nil
 
-local function clock()
-  local time = redis.call('TIME')
-  return time[1] * 1000 + math.floor(time[2] / 1000)
-end
-
 for i = 1, #KEYS / 2 do
   local mark, last = unpack(redis.call('HMGET', KEYS[2 * i - 1], ARGV[i + 1], 'last'))
-  local change, version, type, value, x = unpack(redis.call('HMGET', KEYS[2 * i], 'c', 'v', 't', 'b', 'x'))
-  local expires_at, timed = expiry_of(change, x)
+  local change, version, content_type, value, expiry_field =
+    unpack(redis.call('HMGET', KEYS[2 * i], 'c', 'v', 't', 'b', 'x'))
+  local expires_at, expiring_version = parse_expiry(change, expiry_field)
   if expires_at then
-    now, version = now or clock(), timed
+    now, version = now or now_ms(), expiring_version
     if expires_at <= now then
       version, value = false, false
     end
   end
   bytes = bytes + #(value or '')
-  if bytes > tonumber(ARGV[1]) and (i > 1 or ARGV[1] == '-1') then
+  if bytes > tonumber(bytes_max) and (i > 1 or bytes_max == '-1') then
     value = false
   end
-  replies[i] = { mark, last, change, version, type, value, expires_at, expires_at and now }
+  replies[i] = { mark, last, change, version, content_type, value, expires_at, expires_at and now }
 end
 return replies

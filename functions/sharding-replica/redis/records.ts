@@ -20,6 +20,7 @@ import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.
 import { sequenceOf, TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { WRITE_ATTEMPT_MS_MAX } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Mark, parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
+import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
@@ -27,7 +28,7 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import readSource from "./read.lua";
 import writeSource from "./write.lua";
 
-const READ_SOURCE = withExpiring(readSource);
+const READ_SOURCE = withClock(withExpiring(readSource));
 const WRITE_SOURCE = conditionalScript(withExpiring(writeSource));
 
 /** The stored name of a tenant's key (`tenantKey`), and the slot that it belongs to. */

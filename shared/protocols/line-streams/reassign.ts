@@ -4,6 +4,7 @@
  */
 import type { Expired } from "../../kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../redis/cached-config.ts";
+import { withClock } from "../../redis/clock.ts";
 import { integer, list } from "../../redis/reply.ts";
 import { defineScript } from "../../redis/script.ts";
 import { withPendingLimit } from "./pending-limit.ts";
@@ -55,7 +56,7 @@ export const runReassign = defineScript<
     consumersMax: number,
   ],
   Moved | TooManyConsumers | Stale | Expired
->(withPendingLimit(reassignSource), (reply) => {
+>(withClock(withPendingLimit(reassignSource)), (reply) => {
   const [kind, moved, left, isAwaited] = list(reply);
   if (kind === "too_many_consumers") return { kind };
   if (kind !== "moved") return staleOrExpired(reply);

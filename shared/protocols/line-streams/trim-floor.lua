@@ -1,33 +1,34 @@
 #!lua flags=allow-key-locking
 -- Fragment: finds the messages that groups still need, for every script that trims.
 --
--- Defines: behind, floor_of, is_before, numbers
+-- Defines: find_trim_floor, is_before, next_id, parse_id
 
-local function numbers(id)
+local function parse_id(id)
   local ms, sequence = string.match(id, '^(%d+)-(%d+)$')
   return tonumber(ms), tonumber(sequence)
 end
 
 local function is_before(id, other)
-  local ms, sequence = numbers(id)
-  local other_ms, other_sequence = numbers(other)
+  local ms, sequence = parse_id(id)
+  local other_ms, other_sequence = parse_id(other)
   return ms < other_ms or ms == other_ms and sequence < other_sequence
 end
 
-local function behind(id)
-  local ms, sequence = numbers(id)
+local function next_id(id)
+  local ms, sequence = parse_id(id)
   return string.format('%.0f-%.0f', ms, sequence + 1)
 end
 
--- The first id that some group has not had acknowledged; nil without groups.
-local function floor_of(stream)
+-- Returns the lowest id that some group has not acknowledged yet, or nil if there are no groups.
+local function find_trim_floor(stream)
   local floor
   for _, info in ipairs(redis.call('XINFO', 'GROUPS', stream)) do
-    local of = {}
+    local group = {}
     for i = 1, #info, 2 do
-      of[info[i]] = info[i + 1]
+      group[info[i]] = info[i + 1]
     end
-    local first = of.pending > 0 and redis.call('XPENDING', stream, of.name)[2] or behind(of['last-delivered-id'])
+    local first = group.pending > 0 and redis.call('XPENDING', stream, group.name)[2]
+      or next_id(group['last-delivered-id'])
     if not floor or is_before(first, floor) then
       floor = first
     end

@@ -4,6 +4,7 @@
  * its replies.
  */
 import type { Expired } from "../../kernel/attempts.ts";
+import { withClock } from "../../redis/clock.ts";
 import type { RedisReply } from "../../redis/port.ts";
 import { expired, integer, list, MalformedReply, text } from "../../redis/reply.ts";
 import conditionsSource from "./write-conditions.lua";
@@ -12,7 +13,7 @@ import type { RecordWritten } from "./write-types.ts";
 
 /** Prepends `write-conditions.lua` to a script, for `defineScript`. */
 export function conditionalScript(source: string): string {
-  return conditionsSource + source.slice(source.indexOf("\n") + 1);
+  return withClock(conditionsSource, source);
 }
 
 /** Builds the first seven arguments of a conditional script. The script's own arguments follow. */

@@ -3,114 +3,124 @@
 -- prepends it to a script.
 --
 -- ARGV[1]  expires_at_ms
--- ARGV[2]  kept_until_ms
+-- ARGV[2]  retain_until_ms
 -- ARGV[3]  operation id
--- ARGV[4]  operation body
+-- ARGV[4]  operation body: the request's fingerprint, or '' without an idempotency key
 -- ARGV[5]  operation nonce
 -- ARGV[6]  condition, or `<condition> <lock> <number>` if the write has a fencing token
 -- ARGV[7]  the version that the condition refers to
 --
--- judge(version or false, ops or false) returns nil and the operations to save if the write should be applied.
+-- evaluate_write(version or false, ops or false) returns nil and the operations to save if the write should be applied.
 -- Otherwise it returns a reply: { 'expired', now }, { 'answer', effect, version, replayed }, { 'mismatch' },
 -- { 'too_many_ops' }, { 'stale_fence', highest }, { 'too_many_fences' }, or { 'refused', version } together with the
 -- operations to save. 'answer' and 'refused' end with 1 if a write of the last minute may have been forgotten, else 0.
 --
--- known(ops, effect, version) returns the operations to save, with this one added.
+-- append_operation(ops, effect, version) returns the operations to save, with this one added.
 --
--- Defines: judge, known, now
+-- Needs from clock.lua: now_ms
+-- Defines: append_operation, evaluate_write, now, operation_body
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local expires_at_ms = tonumber(ARGV[1])
+local retain_until_ms = ARGV[2]
+local operation_id = ARGV[3]
+local operation_body = ARGV[4]
+local operation_nonce = ARGV[5]
+local condition = ARGV[6]
+local expected_version = ARGV[7]
 
-local function known(ops, effect, version)
-  return ops .. table.concat({ ARGV[3], ARGV[4], ARGV[5], ARGV[2], effect, version or '' }, ',') .. ';'
+local now = now_ms()
+
+local function append_operation(ops, effect, version)
+  return ops
+    .. table.concat({ operation_id, operation_body, operation_nonce, retain_until_ms, effect, version or '' }, ',')
+    .. ';'
 end
 
-local function condition_in(nonce)
+local function condition_suffix(nonce)
   return string.match(nonce, '%..*')
 end
 
-local function judge(version, ops)
-  local wanted, lock, fence = string.match(ARGV[6], '^(%a+) ?(%S*) ?(%d*)$')
-  local met = wanted == 'none'
-    or (wanted == 'exists' and version)
-    or (wanted == 'absent' and not version)
-    or (wanted == 'version' and version == ARGV[7])
+local function evaluate_write(version, ops)
+  local kind, lock, fence = string.match(condition, '^(%a+) ?(%S*) ?(%d*)$')
+  local is_met = kind == 'none'
+    or (kind == 'exists' and version)
+    or (kind == 'absent' and not version)
+    or (kind == 'version' and version == expected_version)
   local live = {}
-  local stored = 0
-  local count = 0
-  local open = 0
-  local refusals = 0
-  local repeatable = 0
-  local answer = nil
-  local over = {}
-  local marks = 0
-  local own = nil
-  local highest = 0
-  for op, id, body, nonce, until_ms, effect, at in
+  local stored_count = 0
+  local live_count = 0
+  local active_count = 0
+  local rejection_count = 0
+  local keyed_count = 0
+  local replay = nil
+  local evictable = {}
+  local fence_count = 0
+  local own_fence_index = nil
+  local highest_fence = 0
+  for op, id, body, nonce, until_ms, effect, recorded_value in
     string.gmatch(ops or '', '(([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*),([^,;]*);)')
   do
-    stored = stored + 1
+    stored_count = stored_count + 1
     if tonumber(until_ms) >= now then
-      if id == ARGV[3] and not answer then
-        if body ~= ARGV[4] then
+      if id == operation_id and not replay then
+        if body ~= operation_body then
           return { 'mismatch' }
         end
-        if effect ~= 'refused' or condition_in(nonce) == condition_in(ARGV[5]) then
-          answer = { 'answer', effect, at, nonce == ARGV[5] and 0 or 1 }
+        if effect ~= 'refused' or condition_suffix(nonce) == condition_suffix(operation_nonce) then
+          replay = { 'answer', effect, recorded_value, nonce == operation_nonce and 0 or 1 }
         end
       end
-      count = count + 1
-      live[count] = op
+      live_count = live_count + 1
+      live[live_count] = op
       if body ~= '' then
-        repeatable = repeatable + 1
+        keyed_count = keyed_count + 1
       end
       if body ~= '' and until_ms - 59000 < now then
-        over[#over + 1] = count
+        evictable[#evictable + 1] = live_count
       elseif effect == 'refused' then
-        refusals = refusals + 1
+        rejection_count = rejection_count + 1
       else
-        open = open + 1
+        active_count = active_count + 1
       end
       if effect == 'fenced' then
-        marks = marks + 1
+        fence_count = fence_count + 1
         if id == lock then
-          own, highest = count, tonumber(at)
+          own_fence_index, highest_fence = live_count, tonumber(recorded_value)
         end
       end
     end
   end
-  local may_have_forgotten = stored >= 63 and 1 or 0
-  if answer then
-    answer[5] = may_have_forgotten
-    return answer
+  local may_have_forgotten = stored_count >= 63 and 1 or 0
+  if replay then
+    replay[5] = may_have_forgotten
+    return replay
   end
-  if now > tonumber(ARGV[1]) then
+  if now > expires_at_ms then
     return { 'expired', now }
   end
-  for i = 1, math.min(repeatable - 63, #over) do
-    live[over[i]] = ''
+  for i = 1, math.min(keyed_count - 63, #evictable) do
+    live[evictable[i]] = ''
   end
-  local used = met and open or refusals
+  local used = is_met and active_count or rejection_count
   if used >= 256 then
     return { 'too_many_ops' }
   end
   if fence ~= '' then
-    if highest > tonumber(fence) then
-      return { 'stale_fence', highest }
+    if highest_fence > tonumber(fence) then
+      return { 'stale_fence', highest_fence }
     end
-    if not own and marks >= 4 then
+    if not own_fence_index and fence_count >= 4 then
       return { 'too_many_fences' }
     end
   end
-  if met then
+  if is_met then
     if fence == '' then
       return nil, table.concat(live)
     end
-    if own then
-      live[own] = ''
+    if own_fence_index then
+      live[own_fence_index] = ''
     end
     return nil, table.concat(live) .. lock .. ',,,9007199254740991,fenced,' .. fence .. ';'
   end
-  return { 'refused', version or '', may_have_forgotten }, known(table.concat(live), 'refused', version)
+  return { 'refused', version or '', may_have_forgotten }, append_operation(table.concat(live), 'refused', version)
 end

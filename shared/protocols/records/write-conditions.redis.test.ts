@@ -18,8 +18,8 @@ import type { Precondition } from "./write-types.ts";
 /** The simplest use of the judge: a record with a version and no value. */
 const WRITE = `#!lua flags=allow-key-locking
 local stored = redis.call('HMGET', KEYS[1], 'version', 'ops')
-local reply, ops = judge(stored[1], stored[2])
-if ops then redis.call('HSET', KEYS[1], 'ops', reply and ops or known(ops, ARGV[8], ARGV[9])) end
+local reply, ops = evaluate_write(stored[1], stored[2])
+if ops then redis.call('HSET', KEYS[1], 'ops', reply and ops or append_operation(ops, ARGV[8], ARGV[9])) end
 if reply then return reply end
 if ARGV[9] == '' then redis.call('HDEL', KEYS[1], 'version')
 else redis.call('HSET', KEYS[1], 'version', ARGV[9]) end

@@ -7,7 +7,7 @@ import { memberIn, withExpiring } from "./expiring.ts";
 const redis = useDirectRedis();
 
 const INDEX = `#!lua flags=allow-key-locking
-index_expiring(KEYS[1], ARGV[1], entry_of(ARGV[2], ARGV[3], ARGV[4], 1000, 5000))
+index_expiring(KEYS[1], ARGV[1], index_entry(ARGV[2], ARGV[3], ARGV[4], 1000, 5000))
 return redis.call('ZRANGE', KEYS[1], 0, -1)
 `;
 const SWEEP = `#!lua flags=allow-key-locking

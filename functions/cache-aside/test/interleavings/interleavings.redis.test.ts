@@ -155,7 +155,7 @@ const scenarioOf = (start: string): Scenario => {
 const OLD_VALUE = /after \d+ was acknowledged|at rest \d+ is cached and \d+ is stored/;
 
 describe("the search finds an error", () => {
-  const CHECK = "string.find(lease .. ' ', ' ' .. ARGV[1] .. ' ' .. ARGV[2] .. ' ', 1, true)";
+  const CHECK = "string.find(lease .. ' ', ' ' .. token .. ' ' .. grant .. ' ', 1, true)";
 
   /** Redis, with another check in `fill.lua`. */
   const checking = (check: string): RealStores["redis"] => ({
@@ -175,7 +175,7 @@ describe("the search finds an error", () => {
   it("if a fill accepts any grant of its token: an old value is cached", {
     timeout: TEST_MS,
   }, async ({ expect }) => {
-    const anyGrant = "string.find(lease, ' ' .. ARGV[1] .. ' ', 1, true)";
+    const anyGrant = "string.find(lease, ' ' .. token .. ' ', 1, true)";
     const found = allOrders(scenarioOf("a reader whose lease"), { redis: checking(anyGrant) });
     await expect(found).rejects.toThrow(OLD_VALUE);
   });

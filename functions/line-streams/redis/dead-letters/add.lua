@@ -17,7 +17,7 @@ local function add_letter(keys, message, letters_max, at_ms)
     return false
   end
   local entry = redis.call('XRANGE', keys.stream, message.id, message.id)[1]
-  if not entry then -- it was deleted from the stream by hand
+  if not entry then -- it was deleted from the stream manually
     return true
   end
   local name = message.id .. '-' .. message.partition

@@ -1,5 +1,6 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
@@ -81,7 +82,7 @@ export const runRedrive = defineScript<
     }
   | Stale
   | Expired
->(redriveSource, (reply) => {
+>(withClock(redriveSource), (reply) => {
   const [kind, redriven, isAwaited, isFull] = list(reply);
   if (kind !== "redriven") return staleOrExpired(reply);
   return {
@@ -103,7 +104,7 @@ export const runDiscard = defineScript<
     ...ids: readonly string[],
   ],
   { readonly kind: "discarded"; readonly discarded: number } | Stale | Expired
->(discardSource, (reply) => {
+>(withClock(discardSource), (reply) => {
   const [kind, discarded] = list(reply);
   return kind === "discarded" ? { kind, discarded: integer(discarded) } : staleOrExpired(reply);
 });

@@ -1,40 +1,50 @@
 #!lua flags=allow-key-locking
 -- Deletes dead letters permanently.
 --
--- KEYS[1]    operation: lives until answer_until_ms; no other key has a TTL
+-- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
 -- KEYS[2]    group
 -- KEYS[3]    dead
 -- KEYS[4]    letters, see poll.lua
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    expires_at_ms
--- ARGV[3]    answer_until_ms
+-- ARGV[3]    result_until_ms
 -- ARGV[4]    'all' or 'some'
 -- ARGV[5..]  with 'some': their ids
 --
 -- Returns { 'discarded', number that existed }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result.
+--
+-- Needs from clock.lua: now_ms
 
-local config = redis.call('HGET', KEYS[2], 'config')
-if config ~= ARGV[1] then
+local operation_key = KEYS[1]
+local group_key = KEYS[2]
+local dead_key = KEYS[3]
+local letters_key = KEYS[4]
+local cached_config = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local scope = ARGV[4]
+
+local config = redis.call('HGET', group_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
-local known = redis.call('GET', KEYS[1])
-if known then
-  return { 'discarded', known }
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  return { 'discarded', recorded }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[2]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
 local discarded
-if ARGV[4] == 'all' then
-  discarded = redis.call('HLEN', KEYS[4])
-  redis.call('UNLINK', KEYS[3], KEYS[4])
+if scope == 'all' then
+  discarded = redis.call('HLEN', letters_key)
+  redis.call('UNLINK', dead_key, letters_key)
 else
-  discarded = redis.call('HDEL', KEYS[4], unpack(ARGV, 5))
-  redis.call('ZREM', KEYS[3], unpack(ARGV, 5))
+  discarded = redis.call('HDEL', letters_key, unpack(ARGV, 5))
+  redis.call('ZREM', dead_key, unpack(ARGV, 5))
 end
-redis.pcall('SET', KEYS[1], discarded, 'PXAT', ARGV[3]) -- a full store still deletes
+redis.pcall('SET', operation_key, discarded, 'PXAT', result_until_ms) -- a full store still deletes
 return { 'discarded', discarded }

@@ -12,19 +12,27 @@
 -- Returns { 'letters', { id, letter, ... } } or { 'stale', group }.
 -- Retry: safe, read-only.
 
-local config = redis.call('HGET', KEYS[1], 'config')
-if config ~= ARGV[1] then
+local group_key = KEYS[1]
+local dead_key = KEYS[2]
+local letters_key = KEYS[3]
+local cached_config = ARGV[1]
+local limit = ARGV[2]
+local after_id = ARGV[3]
+local after_score = ARGV[4]
+
+local config = redis.call('HGET', group_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
 local from = 0
-if ARGV[3] ~= '' then
-  local rank = redis.call('ZRANK', KEYS[2], ARGV[3])
-  from = rank and rank + 1 or redis.call('ZCOUNT', KEYS[2], '-inf', '(' .. ARGV[4])
+if after_id ~= '' then
+  local rank = redis.call('ZRANK', dead_key, after_id)
+  from = rank and rank + 1 or redis.call('ZCOUNT', dead_key, '-inf', '(' .. after_score)
 end
-local ids = redis.call('ZRANGE', KEYS[2], from, from + ARGV[2] - 1)
-local out = {}
-local letters = #ids > 0 and redis.call('HMGET', KEYS[3], unpack(ids)) or {}
+local ids = redis.call('ZRANGE', dead_key, from, from + limit - 1)
+local rows = {}
+local letters = #ids > 0 and redis.call('HMGET', letters_key, unpack(ids)) or {}
 for n, id in ipairs(ids) do
-  out[2 * n - 1], out[2 * n] = id, letters[n]
+  rows[2 * n - 1], rows[2 * n] = id, letters[n]
 end
-return { 'letters', out }
+return { 'letters', rows }

@@ -2,72 +2,85 @@
 -- Appends dead letters to their partitions again, for this group only, because the other groups have already received
 -- them.
 --
--- KEYS[1]    operation: lives until answer_until_ms; no other key has a TTL
+-- KEYS[1]    operation: lives until result_until_ms; no other key has a TTL
 -- KEYS[2]    group
 -- KEYS[3]    dead
 -- KEYS[4]    letters, see poll.lua
 -- KEYS[5..]  streams, then their marks
 -- ARGV[1]    group config as cached by the Worker
 -- ARGV[2]    expires_at_ms
--- ARGV[3]    answer_until_ms
+-- ARGV[3]    result_until_ms
 -- ARGV[4]    group name
--- ARGV[5]    maximum of calls that a mark lists
+-- ARGV[5]    maximum number of redrives that a mark lists
 -- ARGV[6..]  per letter: index of its stream (from 1), id
 --
--- Returns { 'redriven', number that existed, whether a poll may be waiting, whether a partition is full and its letters
---   stay }; or, without any change, { 'stale', group } or { 'expired', now }.
+-- Returns { 'redriven', number that existed, whether a poll may be waiting, whether a full partition kept some from
+--   being redriven }; or, without any change, { 'stale', group } or { 'expired', now }.
 -- Retry: returns the stored result.
+--
+-- Needs from clock.lua: now_ms
 
-local group = redis.call('HMGET', KEYS[2], 'config', 'waiting')
-if group[1] ~= ARGV[1] then
-  return { 'stale', group[1] }
+local operation_key = KEYS[1]
+local group_key = KEYS[2]
+local dead_key = KEYS[3]
+local letters_key = KEYS[4]
+local cached_config = ARGV[1]
+local expires_at_ms = tonumber(ARGV[2])
+local result_until_ms = ARGV[3]
+local group_name = ARGV[4]
+local runs_max = tonumber(ARGV[5])
+
+local config, waiting_until_ms = unpack(redis.call('HMGET', group_key, 'config', 'waiting'))
+if config ~= cached_config then
+  return { 'stale', config }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local is_awaited = tonumber(group[2] or 0) > now and 1 or 0
-local known = redis.call('GET', KEYS[1])
-if known then
-  return { 'redriven', known, is_awaited, 0 }
+local now = now_ms()
+local has_waiter = tonumber(waiting_until_ms or 0) > now and 1 or 0
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  return { 'redriven', recorded, has_waiter, 0 }
 end
-if now > tonumber(ARGV[2]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local revision = string.match(ARGV[1], '^%S+ (%S+)')
-local streams = (#KEYS - 4) / 2
+local revision = string.match(cached_config, '^%S+ (%S+)')
+local stream_count = (#KEYS - 4) / 2
 local redriven = 0
 local runs = {}
 local is_full = {}
 for at = 6, #ARGV, 2 do
-  local which = tonumber(ARGV[at])
+  local stream_index = tonumber(ARGV[at])
   local name = ARGV[at + 1]
-  local letter = not is_full[which] and redis.call('HGET', KEYS[4], name)
-  local part = letter and cjson.decode(letter)
-  local id = part and redis.pcall('XADD', KEYS[4 + which], '*', 'p', part[5], 'k', part[4], 'g', ARGV[4], 'r', revision)
+  local letter = not is_full[stream_index] and redis.call('HGET', letters_key, name)
+  local fields = letter and cjson.decode(letter)
+  local id = fields
+    and redis.pcall('XADD', KEYS[4 + stream_index], '*', 'p', fields[5], 'k', fields[4], 'g', group_name, 'r', revision)
   if type(id) == 'string' then
-    redis.call('HDEL', KEYS[4], name)
-    redis.call('ZREM', KEYS[3], name)
-    local run = runs[which] or { first = id, count = 0 }
-    runs[which], run.last, run.count = run, id, run.count + 1
+    redis.call('HDEL', letters_key, name)
+    redis.call('ZREM', dead_key, name)
+    local run = runs[stream_index] or { first = id, count = 0 }
+    runs[stream_index], run.last, run.count = run, id, run.count + 1
     redriven = redriven + 1
   elseif id then
-    is_full[which] = true
+    is_full[stream_index] = true
   end
 end
 
-for which, run in pairs(runs) do
-  local mark = KEYS[4 + streams + which]
-  local last, count, listed = string.match(redis.call('HGET', mark, 'redriven') or '0-0 0', '^(%S+) (%d+)(.*)$')
-  listed = listed .. ';' .. table.concat({ run.first, run.last, run.count, ARGV[4], revision }, ' ')
-  if select(2, string.gsub(listed, ';', '')) > tonumber(ARGV[5]) then
+-- Each mark lists the redriven ranges, so that they can be subtracted from the other groups' lag.
+for stream_index, run in pairs(runs) do
+  local mark_key = KEYS[4 + stream_count + stream_index]
+  local last, count, listed = string.match(redis.call('HGET', mark_key, 'redriven') or '0-0 0', '^(%S+) (%d+)(.*)$')
+  listed = listed .. ';' .. table.concat({ run.first, run.last, run.count, group_name, revision }, ' ')
+  if select(2, string.gsub(listed, ';', '')) > runs_max then
     local oldest_last, oldest_count, rest = string.match(listed, '^;%S+ (%S+) (%d+)[^;]*(.*)$')
     last = oldest_last
     count = count + oldest_count
     listed = rest
   end
-  redis.pcall('HSET', mark, 'redriven', string.format('%s %d%s', last, tonumber(count), listed))
+  redis.pcall('HSET', mark_key, 'redriven', string.format('%s %d%s', last, tonumber(count), listed))
 end
 if redriven > 0 or next(is_full) == nil then
-  redis.pcall('SET', KEYS[1], redriven, 'PXAT', ARGV[3])
+  redis.pcall('SET', operation_key, redriven, 'PXAT', result_until_ms)
 end
-return { 'redriven', redriven, is_awaited, next(is_full) and 1 or 0 }
+return { 'redriven', redriven, has_waiter, next(is_full) and 1 or 0 }

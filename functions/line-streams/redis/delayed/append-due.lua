@@ -5,67 +5,70 @@
 -- `streams` maps partitions to the caller's streams. Messages for other partitions stay, and those for partitions that
 -- the topic does not have are deleted.
 --
--- append_due returns the time until which no message is due, at most NONE_MS ahead, and whether another partition has a
--- message to retry. If so, the poll of that partition has to check too.
+-- When a partition is full, its first due message, the head, gets a score that ends in .5 and is retried. Its other due
+-- messages are parked at scores from PARKED_OFFSET * (partition + 1) on, so that they do not hide other partitions.
 --
--- Defines: ASIDE, append_due
+-- append_due returns the time until which no message is due, at most RECHECK_MS ahead, and whether another partition
+-- has a message to retry. If so, the poll of that partition has to check too.
+--
+-- Defines: PARKED_OFFSET, append_due
 
 local DUE_MAX = 100
-local ASIDE_MAX = 1000
-local FULL_MS = 5000
-local NONE_MS = 604800000
-local ASIDE = 1e13
+local PARK_MAX = 1000
+local FULL_RETRY_MS = 5000
+local RECHECK_MS = 604800000
+local PARKED_OFFSET = 1e13
 
-local function append_due(delayed, messages, streams, partitions, now)
-  local listed = redis.call('ZRANGE', delayed, 0, DUE_MAX - 1, 'WITHSCORES')
+local function append_due(delayed_key, messages_key, streams, partitions, now)
+  local listed = redis.call('ZRANGE', delayed_key, 0, DUE_MAX - 1, 'WITHSCORES')
   local ids = {}
   local scores = {}
-  local first = {}
+  local has_head = {}
   local done = {}
-  local moved = {}
-  local is_waiting = {}
-  local next_ms = now + NONE_MS
-  local is_elsewhere = false
-  local function partition_of(id)
+  local rescored = {}
+  local is_blocked = {}
+  local next_ms = now + RECHECK_MS
+  local has_other_retry = false
+  local function parse_partition(id)
     return string.match(id, '%d+$')
   end
-  local function look_at(ms)
+  local function check_again_at(ms)
     next_ms = math.min(next_ms, ms)
   end
-  local function move(id, score)
-    moved[#moved + 1], moved[#moved + 2] = string.format('%.1f', score), id
+  local function rescore(id, score)
+    rescored[#rescored + 1], rescored[#rescored + 2] = string.format('%.1f', score), id
   end
-  local function move_aside(id, score)
-    move(id, ASIDE * (partition_of(id) + 1) + score)
+  local function park(id, score)
+    rescore(id, PARKED_OFFSET * (parse_partition(id) + 1) + score)
   end
   local function append(id, text)
-    local stream = streams[partition_of(id)]
+    local stream = streams[parse_partition(id)]
     local message = text and cjson.decode(text)
-    local is_refused = stream
+    local is_rejected = stream
       and message
       and type(redis.pcall('XADD', stream, '*', 'p', message[2], 'k', message[1])) ~= 'string'
-    if not is_refused then
+    if not is_rejected then
       done[#done + 1] = id
     end
-    return not is_refused
+    return not is_rejected
   end
-  -- Returns whether any are left. If so, the next one becomes the first.
-  local function append_aside(partition, score)
-    local from = ASIDE * (partition + 1)
-    local max = math.max(2, DUE_MAX - #done)
-    local others = redis.call(
+  -- Appends a partition's parked messages, and returns whether any are left. If so, the next one becomes the head.
+  local function append_parked(partition, score)
+    local from = PARKED_OFFSET * (partition + 1)
+    local limit = math.max(2, DUE_MAX - #done)
+    local parked = redis.call(
       'ZRANGEBYSCORE',
-      delayed,
+      delayed_key,
       string.format('%.0f', from),
-      string.format('(%.0f', from + ASIDE),
+      string.format('(%.0f', from + PARKED_OFFSET),
       'LIMIT',
       0,
-      max
+      limit
     )
-    for n, text in ipairs(#others > 0 and redis.call('HMGET', messages, unpack(others)) or {}) do
-      if n == max or not append(others[n], text) then
-        look_at(n == max and now or now + FULL_MS)
-        move(others[n], score)
+    for n, text in ipairs(#parked > 0 and redis.call('HMGET', messages_key, unpack(parked)) or {}) do
+      if n == limit or not append(parked[n], text) then
+        check_again_at(n == limit and now or now + FULL_RETRY_MS)
+        rescore(parked[n], score)
         return true
       end
     end
@@ -75,58 +78,58 @@ local function append_due(delayed, messages, streams, partitions, now)
   for n = 1, #listed, 2 do
     local id = listed[n]
     local score = tonumber(listed[n + 1])
-    local partition = partition_of(listed[n])
+    local partition = parse_partition(listed[n])
     if score % 1 > 0 then
-      first[partition] = true
+      has_head[partition] = true
     end
-    -- Without a first one, which an earlier release has appended, those aside are due.
-    if score >= ASIDE then
-      score = first[partition] and math.huge or score % ASIDE
+    -- Parked messages wait for their head. If an earlier release has appended the head, they are due.
+    if score >= PARKED_OFFSET then
+      score = has_head[partition] and math.huge or score % PARKED_OFFSET
     end
     if score > now then
-      look_at(score)
+      check_again_at(score)
     elseif streams[partition] or tonumber(partition) >= partitions then
       ids[#ids + 1], scores[id] = id, score
     elseif score % 1 > 0 then
-      is_elsewhere = true
-      look_at(now + FULL_MS)
+      has_other_retry = true
+      check_again_at(now + FULL_RETRY_MS)
     else
-      look_at(score)
+      check_again_at(score)
     end
   end
-  for n, text in ipairs(#ids > 0 and redis.call('HMGET', messages, unpack(ids)) or {}) do
+  for n, text in ipairs(#ids > 0 and redis.call('HMGET', messages_key, unpack(ids)) or {}) do
     local id = ids[n]
     local score = scores[ids[n]]
-    local partition = partition_of(ids[n])
-    if is_waiting[partition] then
-      move_aside(id, score)
+    local partition = parse_partition(ids[n])
+    if is_blocked[partition] then
+      park(id, score)
     elseif not append(id, text) then
-      is_waiting[partition] = true
-      look_at(now + FULL_MS)
+      is_blocked[partition] = true
+      check_again_at(now + FULL_RETRY_MS)
       if score % 1 == 0 then
-        move(id, score - 0.5)
+        rescore(id, score - 0.5)
       end
     elseif score % 1 > 0 then
-      is_waiting[partition] = append_aside(partition, score)
+      is_blocked[partition] = append_parked(partition, score)
     end
   end
   local has_more = #listed == 2 * DUE_MAX and tonumber(listed[#listed]) <= now
-  local behind = has_more
-      and next(is_waiting)
-      and redis.call('ZRANGE', delayed, DUE_MAX, DUE_MAX + ASIDE_MAX - 1, 'WITHSCORES')
+  local overflow = has_more
+      and next(is_blocked)
+      and redis.call('ZRANGE', delayed_key, DUE_MAX, DUE_MAX + PARK_MAX - 1, 'WITHSCORES')
     or {}
-  for n = 1, #behind, 2 do
-    if is_waiting[partition_of(behind[n])] and tonumber(behind[n + 1]) <= now then
-      move_aside(behind[n], behind[n + 1])
+  for n = 1, #overflow, 2 do
+    if is_blocked[parse_partition(overflow[n])] and tonumber(overflow[n + 1]) <= now then
+      park(overflow[n], overflow[n + 1])
     end
   end
-  local is_moved = #moved > 0 and type(redis.pcall('ZADD', delayed, unpack(moved))) == 'number'
+  local is_rescored = #rescored > 0 and type(redis.pcall('ZADD', delayed_key, unpack(rescored))) == 'number'
   if #done > 0 then
-    redis.call('ZREM', delayed, unpack(done))
-    redis.call('HDEL', messages, unpack(done))
+    redis.call('ZREM', delayed_key, unpack(done))
+    redis.call('HDEL', messages_key, unpack(done))
   end
-  if has_more and (is_moved or #done > 0) then
-    look_at(now)
+  if has_more and (is_rescored or #done > 0) then
+    check_again_at(now)
   end
-  return next_ms, is_elsewhere
+  return next_ms, has_other_retry
 end

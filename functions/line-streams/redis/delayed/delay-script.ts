@@ -1,7 +1,8 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
 import type { Stale } from "../../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../../shared/redis/clock.ts";
 import { expired, integer, list, text } from "../../../../shared/redis/reply.ts";
-import { defineScript, joinedSource } from "../../../../shared/redis/script.ts";
+import { defineScript } from "../../../../shared/redis/script.ts";
 import produceSource from "../produce.lua";
 import { type Adopted, type Appended, decodeProduceReply } from "../produce-script.ts";
 import appendDueSource from "./append-due.lua";
@@ -29,7 +30,7 @@ export const runDelay = defineScript<
     ...messages: (string | number)[],
   ],
   (Appended & Adopted) | OtherGroups | Stale | Expired
->(joinedSource(appendDueSource, produceSource, delaySource), (reply) => {
+>(withClock(appendDueSource, produceSource, delaySource), (reply) => {
   const [kind, names] = list(reply);
   return kind === "groups" ? { kind, names: text(names) } : decodeProduceReply(reply);
 });
@@ -43,7 +44,7 @@ export const runCancel = defineScript<
   [operation: string, sent: string, topic: string, delayed: string, messages: string],
   [expiresAtMs: number, answerUntilMs: number],
   Cancelled | Expired
->(cancelSource, (reply) => {
+>(withClock(cancelSource), (reply) => {
   const [kind, cancelled, tooLate] = list(reply);
   if (kind === "no_such_message") return { kind };
   if (kind !== "cancelled") return expired(reply);

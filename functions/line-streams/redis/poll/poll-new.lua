@@ -2,117 +2,119 @@
 -- Fragment, step 3 of poll.lua: delivers new messages and records all deliveries.
 --
 -- Needs from add.lua: new_letters
--- Needs from poll.lua: consumer, deliveries_max, due_of, failure, free, hand, held_by, held_of, is_ordered, next_due,
---   now, out, parts, repeated, revision, room, skipped, sleeps, stream_of, told
--- Needs from poll-redeliver.lua: give, open
--- Defines: is_over
+-- Needs from poll.lua: add_rows, batch_room, batches, capacity, consumer, deliveries_max, delivery_log, due_key,
+--   failure, group_key, group_name, held_key, is_ordered, is_sleeping, next_due_ms, now, operation_key, pending_delta,
+--   replay, requested_wait_ms, result_until_ms, revision, rows, skipped, stream_key
+-- Needs from poll-redeliver.lua: deliver, readable
+-- Defines: is_over_size
 
-local is_single = is_ordered and (deliveries_max == 1 or sleeps)
--- Reads new messages, of as many partitions at once as there is room for.
-while #open > 0 and math.min(room, free) > 0 and skipped < 1000 do
-  local asked = math.min(#open, room, free)
-  local left = {}
-  local each = is_single and 1 or math.floor(math.min(room, free) / asked)
-  local read = { 'XREADGROUP', 'GROUP', ARGV[15], consumer, 'COUNT', each, 'STREAMS' }
-  local found = {}
-  for n = 1, asked do
-    read[7 + n], read[7 + asked + n] = stream_of(open[n]), '>'
+local is_single = is_ordered and (deliveries_max == 1 or is_sleeping)
+-- Read new messages, from as many partitions per command as there is room for.
+while #readable > 0 and math.min(batch_room, capacity) > 0 and skipped < 1000 do
+  local stream_count = math.min(#readable, batch_room, capacity)
+  local still_readable = {}
+  local count_per_stream = is_single and 1 or math.floor(math.min(batch_room, capacity) / stream_count)
+  local command = { 'XREADGROUP', 'GROUP', group_name, consumer, 'COUNT', count_per_stream, 'STREAMS' }
+  local entries_by_stream = {}
+  for n = 1, stream_count do
+    command[7 + n], command[7 + stream_count + n] = stream_key(readable[n]), '>'
   end
   -- An error must not end the script: the messages taken so far would be left without a redelivery time.
-  local reply = redis.pcall(unpack(read)) or {}
+  local reply = redis.pcall(unpack(command)) or {}
   if reply.err then
     if string.find(reply.err, 'XReadGroup is cancelled', 1, true) then
-      free = 0
+      capacity = 0
     else
       failure = reply
     end
     break
   end
-  for _, of in ipairs(reply) do
-    found[of[1]] = of[2]
+  for _, stream in ipairs(reply) do
+    entries_by_stream[stream[1]] = stream[2]
   end
-  for n, i in ipairs(open) do
-    local entries = n <= asked and found[stream_of(i)] or {}
-    local given = 0
+  for n, i in ipairs(readable) do
+    local entries = n <= stream_count and entries_by_stream[stream_key(i)] or {}
+    local delivered = 0
     for _, entry in ipairs(entries) do
       -- A redriven message is only for the group that redrove it, not for a newer group of the same name.
-      local is_ours = (entry[2][6] or ARGV[15]) == ARGV[15] and (entry[2][8] or revision) == revision
+      local is_ours = (entry[2][6] or group_name) == group_name and (entry[2][8] or revision) == revision
       if is_ours then
-        give(i, entry[1], entry[2], 0)
-        given = given + 1
+        deliver(i, entry[1], entry[2], 0)
+        delivered = delivered + 1
       else
-        skipped = skipped + redis.call('XACK', stream_of(i), ARGV[15], entry[1])
+        skipped = skipped + redis.call('XACK', stream_key(i), group_name, entry[1])
       end
     end
-    local is_last = is_single and given > 0
-    if n > asked or #entries == each and not is_last then
-      left[#left + 1] = i
+    local is_last = is_single and delivered > 0
+    if n > stream_count or #entries == count_per_stream and not is_last then
+      still_readable[#still_readable + 1] = i
     end
   end
-  open = left
+  readable = still_readable
 end
 
--- When the store is full, the group has not read the new messages of the partition, and others stay due.
-local function keep(i, part)
-  local is_stored = type(redis.pcall('ZADD', due_of(i), unpack(part.dues))) == 'number'
-    and type(redis.pcall('HSET', held_of(i), unpack(part.records))) == 'number'
+-- Records a partition's deliveries. If the store is full, it rewinds the group to before the new messages, and the
+-- redeliveries stay due.
+local function store_batch(i, batch)
+  local is_stored = type(redis.pcall('ZADD', due_key(i), unpack(batch.dues))) == 'number'
+    and type(redis.pcall('HSET', held_key(i), unpack(batch.records))) == 'number'
   if is_stored then
-    for _, holder in ipairs(part.holders) do
-      held_by[consumer] = held_by[consumer] + 1
-      held_by[holder] = held_by[holder] - 1
+    for _, holder in ipairs(batch.holders) do
+      pending_delta[consumer] = pending_delta[consumer] + 1
+      pending_delta[holder] = pending_delta[holder] - 1
     end
-    told = told .. part.told
-    return hand(unpack(part.rows))
+    delivery_log = delivery_log .. batch.delivery_log
+    return add_rows(unpack(batch.rows))
   end
   failure = redis.error_reply('OOM the store is full')
-  local ms, sequence = string.match(part.unread[1] or '', '^(%d+)-(%d+)$')
+  local ms, sequence = string.match(batch.unread[1] or '', '^(%d+)-(%d+)$')
   if not ms then
     return
   end
   local last = sequence == '0' and string.format('%.0f-999999999999999', ms - 1)
     or string.format('%s-%.0f', ms, sequence - 1)
-  redis.call('XGROUP', 'SETID', stream_of(i), ARGV[15], last)
-  redis.call('XACK', stream_of(i), ARGV[15], unpack(part.unread))
-  redis.call('ZREM', due_of(i), unpack(part.unread))
+  redis.call('XGROUP', 'SETID', stream_key(i), group_name, last)
+  redis.call('XACK', stream_key(i), group_name, unpack(batch.unread))
+  redis.call('ZREM', due_key(i), unpack(batch.unread))
 end
 
-local is_over = false
-for i, part in ipairs(parts) do
-  if #part.dues > 0 then
-    keep(i, part)
+local is_over_size = false
+for i, batch in ipairs(batches) do
+  if #batch.dues > 0 then
+    store_batch(i, batch)
   end
-  is_over = is_over or part.is_over
+  is_over_size = is_over_size or batch.is_over_size
 end
-for who, by in pairs(held_by) do
-  if by ~= 0 and who ~= '' then
-    redis.pcall('HINCRBY', KEYS[2], 'c ' .. who, by)
+for holder, delta in pairs(pending_delta) do
+  if delta ~= 0 and holder ~= '' then
+    redis.pcall('HINCRBY', group_key, 'c ' .. holder, delta)
   end
 end
-if is_over then
-  redis.call('HDEL', KEYS[2], 'quiet')
+if is_over_size then
+  redis.call('HDEL', group_key, 'quiet')
 end
 -- A failure is only returned if no partition has messages to deliver.
-if failure and #out == 0 then
+if failure and #rows == 0 then
   return failure
 end
 
-if free <= 0 and #out == 0 then
-  local known = redis.call('GET', KEYS[1])
-  return known and repeated(known) or { 'too_many_pending', new_letters }
+if capacity <= 0 and #rows == 0 then
+  local recorded = redis.call('GET', operation_key)
+  return recorded and replay(recorded) or { 'too_many_pending', new_letters }
 end
-if redis.pcall('SET', KEYS[1], told .. '-', 'NX', 'PXAT', ARGV[3]) == false then
-  -- Another copy of this call came first. Nobody receives what this one has taken: it is due at once, and the delivery
-  -- does not count.
-  for i, id, deliveries in string.gmatch(told, '(%d+) (%S+) (%d+);') do
-    redis.pcall('HSET', held_of(i), id, string.format('- %d %s', deliveries - 1, consumer))
-    redis.pcall('ZADD', due_of(i), now, id)
+if redis.pcall('SET', operation_key, delivery_log .. '-', 'NX', 'PXAT', result_until_ms) == false then
+  -- A duplicate of this call ran first. Nobody will receive the messages that this one has claimed, so they are due
+  -- immediately and the delivery does not count.
+  for i, id, deliveries in string.gmatch(delivery_log, '(%d+) (%S+) (%d+);') do
+    redis.pcall('HSET', held_key(i), id, string.format('- %d %s', deliveries - 1, consumer))
+    redis.pcall('ZADD', due_key(i), now, id)
   end
-  redis.call('HDEL', KEYS[2], 'quiet')
-  local reply = repeated(redis.call('GET', KEYS[1]))
-  if #out > 0 or ARGV[7] == '0' then
+  redis.call('HDEL', group_key, 'quiet')
+  local reply = replay(redis.call('GET', operation_key))
+  if #rows > 0 or requested_wait_ms == '0' then
     return reply
   end
-  if told ~= '' then
-    next_due = now
+  if delivery_log ~= '' then
+    next_due_ms = now
   end
 end

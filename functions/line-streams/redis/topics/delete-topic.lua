@@ -9,31 +9,41 @@
 -- ARGV[1]    topic config as cached by the Worker
 -- ARGV[2]    topic name
 -- ARGV[3]    expires_at_ms
--- ARGV[4]    answer_until_ms
+-- ARGV[4]    result_until_ms
 --
 -- Returns { 'deleted' }; or, without any change, { 'has_groups' }, { 'stale', topic } or { 'expired', now }.
 -- Retry: returns the stored result and does not delete a newer topic.
+--
+-- Needs from clock.lua: now_ms
 
-if redis.call('EXISTS', KEYS[1]) == 1 then
+local operation_key = KEYS[1]
+local topics_key = KEYS[2]
+local names_key = KEYS[3]
+local topic_key = KEYS[4]
+local cached_config = ARGV[1]
+local topic_name = ARGV[2]
+local expires_at_ms = tonumber(ARGV[3])
+local result_until_ms = ARGV[4]
+
+if redis.call('EXISTS', operation_key) == 1 then
   return { 'deleted' }
 end
-local config = redis.call('HGET', KEYS[4], 'config')
-if config ~= ARGV[1] then
+local config = redis.call('HGET', topic_key, 'config')
+if config ~= cached_config then
   return { 'stale', config }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[3]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
-if redis.call('HLEN', KEYS[4]) > 1 then
+if redis.call('HLEN', topic_key) > 1 then
   return { 'has_groups' }
 end
 
-redis.call('SREM', KEYS[2], ARGV[2])
-redis.call('ZREM', KEYS[3], ARGV[2])
+redis.call('SREM', topics_key, topic_name)
+redis.call('ZREM', names_key, topic_name)
 for i = 4, #KEYS do
   redis.call('UNLINK', KEYS[i])
 end
-redis.pcall('SET', KEYS[1], '1', 'PXAT', ARGV[4]) -- a full store still deletes
+redis.pcall('SET', operation_key, '1', 'PXAT', result_until_ms) -- a full store still deletes
 return { 'deleted' }

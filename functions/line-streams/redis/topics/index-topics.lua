@@ -8,14 +8,17 @@
 -- Returns { 'indexed' }. Sets no TTL.
 -- Retry: rebuilds it again.
 
+local topics_key = KEYS[1]
+local names_key = KEYS[2]
+
 local CHUNK = 1000
-local names = redis.call('SMEMBERS', KEYS[1])
-redis.call('UNLINK', KEYS[2])
+local names = redis.call('SMEMBERS', topics_key)
+redis.call('UNLINK', names_key)
 for from = 1, #names, CHUNK do
   local members = {}
   for n = from, math.min(#names, from + CHUNK - 1) do
     members[#members + 1], members[#members + 2] = 0, names[n]
   end
-  redis.call('ZADD', KEYS[2], unpack(members))
+  redis.call('ZADD', names_key, unpack(members))
 end
 return { 'indexed' }

@@ -11,11 +11,17 @@
 --   the plain set.
 -- Retry: safe, read-only.
 
-if redis.call('SCARD', KEYS[1]) ~= redis.call('ZCARD', KEYS[2]) then
+local topics_key = KEYS[1]
+local names_key = KEYS[2]
+local lower_bound = ARGV[1]
+local upper_bound = ARGV[2]
+local limit = ARGV[3]
+
+if redis.call('SCARD', topics_key) ~= redis.call('ZCARD', names_key) then
   return { 'outdated' }
 end
-local names = redis.call('ZRANGEBYLEX', KEYS[2], ARGV[1], ARGV[2], 'LIMIT', 0, ARGV[3])
-for _, is_topic in ipairs(#names > 0 and redis.call('SMISMEMBER', KEYS[1], unpack(names)) or {}) do
+local names = redis.call('ZRANGEBYLEX', names_key, lower_bound, upper_bound, 'LIMIT', 0, limit)
+for _, is_topic in ipairs(#names > 0 and redis.call('SMISMEMBER', topics_key, unpack(names)) or {}) do
   if is_topic == 0 then
     return { 'outdated' }
   end

@@ -13,63 +13,81 @@
 -- ARGV[3]     partitions
 -- ARGV[4]     limits
 -- ARGV[5]     expires_at_ms
--- ARGV[6]     answer_until_ms
+-- ARGV[6]     result_until_ms
 -- ARGV[7]     topics_max
 -- ARGV[8]     'keep' to leave an existing topic unchanged; 'limits' if its partitions may differ while no limit changes
--- ARGV[9]     revision of the definition, or 0: then the stored one is not compared, and stays
+-- ARGV[9]     revision of the definition, or 0 to neither compare nor change the stored one
 --
 -- Returns { 'created' | 'changed' | 'unchanged' | 'differs' | 'same_revision', revision of its definition or 0,
 --   config } or { 'too_many' }; or, without any change, { 'expired', now }.
 -- Retry: returns the stored result, so a late duplicate does not undo a later change.
+--
+-- Needs from clock.lua: now_ms
 
-local known = redis.call('GET', KEYS[1])
-if known then
-  return { string.match(known, '^(%S+) (%d+) (.*)$') }
+local operation_key = KEYS[1]
+local topics_key = KEYS[2]
+local names_key = KEYS[3]
+local delayed_key = KEYS[4]
+local messages_key = KEYS[5]
+local topic_key = KEYS[6]
+local first_mark_key = KEYS[7]
+local topic_name = ARGV[1]
+local revision = ARGV[2]
+local partitions = ARGV[3]
+local limits = ARGV[4]
+local expires_at_ms = tonumber(ARGV[5])
+local result_until_ms = ARGV[6]
+local topics_max = tonumber(ARGV[7])
+local mode = ARGV[8]
+local requested_text = ARGV[9]
+local requested_revision = tonumber(requested_text)
+
+local recorded = redis.call('GET', operation_key)
+if recorded then
+  return { string.match(recorded, '^(%S+) (%d+) (.*)$') }
 end
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(ARGV[5]) then
+local now = now_ms()
+if now > expires_at_ms then
   return { 'expired', now }
 end
 
-local config = redis.call('HGET', KEYS[6], 'config')
-local defined = config and redis.call('HGET', KEYS[7], 'defined') or '0'
-local wanted = tonumber(ARGV[9])
-local is_newer = wanted > tonumber(defined)
-local answer = 'unchanged'
+local config = redis.call('HGET', topic_key, 'config')
+local defined_revision = config and redis.call('HGET', first_mark_key, 'defined') or '0'
+local is_newer = requested_revision > tonumber(defined_revision)
+local result = 'unchanged'
 if config then
-  local head, partitions, limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
-  if ARGV[8] == 'keep' or wanted > 0 and wanted < tonumber(defined) then
-    answer = 'unchanged'
-  elseif partitions ~= ARGV[3] and (ARGV[8] ~= 'limits' or limits ~= ARGV[4]) then
-    answer = 'differs'
-  elseif limits ~= ARGV[4] and wanted > 0 and not is_newer then
-    answer = 'same_revision'
-  elseif limits ~= ARGV[4] then
-    answer, config = 'changed', table.concat({ head, partitions, ARGV[4] }, ' ')
+  local head, old_partitions, old_limits = string.match(config, '^(1 %S+ %S+) (%S+) (.*)$')
+  if mode == 'keep' or requested_revision > 0 and requested_revision < tonumber(defined_revision) then
+    result = 'unchanged'
+  elseif old_partitions ~= partitions and (mode ~= 'limits' or old_limits ~= limits) then
+    result = 'differs'
+  elseif old_limits ~= limits and requested_revision > 0 and not is_newer then
+    result = 'same_revision'
+  elseif old_limits ~= limits then
+    result, config = 'changed', table.concat({ head, old_partitions, limits }, ' ')
   end
-elseif redis.call('SCARD', KEYS[2]) >= tonumber(ARGV[7]) then
+elseif redis.call('SCARD', topics_key) >= topics_max then
   return { 'too_many', '' }
 else
-  answer, config = 'created', table.concat({ '1', ARGV[2], string.format('%.0f', now), ARGV[3], ARGV[4] }, ' ')
+  result, config = 'created', table.concat({ '1', revision, string.format('%.0f', now), partitions, limits }, ' ')
 end
-if answer == 'created' then
-  redis.call('UNLINK', KEYS[4], KEYS[5])
+if result == 'created' then
+  redis.call('UNLINK', delayed_key, messages_key)
 end
 -- The topic is written after its marks, so if a full store rejects one of them, the next call finishes the job.
-if answer == 'created' or answer == 'changed' then
+if result == 'created' or result == 'changed' then
   for i = #KEYS, 6, -1 do
     redis.call('HSET', KEYS[i], 'config', config)
   end
 end
-if answer == 'created' then
-  redis.pcall('SADD', KEYS[2], ARGV[1])
-  redis.pcall('ZADD', KEYS[3], 0, ARGV[1])
+if result == 'created' then
+  redis.pcall('SADD', topics_key, topic_name)
+  redis.pcall('ZADD', names_key, 0, topic_name)
 end
--- After the limits: with the revision stored and the limits not, a retry would be rejected.
-if is_newer and answer ~= 'differs' then
-  redis.call('HSET', KEYS[7], 'defined', ARGV[9])
-  defined = ARGV[9]
+-- Written after the limits: if only the revision were stored, a retry would be rejected.
+if is_newer and result ~= 'differs' then
+  redis.call('HSET', first_mark_key, 'defined', requested_text)
+  defined_revision = requested_text
 end
-redis.pcall('SET', KEYS[1], answer .. ' ' .. defined .. ' ' .. config, 'PXAT', ARGV[6])
-return { answer, defined, config }
+redis.pcall('SET', operation_key, result .. ' ' .. defined_revision .. ' ' .. config, 'PXAT', result_until_ms)
+return { result, defined_revision, config }

@@ -1,5 +1,6 @@
 import type { Expired } from "../../../../shared/kernel/attempts.ts";
 import { type Stale, staleOrExpired } from "../../../../shared/redis/cached-config.ts";
+import { withClock } from "../../../../shared/redis/clock.ts";
 import { expired, integer, list, MalformedReply, text } from "../../../../shared/redis/reply.ts";
 import { defineScript } from "../../../../shared/redis/script.ts";
 import { parseTopic, type StoredTopic, storedTopic } from "../../topic-config.ts";
@@ -41,7 +42,7 @@ export const runPutTopic = defineScript<
     definitionRevision: number,
   ],
   PutTopicResult | Expired
->(putSource, (reply) => {
+>(withClock(putSource), (reply) => {
   const [kind, defined, config] = list(reply);
   switch (kind) {
     case "too_many":
@@ -62,7 +63,7 @@ export const runDeleteTopic = defineScript<
   [operation: string, topics: string, names: string, topic: string, ...rest: string[]],
   [topic: string, name: string, expiresAtMs: number, answerUntilMs: number],
   { readonly kind: "deleted" | "has_groups" } | Stale | Expired
->(deleteSource, (reply) => {
+>(withClock(deleteSource), (reply) => {
   const [kind] = list(reply);
   return kind === "deleted" || kind === "has_groups" ? { kind } : staleOrExpired(reply);
 });

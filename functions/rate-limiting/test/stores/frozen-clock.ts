@@ -9,7 +9,7 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import type { RedisPort, Script } from "../../../../shared/redis/port.ts";
 
 const TIME = "redis.call('TIME')";
-const KEPT = "math.max(reset_ms(found), tonumber(keep_ms_min))";
+const KEPT = "math.max(compute_reset_ms(state), tonumber(ttl_ms_min))";
 const POP = "local us, s = table.remove(ARGV), table.remove(ARGV)";
 
 export function withFrozenClock(port: RedisPort, nowMs: () => number): RedisPort {

@@ -12,40 +12,48 @@
 -- Returns { 'held' }, { 'expired', now } or a rejection from `guard`.
 -- Retry: changes nothing.
 --
--- Needs from partition.lua: RECORD_ARGS, digest, enter, guard, is_newer, keep, now_ms, record_of, save
+-- Needs from clock.lua: now_ms
+-- Needs from partition.lua: RECORD_ARGS, guard, index_record, is_newer, read_record, save_partition, store_from_args,
+--   update_digest
 -- Needs from marks.lua: add_mark
 
-local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]), ARGV[3])
-if refusal then
-  return refusal
+local partition_key = KEYS[1]
+local index_key = KEYS[2]
+local expires_at_ms = tonumber(ARGV[1])
+local leader_epoch = tonumber(ARGV[2])
+local min_epoch = ARGV[3]
+
+local rejection, partition = guard(partition_key, leader_epoch, min_epoch)
+if rejection then
+  return rejection
 end
 local newer = {}
-local is_new = false
+local has_new_key = false
 for i = 3, #KEYS do
   local at = 4 + (i - 3) * RECORD_ARGS
-  local old = record_of(KEYS[i])
+  local old = read_record(KEYS[i])
   local epoch = tonumber(ARGV[at + 1])
   local counter = tonumber(ARGV[at + 2])
   if is_newer(epoch, counter, old) then
     newer[#newer + 1] = { key = KEYS[i], old = old, at = at, epoch = epoch, counter = counter }
-    digest(partition, old, epoch, counter)
+    update_digest(partition, old, epoch, counter)
     add_mark(partition, ARGV[at], ARGV[at + 3], ARGV[at + 6], ARGV[at + 7])
-    is_new = is_new or old.epoch == 0
+    has_new_key = has_new_key or old.epoch == 0
   end
 end
--- A record that this node does not have may have been deleted and removed since the message was sent.
-local now = is_new and now_ms()
-if now and now > tonumber(ARGV[1]) then
+-- If this node lacks a record, it may have been deleted and garbage-collected since the message was sent.
+local now = has_new_key and now_ms()
+if now and now > expires_at_ms then
   return { 'expired', now }
 end
 if #newer == 0 then
   return { 'held' }
 end
-for _, one in ipairs(newer) do
-  enter(one.key, one.old, KEYS[2], ARGV[one.at])
+for _, record in ipairs(newer) do
+  index_record(record.key, record.old, index_key, ARGV[record.at])
 end
-save(KEYS[1], partition)
-for _, one in ipairs(newer) do
-  keep(one.key, one.old, one.at, one.epoch, one.counter, ARGV[one.at + 7])
+save_partition(partition_key, partition)
+for _, record in ipairs(newer) do
+  store_from_args(record.key, record.old, record.at, record.epoch, record.counter, ARGV[record.at + 7])
 end
 return { 'held' }

@@ -10,9 +10,13 @@
 -- Returns 'admitted' or 'refused'.
 -- Retry: changes nothing. It is rejected if the node has lost its data again.
 --
--- Needs from partition.lua: now_ms
+-- Needs from clock.lua: now_ms
 
-if redis.call('GET', KEYS[1]) ~= ARGV[2] or now_ms() > tonumber(ARGV[1]) then
+local identity_key = KEYS[1]
+local expires_at_ms = tonumber(ARGV[1])
+local identity = ARGV[2]
+
+if redis.call('GET', identity_key) ~= identity or now_ms() > expires_at_ms then
   return 'refused'
 end
 for i = 2, #KEYS do

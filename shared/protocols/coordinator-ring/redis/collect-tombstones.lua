@@ -13,36 +13,43 @@
 -- Returns { 'collected' }, { 'expired', now } or a rejection from `guard`.
 -- Retry: finds nothing to remove.
 --
--- Needs from partition.lua: digest, guard, now_ms, record_of, save
--- Needs from expiry.lua: expiry
+-- Needs from clock.lua: now_ms
+-- Needs from partition.lua: guard, read_record, save_partition, update_digest
+-- Needs from expiry.lua: parse_expiry
 -- Needs from marks.lua: mark_field
 
-local refusal, partition = guard(KEYS[1], tonumber(ARGV[2]), ARGV[3])
-if refusal then
-  return refusal
+local partition_key = KEYS[1]
+local index_key = KEYS[2]
+local expires_at_ms = tonumber(ARGV[1])
+local epoch = tonumber(ARGV[2])
+local min_epoch = ARGV[3]
+
+local rejection, partition = guard(partition_key, epoch, min_epoch)
+if rejection then
+  return rejection
 end
 local now = now_ms()
-if now > tonumber(ARGV[1]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 local members = {}
 local marks = {}
 for i = 3, #KEYS do
   local at = 3 * i - 5
-  local old = record_of(KEYS[i])
+  local old = read_record(KEYS[i])
   local is_same = old.epoch == tonumber(ARGV[at + 1]) and old.counter == tonumber(ARGV[at + 2])
-  -- The clock of this node does not count: all nodes must remove the same.
-  if is_same and old.epoch > 0 and (not old.version or expiry(old.ops, old.version)) then
+  -- This node's clock is ignored, because all nodes must remove the same records.
+  if is_same and old.epoch > 0 and (not old.version or parse_expiry(old.ops, old.version)) then
     redis.call('HDEL', KEYS[i], 'epoch', 'counter', 'at', 'version', 'value', 'type')
     redis.call('PEXPIRE', KEYS[i], 120000)
-    digest(partition, old, 0, 0)
+    update_digest(partition, old, 0, 0)
     members[#members + 1] = ARGV[at]
     marks[#marks + 1] = mark_field(ARGV[at])
   end
 end
 if #members > 0 then
-  redis.call('ZREM', KEYS[2], unpack(members))
-  redis.call('HDEL', KEYS[1], unpack(marks))
-  save(KEYS[1], partition)
+  redis.call('ZREM', index_key, unpack(members))
+  redis.call('HDEL', partition_key, unpack(marks))
+  save_partition(partition_key, partition)
 end
 return { 'collected' }

@@ -10,16 +10,20 @@
 -- Returns 'more', 'forgotten' or 'refused'.
 -- Retry: continues where the last call stopped.
 
-local promised = redis.call('HGET', KEYS[1], 'epoch')
-if promised and tonumber(promised) > tonumber(ARGV[1]) then
+local partition_key = KEYS[1]
+local index_key = KEYS[2]
+local epoch = tonumber(ARGV[1])
+
+local promised = redis.call('HGET', partition_key, 'epoch')
+if promised and tonumber(promised) > epoch then
   return 'refused'
 end
 if #KEYS > 2 then
   redis.call('DEL', unpack(KEYS, 3))
-  redis.call('ZREM', KEYS[2], unpack(ARGV, 2))
+  redis.call('ZREM', index_key, unpack(ARGV, 2))
 end
-if redis.call('ZCARD', KEYS[2]) > 0 then
+if redis.call('ZCARD', index_key) > 0 then
   return 'more'
 end
-redis.call('DEL', KEYS[1])
+redis.call('DEL', partition_key)
 return 'forgotten'

@@ -11,23 +11,29 @@
 -- Returns { 'listed', member, ... } or a rejection for each partition that it scanned.
 -- Retry: safe, read-only.
 
+local limit = tonumber(ARGV[1])
+local first_lower_bound = ARGV[2]
+local lower_bound = ARGV[3]
+local upper_bound = ARGV[4]
+
 local replies = {}
-local left = tonumber(ARGV[1])
-local from = ARGV[2]
+local remaining = limit
+local from = first_lower_bound
 for i = 1, #KEYS, 2 do
   local promised = tonumber(redis.call('HGET', KEYS[i], 'epoch') or 0)
-  if promised == 0 or promised < tonumber(ARGV[i + 5]) then
+  local epoch, min_epoch = tonumber(ARGV[i + 4]), tonumber(ARGV[i + 5])
+  if promised == 0 or promised < min_epoch then
     replies[#replies + 1] = { 'absent' }
-  elseif tonumber(ARGV[i + 4]) < promised then
+  elseif epoch < promised then
     replies[#replies + 1] = { 'stale', promised }
   else
-    local members = redis.call('ZRANGEBYLEX', KEYS[i + 1], from, ARGV[4], 'LIMIT', 0, left)
-    left = left - #members
+    local members = redis.call('ZRANGEBYLEX', KEYS[i + 1], from, upper_bound, 'LIMIT', 0, remaining)
+    remaining = remaining - #members
     replies[#replies + 1] = { 'listed', unpack(members) }
-    if left == 0 then
+    if remaining == 0 then
       return replies
     end
   end
-  from = ARGV[3]
+  from = lower_bound
 end
 return replies

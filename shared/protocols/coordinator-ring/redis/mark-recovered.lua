@@ -12,10 +12,10 @@
 local replies = {}
 for i = 1, #KEYS do
   local epoch = ARGV[2 * i - 1]
-  local refusal, partition = guard(KEYS[i], tonumber(epoch), ARGV[2 * i])
+  local rejection, partition = guard(KEYS[i], tonumber(epoch), ARGV[2 * i])
   if partition and not partition.is_complete then
     redis.call('HSET', KEYS[i], 'complete', epoch)
   end
-  replies[i] = refusal or { 'completed' }
+  replies[i] = rejection or { 'completed' }
 end
 return replies

@@ -4,27 +4,30 @@
 -- * guard(key, epoch, min_epoch) promises the epoch and returns nil and the partition, or returns a rejection:
 --   { 'absent' } if it has promised nothing or less than min_epoch, or { 'stale', promised }. The partition's
 --   `is_complete` says whether the leader has everything from before this epoch.
--- * record_of(key) reads a record without its value. The epoch is 0 if the record does not exist.
--- * digest(partition, old, epoch, counter) updates the digest for a record that gets a new ballot, or 0 for none.
--- * save(key, partition) stores the counter, the digest and the queued `partition.fields`. Call it before storing
---   records, so that no ballot is issued twice. Scripts of earlier releases leave no marks (marks.lua) and do not
---   update `marked_digest`, so its difference from the digest reveals their writes.
--- * enter(key, old, index, member) adds a new record to the index and removes its TTL. Call it first, because the index
---   may be full.
--- * keep(key, old, at, epoch, counter, at_ms) stores the record whose RECORD_ARGS arguments start at ARGV[at]: index
---   member, epoch, counter, version or '', value, type, ops, at_ms.
+-- * read_record(key) reads a record without its value. The epoch is 0 if the record does not exist.
+-- * update_digest(partition, old, epoch, counter) updates the digest for a record that gets a new ballot, or 0 for
+--   none.
+-- * save_partition(key, partition) stores the counter, the digest and the queued `partition.fields`. Call it before
+--   storing records, so that no ballot is issued twice. Scripts of earlier releases leave no marks (marks.lua) and do
+--   not update `marked_digest`, so its difference from the digest reveals their writes.
+-- * index_record(key, old, index, member) adds a new record to the index and removes its TTL. Call it first, because
+--   the index may be full.
+-- * store_from_args(key, old, at, epoch, counter, at_ms) stores the record whose RECORD_ARGS arguments start at
+--   ARGV[at]: index member, epoch, counter, version or '', value, type, ops, at_ms.
 --
--- Defines: RECORD_ARGS, digest, enter, guard, is_newer, keep, now_ms, record_of, save, store
+-- Defines: RECORD_ARGS, guard, index_record, is_newer, read_record, save_partition, store_from_args, store_record,
+--   update_digest
 
 local RECORD_ARGS = 8
 
 local function guard(key, epoch, min_epoch)
-  local known =
+  local promised_epoch, complete_epoch, counter, digest_1, digest_2, configuration, marked_digest = unpack(
     redis.call('HMGET', key, 'epoch', 'complete', 'counter', 'digest_1', 'digest_2', 'configuration', 'marked_digest')
-  if not known[1] or tonumber(known[1]) < tonumber(min_epoch) then
+  )
+  if not promised_epoch or tonumber(promised_epoch) < tonumber(min_epoch) then
     return { 'absent' }
   end
-  local promised = tonumber(known[1])
+  local promised = tonumber(promised_epoch)
   if epoch < promised then
     return { 'stale', promised }
   end
@@ -33,27 +36,22 @@ local function guard(key, epoch, min_epoch)
   end
   return nil,
     {
-      is_complete = known[2] and tonumber(known[2]) == epoch,
-      counter = tonumber(known[3] or 0),
-      digests = { tonumber(known[4] or 0), tonumber(known[5] or 0) },
-      configuration = known[6],
-      unmarked = tonumber(known[4] or 0) - tonumber(known[7] or 0),
+      is_complete = complete_epoch and tonumber(complete_epoch) == epoch,
+      counter = tonumber(counter or 0),
+      digests = { tonumber(digest_1 or 0), tonumber(digest_2 or 0) },
+      configuration = configuration,
+      unmarked = tonumber(digest_1 or 0) - tonumber(marked_digest or 0),
       fields = {},
     }
 end
 
-local function now_ms()
-  local time = redis.call('TIME')
-  return time[1] * 1000 + math.floor(time[2] / 1000)
-end
-
-local function record_of(key)
-  local own = redis.call('HMGET', key, 'epoch', 'counter', 'version', 'ops')
-  return { epoch = tonumber(own[1] or 0), counter = tonumber(own[2] or 0), version = own[3], ops = own[4] }
+local function read_record(key)
+  local epoch, counter, version, ops = unpack(redis.call('HMGET', key, 'epoch', 'counter', 'version', 'ops'))
+  return { epoch = tonumber(epoch or 0), counter = tonumber(counter or 0), version = version, ops = ops }
 end
 
 -- A pseudo-random number below 2^26 for each ballot (`digest.ts`).
-local function mark(epoch, counter, salt)
+local function ballot_hash(epoch, counter, salt)
   if epoch == 0 then
     return 0
   end
@@ -64,36 +62,38 @@ local function mark(epoch, counter, salt)
   return x
 end
 
-local function digest(partition, old, epoch, counter)
+local function update_digest(partition, old, epoch, counter)
   for i, salt in ipairs({ 69621, 16807 }) do
-    partition.digests[i] = partition.digests[i] + mark(epoch, counter, salt) - mark(old.epoch, old.counter, salt)
+    partition.digests[i] = partition.digests[i]
+      + ballot_hash(epoch, counter, salt)
+      - ballot_hash(old.epoch, old.counter, salt)
   end
 end
 
-local function save(key, partition)
-  local function whole(number)
+local function save_partition(key, partition)
+  local function format_integer(number)
     return string.format('%.0f', number)
   end
   redis.call(
     'HSET',
     key,
     'counter',
-    whole(partition.counter),
+    format_integer(partition.counter),
     'digest_1',
-    whole(partition.digests[1]),
+    format_integer(partition.digests[1]),
     'digest_2',
-    whole(partition.digests[2]),
+    format_integer(partition.digests[2]),
     'marked_digest',
-    whole(partition.digests[1] - partition.unmarked),
+    format_integer(partition.digests[1] - partition.unmarked),
     unpack(partition.fields)
   )
 end
 
-local function is_newer(epoch, counter, than)
-  return epoch > than.epoch or (epoch == than.epoch and counter > than.counter)
+local function is_newer(epoch, counter, other)
+  return epoch > other.epoch or (epoch == other.epoch and counter > other.counter)
 end
 
-local function enter(key, old, index, member)
+local function index_record(key, old, index, member)
   if old.epoch > 0 then
     return
   end
@@ -103,7 +103,7 @@ local function enter(key, old, index, member)
   end
 end
 
-local function store(key, old, fields, version, value, content_type)
+local function store_record(key, old, fields, version, value, content_type)
   if version ~= '' then
     redis.call('HSET', key, 'version', version, 'value', value, 'type', content_type, unpack(fields))
     return
@@ -114,7 +114,7 @@ local function store(key, old, fields, version, value, content_type)
   redis.call('HSET', key, unpack(fields))
 end
 
-local function keep(key, old, at, epoch, counter, at_ms)
+local function store_from_args(key, old, at, epoch, counter, at_ms)
   local fields = { 'epoch', epoch, 'counter', counter, 'ops', ARGV[at + 6], 'at', at_ms }
-  store(key, old, fields, ARGV[at + 3], ARGV[at + 4], ARGV[at + 5])
+  store_record(key, old, fields, ARGV[at + 3], ARGV[at + 4], ARGV[at + 5])
 end

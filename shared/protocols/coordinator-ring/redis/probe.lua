@@ -7,4 +7,6 @@
 -- Returns the identity, or nil if there is none.
 -- Retry: changes nothing.
 
-return redis.call('GET', KEYS[1])
+local identity_key = KEYS[1]
+
+return redis.call('GET', identity_key)

@@ -12,15 +12,15 @@
 
 local replies = {}
 for i = 1, #KEYS do
-  local epoch, text = ARGV[3 * i - 2], ARGV[3 * i - 1]
-  local refusal, partition = guard(KEYS[i], tonumber(epoch), ARGV[3 * i])
-  if partition and partition.configuration ~= text then
+  local epoch, configuration = ARGV[3 * i - 2], ARGV[3 * i - 1]
+  local rejection, partition = guard(KEYS[i], tonumber(epoch), ARGV[3 * i])
+  if partition and partition.configuration ~= configuration then
     if string.match(partition.configuration, '^%d+') == epoch then
-      refusal = { 'stale', tonumber(epoch) }
+      rejection = { 'stale', tonumber(epoch) }
     else
-      redis.call('HSET', KEYS[i], 'configuration', text)
+      redis.call('HSET', KEYS[i], 'configuration', configuration)
     end
   end
-  replies[i] = refusal or { 'promised' }
+  replies[i] = rejection or { 'promised' }
 end
 return replies

@@ -13,34 +13,41 @@
 -- Returns { 'settled' }, { 'expired', now } or a rejection from `guard`.
 -- Retry: changes nothing, because records that have a ballot of this epoch are skipped.
 --
--- Needs from partition.lua: RECORD_ARGS, digest, enter, guard, is_newer, keep, now_ms, record_of, save
+-- Needs from clock.lua: now_ms
+-- Needs from partition.lua: RECORD_ARGS, guard, index_record, is_newer, read_record, save_partition, store_from_args,
+--   update_digest
 -- Needs from marks.lua: add_mark
 
-local this = tonumber(ARGV[2])
-local refusal, partition = guard(KEYS[1], this, ARGV[3])
-if refusal then
-  return refusal
+local partition_key = KEYS[1]
+local index_key = KEYS[2]
+local expires_at_ms = tonumber(ARGV[1])
+local epoch = tonumber(ARGV[2])
+local min_epoch = ARGV[3]
+
+local rejection, partition = guard(partition_key, epoch, min_epoch)
+if rejection then
+  return rejection
 end
 local now = now_ms()
-if now > tonumber(ARGV[1]) then
+if now > expires_at_ms then
   return { 'expired', now }
 end
 for i = 3, #KEYS do
   local at = 4 + (i - 3) * RECORD_ARGS
-  local old = record_of(KEYS[i])
-  if old.epoch ~= this then
-    enter(KEYS[i], old, KEYS[2], ARGV[at])
+  local old = read_record(KEYS[i])
+  if old.epoch ~= epoch then
+    index_record(KEYS[i], old, index_key, ARGV[at])
     local counter = partition.counter + 1
     partition.counter = counter
-    digest(partition, old, this, counter)
+    update_digest(partition, old, epoch, counter)
     if not partition.is_complete and is_newer(tonumber(ARGV[at + 1]), tonumber(ARGV[at + 2]), old) then
       add_mark(partition, ARGV[at], ARGV[at + 3], ARGV[at + 6], now)
-      save(KEYS[1], partition)
-      keep(KEYS[i], old, at, this, counter, now)
+      save_partition(partition_key, partition)
+      store_from_args(KEYS[i], old, at, epoch, counter, now)
     else
       add_mark(partition, ARGV[at], old.version or '', old.ops, now)
-      save(KEYS[1], partition)
-      redis.call('HSET', KEYS[i], 'epoch', this, 'counter', counter, 'at', now)
+      save_partition(partition_key, partition)
+      redis.call('HSET', KEYS[i], 'epoch', epoch, 'counter', counter, 'at', now)
     end
   end
 end

@@ -2,6 +2,7 @@
  * @module
  * The Redis implementation of the node calls that only the coordinator makes.
  */
+import { withClock } from "../../../redis/clock.ts";
 import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { listMembers } from "../../../redis/members.ts";
 import type { RedisArgument, RedisCallOptions } from "../../../redis/port.ts";
@@ -61,7 +62,7 @@ const runIdentify = defineScript<[string], [string], MethodResult<"identify">>(
   },
 );
 const runAdmit = defineScript<string[], Args, MethodResult<"admit">>(
-  partitionScript(admitSource),
+  withClock(partitionScript(admitSource)),
   oneOf("admitted", "refused"),
 );
 const runComplete = defineScript<string[], Args, MethodResult<"complete">>(
@@ -69,7 +70,7 @@ const runComplete = defineScript<string[], Args, MethodResult<"complete">>(
   (reply) => list(reply).map(decodeStatus("completed")),
 );
 const runCollect = defineScript<string[], Args, MethodResult<"collect">>(
-  recordScript(collectSource),
+  withClock(recordScript(collectSource)),
   decodeTimedStatus("collected"),
 );
 const runMarks = defineScript<[string], Args, MethodResult<"marks">>(marksSource, decodeMarkPage);

@@ -5,10 +5,11 @@
  */
 
 import { UpstreamError } from "../../../kernel/errors.ts";
+import { withClock } from "../../../redis/clock.ts";
 import { evenIfFull } from "../../../redis/even-if-full.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
-import { defineScript, joinedSource } from "../../../redis/script.ts";
+import { defineScript } from "../../../redis/script.ts";
 import { conditionArgs, conditionalScript } from "../../records/conditional-script.ts";
 import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
@@ -41,9 +42,9 @@ import {
 } from "./replies.ts";
 import writeSource from "./write.lua";
 
-const READ_SOURCE = joinedSource(expirySource, readSource);
+const READ_SOURCE = withClock(expirySource, readSource);
 const WRITE_SOURCE = conditionalScript(recordScript(writeSource));
-const ACCEPT_SOURCE = recordScript(acceptSource);
+const ACCEPT_SOURCE = withClock(recordScript(acceptSource));
 
 /** Default timeout of one call to a node. */
 export const NODE_TIMEOUT_MS = 300;
@@ -77,7 +78,7 @@ const runAccept = defineScript<string[], Args, Awaited<ReturnType<RingNodes["acc
   decodeTimedStatus("held"),
 );
 const runSettle = defineScript<string[], Args, Awaited<ReturnType<RingNodes["settle"]>>>(
-  recordScript(settleSource),
+  withClock(recordScript(settleSource)),
   decodeTimedStatus("settled"),
 );
 const runRead = defineScript<string[], Args, Awaited<ReturnType<RingNodes["readAll"]>>>(

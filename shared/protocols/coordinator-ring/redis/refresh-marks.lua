@@ -1,38 +1,43 @@
 #!lua flags=allow-key-locking
--- Makes the marks of these keys agree with their records.
+-- Updates the marks of these keys to match their records.
 --
 -- KEYS[1]    partition
 -- KEYS[2..]  records
 -- ARGV[1]    epoch
--- ARGV[2]    `unmarked` of list-marks.lua if all records that it stood for now have their marks, otherwise ''
+-- ARGV[2]    `unmarked` of list-marks.lua once all the records that it accounts for are marked, otherwise ''
 -- ARGV[3]    min_epoch
 -- ARGV[4..]  the index member of each record
 --
 -- Returns { 'refreshed' } or a rejection from `guard`.
 -- Retry: changes nothing.
 --
--- Needs from partition.lua: guard, save
+-- Needs from partition.lua: guard, save_partition
 -- Needs from marks.lua: add_mark, mark_field
 
-local refusal, partition = guard(KEYS[1], tonumber(ARGV[1]), ARGV[3])
-if refusal then
-  return refusal
+local partition_key = KEYS[1]
+local epoch = tonumber(ARGV[1])
+local covered = ARGV[2]
+local min_epoch = ARGV[3]
+
+local rejection, partition = guard(partition_key, epoch, min_epoch)
+if rejection then
+  return rejection
 end
-if ARGV[2] ~= '' then
-  partition.fields = { 'covered', ARGV[2] }
+if covered ~= '' then
+  partition.fields = { 'covered', covered }
 end
 local outdated = {}
 for i = 2, #KEYS do
   local member = ARGV[i + 2]
-  local own = redis.call('HMGET', KEYS[i], 'at', 'version', 'ops')
-  if not (own[1] and add_mark(partition, member, own[2] or '', own[3], own[1])) then
+  local at_ms, version, ops = unpack(redis.call('HMGET', KEYS[i], 'at', 'version', 'ops'))
+  if not (at_ms and add_mark(partition, member, version or '', ops, at_ms)) then
     table.insert(outdated, mark_field(member))
   end
 end
 if #outdated > 0 then
-  redis.call('HDEL', KEYS[1], unpack(outdated))
+  redis.call('HDEL', partition_key, unpack(outdated))
 end
 if #partition.fields > 0 then
-  save(KEYS[1], partition)
+  save_partition(partition_key, partition)
 end
 return { 'refreshed' }

@@ -12,69 +12,82 @@
 -- ARGV[12]    type
 -- ARGV[13]    partition
 -- ARGV[14]    min_epoch
--- ARGV[15]    optional ttl_ms: when the value expires, or how long the removal of a tombstone may wait
+-- ARGV[15]    optional ttl_ms: when the value expires, or how long garbage collection of the tombstone may be deferred
 --
 -- Returns { 'applied', counter, effect, version, ops, now }, { 'unsettled' }, a rejection from `guard` or a reply from
---   `judge`.
--- Retry: is recognised by its operation id, changes nothing and returns the original result.
+--   `evaluate_write`.
+-- Retry: is recognized by its operation id, changes nothing and returns the original result.
 --
--- Needs from write-conditions.lua: judge, known, now
--- Needs from partition.lua: digest, enter, guard, record_of, save, store
--- Needs from expiry.lua: expiring, expiry
+-- Needs from partition.lua: guard, index_record, read_record, save_partition, store_record, update_digest
+-- Needs from expiry.lua: format_expiry, parse_expiry
 -- Needs from marks.lua: add_mark
+-- Needs from write-conditions.lua: append_operation, evaluate_write, now, operation_body
 
-local epoch = tonumber(ARGV[8])
-local refusal, partition = guard(KEYS[1], epoch, ARGV[14])
-if refusal then
-  return refusal
+local partition_key = KEYS[1]
+local record_key = KEYS[2]
+local index_key = KEYS[3]
+local epoch_text = ARGV[8]
+local member = ARGV[9]
+local action = ARGV[10]
+local value = ARGV[11]
+local content_type = ARGV[12]
+local partition_id = ARGV[13]
+local min_epoch = ARGV[14]
+local ttl_ms = ARGV[15]
+
+local epoch = tonumber(epoch_text)
+local rejection, partition = guard(partition_key, epoch, min_epoch)
+if rejection then
+  return rejection
 end
-local old = record_of(KEYS[2])
+local old = read_record(record_key)
 if not partition.is_complete and old.epoch ~= epoch then
   return { 'unsettled' }
 end
-local ends, remembered = expiry(old.ops, old.version)
-local is_over = ends and now >= ends
-local exists = not is_over and old.version
-local reply, ops = judge(exists, remembered)
+local ends_ms, recent_ops = parse_expiry(old.ops, old.version)
+local is_expired = ends_ms and now >= ends_ms
+local live_version = not is_expired and old.version
+local reply, ops = evaluate_write(live_version, recent_ops)
 if reply and not ops then
   return reply
 end
-if reply and exists and ends then
-  ops = expiring(old.version, ends) .. ops
+if reply and live_version and ends_ms then
+  ops = format_expiry(old.version, ends_ms) .. ops
 end
-if reply and ARGV[4] == '' and not is_over then
-  redis.call('HSET', KEYS[2], 'ops', ops)
-  -- Only a rejection is stored here. It is kept longer than any write is remembered.
+if reply and operation_body == '' and not is_expired then
+  redis.call('HSET', record_key, 'ops', ops)
+  -- This record only holds the rejection. Its TTL outlasts the time for which any write is remembered.
   if old.epoch == 0 then
-    redis.call('PEXPIRE', KEYS[2], 120000)
+    redis.call('PEXPIRE', record_key, 120000)
   end
   return reply
 end
-enter(KEYS[2], old, KEYS[3], ARGV[9])
+index_record(record_key, old, index_key, member)
 local counter = partition.counter + 1
 partition.counter = counter
-digest(partition, old, epoch, counter)
+update_digest(partition, old, epoch, counter)
 local version, effect = '', 'deleted'
 if not reply then
-  if ARGV[10] == 'put' then
-    -- No two writes of the ring have the same version, also of different keys.
-    version = ARGV[8] .. '-' .. counter .. '-' .. ARGV[13]
-    effect = exists and 'updated' or 'created'
+  if action == 'put' then
+    -- Versions are unique across the whole ring, even between keys.
+    version = epoch_text .. '-' .. counter .. '-' .. partition_id
+    effect = live_version and 'updated' or 'created'
   end
-  ops = known(ops, effect, version)
-  if ARGV[15] then
-    ops = expiring(version, now + ARGV[15]) .. ops
+  ops = append_operation(ops, effect, version)
+  if ttl_ms then
+    ops = format_expiry(version, now + ttl_ms) .. ops
   end
 end
-local keeps_value = reply and not is_over
-add_mark(partition, ARGV[9], keeps_value and old.version or version, ops, now)
-save(KEYS[1], partition)
-local fields = { 'epoch', ARGV[8], 'counter', counter, 'ops', ops, 'at', now }
--- A rejected write may be retried under another leader. With a new ballot, the rejection is copied to that node. So is
--- the end of an expired value: the caller learns that the key does not exist, and no later leader may think otherwise.
+local keeps_value = reply and not is_expired
+add_mark(partition, member, keeps_value and old.version or version, ops, now)
+save_partition(partition_key, partition)
+local fields = { 'epoch', epoch_text, 'counter', counter, 'ops', ops, 'at', now }
+-- A rejected write may be retried under another leader. The new ballot makes the rejection replicate to that node. The
+-- same goes for the deletion of an expired value: once the caller has learned that the key does not exist, no later
+-- leader may disagree.
 if keeps_value then
-  redis.call('HSET', KEYS[2], unpack(fields))
+  redis.call('HSET', record_key, unpack(fields))
 else
-  store(KEYS[2], old, fields, version, ARGV[11], ARGV[12])
+  store_record(record_key, old, fields, version, value, content_type)
 end
 return reply or { 'applied', counter, effect, version, ops, now }

@@ -19,70 +19,87 @@
 -- Returns { 'accepted', now_ms }, { 'outbid', promised }, { 'epoch_over', epoch }, { 'expired', now_ms }, { 'empty' }
 --   or { 'foreign' }. now_ms is omitted if the script did not need it.
 -- Retry: changes nothing and returns 'accepted'.
+--
+-- Needs from clock.lua: now_ms
 
-local mark = redis.call('HMGET', KEYS[2], 'epoch', 'members', 'floor')
-if not mark[1] then
+local record_key = KEYS[1]
+local mark_key = KEYS[2]
+local names_key = KEYS[3]
+local deleted_key = KEYS[4]
+local expiring_key = KEYS[5]
+local members = ARGV[1]
+local epoch = ARGV[2]
+local ballot = ARGV[3]
+local expires_at_ms = ARGV[4]
+local name = ARGV[5]
+local history = ARGV[6]
+local ops = ARGV[7]
+local type_or_delay = ARGV[8]
+local value = ARGV[9]
+
+local node_epoch, node_members, floor = unpack(redis.call('HMGET', mark_key, 'epoch', 'members', 'floor'))
+if not node_epoch then
   return { 'empty' }
 end
-if mark[2] ~= ARGV[1] then
+if node_members ~= members then
   return { 'foreign' }
 end
-if mark[1] ~= ARGV[2] then
-  return { 'epoch_over', mark[1] }
+if node_epoch ~= epoch then
+  return { 'epoch_over', node_epoch }
 end
-local held = redis.call('HMGET', KEYS[1], 'promised', 'accepted', 'type', 'history')
-if held[2] == ARGV[3] then
+local old_promised, old_accepted, old_type, old_history =
+  unpack(redis.call('HMGET', record_key, 'promised', 'accepted', 'type', 'history'))
+if old_accepted == ballot then
   return { 'accepted' }
 end
-local promised = held[1] or ''
-if not held[2] and mark[3] > promised then
-  promised = mark[3]
+local promised = old_promised or ''
+if not old_accepted and floor > promised then
+  promised = floor
 end
-if ARGV[3] < promised then
+if ballot < promised then
   return { 'outbid', promised }
 end
 local now
-if ARGV[4] ~= '' or not ARGV[9] then
-  local time = redis.call('TIME')
-  now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if ARGV[4] ~= '' and now > tonumber(ARGV[4]) then
+if expires_at_ms ~= '' or not value then
+  now = now_ms()
+  if expires_at_ms ~= '' and now > tonumber(expires_at_ms) then
     return { 'expired', now }
   end
 end
 
 -- A value's expiry is the suffix of its version, which is the last one in the history.
-local function ends(type, history)
-  return type and string.match(history, '%.(%d+)$')
+local function parse_expiry(content_type, versions)
+  return content_type and string.match(versions, '%.(%d+)$')
 end
 
-local ends_at = ARGV[9] and ends(ARGV[8], ARGV[6])
--- The indexes come first, because they may be full. Nothing else has changed then.
-if not held[2] then
-  redis.call('ZADD', KEYS[3], 0, ARGV[5])
+local value_expires_at = value and parse_expiry(type_or_delay, history)
+-- Update the indexes first: if one is full, the record stays unchanged.
+if not old_accepted then
+  redis.call('ZADD', names_key, 0, name)
 end
-if ends_at then
-  redis.call('ZADD', KEYS[5], ends_at, ARGV[5])
+if value_expires_at then
+  redis.call('ZADD', expiring_key, value_expires_at, name)
 end
-if not ARGV[9] then
-  redis.call('ZADD', KEYS[4], now + ARGV[8], ARGV[5])
+if not value then
+  redis.call('ZADD', deleted_key, now + type_or_delay, name)
 end
-local fields = { 'promised', ARGV[3], 'accepted', ARGV[3], 'history', ARGV[6], 'ops', ARGV[7] }
-if ARGV[9] then
-  redis.call('HSET', KEYS[1], 'type', ARGV[8], 'value', ARGV[9], unpack(fields))
-  if held[2] and not held[3] then
-    redis.call('ZREM', KEYS[4], ARGV[5])
+local fields = { 'promised', ballot, 'accepted', ballot, 'history', history, 'ops', ops }
+if value then
+  redis.call('HSET', record_key, 'type', type_or_delay, 'value', value, unpack(fields))
+  if old_accepted and not old_type then
+    redis.call('ZREM', deleted_key, name)
   end
 else
-  redis.call('HSET', KEYS[1], unpack(fields))
-  if held[3] then
-    redis.call('HDEL', KEYS[1], 'type', 'value')
+  redis.call('HSET', record_key, unpack(fields))
+  if old_type then
+    redis.call('HDEL', record_key, 'type', 'value')
   end
 end
-if ends(held[3], held[4]) and not ends_at then
-  redis.call('ZREM', KEYS[5], ARGV[5])
+if parse_expiry(old_type, old_history) and not value_expires_at then
+  redis.call('ZREM', expiring_key, name)
 end
 -- A promise without a record has a TTL.
-if held[1] and not held[2] then
-  redis.call('PERSIST', KEYS[1])
+if old_promised and not old_accepted then
+  redis.call('PERSIST', record_key)
 end
 return { 'accepted', now }

@@ -10,14 +10,20 @@
 -- Returns 1, or 0 if the node is not this candidate.
 -- Retry: changes nothing.
 
-if redis.call('GET', KEYS[1]) ~= ARGV[1] then
+local candidate_key = KEYS[1]
+local first_mark_key = KEYS[2]
+local candidate = ARGV[1]
+local members = ARGV[2]
+local epoch = ARGV[3]
+
+if redis.call('GET', candidate_key) ~= candidate then
   return 0
 end
-if redis.call('EXISTS', KEYS[2]) == 1 then
+if redis.call('EXISTS', first_mark_key) == 1 then
   return 1
 end
-local born = string.match(ARGV[3], '^[^ ]*')
+local born = string.match(epoch, '^[^ ]*')
 for at = 2, #KEYS do
-  redis.call('HSET', KEYS[at], 'members', ARGV[2], 'epoch', ARGV[3], 'born', born, 'floor', '')
+  redis.call('HSET', KEYS[at], 'members', members, 'epoch', epoch, 'born', born, 'floor', '')
 end
 return 1

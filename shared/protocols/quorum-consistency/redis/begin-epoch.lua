@@ -10,24 +10,28 @@
 --   node under this id.
 -- Retry: changes nothing.
 
+local members = ARGV[1]
+local epoch = ARGV[2]
+local node_id = ARGV[3]
+
 local latest = ''
-local own = ' ' .. ARGV[3] .. '='
-for at, key in ipairs(KEYS) do
-  local mark = redis.call('HMGET', key, 'epoch', 'members', 'born')
-  if not mark[1] then
+local node_prefix = ' ' .. node_id .. '='
+for _, key in ipairs(KEYS) do
+  local node_epoch, node_members, born = unpack(redis.call('HMGET', key, 'epoch', 'members', 'born'))
+  if not node_epoch then
     return { 'empty' }
   end
-  if mark[2] ~= ARGV[1] then
+  if node_members ~= members then
     return { 'foreign' }
   end
-  if string.find(ARGV[2], own, 1, true) and not string.find(ARGV[2], own .. (mark[3] or ''), 1, true) then
+  if string.find(epoch, node_prefix, 1, true) and not string.find(epoch, node_prefix .. (born or ''), 1, true) then
     return { 'foreign' }
   end
-  if ARGV[2] > mark[1] then
-    redis.call('HSET', key, 'epoch', ARGV[2])
+  if epoch > node_epoch then
+    redis.call('HSET', key, 'epoch', epoch)
   end
-  if mark[1] > latest then
-    latest = mark[1]
+  if node_epoch > latest then
+    latest = node_epoch
   end
 end
-return { 'voting', ARGV[2] > latest and ARGV[2] or latest }
+return { 'voting', epoch > latest and epoch or latest }

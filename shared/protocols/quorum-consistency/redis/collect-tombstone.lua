@@ -13,20 +13,28 @@
 -- Returns 1, or 0 if the record has changed.
 -- Retry: changes nothing.
 
-local mark = redis.call('HMGET', KEYS[2], 'members', 'floor')
-if mark[1] ~= ARGV[1] then
+local record_key = KEYS[1]
+local mark_key = KEYS[2]
+local names_key = KEYS[3]
+local deleted_key = KEYS[4]
+local members = ARGV[1]
+local ballot = ARGV[2]
+local name = ARGV[3]
+
+local node_members, floor = unpack(redis.call('HMGET', mark_key, 'members', 'floor'))
+if node_members ~= members then
   return 0
 end
-local held = redis.call('HMGET', KEYS[1], 'promised', 'accepted', 'type')
-if held[2] then
-  if held[1] ~= ARGV[2] or held[2] ~= ARGV[2] or held[3] then
+local promised, accepted, content_type = unpack(redis.call('HMGET', record_key, 'promised', 'accepted', 'type'))
+if accepted then
+  if promised ~= ballot or accepted ~= ballot or content_type then
     return 0
   end
-  redis.call('DEL', KEYS[1])
-  redis.call('ZREM', KEYS[3], ARGV[3])
-  redis.call('ZREM', KEYS[4], ARGV[3])
+  redis.call('DEL', record_key)
+  redis.call('ZREM', names_key, name)
+  redis.call('ZREM', deleted_key, name)
 end
-if ARGV[2] > mark[2] then
-  redis.call('HSET', KEYS[2], 'floor', ARGV[2])
+if ballot > floor then
+  redis.call('HSET', mark_key, 'floor', ballot)
 end
 return 1

@@ -8,10 +8,14 @@
 -- Returns the candidate, which is the nonce and the time, or false if the node has its data.
 -- Retry: creates a new candidate.
 
-if redis.call('EXISTS', KEYS[2]) == 1 then
+local candidate_key = KEYS[1]
+local mark_key = KEYS[2]
+local nonce = ARGV[1]
+
+if redis.call('EXISTS', mark_key) == 1 then
   return false
 end
 local time = redis.call('TIME')
-local candidate = ARGV[1] .. ' ' .. time[1] .. ' ' .. time[2]
-redis.call('SET', KEYS[1], candidate)
+local candidate = nonce .. ' ' .. time[1] .. ' ' .. time[2]
+redis.call('SET', candidate_key, candidate)
 return candidate

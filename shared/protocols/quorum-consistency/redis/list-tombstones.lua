@@ -8,18 +8,20 @@
 -- Returns { next_at_ms, { name, ... }, { name, ... } }. next_at_ms is when the next one was deleted or expires, or ''.
 -- Retry: safe, changes nothing.
 
-local next_at = math.huge
-local next_text = ''
-local most = tonumber(ARGV[2])
+local before_ms = tonumber(ARGV[1])
+local limit = tonumber(ARGV[2])
 
-local function look(key, names)
-  -- One more than may be returned, to learn about the next one.
-  local oldest = redis.call('ZRANGE', key, 0, most - #names, 'WITHSCORES')
+local next_at_ms = math.huge
+local next_at_text = ''
+
+local function collect(key, names)
+  -- Read one more than the limit allows, to find next_at_ms.
+  local oldest = redis.call('ZRANGE', key, 0, limit - #names, 'WITHSCORES')
   for at = 1, #oldest, 2 do
     local time = tonumber(oldest[at + 1])
-    if time > tonumber(ARGV[1]) or #names == most then
-      if time < next_at then
-        next_at, next_text = time, oldest[at + 1]
+    if time > before_ms or #names == limit then
+      if time < next_at_ms then
+        next_at_ms, next_at_text = time, oldest[at + 1]
       end
       return
     end
@@ -27,22 +29,22 @@ local function look(key, names)
   end
 end
 
--- Few stripes have such records. EXISTS counts many keys at the price of one command, so the others are passed over.
+-- Few stripes have such records. EXISTS counts many keys in one command, so bisection skips the empty ones.
 local function search(from, to, count, names)
   if count == 0 then
     return names
   end
   if from == to then
-    look(KEYS[from], names)
+    collect(KEYS[from], names)
     return names
   end
   local middle = math.floor((from + to) / 2)
-  local left = redis.call('EXISTS', unpack(KEYS, from, middle))
-  search(from, middle, left, names)
-  return search(middle + 1, to, count - left, names)
+  local left_count = redis.call('EXISTS', unpack(KEYS, from, middle))
+  search(from, middle, left_count, names)
+  return search(middle + 1, to, count - left_count, names)
 end
 
 local half = #KEYS / 2
 local deleted = search(1, half, redis.call('EXISTS', unpack(KEYS, 1, half)), {})
 local expired = search(half + 1, #KEYS, redis.call('EXISTS', unpack(KEYS, half + 1)), {})
-return { next_text, deleted, expired }
+return { next_at_text, deleted, expired }

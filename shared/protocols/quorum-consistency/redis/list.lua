@@ -12,26 +12,32 @@
 --   at the end of the last stripe.
 -- Retry: safe, changes nothing.
 
-local mark = redis.call('HMGET', KEYS[1], 'epoch', 'members', 'born')
-if not mark[1] then
+local mark_key = KEYS[1]
+local members = ARGV[1]
+local prefix = ARGV[2]
+local last_name = ARGV[3]
+local limit = tonumber(ARGV[4])
+
+local node_epoch, node_members, born = unpack(redis.call('HMGET', mark_key, 'epoch', 'members', 'born'))
+if not node_epoch then
   return { 'empty' }
 end
-if mark[2] ~= ARGV[1] then
+if node_members ~= members then
   return { 'foreign' }
 end
-local reply = { 'lists', mark[1], mark[3] }
-local left = tonumber(ARGV[4])
+local reply = { 'lists', node_epoch, born }
+local remaining = limit
 -- Names are ASCII.
-local from = '[' .. ARGV[2]
-local to = '(' .. ARGV[2] .. '\255'
+local from = '[' .. prefix
+local to = '(' .. prefix .. '\255'
 for at = 2, #KEYS do
-  local after = at == 2 and ARGV[3] ~= '' and '(' .. ARGV[3]
-  local names = redis.call('ZRANGEBYLEX', KEYS[at], after or from, to, 'LIMIT', 0, left)
+  local after = at == 2 and last_name ~= '' and '(' .. last_name
+  local names = redis.call('ZRANGEBYLEX', KEYS[at], after or from, to, 'LIMIT', 0, remaining)
   for _, name in ipairs(names) do
     reply[#reply + 1] = name
   end
-  left = left - #names
-  if left == 0 then
+  remaining = remaining - #names
+  if remaining == 0 then
     break
   end
 end

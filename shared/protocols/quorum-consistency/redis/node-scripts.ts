@@ -3,6 +3,7 @@
  * The scripts of a node, each with its typed reply. `redis-node.ts` calls them.
  */
 
+import { withClock } from "../../../redis/clock.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { defineScript } from "../../../redis/script.ts";
@@ -40,7 +41,7 @@ import hintSource from "./store-hint.lua";
 type Keys = [record: string, mark: string];
 
 export const runRead = defineScript<Keys, [members: string, bytesMax: number | ""], ReadResult>(
-  readSource,
+  withClock(readSource),
   (reply) => {
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
     if (kind === "too_large") throw new ValueTooLarge();
@@ -63,7 +64,7 @@ export const runReadMany = defineScript<
   string[],
   [members: string, valueBytes: number],
   ReadManyResult
->(readManySource, (reply) => {
+>(withClock(readManySource), (reply) => {
   const [kind, now, ...parts] = list(reply);
   if (kind !== "holds") return noVote(kind);
   const records = Array.from({ length: parts.length / PARTS }, (_, at) =>
@@ -93,7 +94,7 @@ export const runList = defineScript<
 });
 
 export const runPrepare = defineScript<Keys, (string | number)[], PrepareResult>(
-  prepareSource,
+  withClock(prepareSource),
   (reply) => {
     const [kind, epoch, ballot, history, ops, type, value, now] = list(reply);
     if (kind === "outbid") return { kind: "preempted", ballot: text(epoch) };
@@ -111,7 +112,7 @@ export const runPrepare = defineScript<Keys, (string | number)[], PrepareResult>
 );
 
 export const runAccept = defineScript<string[], (string | number)[], AcceptResult>(
-  acceptSource,
+  withClock(acceptSource),
   (reply) => {
     const [kind, detail] = list(reply);
     if (kind === "accepted" || kind === "expired")
@@ -123,7 +124,7 @@ export const runAccept = defineScript<string[], (string | number)[], AcceptResul
 );
 
 export const runDeleteExpired = defineScript<string[], (string | number)[], DeleteExpiredResult>(
-  deleteExpiredSource,
+  withClock(deleteExpiredSource),
   (reply) => {
     const [kind, ...promised] = list(reply);
     if (kind !== "deleted") return noVote(kind);
@@ -155,7 +156,7 @@ export const runAdmit = defineScript<string[], string[], boolean>(admitSource, i
 export const runCollect = defineScript<string[], string[], boolean>(collectSource, isOne);
 export const runRelist = defineScript<string[], string[], boolean>(relistSource, isOne);
 export const runHint = defineScript<[hints: string], [name: string, most: number], boolean>(
-  hintSource,
+  withClock(hintSource),
   isOne,
 );
 export const runBallots = defineScript<string[], [], readonly string[]>(ballotsSource, (reply) =>

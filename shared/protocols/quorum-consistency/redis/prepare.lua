@@ -7,7 +7,7 @@
 -- ARGV[2]  latest epoch known to the caller
 -- ARGV[3]  ballot
 -- ARGV[4]  'value' to return the value, or ''
--- ARGV[5]  promise_ms: TTL of a promise for a key without a record
+-- ARGV[5]  promise_ttl_ms: TTL of a promise for a key without a record
 -- ARGV[6]  id of this node
 -- ARGV[7]  1 to promise nothing for a key without a record
 -- ARGV[8]  1 to return the time
@@ -19,42 +19,55 @@
 -- * { 'outbid', promised } if an equal or higher ballot was promised.
 -- * { 'empty' } or { 'foreign' }. It is also 'foreign' if the epoch lists a different node under this id.
 -- Retry: returns 'outbid', because of the first call's promise.
+--
+-- Needs from clock.lua: now_ms
 
-local mark = redis.call('HMGET', KEYS[2], 'epoch', 'members', 'floor', 'born')
-if not mark[1] then
+local record_key = KEYS[1]
+local mark_key = KEYS[2]
+local members = ARGV[1]
+local epoch = ARGV[2]
+local ballot = ARGV[3]
+local value_field = ARGV[4]
+local promise_ttl_ms = ARGV[5]
+local node_id = ARGV[6]
+local skips_absent = ARGV[7] == '1'
+local returns_time = ARGV[8] == '1'
+
+local node_epoch, node_members, floor, born = unpack(redis.call('HMGET', mark_key, 'epoch', 'members', 'floor', 'born'))
+if not node_epoch then
   return { 'empty' }
 end
-if mark[2] ~= ARGV[1] then
+if node_members ~= members then
   return { 'foreign' }
 end
-if ARGV[2] > mark[1] then
-  local own = ' ' .. ARGV[6] .. '='
-  if string.find(ARGV[2], own, 1, true) and not string.find(ARGV[2], own .. (mark[4] or ''), 1, true) then
+if epoch > node_epoch then
+  local node_prefix = ' ' .. node_id .. '='
+  if string.find(epoch, node_prefix, 1, true) and not string.find(epoch, node_prefix .. (born or ''), 1, true) then
     return { 'foreign' }
   end
-  mark[1] = ARGV[2]
-  redis.call('HSET', KEYS[2], 'epoch', mark[1])
+  node_epoch = epoch
+  redis.call('HSET', mark_key, 'epoch', node_epoch)
 end
-local held = redis.call('HMGET', KEYS[1], 'promised', 'accepted', 'history', 'ops', 'type', ARGV[4])
-if not held[2] and ARGV[7] == '1' then
-  return { 'absent', mark[1] }
+local old_promised, accepted, history, ops, content_type, value =
+  unpack(redis.call('HMGET', record_key, 'promised', 'accepted', 'history', 'ops', 'type', value_field))
+if not accepted and skips_absent then
+  return { 'absent', node_epoch }
 end
-local promised = held[1] or ''
-if not held[2] and mark[3] > promised then
-  promised = mark[3]
+local promised = old_promised or ''
+if not accepted and floor > promised then
+  promised = floor
 end
-if ARGV[3] <= promised then
+if ballot <= promised then
   return { 'outbid', promised }
 end
-redis.call('HSET', KEYS[1], 'promised', ARGV[3])
-if not held[2] then
-  redis.call('PEXPIRE', KEYS[1], ARGV[5])
+redis.call('HSET', record_key, 'promised', ballot)
+if not accepted then
+  redis.call('PEXPIRE', record_key, promise_ttl_ms)
 end
 local reply =
-  { 'promised', mark[1], held[2] or '', held[3] or mark[3], held[4] or '', held[5], held[5] and (held[6] or '') }
--- The version, which is the last one in the history, ends with the time of expiry.
-if ARGV[8] == '1' or (held[5] and string.find(held[3], '%.%d+$')) then
-  local time = redis.call('TIME')
-  reply[8] = time[1] * 1000 + math.floor(time[2] / 1000)
+  { 'promised', node_epoch, accepted or '', history or floor, ops or '', content_type, content_type and (value or '') }
+-- A value's expiry is the suffix of its version, which is the last one in the history.
+if returns_time or (content_type and string.find(history, '%.%d+$')) then
+  reply[8] = now_ms()
 end
 return reply

@@ -7,8 +7,11 @@
 -- Returns { 'voting', epoch, born }, { 'empty' } or { 'foreign' }.
 -- Retry: safe, changes nothing.
 
+local first_mark_key = KEYS[1]
+local members = ARGV[1]
+
 if redis.call('EXISTS', unpack(KEYS)) < #KEYS then
   return { 'empty' }
 end
-local mark = redis.call('HMGET', KEYS[1], 'members', 'epoch', 'born')
-return mark[1] == ARGV[1] and { 'voting', mark[2], mark[3] or '' } or { 'foreign' }
+local node_members, node_epoch, born = unpack(redis.call('HMGET', first_mark_key, 'members', 'epoch', 'born'))
+return node_members == members and { 'voting', node_epoch, born or '' } or { 'foreign' }

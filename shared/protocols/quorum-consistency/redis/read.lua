@@ -9,22 +9,29 @@
 -- Returns { 'holds', epoch, ballot, history, ops, type, value, now_ms }, { 'too_large' }, { 'empty' } or { 'foreign' }.
 --   type and value are missing if there is no content, and now_ms if the value does not expire.
 -- Retry: safe, changes nothing.
+--
+-- Needs from clock.lua: now_ms
 
-local mark = redis.call('HMGET', KEYS[2], 'epoch', 'members', 'floor')
-if not mark[1] then
+local record_key = KEYS[1]
+local mark_key = KEYS[2]
+local members = ARGV[1]
+local length_max = ARGV[2]
+
+local node_epoch, node_members, floor = unpack(redis.call('HMGET', mark_key, 'epoch', 'members', 'floor'))
+if not node_epoch then
   return { 'empty' }
 end
-if mark[2] ~= ARGV[1] then
+if node_members ~= members then
   return { 'foreign' }
 end
-local held = redis.call('HMGET', KEYS[1], 'accepted', 'history', 'ops', 'type', 'value')
-if held[5] and ARGV[2] ~= '' and #held[5] > tonumber(ARGV[2]) then
+local accepted, history, ops, content_type, value =
+  unpack(redis.call('HMGET', record_key, 'accepted', 'history', 'ops', 'type', 'value'))
+if value and length_max ~= '' and #value > tonumber(length_max) then
   return { 'too_large' }
 end
-local reply = { 'holds', mark[1], held[1] or '', held[2] or mark[3], held[3] or '', held[4], held[5] }
--- The version, which is the last one in the history, ends with the time of expiry.
-if held[4] and string.find(held[2], '%.%d+$') then
-  local time = redis.call('TIME')
-  reply[8] = time[1] * 1000 + math.floor(time[2] / 1000)
+local reply = { 'holds', node_epoch, accepted or '', history or floor, ops or '', content_type, value }
+-- A value's expiry is the suffix of its version, which is the last one in the history.
+if content_type and string.find(history, '%.%d+$') then
+  reply[8] = now_ms()
 end
 return reply

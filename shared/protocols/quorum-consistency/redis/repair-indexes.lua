@@ -8,17 +8,17 @@
 -- Retry: changes nothing.
 
 for at, name in ipairs(ARGV) do
-  local record, deleted, expiring = unpack(KEYS, 3 * at - 2, 3 * at)
-  local held = redis.call('HMGET', record, 'type', 'history')
+  local record_key, deleted_key, expiring_key = unpack(KEYS, 3 * at - 2, 3 * at)
+  local content_type, history = unpack(redis.call('HMGET', record_key, 'type', 'history'))
   -- A value's expiry is the suffix of its version, which is the last one in the history.
-  local ends_at = held[1] and string.match(held[2], '%.(%d+)$')
-  if held[1] then
-    redis.call('ZREM', deleted, name)
+  local value_expires_at = content_type and string.match(history, '%.(%d+)$')
+  if content_type then
+    redis.call('ZREM', deleted_key, name)
   end
-  if ends_at then
-    redis.call('ZADD', expiring, ends_at, name)
+  if value_expires_at then
+    redis.call('ZADD', expiring_key, value_expires_at, name)
   else
-    redis.call('ZREM', expiring, name)
+    redis.call('ZREM', expiring_key, name)
   end
 end
 return 1

@@ -8,9 +8,14 @@
 -- Returns 1, or 0 if there are already hints_max hints. It then records the empty name, which means that all records
 --   must be compared.
 -- Retry: refreshes the time of the hint.
+--
+-- Needs from clock.lua: now_ms
 
-local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local is_full = redis.call('ZCARD', KEYS[1]) >= tonumber(ARGV[2])
-redis.call('ZADD', KEYS[1], now, is_full and '' or ARGV[1])
+local hints_key = KEYS[1]
+local name = ARGV[1]
+local hints_max = tonumber(ARGV[2])
+
+local now = now_ms()
+local is_full = redis.call('ZCARD', hints_key) >= hints_max
+redis.call('ZADD', hints_key, now, is_full and '' or name)
 return is_full and 0 or 1

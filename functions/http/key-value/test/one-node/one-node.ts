@@ -32,9 +32,9 @@ export interface OneNode {
 
 const WRITE = `#!lua flags=allow-key-locking
 local stored = redis.call('HMGET', KEYS[1], 'version', 'ops')
-local reply, ops = judge(stored[1], stored[2])
+local reply, ops = evaluate_write(stored[1], stored[2])
 local effect = ARGV[8] == '' and 'deleted' or stored[1] and 'updated' or 'created'
-if ops then redis.call('HSET', KEYS[1], 'ops', reply and ops or known(ops, effect, ARGV[8])) end
+if ops then redis.call('HSET', KEYS[1], 'ops', reply and ops or append_operation(ops, effect, ARGV[8])) end
 if reply then return reply end
 if effect == 'deleted' then redis.call('HDEL', KEYS[1], 'version', 'value', 'type')
 else redis.call('HSET', KEYS[1], 'version', ARGV[8], 'value', ARGV[9], 'type', ARGV[10]) end
