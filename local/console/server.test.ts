@@ -9,7 +9,10 @@ import { startConsole } from "./server.ts";
 const key = "the-api-key";
 const BOARDS = "/api/leaderboard/boards";
 
-/** What reached the Worker. It is a plain server, because it must misbehave as an app in front of a mount can. */
+/**
+ * The requests that reached the Worker. A plain server stands in for it, so that it can misbehave like an app in front
+ * of a mount.
+ */
 const received: IncomingMessage[] = [];
 const worker = createServer((incoming, response) => {
   received.push(incoming);
@@ -39,7 +42,7 @@ beforeAll(async () => {
   };
 });
 
-/** Not `fetch`, which resolves `..` and ignores `Host`. */
+/** Avoids `fetch`, which resolves `..` and ignores `Host`. */
 async function get(path: string, headers: Record<string, string>) {
   received.length = 0;
   const sent = request({ host: link.hostname, port: link.port, path, headers }).end();

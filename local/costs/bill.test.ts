@@ -60,7 +60,7 @@ describe("a month", () => {
       ["workerRequests", 330e6, 320 * 30],
       ["cpuMs", 924e6, 894 * 2],
       ["objectRequests", 330e6, 329 * 15],
-      // 22,400 too many are billed as a million.
+      // An excess of 22,400 is billed as a million.
       ["objectGbSeconds", 422_400, 1_250],
       ["rowsWritten", 66e6, 16 * 100],
     ]);

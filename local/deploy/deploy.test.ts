@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { describe, it } from "vitest";
 import { deploy, listing, REQUIRED_SECRETS, secretsFile } from "./test/fixture.ts";
 
-/** Never asked: there is no network. */
+/** Never contacted, because there is no network. */
 const DATABASE_URL = "postgres://owner:hush@db.example.invalid/app";
 const ALL_SET = listing(REQUIRED_SECRETS);
 

@@ -11,13 +11,13 @@ const SECRETS = {
   SESSION_SECRETS: JSON.stringify({ k1: "0123456789abcdef0123456789abcdef" }),
 };
 
-/** Lines of a `.env` file, each value in the quotes. */
+/** Formats the lines of a `.env` file, with each value in the given quotes. */
 const lines = (secrets: Readonly<Record<string, string>>, quote = "") =>
   Object.entries(secrets).map(([name, value]) => `${name}=${quote}${value}${quote}`);
 
 const utf16 = (text: string) => Buffer.from(`\uFEFF${text}`, "utf16le");
 
-/** A deployment to databases that answer. */
+/** A deployment whose databases respond. */
 const deployFile = (
   content: string | Uint8Array,
   environment: Readonly<Record<string, string>> = {},

@@ -11,7 +11,7 @@ interface Told {
   readonly stderr: string;
 }
 
-/** A PATH of its own with these programs, each a shell script; `$BIN` is their folder. */
+/** Creates a private PATH with these programs as shell scripts. `$BIN` is their folder. */
 function pathWith(programs: Readonly<Record<string, string>>): string {
   const dir = mkdtempSync(join(tmpdir(), "doctor-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
@@ -23,7 +23,7 @@ function pathWith(programs: Readonly<Record<string, string>>): string {
   return dir;
 }
 
-/** Runs `ensureRedisServer` as `npm start` does, as root or as somebody. */
+/** Runs `ensureRedisServer` as `npm start` does, as root or as a regular user. */
 function ensure(path: string, isRoot: boolean): Promise<Told> {
   const module = new URL("./redis-server.ts", import.meta.url).href;
   const script = `
@@ -41,7 +41,7 @@ function ensure(path: string, isRoot: boolean): Promise<Told> {
 }
 
 const REDIS = 'echo "Redis server v=7.0.15 sha=00000000:0"';
-/** Installs a redis-server, as the real one would, and notes how it was called. */
+/** A fake package manager that installs a redis-server and records its arguments. */
 const APT = `echo "$@" >> "$BIN/calls"
 if [ "$1" = install ]; then
   printf '#!/bin/sh\\n${REDIS}\\n' > "$BIN/redis-server"; /bin/chmod 755 "$BIN/redis-server"

@@ -16,7 +16,7 @@ import { freeBases, type StartedStack, startStack } from "../testing/started-sta
 const HOST = process.platform === "linux" ? "127.0.0.2" : "localhost";
 const SLOW = { timeout: 120_000 };
 const WITHIN = { timeout: 30_000, interval: 50 };
-/** Prints its variables, and ends with the code that it reads. */
+/** Prints its variables, and exits with the code that it reads. */
 const COMMAND = `console.log(JSON.stringify({ ...process.env, PID: String(process.pid) }));
   process.stdin.once("data", (code) => process.exit(Number(code)));
   setInterval(() => {}, 60_000);`;
@@ -45,7 +45,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Resolves when the command runs. */
+/** Resolves once the command is running. */
 async function exec(...options: readonly string[]) {
   const main = join(import.meta.dirname, "main.ts");
   const command = [process.execPath, "--eval", COMMAND];

@@ -7,7 +7,7 @@ import { runCommand } from "./run-command.ts";
 
 const WITHIN = { timeout: 20_000, interval: 20 };
 
-/** The command finds a folder of its own in `$DIR`. */
+/** The command gets a private folder in `$DIR`. */
 function run(program: string, ...args: readonly string[]) {
   const DIR = mkdtempSync(join(tmpdir(), "run-command-"));
   onTestFinished(() => rmSync(DIR, { recursive: true, force: true }));

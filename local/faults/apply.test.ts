@@ -5,7 +5,7 @@ import { refuseConnection, replyWithFaults } from "./apply.ts";
 import { FaultEngine } from "./engine.ts";
 import type { FaultSpec } from "./fault.ts";
 
-/** An HTTP server whose store counts how often it was asked. */
+/** An HTTP server that counts the requests applied to its store. */
 async function countingServer(...specs: readonly FaultSpec[]) {
   const faults = new FaultEngine();
   for (const spec of specs) faults.add(spec);

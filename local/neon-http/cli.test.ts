@@ -19,7 +19,7 @@ describe("npm run postgres", () => {
   beforeEach(async () => {
     data = await mkdtemp(join(tmpdir(), "neon-http-"));
   });
-  // Global to the driver: other tests of this process find their own addresses with it.
+  // This setting is global to the driver, and other tests in this process rely on it.
   const { fetchEndpoint } = neonConfig;
   afterEach(async () => {
     neonConfig.fetchEndpoint = fetchEndpoint;
@@ -60,7 +60,7 @@ describe("npm run postgres", () => {
     const sql = neon(databaseUrl);
     await sql`CREATE TABLE kept AS SELECT 1 AS id`;
     expect(await sql`SELECT id FROM kept`).toEqual([{ id: 1 }]);
-    // npm passes on what the terminal has sent already.
+    // npm forwards the signal that the terminal has already sent.
     first.child.kill("SIGINT");
     first.child.kill("SIGINT");
     expect((await first.exited).code).toBe(0);

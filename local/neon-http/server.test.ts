@@ -193,7 +193,7 @@ describe("startNeonHttp", () => {
     expect(sentMiB).toBeLessThan(sentMaxMiB);
   });
 
-  // Elsewhere than on Linux, 127.0.0.1 is the only loopback address there is to ask.
+  // Outside Linux, 127.0.0.1 is the only loopback address that can be tested.
   it.runIf(process.platform === "linux")("listens on 127.0.0.1 alone", async ({ expect }) => {
     const socket = connect(endpoint.http.port, "127.0.0.2");
     await expect(once(socket, "connect")).rejects.toMatchObject({ code: "ECONNREFUSED" });
@@ -224,7 +224,7 @@ describe("startNeonHttp", () => {
 /** How many requests to one database run at a time. */
 const SLOTS = 20;
 
-// At the same time, because they wait; each has a server of its own.
+// These tests mostly wait, so they run concurrently, each with its own server.
 describe.concurrent("neon-http at its bounds", () => {
   it("closes at once, whatever runs", async ({ expect }) => {
     const database = { run: () => new Promise<never>(() => {}), close: () => Promise.resolve() };

@@ -15,7 +15,7 @@ const RUN = `
   await runRedisHttpOnly(process.argv.slice(1));
 `;
 
-/** The command in a process of its own. */
+/** Runs the command in its own process. */
 const run = (...args: readonly string[]) => node("--input-type=module", "-e", RUN, "--", ...args);
 
 function node(...args: readonly string[]) {
@@ -59,7 +59,7 @@ describe("the command line of redis-http", () => {
     expect(await ask("/set/k/v", token)).toEqual({ result: "OK" });
     expect(await ask("/get/k", "r")).toEqual({ result: "v" });
     expect(text.out).not.toContain("hidden");
-    // npm passes on what the terminal has sent already. That may come at any moment of the end.
+    // npm forwards the signal that the terminal has already sent. It may arrive at any point in the shutdown.
     const again = setInterval(() => child.kill("SIGINT"), 1);
     onTestFinished(() => clearInterval(again));
     expect(await exit).toEqual([0, null]);
@@ -101,7 +101,7 @@ describe("the command line of redis-http", () => {
     expect(await new Redis({ url, token }).ping()).toBe("PONG");
     expect((await fetch(`${url}/ping`)).status).toBe(401);
     child.kill("SIGKILL");
-    // The command holds the other end until it has ended.
+    // The command holds the other end open until it exits.
     await once(child.stdout, "close");
   });
 

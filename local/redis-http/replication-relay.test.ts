@@ -27,7 +27,8 @@ async function laggingPair() {
     return performance.now();
   };
   await sees("seed", "planted");
-  // That came with the snapshot. The primary sends later writes once the replica has confirmed it, up to a second later.
+  // That write came with the snapshot. The primary streams later writes once the replica has acknowledged it, up to a
+  // second later.
   await writer.set("live", "yes");
   await sees("live", "yes");
   return {
@@ -44,7 +45,7 @@ async function laggingPair() {
 describe("startReplicationRelay", () => {
   it("replicates without delay when there is none", async ({ expect }) => {
     const { writer, sees } = await laggingPair();
-    // Until the machine is quiet for a moment.
+    // Retry until the machine is quiet for a moment.
     for (let n = 0, tookMs = 500; tookMs >= 500; n += 1) {
       const wroteMs = performance.now();
       await writer.set("k", `${n}`);

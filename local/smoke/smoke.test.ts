@@ -51,7 +51,7 @@ async function reportFor(probes: readonly Probe[]): Promise<string> {
   return formatReport({ facts: {}, outcomes, findings: null, secrets: [] });
 }
 
-/** Until the test ends. */
+/** Lasts until the test ends. */
 async function inject(fault: object): Promise<void> {
   const { faults, key } = running.stack;
   const send = (init: RequestInit) =>
@@ -94,7 +94,10 @@ async function watchingRedis<Result>(work: () => Promise<Result>) {
   return { result, sources, commands: (await count()) - before };
 }
 
-/** The address of a Worker with only these bindings, until the test ends. Its key `key` has no `admin` scope. */
+/**
+ * Starts a Worker with only these bindings until the test ends, and returns its URL. Its API key, `key`, lacks the
+ * `admin` scope.
+ */
 async function deploy(bindings: Readonly<Record<string, string>>): Promise<string> {
   const dir = mkdtempSync(join(dataDir, "worker-"));
   const sha256 = createHash("sha256").update("key").digest("hex");

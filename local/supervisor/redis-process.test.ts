@@ -56,7 +56,7 @@ async function started(redisNode: RedisNode, redisDir: string): Promise<ManagedP
 
 function client({ respPort }: RedisNode): Redis {
   const redis = new Redis({ port: respPort, host: "127.0.0.1", password: "secret" });
-  // It is killed on purpose; the client connects again by itself.
+  // Redis is killed on purpose, and the client reconnects by itself.
   redis.on("error", () => undefined);
   onTestFinished(() => redis.disconnect());
   return redis;
@@ -128,7 +128,7 @@ describe("a redis-server of the stack", () => {
     const copy = client(replica);
     await expect.poll(() => copy.get("k"), { timeout: 5000 }).toBe("v");
     expect(readFileSync(join(dir, "r", "redis.log"), "utf8")).not.toContain("secret");
-    // What it has copied is in its file once that was written anew.
+    // The replicated data is on disk once the append-only file has been rewritten.
     const isWriting = async () => /aof_rewrite_\w+:1/.test(await copy.info("persistence"));
     await expect.poll(isWriting, { timeout: 5000 }).toBe(false);
     await copy.call("REPLICAOF", "NO", "ONE");

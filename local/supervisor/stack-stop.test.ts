@@ -22,7 +22,9 @@ import { serveStack } from "./stack.ts";
 
 const STOPPED_WITHIN_MS = 5000;
 
-/** A folder of programs with a redis-server whose replicas never get in: they forget the primary's password. */
+/**
+ * Creates a PATH folder with a redis-server whose replicas can never connect, because they lack the primary's password.
+ */
 function redisServerWithoutLinks(dir: string): string {
   const real = execFileSync("sh", ["-c", "command -v redis-server"], { encoding: "utf8" }).trim();
   const programs = join(dir, "programs");

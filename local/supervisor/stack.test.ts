@@ -28,7 +28,7 @@ import type { ProcessSnapshot } from "./processes/managed-process.ts";
 import { childPids, identify } from "./processes/process-identity.ts";
 import { type StartArguments, spawnStack } from "./spawned-stack.ts";
 
-/** The contract says 2 s. A machine that runs every test at once may take longer: no test measures it. */
+/** The contract is 2 s, but a machine that runs all tests at once may take longer, so no test measures it. */
 const BACK_WITHIN = { timeout: 10_000, interval: 20 };
 const STOPPED_WITHIN_MS = 5000;
 
@@ -164,7 +164,7 @@ describe("a running stack", () => {
       body: { state: "held" },
     });
     expect(await redis(node, "PING")).toMatch(/^error: /);
-    // Another one that dies meanwhile is brought back: the held one would have been, too.
+    // Another process that dies in the meantime is restarted, so the held one would have been by now.
     await control("POST", "/processes/node-3/kill");
     await expect.poll(() => redis({ ...node, ...stack().redis.nodes[2] }, "PING")).toBe("PONG");
     expect((await control("GET", "/processes/node-2")).body).toMatchObject({ state: "held" });
@@ -301,7 +301,7 @@ describe("the control endpoint", () => {
   });
 });
 
-/** What a browser asks for a page of `origin` before it sends the request itself: for which origin it may. */
+/** Sends a CORS preflight request from `origin`, and returns the allowed origin. */
 async function admitted(url: string, origin: string): Promise<string | null> {
   const { status, headers } = await fetch(url, {
     method: "OPTIONS",

@@ -1,11 +1,11 @@
 /**
  * @module
- * A program for tests: runs `deploy.ts` as often as it is told, each time with other arguments and another environment. It
- * loads wrangler once, which takes most of the time of a run.
+ * A test program that runs `deploy.ts` on request, each time with different arguments and environment. It loads
+ * wrangler only once, since that takes most of a run's time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** From the parent, which waits for the answer before it sends the next one. */
+/** A request from the parent, which waits for the result before sending the next. */
 export interface DeployRun {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -35,9 +35,9 @@ process.on("message", async ({ argv, env, replaced }: DeployRun) => {
   for (const name of Object.keys(process.env)) delete process.env[name];
   Object.assign(process.env, env);
   await import(replaced);
-  // Another query makes another module.
+  // A new query string makes Node evaluate the module again.
   await import(`../../deploy.ts?run=${runs}`);
-  // What it has said without waiting.
+  // Lets the output that it wrote without waiting drain.
   await sleep(0);
   process.send?.({ code: Number(process.exitCode), output } satisfies DeployRan);
 });

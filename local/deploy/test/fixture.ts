@@ -1,7 +1,7 @@
 /**
  * @module
- * `npm run deploy` without network: `wrangler` is a script that answers `secret list` and writes down what it is given, and
- * `fetch` is replaced.
+ * Runs `npm run deploy` without a network. `wrangler` is a script that responds to `secret list` and records its
+ * arguments, and `fetch` is replaced.
  */
 import { type ChildProcess, execFile, fork } from "node:child_process";
 import { once } from "node:events";
@@ -32,30 +32,30 @@ export const REQUIRED_SECRETS = [
   "SESSION_SECRETS",
 ];
 
-/** For `secretList`: these are set at Cloudflare. */
+/** Builds a `secretList` that reports these secrets as set at Cloudflare. */
 export const listing = (names: readonly string[]) =>
   `echo '${JSON.stringify(names.map((name) => ({ name, type: "secret_text" })))}'`;
 
-/** What `fetch` does. The databases answer every PING and every statement. */
+/** The behavior of `fetch`. The databases accept every PING and every statement. */
 const FETCH = {
   "no network": `throw new Error("no network");`,
   "databases answer": `return Response.json({ result: "PONG", fields: [], rows: [], command: "CREATE", rowCount: null });`,
 };
 
 export interface DeployOptions {
-  /** Shell line that answers `wrangler secret list`. */
+  /** The shell line that responds to `wrangler secret list`. */
   readonly secretList: string;
   readonly argv?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly network?: keyof typeof FETCH;
-  /** Default: one process for all, because each would load wrangler again. */
+  /** By default all runs share one process, because each new one would load wrangler again. */
   readonly hasOwnProcess?: boolean;
 }
 
 export interface Deployed {
   readonly code: number;
   readonly output: string;
-  /** How wrangler was called, a line a call. */
+  /** The calls to wrangler, one per line. */
   readonly calls: readonly string[];
   /** Content of the file that wrangler got with `--secrets-file`. */
   readonly uploaded: string | null;
@@ -102,7 +102,7 @@ export async function deploy({
   };
 }
 
-/** As a user runs it. */
+/** Runs the command in its own process, as a user would. */
 function runAlone({ argv, env, replaced }: DeployRun): Promise<DeployRan> {
   const options = { env: { ...env, NODE_OPTIONS: `--import=${replaced}` } };
   return new Promise((resolve) => {
@@ -113,7 +113,7 @@ function runAlone({ argv, env, replaced }: DeployRun): Promise<DeployRan> {
   });
 }
 
-/** It ends with this process. */
+/** The child exits with this process. */
 let again: { readonly child: ChildProcess; readonly ended: Promise<never> } | null = null;
 
 async function runAgain(run: DeployRun): Promise<DeployRan> {

@@ -19,7 +19,7 @@ import { rowsOf, single } from "../test/sql-calls.ts";
 const main = { user: "local", database: "local" };
 const SCHEMA = new URL("../../../functions/cache-aside/postgres/schema.sql", import.meta.url);
 
-/** Of everything that a user can have made over HTTP, and that needs care. */
+/** One of everything that a user could have created over HTTP and that is hard to migrate. */
 const OF_A_USER = `
   CREATE SCHEMA "My Shop";
   CREATE TYPE "My Shop".size AS ENUM ('small', 'large');
@@ -103,7 +103,7 @@ describe("data of earlier versions, which PGlite has written", () => {
   }) => {
     const folder = join(parent, "postgres");
     cpSync(original, join(folder, "pglite"), { recursive: true });
-    // Half of the files are still where they were, and a load was interrupted.
+    // Half of the files have not been moved, and a load was interrupted.
     for (const name of ["base", "global", "PG_VERSION"]) {
       cpSync(join(original, name), join(folder, name), { recursive: true });
       await rm(join(folder, "pglite", name), { recursive: true });
@@ -114,7 +114,7 @@ describe("data of earlier versions, which PGlite has written", () => {
     vi.stubEnv("PATH", `${parent}:${process.env["PATH"]}`);
     const { database, close } = await openBuiltIn({ folder, main });
     expect(await rowsOf(single(database, "SELECT count(*) FROM edge_kv_items"))).toEqual([["100"]]);
-    // The old data were still there when the new ones were written to the disk.
+    // The old data still existed when the new data was flushed to disk.
     expect(await readFile(join(parent, "synced"), "utf8")).toContain("PG_VERSION");
     await close();
   });

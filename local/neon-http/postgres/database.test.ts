@@ -12,9 +12,9 @@ const codeOf = (outcome: SqlOutcome) =>
 /** The size of the pool. */
 const CONNECTIONS = 20;
 
-/** Its machine has other settings than Neon. */
+/** The server's machine settings differ from Neon's. */
 let postgres: ForeignServer;
-/** Each test names its tables for itself. */
+/** Each test uses its own table names. */
 let database: SqlDatabase;
 
 beforeAll(async () => {
@@ -26,7 +26,7 @@ afterAll(async () => {
   await postgres.dispose();
 });
 
-/** Another pool, until the end of the test. */
+/** Opens another pool, which is closed when the test ends. */
 async function open(options: Partial<PostgresOptions> = {}): Promise<SqlDatabase> {
   const own = await openPostgres({ connectionString: postgres.connectionString, ...options });
   onTestFinished(() => own.close());
@@ -192,7 +192,7 @@ describe("a statement", () => {
   });
 });
 
-/** Those of Neon, whatever the machine and its server have. */
+/** Neon's settings, regardless of the machine's and the server's. */
 const SETTINGS = {
   TimeZone: "GMT",
   DateStyle: "ISO, MDY",
@@ -442,7 +442,7 @@ describe("settings that the user has chosen", () => {
   });
 });
 
-/** Ends once two have come: sequences are counted outside of transactions. */
+/** Returns once two callers have arrived. It counts with a sequence, which is not transactional. */
 const meet = (place: string) => `DO $$ BEGIN
   PERFORM nextval('${place}');
   FOR i IN 1..2000 LOOP
@@ -507,7 +507,7 @@ describe("requests at the same time", () => {
   });
 });
 
-/** Shrugs the first cancellation off, and runs on for so long. */
+/** Ignores the first cancellation, and keeps running for this long. */
 const stubborn = (runsOnSeconds: number) => `DO $$ BEGIN
   BEGIN PERFORM pg_sleep(30); EXCEPTION WHEN query_canceled THEN NULL; END;
   PERFORM pg_sleep(${runsOnSeconds});
@@ -538,7 +538,7 @@ describe("a request that is given up", () => {
     } finally {
       vi.useRealTimers();
     }
-    // Long enough for a session that was ended to be gone.
+    // Long enough for a terminated session to disappear.
     await single(database, "SELECT pg_sleep(0.3)");
     const kept = "SELECT count(*) FROM applied JOIN pg_stat_activity USING (pid)";
     expect(await rowsOf(single(database, kept))).toEqual([["1"]]);
@@ -574,7 +574,7 @@ describe("a connection that breaks", () => {
     await until(async () => (await rowsOf(single(database, active)))[0]?.[0] === "1");
     givenUp.abort();
     expect(await runs).toEqual({ kind: "cancelled" });
-    // The caller is answered at once; the server hears of it on another connection.
+    // The caller gets its result immediately, and the cancellation reaches the server on another connection.
     await until(async () => (await rowsOf(single(database, active)))[0]?.[0] === "0");
     expect(await rowsOf(single(database, "SELECT id FROM given_up_on"))).toEqual([]);
   });
@@ -593,7 +593,7 @@ describe("a connection that breaks", () => {
     await single(database, "ALTER DATABASE shut ALLOW_CONNECTIONS false");
     const sessions = "FROM pg_stat_activity WHERE datname = 'shut'";
     await single(database, `SELECT pg_terminate_backend(pid) ${sessions}`);
-    // Until the last of them is gone, a request may still be given one.
+    // Until the last old session is gone, a request may still be assigned to one.
     let outcome = await single(shut, "SELECT 1");
     while (outcome.kind !== "unavailable") outcome = await single(shut, "SELECT 1");
     expect(outcome).toMatchObject({
@@ -610,7 +610,7 @@ describe("a connection that breaks", () => {
     await postgres.kill();
     const ended = await runs;
     expect(ended.kind === "lost" || codeOf(ended) === "57P02", JSON.stringify(ended)).toBe(true);
-    // The pool may not know yet that its other sessions have ended or were killed, and gives a request to each.
+    // The pool may not have noticed yet that its other sessions are dead, and assigns a request to each.
     let outcome = await single(database, "SELECT 1");
     while (outcome.kind === "lost" || codeOf(outcome)?.startsWith("57P0")) {
       outcome = await single(database, "SELECT 1");
@@ -641,7 +641,7 @@ describe("a connection that breaks", () => {
   });
 });
 
-/** Asks again until it is so; the test's own timeout ends it. */
+/** Polls until the condition holds, or until the test times out. */
 async function until(isSo: () => Promise<boolean>): Promise<void> {
   while (!(await isSo())) await new Promise((resolve) => setImmediate(resolve));
 }

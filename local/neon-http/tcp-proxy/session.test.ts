@@ -70,7 +70,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     };
     expect((await ask("neondb")).json).toMatchObject({ rows: [{ seen: "seen" }] });
     expect((await ask("local")).json).toMatchObject({ rows: [{ seen: null }] });
-    // Earlier versions took every name.
+    // Earlier versions accepted any name.
     expect((await ask("no_such_database")).json).toMatchObject({ rows: [{ seen: null }] });
   });
 
@@ -105,7 +105,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     [16, 80_877_102, processID, secretKey].forEach((value, index) => {
       request.writeInt32BE(value ?? 0, index * 4);
     });
-    // As a client does that does not wait for an answer.
+    // Behaves like a client that does not wait for a reply.
     socket.end(request);
     expect(await sleeps).toMatchObject({ code: "57014" });
     await Promise.all([client.end(), other.end()]);

@@ -1,6 +1,7 @@
 /**
  * @module
- * What Neon's driver makes of each type of column, and Postgres of each kind of parameter. `driver.test.ts` runs the tables.
+ * How Neon's driver decodes each column type, and how Postgres receives each kind of parameter. `driver.test.ts` runs
+ * these tables.
  */
 
 export const OWN_TYPES = [
@@ -9,10 +10,10 @@ export const OWN_TYPES = [
   "CREATE TYPE compat_pair AS (n int4, t text)",
 ];
 
-/** What Postgres has received, as text, or why it refuses it. */
+/** The value that Postgres received, as text, or its error. */
 type Received = string | null | Error;
 
-/** The driver reads `text` as `value`. Given back as a parameter it is the same again, unless `givenBack` says otherwise. */
+/** The driver decodes `text` as `value`. Sent back as a parameter it round-trips, unless `givenBack` is set. */
 type Column = readonly [type: string, text: string, value: unknown, givenBack?: Received];
 
 export const COLUMNS: readonly Column[] = [
@@ -149,7 +150,7 @@ export const COLUMNS: readonly Column[] = [
   ["compat_pair[]", '{"(1,a)"}', '{"(1,a)"}'],
 ];
 
-/** Of types that no column can have. */
+/** Values of types that no column can have. */
 export const EXPRESSIONS: readonly (readonly [expression: string, value: unknown])[] = [
   ["pg_sleep(0)", ""],
   ["ROW(1, 'a', NULL)", "(1,a,)"],

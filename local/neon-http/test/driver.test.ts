@@ -1,7 +1,7 @@
 /**
  * @module
- * Neon's unmodified driver through neon-http: every type, parameter, option and error. A server of the user's own must
- * answer as the built-in one does, whatever the settings of its machine.
+ * Tests Neon's unmodified driver against neon-http with every type, parameter, option and error. An external server
+ * must behave like the built-in one, regardless of its machine's settings.
  */
 import { inspect } from "node:util";
 import {
@@ -41,7 +41,7 @@ END $$`,
 const MODE = `SELECT current_setting('transaction_isolation') AS isolation,
   current_setting('transaction_read_only') AS ro, current_setting('transaction_deferrable') AS def`;
 const INT4 = { dataTypeID: 23, dataTypeSize: 4, dataTypeModifier: -1, format: "text" };
-/** Leaves every value as the text that came. */
+/** Leaves every value as raw text. */
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 
 const CALLS: readonly Row[] = [
@@ -232,7 +232,7 @@ const CALLS: readonly Row[] = [
   ],
 ];
 
-/** The answer is every field of the driver's error that has a value. */
+/** The expected result lists every field of the driver's error that has a value. */
 const ERRORS: readonly Row[] = [
   [
     "unique violation",
@@ -561,7 +561,7 @@ function fieldsOf(error: unknown): object {
   return { ...Object.fromEntries(given), message: error.message, code };
 }
 
-/** The place in the source of Postgres changes with its version. */
+/** The source location changes with the Postgres version. */
 function ofPostgres(fields: object): object {
   const some = expect.any(String);
   return { severity: "ERROR", file: some, line: some, routine: some, ...fields };

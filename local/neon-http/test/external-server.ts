@@ -1,6 +1,6 @@
 /**
  * @module
- * A Postgres server as another machine might have it, for one test.
+ * An external Postgres server for one test.
  */
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -8,7 +8,7 @@ import { ManagedProcess } from "../../supervisor/processes/managed-process.ts";
 import { builtInServer } from "../built-in/server.ts";
 import { temporaryPostgresFolder } from "./temporary-postgres.ts";
 
-/** Of a developer's machine that differs from Neon in everything that a session can differ in. */
+/** The settings of a developer's machine that differs from Neon in every session setting. */
 const FOREIGN_MACHINE = {
   timezone: "America/New_York",
   datestyle: "German, DMY",
@@ -28,12 +28,12 @@ const FOREIGN_MACHINE = {
 };
 
 export interface ForeignServer {
-  /** Trusts its user. */
+  /** The server requires no password. */
   readonly connectionString: string;
-  /** Ends it at once, as a crash would. The data stays for `start`. */
+  /** Kills the server, as a crash would. The data is kept for `start`. */
   kill(): Promise<void>;
   start(): Promise<void>;
-  /** Stops it and removes its data. */
+  /** Stops the server and removes its data. */
   dispose(): Promise<void>;
 }
 

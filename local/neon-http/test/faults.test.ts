@@ -13,7 +13,7 @@ describe("faults, seen through the unmodified driver", () => {
     endpoint.faults.clear();
   });
 
-  /** A table of the test's own, a way to write into it, and how often that was applied. */
+  /** Creates a table for the test, with functions to write to it and to count the applied writes. */
   const writes = async () => {
     const { sql } = endpoint;
     table += 1;

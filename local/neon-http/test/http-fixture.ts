@@ -1,6 +1,6 @@
 /**
  * @module
- * neon-http over a Postgres of a test's own, and a way to post to it without the driver.
+ * Starts neon-http on a private Postgres, with a way to post to it without the driver.
  */
 import { type NeonQueryFunction, neon, neonConfig } from "@neondatabase/serverless";
 import { FaultEngine } from "../../faults/engine.ts";
@@ -13,7 +13,7 @@ export interface TestEndpoint {
   readonly faults: FaultEngine;
   readonly connectionString: string;
   readonly sql: NeonQueryFunction<false, false>;
-  /** Posts a body as it is, with the right connection header unless `headers` has another. */
+  /** Posts a raw body, with a valid connection header unless `headers` overrides it. */
   post(body: string, headers?: Record<string, string>): Promise<Posted>;
   dispose(): Promise<void>;
 }
@@ -21,7 +21,7 @@ export interface TestEndpoint {
 export interface Posted {
   readonly status: number;
   readonly headers: Headers;
-  /** Every body of neon-http is JSON; this parsed it. */
+  /** The parsed body. Every response of neon-http is JSON. */
   readonly json: unknown;
 }
 
@@ -32,7 +32,7 @@ export async function testEndpoint(
   const faults = new FaultEngine();
   const password = "p@ss w:rd/é";
   const http = await startNeonHttp({ ...postgres, port: 0, password, faults });
-  // Global to the driver, so the endpoint is found by the port.
+  // This setting is global to the driver, so it derives the endpoint from the port.
   neonConfig.fetchEndpoint = (host, port) => `http://${host}:${port}/sql`;
   const userInfo = `local:${encodeURIComponent(password)}`;
   const connectionString = `postgres://${userInfo}@127.0.0.1:${http.port}/local`;
@@ -50,7 +50,7 @@ export async function testEndpoint(
       return { status: response.status, headers: response.headers, json: await response.json() };
     },
     dispose: async () => {
-      // Postgres first: it tells its clients that it stops.
+      // Close Postgres first, so that it can notify its clients of the shutdown.
       await dispose();
       await http.close();
     },

@@ -5,7 +5,7 @@ import { NeonDialect } from "kysely-neon";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { type TestEndpoint, testEndpoint } from "./http-fixture.ts";
 
-// drizzle-orm has a file of its own: it changes the driver's type parsers for everybody in the process.
+// drizzle-orm is tested in its own file, because it changes the driver's type parsers for the whole process.
 describe("libraries built on the driver", () => {
   let endpoint: TestEndpoint;
   beforeAll(async () => {

@@ -1,4 +1,7 @@
-/** @module Short ways for tests to ask a database. */
+/**
+ * @module
+ * Shorthands for querying a database in tests.
+ */
 import type { SqlDatabase, SqlOutcome, SqlResult, SqlText, TransactionMode } from "../database.ts";
 
 const PLAIN: TransactionMode = { isolation: null, isReadOnly: false, isDeferrable: false };
@@ -17,7 +20,7 @@ export const transaction = (
     mode: { ...PLAIN, ...mode },
   });
 
-/** Rows of the last result; throws when it was refused. */
+/** Returns the rows of the last result. Throws if the request failed. */
 export async function rowsOf(outcome: Promise<SqlOutcome>): Promise<SqlResult["rows"]> {
   const ended = await outcome;
   if (ended.kind !== "done") throw new Error(JSON.stringify(ended));

@@ -1,7 +1,7 @@
 /**
  * @module
- * A Postgres for one test, with data of its own. initdb and the roles take seconds, so they are made once for each machine
- * and version, in `.local/`, and every test copies the result.
+ * A Postgres with its own data for one test. initdb and the roles take seconds, so they run once per machine and
+ * version, in `.local/`, and every test copies the result.
  */
 import { cpSync, existsSync } from "node:fs";
 import { chmod, mkdir, mkdtemp, readFile, rename, rm } from "node:fs/promises";
@@ -22,7 +22,7 @@ const MAIN = { user: "local", database: "local" };
 
 export interface TemporaryDatabase {
   readonly database: SqlDatabase;
-  /** Closes it and removes its data. */
+  /** Stops Postgres and removes its data. */
   dispose(): Promise<void>;
 }
 
@@ -42,14 +42,14 @@ export async function temporaryPostgres(
   };
 }
 
-/** A fresh data folder; its parent folder is the test's too, and is to be removed by it. */
+/** Creates a fresh data folder. The test also owns its parent folder, and must remove that. */
 export async function temporaryPostgresFolder(): Promise<string> {
   const folder = join(await mkdtemp(join(tmpdir(), "neon-http-")), "pgdata");
   await copyPostgresTemplate(folder);
   return folder;
 }
 
-/** Puts a fresh database where there is none. */
+/** Copies a fresh database to a path that has none. */
 export async function copyPostgresTemplate(folder: string): Promise<void> {
   const cluster = join(folder, "cluster");
   // `cpSync` takes a seventh of the CPU time of `cp` for 1,600 files, but does not copy the mode that Postgres demands.

@@ -13,7 +13,7 @@ const getElementType = (id: number) =>
   ]).get(id) ?? null;
 const parsed = (text: string | null, id: number) => JSON.parse(toJson(text, id, getElementType));
 
-/** As array_out does it, simplified: it always quotes. */
+/** A simplified array_out that always quotes. */
 const arrayText = (value: unknown): string =>
   Array.isArray(value)
     ? `{${value.map(arrayText).join(",")}}`

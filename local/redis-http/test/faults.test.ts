@@ -3,7 +3,7 @@ import { FaultEngine } from "../../faults/engine.ts";
 import type { FaultSpec } from "../../faults/fault.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";
 
-/** Each kind of fault as a user of the unmodified SDK meets it; retries are off to see it. */
+/** Each kind of fault as a user of the unmodified SDK sees it. Retries are off, because they would hide it. */
 describe("faults through the SDK", () => {
   const faults = new FaultEngine({ targets: [{ id: NODE, canLag: false }] });
   let fixture: Fixture;

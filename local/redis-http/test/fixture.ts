@@ -16,7 +16,7 @@ export interface Answer {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
-  /** `text` parsed; throws when it is not JSON. */
+  /** Parses `text`, and throws if it is not JSON. */
   json(): unknown;
 }
 
@@ -31,13 +31,13 @@ export interface Asked {
 export interface Fixture {
   readonly url: string;
   readonly http: RedisHttp;
-  /** A RESP connection of the test's own, past redis-http. */
+  /** A direct RESP connection that bypasses redis-http. */
   readonly redis: Redis;
   readonly server: { readonly port: number; readonly pid: number; kill(): Promise<void> };
-  /** A plain request. With `command`, that command as a JSON body. */
+  /** Sends a plain HTTP request, with `command` as its JSON body if given. */
   ask(asked: Asked): Promise<Answer>;
   command(...command: readonly unknown[]): Promise<Answer>;
-  /** The SDK as users have it, but for retries, which would hide what is tested. */
+  /** The SDK with its default options, except for retries, which would hide what is being tested. */
   client(name?: string): RestClient;
   stop(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import { Queue } from "@upstash/queue";
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
 import { type Fixture, startFixture } from "./fixture.ts";
 
-/** Libraries that others built on the SDK, as they come. */
+/** Unmodified third-party libraries built on the SDK. */
 describe("libraries over redis-http", () => {
   let fixture: Fixture;
   beforeAll(async () => {

@@ -1,7 +1,7 @@
 /**
  * @module
- * `@upstash/ratelimit` through redis-http. Windows are a day long, so that none ends during a test. The cache of refusals
- * is off, so that each answer comes from Redis.
+ * `@upstash/ratelimit` through redis-http. Windows are a day long, so that none ends during a test. The ephemeral cache
+ * is off, so that every result comes from Redis.
  */
 import { IpDenyList, MultiRegionRatelimit, Ratelimit } from "@upstash/ratelimit";
 import type { Redis } from "@upstash/redis";
@@ -22,7 +22,7 @@ const MULTI_REGION_ALGORITHMS = Object.entries({
 });
 
 let regions: readonly [Fixture, Fixture, Fixture];
-/** The library does not wait for all of its requests. None may reach into the next test. */
+/** The library does not await all of its requests, and none may leak into the next test. */
 const requestsSent: Promise<unknown>[] = [];
 
 beforeAll(async () => {
@@ -67,7 +67,7 @@ describe.for(ALGORITHMS)("%s", ([name, limiter]) => {
     expect(await ratelimit.limit("id", { rate: 2 })).toMatchObject({ success: false });
   });
 
-  // The library has no dynamic limits for it.
+  // The library has no dynamic limits for this algorithm.
   if (isCached) return;
 
   it("obeys a dynamic limit at once", async () => {
@@ -166,7 +166,7 @@ async function remaining(ratelimit: Ratelimit | MultiRegionRatelimit): Promise<n
   return (await ratelimit.getRemaining("id")).remaining;
 }
 
-/** Waits after each call for what it left in the background, so that regions agree. */
+/** Awaits each call's background work, so that the regions agree. */
 async function passes(
   ratelimit: Ratelimit | MultiRegionRatelimit,
   calls: number,

@@ -1,17 +1,17 @@
 /**
  * @module
- * A call of every method of `@upstash/redis`, and its answer. `sdk.test.ts` runs them.
+ * A call to every method of `@upstash/redis`, with its expected result. `sdk.test.ts` runs them.
  */
 import type { Redis } from "@upstash/redis";
 import { expect } from "vitest";
 
-/** The name is that of the method, with a variant in brackets. A pipeline may stand in for the client. */
+/** The name is the method's, with any variant in brackets. The client may also be a pipeline. */
 type Row<Answer> = readonly [name: string, call: (client: Redis) => unknown, answer: Answer];
 
 const LIBRARY =
   "#!lua name=lib\nredis.register_function{function_name='f', flags={'no-writes'}, callback=function(keys, args) return {keys[1], args[1]} end}";
 
-/** What every call finds: each data type under a short name. */
+/** The initial data for every call: each data type under a short key. */
 export const SEED: readonly (readonly string[])[] = [
   ["MSET", "text", "Hello", "n", "10", "f", "1.5"],
   ["HSET", "h", "a", "1", "b", "two"],
@@ -54,7 +54,7 @@ const KEYS = [
 const ENTRY_1 = ["1-1", ["f", "v"]];
 const ENTRY_2 = ["2-1", ["f", "w"]];
 const SCRIPT = "return {KEYS[1], ARGV[1], redis.call('GET', KEYS[1])}";
-/** SHA-1 of `return 1`, and of no script at all. */
+/** The SHA-1 of `return 1`, and one that matches no script. */
 const ONE_SHA = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
 const NO_SHA = "ffffffffffffffffffffffffffffffffffffffff";
 
@@ -214,7 +214,7 @@ export const WORKING: readonly Row<unknown>[] = [
     ["a", 1, "b", 12, "c", 23, "d", 30],
   ],
   ["zunionstore", (r) => r.zunionstore("k", 2, ["z", "z2"], { weights: [1, 2] }), 4],
-  // Places
+  // Geospatial
   ["geoadd", (r) => r.geoadd("geo", { longitude: 1, latitude: 2, member: "x" }), 1],
   ["geodist", (r) => r.geodist("geo", "Palermo", "Catania", "KM"), 166.2742],
   ["geohash", (r) => r.geohash("geo", "Palermo", "none"), ["sqc8b49rny0", null]],
@@ -453,7 +453,7 @@ export const MISSING: readonly Row<string>[] = [
     unknown("VECTOR.CREATE"),
   ],
   ["vector.index", (r) => r.vector.index("i").info(), unknown("VECTOR.INFO")],
-  // Upstash refuses it over REST, too
+  // Upstash also rejects this over REST
   [
     "xread (blockMS)",
     (r) => r.xread("x", "1-1", { blockMS: 10 }),
@@ -466,7 +466,7 @@ function inAnyOrder(items: readonly unknown[]): unknown {
   return expect.toSatisfy((list: unknown[]) => sorted(list) === sorted(items), sorted(items));
 }
 
-/** The SDK's type asks for its constructor's arguments here; its method takes the key. */
+/** The SDK's type declares the constructor's arguments here, but the method takes the key. */
 function bitfield(client: Redis, key: string): ReturnType<Redis["bitfield"]> {
   const method = client.bitfield as unknown as (key: string) => ReturnType<Redis["bitfield"]>;
   return method(key);
@@ -474,7 +474,7 @@ function bitfield(client: Redis, key: string): ReturnType<Redis["bitfield"]> {
 
 type Subscriber = ReturnType<Redis["subscribe"]>;
 
-/** How many subscriptions Redis counts for it. */
+/** The number of subscriptions that Redis counts for it. */
 async function subscriptions(subscriber: Subscriber, event: "subscribe" | "psubscribe") {
   const count = await new Promise<unknown>((resolve, reject) => {
     subscriber.on(event, resolve);

@@ -5,11 +5,11 @@ import { MISSING, SEED, WORKING } from "./sdk-calls.ts";
 
 /** Pipelines do not have these methods. */
 const OF_CLIENTS_ONLY = /^(createScript|exec|p?subscribe|search|vector)\b/;
-/** With auto-pipelining the SDK fails at it before anything is sent. */
+/** With auto-pipelining, the SDK fails on this before anything is sent. */
 const NOT_AUTO_PIPELINED = "bitfield";
 /** With auto-pipelining the SDK decodes their result although there is an error, and throws a TypeError. */
 const DECODED_IN_SPITE_OF_ERROR = ["hgetdel", "hgetex", "argrep", "arinfo", "arscan"];
-/** Members of the SDK's objects that are no commands. */
+/** Members of the SDK's objects that are not commands. */
 const NOT_COMMANDS = [
   "constructor",
   "client",
@@ -78,7 +78,7 @@ describe("@upstash/redis, alone, auto-pipelined, in a pipeline and in a transact
     const ofPipelines = methodsOf(alone.pipeline());
     const methods = [...methodsOf(alone), ...ofPipelines];
     expect(methods.filter((name) => !called.includes(name))).toEqual([]);
-    // The one that sends the pipeline.
+    // The method that sends the pipeline.
     expect(ofPipelines.filter((name) => OF_CLIENTS_ONLY.test(name))).toEqual(["exec"]);
   });
 });
@@ -97,7 +97,7 @@ async function send(call: (client: Redis) => unknown, form: Form): Promise<unkno
   return (await pipeline.exec<unknown[]>())[0];
 }
 
-/** Past redis-http. */
+/** Bypasses redis-http. */
 async function seed(): Promise<void> {
   const pipeline = fixture.redis.pipeline().flushall();
   for (const [name = "", ...args] of SEED) pipeline.call(name, ...args);

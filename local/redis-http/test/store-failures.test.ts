@@ -11,14 +11,14 @@ async function fixtureOf(): Promise<Fixture> {
   return fixture;
 }
 
-/** Resolves once so many commands are on their way to Redis. */
+/** Resolves once this many commands have been sent to Redis. */
 async function sent({ http }: Fixture, commands: number): Promise<void> {
   while (http.counters()[NODE]?.commands !== commands) {
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
-/** What becomes of it is known by then: either answered, or the answer is an error. */
+/** The outcome is known by then: either a result or an error. */
 const ANSWERED_WITHIN_MS = 1_000;
 
 describe("redis-http without its Redis", () => {
@@ -54,7 +54,8 @@ describe("redis-http without its Redis", () => {
     expect((await command("PING")).status).toBe(503);
     const again = await startRedisServer({ port: server.port });
     onTestFinished(() => again.stop());
-    // Counted, not timed: the timer that reconnects is in this process, and is held up when this loop is.
+    // Count attempts instead of measuring time: the reconnect timer is in this process, and stalls whenever this loop
+    // does.
     for (let pauses = 0; (await command("PING")).status !== 200; pauses += 1) {
       expect(pauses).toBeLessThan(10);
       await sleep(100);

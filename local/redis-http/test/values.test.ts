@@ -3,10 +3,10 @@ import { type Answer, type Fixture, startFixture } from "./fixture.ts";
 
 const MIB = 1024 * 1024;
 
-/** Every byte, in an order that is no valid UTF-8. */
+/** Every byte value, in an order that is not valid UTF-8. */
 const EVERY_BYTE = Uint8Array.from({ length: 256 }, (_, index) => index);
 
-/** 1 MiB without a pattern that compression or a character decoder could hide behind. */
+/** 1 MiB without a repeating pattern that could mask a bug in compression or decoding. */
 function noise(sizeBytes: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(sizeBytes);
   let state = 1;

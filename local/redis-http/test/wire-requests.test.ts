@@ -8,7 +8,7 @@ describe("requests to redis-http", () => {
     fixture = await startFixture();
   });
   afterAll(() => fixture.stop());
-  /** Sends this as it is, and returns what comes back: up to `last`, or until the server closes the connection. */
+  /** Sends raw text, and returns the response up to `last`, or until the server closes the connection. */
   const answerTo = async (sent: string, last?: string) => {
     const socket = connect(Number(new URL(fixture.url).port), "127.0.0.1");
     socket.write(sent);
@@ -131,7 +131,7 @@ describe("requests to redis-http", () => {
         /^id=(\d+) .* cmd=wait /m.exec(`${await fixture.redis.client("LIST")}`);
       const [, id = ""] = await vi.waitUntil(blocked, 10_000);
       expect((await fixture.command("PING")).json()).toEqual({ result: "PONG" });
-      // 1: it was still waiting.
+      // A result of 1 means that it was still waiting.
       expect(await fixture.redis.client("UNBLOCK", id)).toBe(1);
       expect((await waiting).json()).toEqual({ result: 0 });
     });

@@ -1,4 +1,7 @@
-/** @module Which Lua scripts `smoke` does not reach, and why. Its test fails for any other script that it does not run. */
+/**
+ * @module
+ * The Lua scripts that `smoke` does not reach, and why. Its test fails if it misses any other script.
+ */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stripLua } from "../../../shared/redis/strip-lua.ts";
@@ -13,11 +16,11 @@ const inFolder = (folder: string, ...names: readonly string[]) =>
   names.map((name) => `${folder}/${name}.lua`);
 
 export const NOT_REACHED: readonly string[] = [
-  // They set up nodes and shards, so `smoke` runs them only on a new deployment.
+  // These scripts set up nodes and shards, so `smoke` runs them only on a new deployment.
   ...inFolder(RING, "assign-identity", "admit-node", "promise", "mark-recovered", "recover-key"),
   ...inFolder(QUORUM, "join-as-candidate", "admit-voter"),
   ...inFolder(SHARDS, "set-slot-marks", "read-shard-state"),
-  // Alarms run them in the background, during a run or long after it. No response shows their results.
+  // Alarms run these scripts in the background, during a run or long after it. No response shows their results.
   ...inFolder(
     RING,
     "probe",
@@ -36,19 +39,19 @@ export const NOT_REACHED: readonly string[] = [
   ),
   "shared/redis/members.lua",
   "durable-objects/line-streams/trim.lua",
-  // They need a node that fails, or an operator who changes nodes or shards.
+  // These scripts need a failed node, or an operator who changes nodes or shards.
   ...inFolder(RING, "drop-partition"),
   ...inFolder(QUORUM, "store-hint", "begin-epoch"),
   ...inFolder(SHARDS, "list-changes", "digest", "export", "import", "clean-expiry-index", "remove"),
   ...inFolder(SHARDS, "prune"),
-  // They repair data that an earlier version wrote.
+  // These scripts repair data that an earlier version wrote.
   ...inFolder(QUORUM, "repair-indexes"),
   ...inFolder(STREAMS, "topics/index-topics"),
-  // It needs a group with 1,000 consumers.
+  // This script needs a group with 1,000 consumers.
   ...inFolder(STREAMS, "remove-idle-consumers"),
 ];
 
-/** Paths of the `.lua` files that are part of none of these scripts. A file is recognised by its code. */
+/** Lists the `.lua` files that are not part of any of these scripts. A file is recognised by its code. */
 export function scriptsMissingFrom(sources: readonly string[]): readonly string[] {
   const paths = globSync("{functions,durable-objects,shared}/**/*.lua", { cwd: ROOT });
   const seen = sources.map(wordsOf);

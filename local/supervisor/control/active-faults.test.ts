@@ -5,7 +5,7 @@ import type { SupervisorRequest } from "../processes/ipc-channel.ts";
 import { ActiveFaults, type FaultCarrier } from "./active-faults.ts";
 import { FaultSync } from "./fault-sync.ts";
 
-/** A process that carries faults out, here without the process. `restart` is one that forgets them all. */
+/** An in-memory stand-in for a process that applies faults. `restart` makes it forget them all. */
 function carrier() {
   let engine = new FaultEngine();
   let mirror = new FaultSync(engine);

@@ -44,7 +44,7 @@ describe("the report in the console", () => {
     expect(panel).toBe("http://localhost:5555/#/leaderboard");
     expect(await (await fetch(new URL(page, url))).text()).toMatch(/^# Leaderboard/);
     expect(await (await framedBy("http://other.test/")).text()).not.toContain("other.test");
-    // It takes any free port.
+    // The console may be on any free port.
     expect(example.headers.get("content-security-policy")).toContain(
       "frame-ancestors http://localhost:* http://127.0.0.1:*",
     );

@@ -11,8 +11,8 @@ const WATCH = `
   console.log(process.pid);`;
 
 /**
- * As npm starts a script: a process, a shell below it, and the script below that. Resolves with the pids of the
- * first and the last.
+ * Starts a script as npm does: a process, then a shell, then the script. Resolves with the pids of the first and the
+ * last.
  */
 async function launched(env: NodeJS.ProcessEnv): Promise<{ npm: number; script: number }> {
   const npm = spawn(
@@ -31,7 +31,7 @@ async function launched(env: NodeJS.ProcessEnv): Promise<{ npm: number; script: 
   return { npm: npm.pid ?? 0, script };
 }
 
-/** Starts a process that says "saved" when it is asked to stop, pauses it, and prints the pid of a child that it has. */
+/** Starts a process that prints "saved" on a stop signal, pauses it, and prints the pid of its child. */
 const PARENT = `
   const { exitWithThisProcess } = await import(${JSON.stringify(MODULE)});
   const { spawn } = await import("node:child_process");

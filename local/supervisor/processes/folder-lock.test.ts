@@ -102,7 +102,7 @@ describe("the lock of a folder", () => {
   });
 });
 
-/** A process takes the lock and is killed; `whileHeld` runs before that. */
+/** Starts a process that takes the lock, runs `whileHeld`, then kills the process. */
 async function killedHolder(folder: string, whileHeld = async () => {}): Promise<void> {
   const lockModule = new URL("./folder-lock.ts", import.meta.url).href;
   const script = `

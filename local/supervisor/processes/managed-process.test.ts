@@ -11,7 +11,7 @@ import {
 } from "./managed-process.ts";
 import { childPids, identify } from "./process-identity.ts";
 
-/** Says `ready` and goes on, unless told otherwise. */
+/** A child that reports `ready` and keeps running, unless configured otherwise. */
 const SERVE = 'process.send({type:"ready"});setInterval(()=>{},1e9);';
 
 interface Watched {

@@ -12,7 +12,7 @@ function folder(): string {
   return dir;
 }
 
-/** A process that goes on until it is killed; `script` may make it deaf to signals. */
+/** A process that runs until it is killed. `script` can make it ignore signals. */
 async function running(script = "", { argv0 = "node", title = "" } = {}): Promise<number> {
   const child = spawn(
     process.execPath,
@@ -40,7 +40,7 @@ describe("a process's identity", () => {
     const parent = spawn("sh", ["-c", "sleep 60 & echo $!; wait"]);
     onTestFinished(() => void parent.kill("SIGKILL"));
     const pid = Number(await new Promise<Buffer>((resolve) => parent.stdout.once("data", resolve)));
-    parent.kill("SIGSTOP"); // a paused parent reaps nobody
+    parent.kill("SIGSTOP"); // A paused parent cannot reap its children.
     process.kill(pid, "SIGKILL");
     await expect.poll(() => identify(pid)).toBeNull();
     expect(childPids(parent.pid ?? 0)).toContain(pid);

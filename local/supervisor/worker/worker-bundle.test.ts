@@ -6,7 +6,7 @@ import { describe, it, onTestFinished } from "vitest";
 import { copyBundle } from "../../testing/prepared-data.ts";
 import { bundleWorker, removeOtherBundles, sourcesHash } from "./worker-bundle.ts";
 
-/** Cloudflare accepts far more, but each new isolate has to load what there is. */
+/** Cloudflare accepts far more, but every new isolate has to load the whole bundle. */
 const UPLOAD_KIB_MAX = 525;
 
 function project(files: Readonly<Record<string, string>>): string {

@@ -5,7 +5,7 @@ import { describe, it, onTestFinished } from "vitest";
 import { freeBases } from "../../testing/started-stack.ts";
 import { hostWorker } from "./hosted-worker.ts";
 
-/** Counts its requests in memory and in an object, and tells its clock. */
+/** Counts its requests in memory and in a Durable Object, and reports its clock. */
 const WORKER = `
 import { DurableObject } from "cloudflare:workers";
 export class Counter extends DurableObject {
