@@ -71,14 +71,14 @@ describe("the console's server", () => {
     ]);
   });
 
-  it("works in the tenant that it was started with, whatever the page sends", async ({
+  it("uses the tenant that it was started with, regardless of what the page sends", async ({
     expect,
   }) => {
     await get(BOARDS, { ...signedIn, "Kv-Tenant": "other" });
     expect(received.at(-1)?.headers["kv-tenant"]).toBe("shop");
   });
 
-  it("forwards nothing for another page, without the token, or outside the mount", async ({
+  it("forwards nothing from another origin, without the token, or outside the mount", async ({
     expect,
   }) => {
     await get("/target", signedIn);
@@ -103,7 +103,7 @@ describe("the console's server", () => {
     }
   });
 
-  it("follows no redirect", async ({ expect }) => {
+  it("does not follow redirects", async ({ expect }) => {
     const { status, headers } = await get(`${BOARDS}/moved`, signedIn);
     expect([status, headers.location]).toEqual([502, undefined]);
     await expect(findTarget({ url: `${url}/moved`, key })).rejects.toThrow(

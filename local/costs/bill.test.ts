@@ -30,7 +30,7 @@ const plans = ({ accounts }: Bill) =>
     accounts.map(({ name, chosen }) => [name, [chosen.plan.name, chosen.cents / 100]]),
   );
 
-describe("the plan of Upstash", () => {
+describe("the Upstash plan", () => {
   // A read of a session is one request to Redis, with 4 commands.
   it.for([
     ["499,920 commands", 4_166, {}, "Free", 0],
@@ -45,15 +45,15 @@ describe("the plan of Upstash", () => {
     expect(plans(bill)["Upstash"]).toEqual([name, usd]);
   });
 
-  it("is left out of the sum if none is large enough, and the text says so", ({ expect }) => {
+  it("is left out of the total, with a note, if no plan is large enough", ({ expect }) => {
     const text = billText(app(8_640_000, ["session-store"], { peak: 41 }), COUNTS, []);
     expect(text).toMatch(/commands a second +16,400 +16,000 +TOO MUCH/);
     expect(text).toContain("A MONTH COSTS $93.68 without Upstash, whose plans are too small");
   });
 });
 
-describe("a month", () => {
-  it("at Cloudflare is the base price and what is beyond the included amounts", ({ expect }) => {
+describe("the monthly bill", () => {
+  it("for Cloudflare is the base price plus usage beyond the allowances", ({ expect }) => {
     const bill = computeBill(app(11_000_000, ["bloom-sstable"], { writesPercent: 10 }), COUNTS);
     const charged = bill.accounts[0]?.chosen.lines.filter(({ cents }) => cents > 0);
     expect(charged?.map(({ meter, amount, cents }) => [meter, amount, cents])).toEqual([
@@ -67,7 +67,7 @@ describe("a month", () => {
     expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 196.73] });
   });
 
-  it("at Neon is free while Postgres sleeps enough, and has 720 hours at most", ({ expect }) => {
+  it("for Neon is free while Postgres sleeps enough, and is capped at 720 hours", ({ expect }) => {
     const neon = (writes: number) =>
       plans(computeBill(app(writes, ["cache-aside"], { writesPercent: 100 }), COUNTS))["Neon"];
     expect([160, 161, 100_000].map(neon)).toEqual([
@@ -77,7 +77,7 @@ describe("a month", () => {
     ]);
   });
 
-  it("has locks and the limiter where they are cheapest", ({ expect }) => {
+  it("prices locks and rate limits in the cheaper store", ({ expect }) => {
     const names = (...given: Parameters<typeof app>) =>
       computeBill(app(...given), COUNTS).operations.flatMap(({ name }, at) =>
         at < 2 ? [name] : [],
@@ -93,14 +93,14 @@ describe("a month", () => {
     expect(names(10_000_000, ["rate-limiting"])).toEqual(["check"]);
   });
 
-  it("of the service has a request for each call, and the calls of the metrics hub", ({
+  it("for the service counts a request per call, plus the calls to the metrics hub", ({
     expect,
   }) => {
     const { amounts } = computeBill(app(30_000, ["leaderboard"], { isService: true }), COUNTS);
     expect(amounts).toMatchObject({ workerRequests: 900_000, objectRequests: 17_280 * 30 });
   });
 
-  it("has fewer commands with batches, and those of a consumer that waits", ({ expect }) => {
+  it("has fewer commands with batches, and includes those of an idle consumer", ({ expect }) => {
     const { amounts } = computeBill(app(10_000, ["line-streams"], { hasBatches: true }), COUNTS);
     expect(amounts.redisCommands).toBeCloseTo(300_000 * 1.22 + 14 * 1_440 * 30);
   });
@@ -138,7 +138,7 @@ describe("a month", () => {
     });
   });
 
-  it("with Cloudflare Queues has three operations for a message, and no Redis", ({ expect }) => {
+  it("with Cloudflare Queues has three operations per message, and no Redis", ({ expect }) => {
     const bill = computeBill(app(100_000, ["line-streams"]), COUNTS, ["line-streams"]);
     expect(plans(bill)).toEqual({ Cloudflare: ["Workers Paid", 5 + 8 * 0.4] });
   });
@@ -150,7 +150,9 @@ describe("a month", () => {
 });
 
 describe("a free plan", () => {
-  it("carries requests up to its first limit, and none if the data is too much", ({ expect }) => {
+  it("allows requests up to its first limit, and none if the data alone exceeds it", ({
+    expect,
+  }) => {
     const room = (customers: number) => {
       const given = app(50_000, ["session-store"], { customers });
       return findFreeCapacity("Upstash", given, computeBill(given, COUNTS).setup, COUNTS);

@@ -14,7 +14,7 @@ const PAGE = readFileSync(join(ROOT, "docs/costs.md"), "utf8");
 const EXAMPLES = [...PAGE.matchAll(/^\| (.+) \| `(--customers .+)` \| (\S+) \| (\S+) \|$/gm)];
 
 describe("costs", () => {
-  it("prints the sums of the examples in its page, and lines that add up to them", async ({
+  it("prints the totals of the examples in the docs, with lines that add up to them", async ({
     expect,
   }) => {
     expect(EXAMPLES).toHaveLength(3);
@@ -27,7 +27,7 @@ describe("costs", () => {
     }
   });
 
-  it("prices Postgres, polling and lock nodes only if asked to", async ({ expect }) => {
+  it("prices Postgres, polling and lock nodes only on request", async ({ expect }) => {
     const app = "--customers 9 --requests 900 --patterns cache-aside,line-streams,distributed-lock";
     const rows = /^Neon, |^Upstash \(lock node 3\), |wait for a minute|deliver to consumers\(\)/gm;
     const found = async (options: string) => new Set((await costs(options)).stdout.match(rows));
@@ -53,12 +53,14 @@ describe("costs", () => {
     ["--patterns leaderboard=1,000", "Write numbers without commas"],
     ["--customers 1 --requests 1 --patterns leaderboard --patterns leaderboard=2", "twice"],
     ["--customers 1 --requests 1 --patterns leaderboard --instead D1", '"D1", which is not one of'],
-  ])("refuses %s", async ([options = "", said = ""], { expect }) => {
+  ])("rejects %s", async ([options = "", said = ""], { expect }) => {
     const stderr = expect.stringContaining(said);
     await expect(costs(options)).rejects.toMatchObject({ code: 2, stdout: "", stderr });
   });
 
-  it("asks a terminal for what is missing, and again after a wrong answer", async ({ expect }) => {
+  it("prompts in a terminal for missing options, and again after invalid input", async ({
+    expect,
+  }) => {
     const terminal = "data:text/javascript,process.stdin.isTTY=process.stderr.isTTY=true";
     const asking = run(process.execPath, ["--import", terminal, MAIN, "--customers", "7"]);
     asking.child.stdin?.end("many\n20,000\nleaderboard, line-streams=5\n");

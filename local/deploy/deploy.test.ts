@@ -20,7 +20,7 @@ describe("npm run deploy", () => {
     expect(code).toBe(0);
   });
 
-  it("gives wrangler the region in a copy of its file, and removes the copy", async ({
+  it("passes the region to wrangler in a copy of wrangler.toml, and removes the copy", async ({
     expect,
   }) => {
     const { calls } = await deploy({
@@ -44,7 +44,7 @@ describe("npm run deploy", () => {
     expect(output).toContain("Not deployed: 2 problems to fix.");
   });
 
-  it("uploads without Redis and Postgres, and says what will not work", async ({ expect }) => {
+  it("uploads without Redis and Postgres, and lists what will not work", async ({ expect }) => {
     const { code, output, calls } = await deploy({
       secretList: listing(["API_KEYS"]),
       argv: ["--secrets-file", secretsFile("DATABASE_URL=\nLOCK_STORE=durable-objects")],
@@ -72,14 +72,14 @@ describe("npm run deploy", () => {
     expect([code, calls]).toEqual([1, []]);
   });
 
-  it("does not deploy when npm has taken --dry-run for itself", async ({ expect }) => {
+  it("does not deploy when npm has consumed --dry-run", async ({ expect }) => {
     const environment = { npm_config_dry_run: "true" };
     const { code, calls, output } = await deploy({ secretList: ALL_SET, environment });
     expect(output).toContain("npm run deploy -- --dry-run");
     expect([code, calls]).toEqual([1, []]);
   });
 
-  it("heeds a --dry-run for wrangler, and notes options that bypass the checks", async ({
+  it("honors a --dry-run meant for wrangler, and warns about options that bypass the checks", async ({
     expect,
   }) => {
     const { calls, output } = await deploy({
@@ -92,7 +92,7 @@ describe("npm run deploy", () => {
     expect(calls).toEqual(["deploy --dry-run --name=other"]);
   });
 
-  it("tells a Worker that was never deployed from a failed login", async ({ expect }) => {
+  it("distinguishes a Worker that was never deployed from a failed login", async ({ expect }) => {
     const fresh = await deploy({
       secretList: 'echo "Worker \\"edge-kv-patterns\\" not found." >&2; exit 1',
     });
@@ -129,9 +129,7 @@ describe("npm run deploy", () => {
     expect(calls.length).toBe(1);
   });
 
-  it("does not touch the database in DATABASE_URL of the shell unless asked to", async ({
-    expect,
-  }) => {
+  it("does not touch the shell's DATABASE_URL without --apply-schema", async ({ expect }) => {
     const { code, output, calls } = await deploy({
       secretList: ALL_SET,
       environment: { DATABASE_URL },
@@ -178,7 +176,7 @@ describe("npm run deploy", () => {
     expect(dry.calls).toEqual(["deploy --dry-run"]);
   });
 
-  it("checks with --dry-run what it can check without network, and names the rest", async ({
+  it("runs the offline checks with --dry-run, and lists what it could not check", async ({
     expect,
   }) => {
     const { code, calls, output } = await deploy({
@@ -192,7 +190,7 @@ describe("npm run deploy", () => {
     expect(calls).toEqual(["deploy --dry-run"]);
   });
 
-  it("says so when the environment or the file is not there", async ({ expect }) => {
+  it("reports a missing environment or secrets file", async ({ expect }) => {
     const env = await deploy({ secretList: ALL_SET, argv: ["--env", "nowhere"] });
     expect(env.output).toContain("wrangler.toml has no [env.nowhere]");
     expect(env.calls).toEqual([]);
@@ -204,7 +202,7 @@ describe("npm run deploy", () => {
     expect(missing.code).toBe(1);
   });
 
-  it("deploys the environment that it has checked, whatever CLOUDFLARE_ENV says", async ({
+  it("deploys the environment that it checked, regardless of CLOUDFLARE_ENV", async ({
     expect,
   }) => {
     const environment = { CLOUDFLARE_ENV: "nowhere" };

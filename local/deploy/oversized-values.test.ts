@@ -6,8 +6,8 @@ import { leftoverParts, oversizedValues } from "./oversized-values.ts";
 const ofFile = (value: string): KnownValue => ({ value, source: "secrets file" });
 const LONG = ofFile("x".repeat(VARIABLE_MAX_BYTES + 1));
 
-describe("a value that is longer than Cloudflare takes", () => {
-  it("is refused with its size, in bytes", ({ expect }) => {
+describe("a value over Cloudflare's size limit", () => {
+  it("is rejected with its size in bytes", ({ expect }) => {
     expect(
       oversizedValues({ known: { API_KEYS: ofFile("x".repeat(VARIABLE_MAX_BYTES)) } }),
     ).toEqual([]);
@@ -19,7 +19,7 @@ describe("a value that is longer than Cloudflare takes", () => {
   });
 
   it.for(["API_KEYS", "REDIS_NODES", "REDIS_SHARDS", "CORS_ORIGINS", "SESSION_ORIGINS"])(
-    "continues in the next variable that is free: %s",
+    "can continue in the next free variable: %s",
     (list, { expect }) => {
       const [first] = oversizedValues({ known: { [list]: LONG } });
       expect(first?.fix).toContain(`to ${list}_2`);
@@ -29,7 +29,7 @@ describe("a value that is longer than Cloudflare takes", () => {
   );
 });
 
-describe("a further variable of a list", () => {
+describe("a continuation variable of a list", () => {
   const forgotten = (secrets: readonly string[], names: readonly string[]) =>
     leftoverParts({
       env: "staging",
@@ -37,7 +37,9 @@ describe("a further variable of a list", () => {
       known: Object.fromEntries(names.map((name) => [name, ofFile("[]")])),
     });
 
-  it("is not forgotten at Cloudflare when the file replaces the list", ({ expect }) => {
+  it("is reported if it would remain at Cloudflare when the file replaces the list", ({
+    expect,
+  }) => {
     expect(forgotten(["API_KEYS", "API_KEYS_2"], ["API_KEYS"])).toEqual([
       {
         what: "API_KEYS_2 is still set at Cloudflare, and the Worker reads it together with API_KEYS from the secrets file",
@@ -46,7 +48,9 @@ describe("a further variable of a list", () => {
     ]);
   });
 
-  it("can be in the file alone, which adds to a list that nobody can read back", ({ expect }) => {
+  it("can be the only part in the file, to extend a list that cannot be read back", ({
+    expect,
+  }) => {
     expect(forgotten(["API_KEYS"], ["API_KEYS_2"])).toEqual([]);
     expect(forgotten(["API_KEYS", "API_KEYS_2"], ["API_KEYS", "API_KEYS_2"])).toEqual([]);
     expect(forgotten(["API_KEYS_2"], ["DATABASE_URL"])).toEqual([]);

@@ -35,8 +35,8 @@ const nodes = (...roles: readonly string[]) =>
     roles.map((role, n) => ({ id: `n${n}`, url: `https://n${n}.upstash.io`, token: "t", role })),
   );
 
-describe("what keeps a deployment from working", () => {
-  it("is nothing when everything is set", ({ expect }) => {
+describe("the preflight checks", () => {
+  it("find nothing when everything is set", ({ expect }) => {
     expect(problems({})).toEqual([]);
     expect(
       problems({
@@ -47,7 +47,7 @@ describe("what keeps a deployment from working", () => {
   });
 
   it.for(SECRETS.filter((name) => name !== "DATABASE_URL"))(
-    "is %s when it is not set, told with the command that sets it",
+    "report %s when it is not set, with the command that sets it",
     (name, { expect }) => {
       const [problem, ...others] = problems({ secrets: SECRETS.filter((one) => one !== name) });
       expect(others).toEqual([]);
@@ -64,7 +64,7 @@ describe("what keeps a deployment from working", () => {
       "this API_KEYS comes from your shell. If it is meant for the Worker, correct it and upload the whole value: npx wrangler secret put API_KEYS. Otherwise: unset API_KEYS",
     ],
   ] as const)(
-    "is a malformed value, wherever the fault is in it, told with where to correct it: %s",
+    "report a malformed value, wherever the error is, and where to correct it: %s",
     ([source, fix], { expect }) => {
       const fault = "API_KEYS.0.scopes.0 is malformed: it must be one of read, write, admin.";
       const values = known({ API_KEYS: "[…]" }, source);
@@ -72,20 +72,20 @@ describe("what keeps a deployment from working", () => {
     },
   );
 
-  it("is an empty value that would replace a secret that is set", ({ expect }) => {
+  it("report an empty value that would replace an existing secret", ({ expect }) => {
     expect(problems({ known: known({ API_KEYS: "" }) })).toMatchObject([
       { what: "API_KEYS is empty" },
     ]);
     expect(problems({ known: known({ API_KEYS: "", API_KEYS_2: "[…]" }) })).toEqual([]);
   });
 
-  it("is not a store that is left out, unless an empty value would disconnect it", ({ expect }) => {
+  it("accept an omitted store, unless an empty value would disconnect it", ({ expect }) => {
     const blank = known({ DATABASE_URL: "" });
     expect(problems({ secrets: ["API_KEYS"], known: blank })).toEqual([]);
     expect(problems({ known: blank })).toMatchObject([{ what: "DATABASE_URL is empty" }]);
   });
 
-  it("is a missing secret, reported with the command that makes its value", ({ expect }) => {
+  it("report a missing secret with the command that generates its value", ({ expect }) => {
     expect(problems({ secrets: SECRETS.slice(0, -1) })).toEqual([
       {
         what: "SESSION_SECRETS is not set",
@@ -94,16 +94,16 @@ describe("what keeps a deployment from working", () => {
     ]);
   });
 
-  it("is no missing secret when it is unknown which are set", ({ expect }) => {
+  it("report no missing secrets when the existing ones are unknown", ({ expect }) => {
     expect(problems({ secrets: null })).toEqual([]);
   });
 
-  it("is reported with a command for the environment that is deployed", ({ expect }) => {
+  it("suggest a command for the environment that is being deployed", ({ expect }) => {
     const [problem] = problems({ env: "staging", secrets: SECRETS.slice(1) });
     expect(problem?.fix).toBe("npx wrangler secret put UPSTASH_REDIS_REST_URL --env staging");
   });
 
-  it("is a binding that an environment does not repeat", ({ expect }) => {
+  it("report a binding that an environment does not redeclare", ({ expect }) => {
     const bindings = { topLevel: ["METRICS_HUB", "SSTABLES"], own: ["METRICS_HUB"] };
     expect(problems({ env: "staging", bindings })).toEqual([
       {
@@ -113,7 +113,7 @@ describe("what keeps a deployment from working", () => {
     ]);
   });
 
-  it("is what the Worker itself reports for the values that are known", ({ expect }) => {
+  it("report the Worker's own validation errors for the known values", ({ expect }) => {
     const faults = [malformedKeys("API_KEYS is not valid JSON."), unsetFault("DATABASE_URL")];
     expect(problems({ known: known({ API_KEYS: "{" }) }, faults)).toMatchObject([
       { what: "API_KEYS is not valid JSON." },
@@ -132,7 +132,7 @@ describe("what keeps a deployment from working", () => {
       "REDIS_SHARDS",
       '[{"id":"s","primary":{"url":"http://127.0.0.1:1","token":"t"},"replicas":[]}]',
     ],
-  ] as const)("is %s=%s, an address of this machine", ([name, value], { expect }) => {
+  ] as const)("report %s=%s as a local address", ([name, value], { expect }) => {
     expect(problems({ known: known({ [name]: value }) })).toMatchObject([
       { what: expect.stringMatching(`^${name} points to this machine`) },
     ]);
@@ -142,11 +142,11 @@ describe("what keeps a deployment from working", () => {
     ["UPSTASH_REDIS_REST_URL", "https://eu1-localhost-1.upstash.io"],
     ["UPSTASH_REDIS_REST_URL", "https://172.32.0.1"],
     ["DATABASE_URL", "postgres://u:localhost@ep-x.eu-central-1.aws.neon.tech/db"],
-  ] as const)("is not %s=%s", ([name, value], { expect }) => {
+  ] as const)("accept %s=%s", ([name, value], { expect }) => {
     expect(problems({ known: known({ [name]: value }) })).toEqual([]);
   });
 
-  it("is any number of voters except three, and two voters on one database", ({ expect }) => {
+  it("report any number of voters but three, and two voters on one database", ({ expect }) => {
     const withNodes = (REDIS_NODES: string) => problems({ known: known({ REDIS_NODES }) });
     expect(withNodes(nodes("voter", "voter", "voter", "spare"))).toEqual([]);
     expect(withNodes(nodes("voter", "voter", "spare"))).toMatchObject([
@@ -159,14 +159,14 @@ describe("what keeps a deployment from working", () => {
   });
 });
 
-describe("what a deployment does not promise", () => {
-  it("is reported when all patterns share one database", ({ expect }) => {
+describe("the deployment notes", () => {
+  it("warn when all patterns share one database", ({ expect }) => {
     expect(deploymentNotes(COMPLETE)[0]).toContain("REDIS_NODES and REDIS_SHARDS not set");
     const spread = { ...COMPLETE, secrets: [...SECRETS, "REDIS_NODES", "REDIS_SHARDS"] };
     expect(deploymentNotes(spread)).toEqual([]);
   });
 
-  it("says when several tenants have no operator", ({ expect }) => {
+  it("warn when there are several tenants but no operator key", ({ expect }) => {
     const noteOf = (...keys: readonly (readonly [tenant: string, ...scopes: string[]])[]) => {
       const lists = keys.map(([tenant, ...scopes], index) => [
         index === 0 ? "API_KEYS" : `API_KEYS_${index + 1}`,

@@ -31,7 +31,7 @@ describe("the databases of a deployment", () => {
     expect(redisDatabases({ REDIS_NODES: "{", REDIS_SHARDS: "7" })).toEqual([]);
   });
 
-  it("must answer to their token, which is never printed", async ({ expect }) => {
+  it("must accept their token, which is never printed", async ({ expect }) => {
     const url = await serve((request, response) => {
       const isRight = request.url === "/ping" && request.headers.authorization === "Bearer right";
       response.writeHead(isRight ? 200 : 401).end();

@@ -49,7 +49,7 @@ describe("a secrets file", () => {
       "JSON with lists and objects",
       JSON.stringify({ ...SECRETS, API_KEYS: JSON.parse(SECRETS.API_KEYS), NOT_USED: null }),
     ],
-  ] as const)("is read as it is meant: %s", async ([, content], { expect }) => {
+  ] as const)("is read as intended: %s", async ([, content], { expect }) => {
     expect((await readSecretsFile(secretsFile(content))).values).toEqual(SECRETS);
   });
 
@@ -62,7 +62,7 @@ describe("a secrets file", () => {
     [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not valid UTF-8 (line 2)"],
     ['{"TOKEN":12345678901234567891}', "the number in TOKEN would lose digits"],
     [Buffer.from("TOKEN=a", "utf16le"), "Save it as UTF-8"],
-  ] as const)("is refused like %j", async ([content, said], { expect }) => {
+  ] as const)("is rejected if it looks like %j", async ([content, said], { expect }) => {
     await expect(readSecretsFile(secretsFile(content))).rejects.toThrow(said);
   });
 
@@ -75,7 +75,7 @@ describe("a secrets file", () => {
     ['"CORS_ORIGINS"="hush"', "write NAME=value"],
     ["hush", "write NAME=value"],
   ] as const)(
-    "is rejected for the line %j, which stays secret",
+    "is rejected for the line %j, without printing the line",
     async ([line, said], { expect }) => {
       const path = secretsFile(`A='two\r\nlines' # comment\r\n\r\n${line}\r\nB=1\r\n`);
       const message = await readSecretsFile(path).then(() => "accepted", String);
@@ -93,14 +93,16 @@ describe("a secrets file", () => {
     ["A='1\nB=2", "line 1: the value of A starts with a quote"],
     ["A='1\nB=2'", "line 1: the value of A includes later lines"],
     ["A=1 # one\n// two", "line 2 is ignored as a comment"],
-  ] as const)("gets a note for what %j loses", async ([content, said], { expect }) => {
+  ] as const)("gets a note about the data that %j loses", async ([content, said], { expect }) => {
     const { notes } = await readSecretsFile(secretsFile(content));
     expect(notes.slice(1)).toEqual([expect.stringContaining(said)]);
   });
 });
 
 describe("npm run deploy -- --secrets-file", () => {
-  it("uploads the value of the file, whatever the shell has under its name", async ({ expect }) => {
+  it("uploads the file's value, even if the shell has a variable of the same name", async ({
+    expect,
+  }) => {
     const { code, uploaded, output, leftovers } = await deployFile(lines(SECRETS).join("\n"), {
       DATABASE_URL: "postgresql://me:pw@localhost/other",
       UPSTASH_REDIS_REST_TOKEN: "other",
@@ -110,9 +112,7 @@ describe("npm run deploy -- --secrets-file", () => {
     expect([code, leftovers]).toEqual([0, []]);
   });
 
-  it("uploads a $ as it is written, and says so where a shell would replace it", async ({
-    expect,
-  }) => {
+  it("uploads a $ verbatim, with a note where a shell would expand it", async ({ expect }) => {
     const secrets = {
       ...SECRETS,
       DATABASE_URL: "postgresql://owner:npg_hu$sh12@ep-blue.example.invalid/neondb",
@@ -124,7 +124,7 @@ describe("npm run deploy -- --secrets-file", () => {
     expect(output).not.toContain("DATABASE_URL has");
   });
 
-  it("says which value ends at a #, and uploads nothing that is cut to pieces", async ({
+  it("reports a value that is cut off at a #, and does not upload a broken one", async ({
     expect,
   }) => {
     const cut = { ...SECRETS, DATABASE_URL: "postgresql://owner:hush#1@db.example.invalid/app" };
@@ -136,7 +136,7 @@ describe("npm run deploy -- --secrets-file", () => {
     expect([code, uploaded]).toEqual([1, null]);
   });
 
-  it("uploads nothing while a name is misspelt, and names the right one", async ({ expect }) => {
+  it("uploads nothing while a name is misspelt, and suggests the right one", async ({ expect }) => {
     const secret = `whsec_${"hush".repeat(8)}`;
     const hook = {
       tenant: "main",
@@ -156,7 +156,7 @@ describe("npm run deploy -- --secrets-file", () => {
     expect([code, uploaded]).toEqual([1, null]);
   });
 
-  it("uploads other names with a note, and so one that Cloudflare has already", async ({
+  it("uploads unknown names with a note, including a likely typo that Cloudflare already has", async ({
     expect,
   }) => {
     const secrets = { ...SECRETS, SENTRY_DSN: "a", SESSION_SECRET: "b", WEBHOOK: "c" };

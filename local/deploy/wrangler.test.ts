@@ -23,7 +23,7 @@ describe.for(["wrangler.toml", "examples/shop/wrangler.toml"])("%s", (path) => {
 });
 
 describe("wrangler", () => {
-  it("uploads secrets byte for byte, whatever the shell has under their names", async ({
+  it("uploads secrets byte for byte, even if the shell has variables of the same names", async ({
     expect,
   }) => {
     const folder = mkdtempSync(join(tmpdir(), "deploy-test-"));

@@ -7,7 +7,7 @@ import { freeBases } from "../testing/started-stack.ts";
 import { examine, nodeFinding } from "./checks.ts";
 
 describe("the doctor", () => {
-  it("finds nothing to fix where the tests run, and names a folder that is not there yet", async ({
+  it("finds nothing to fix on the test machine, and accepts a data folder that does not exist yet", async ({
     expect,
   }) => {
     const dir = mkdtempSync(join(tmpdir(), "checks-"));
@@ -44,7 +44,7 @@ describe("the doctor", () => {
     ["v22.18.0", "missing"],
     ["v22.19.0", "fine"],
     ["v24.21.0", "fine"],
-  ] as const)("calls Node %s %s", ([version, grade], { expect }) => {
+  ] as const)("grades Node %s as %s", ([version, grade], { expect }) => {
     expect(nodeFinding(version).grade).toBe(grade);
   });
 });

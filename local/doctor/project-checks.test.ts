@@ -65,7 +65,7 @@ assets.run_worker_first = ["/api/*"]
     return { read, deploy };
   }
 
-  it("finds nothing in a new project, but checks each environment by itself", async ({
+  it("finds nothing in a new project, but checks each environment separately", async ({
     expect,
   }) => {
     const { read } = scaffolded([]);

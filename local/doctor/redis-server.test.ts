@@ -96,7 +96,7 @@ describe("a missing redis-server", () => {
     expect(stderr).toContain("apt-get install");
   });
 
-  it("is not replaced when an older one is there", async ({ expect }) => {
+  it("is not installed over an older version", async ({ expect }) => {
     const path = pathWith({ "redis-server": 'echo "Redis server v=6.2.7"', "apt-get": APT });
     const { code, stderr } = await ensure(path, true);
     expect(code).toBe(1);
@@ -106,13 +106,13 @@ describe("a missing redis-server", () => {
 });
 
 describe("versions", () => {
-  it("are read from what programs print", ({ expect }) => {
+  it("are parsed from program output", ({ expect }) => {
     expect(parseVersion("Redis server v=7.0.15 sha=0")).toMatchObject({ major: 7, minor: 0 });
     expect(parseVersion("go version go1.26.8 linux/amd64")).toMatchObject({ major: 1, minor: 26 });
     expect(parseVersion("none")).toBeNull();
   });
 
-  it("compare by number, not by letter", ({ expect }) => {
+  it("are compared numerically", ({ expect }) => {
     const version = { text: "22.9.0", major: 22, minor: 9 };
     expect(isAtLeast(version, 22, 12)).toBe(false);
     expect(isAtLeast(version, 9, 12)).toBe(true);

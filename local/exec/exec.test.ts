@@ -75,7 +75,7 @@ const board = ({ URL, KEY }: Pick<Told, "URL" | "KEY">) =>
   });
 
 describe("start --host", () => {
-  it("serves every address that it tells, and 127.0.0.1 too", async ({ expect }) => {
+  it("serves every address that it prints, as well as 127.0.0.1", async ({ expect }) => {
     const { stack } = running;
     const { url, redis, postgres, faults } = stack;
     const told = [url, redis.main.url, postgres.url, postgres.sqlUrl, faults.url];
@@ -89,13 +89,13 @@ describe("start --host", () => {
     expect((await fetch(`${faults.url}/faults`)).status).toBe(401);
   });
 
-  it("prints no remark of workerd about its compile cache", ({ expect }) => {
+  it("hides workerd's warning about its compile cache", ({ expect }) => {
     expect(running.output()).not.toContain("NOSENTRY");
   });
 });
 
 describe("exec", () => {
-  it("gives two runs beside a running stack a clean state each", SLOW, async ({ expect }) => {
+  it("gives each of two runs on a running stack a clean state", SLOW, async ({ expect }) => {
     const { stack } = running;
     const ofStack = board({ URL: stack.url, KEY: stack.key });
     await ofStack.submit("stack", 1);

@@ -25,11 +25,11 @@ describe("the command of exec", () => {
     ["exit 0", 0],
     ["exit 7", 7],
     ["kill -KILL $$", 137],
-  ] as const)("%s ends with %i", async ([script, code], { expect }) => {
+  ] as const)("%s exits with %i", async ([script, code], { expect }) => {
     expect(await run("sh", "-c", script).code).toBe(code);
   });
 
-  it("ends as in a shell when it cannot be run", async ({ expect }) => {
+  it("exits with a shell's code when it cannot be run", async ({ expect }) => {
     const missing = run("no-such-program");
     expect(await missing.code).toBe(127);
     expect(missing.said).toEqual(["no-such-program: command not found"]);
@@ -51,7 +51,7 @@ describe("the command of exec", () => {
     await expect.poll(() => identify(Number(read("pid"))), WITHIN).toBe(null);
   });
 
-  it("passes a signal on, and waits for a child that cleans up after its parent has ended", async ({
+  it("forwards a signal, and waits for a child that cleans up after its parent has exited", async ({
     expect,
   }) => {
     const { code, stop, read } = run(
@@ -67,7 +67,7 @@ describe("the command of exec", () => {
   });
 
   it.runIf(process.platform === "linux")(
-    "asks a child that the signal has not reached",
+    "signals a child that the first signal did not reach",
     async ({ expect }) => {
       const { code, stop, read } = run(
         "sh",

@@ -53,7 +53,7 @@ const until = async (done: () => boolean) => {
 };
 
 describe("replyWithFaults", () => {
-  it("answers untouched when nothing is to go wrong", async ({ expect }) => {
+  it("responds normally when there is no fault", async ({ expect }) => {
     const { url, seen } = await countingServer();
     expect(await (await fetch(url)).json()).toEqual({ result: 1 });
     expect(seen.applied).toBe(1);
@@ -91,7 +91,9 @@ describe("replyWithFaults", () => {
     expect(seen.applied).toBe(1);
   });
 
-  it("answers an error in the store's own form without applying", async ({ expect }) => {
+  it("responds with an error in the store's format, without applying the request", async ({
+    expect,
+  }) => {
     const { url, seen } = await countingServer({
       target: "main",
       kind: "error",
@@ -104,7 +106,7 @@ describe("replyWithFaults", () => {
     expect(seen.applied).toBe(0);
   });
 
-  it("applies a request that it answers with garbage", async ({ expect }) => {
+  it("applies a request and responds with garbage", async ({ expect }) => {
     const { url, seen } = await countingServer({ target: "main", kind: "garbage" });
     const response = await fetch(url);
     expect(response.status).toBe(200);
@@ -121,7 +123,7 @@ describe("replyWithFaults", () => {
     expect(seen.applied).toBe(2);
   });
 
-  it("applies a delayed request although its client has gone", async ({ expect }) => {
+  it("applies a delayed request even if its client has disconnected", async ({ expect }) => {
     const { url, seen, faults } = await countingServer({
       target: "main",
       kind: "delay",
@@ -137,7 +139,7 @@ describe("replyWithFaults", () => {
     expect(seen.applied).toBe(1);
   });
 
-  it("applies at once a request whose response it delays", async ({ expect }) => {
+  it("applies a request immediately and delays its response", async ({ expect }) => {
     const { url, seen } = await countingServer({
       target: "main",
       kind: "delay-response",

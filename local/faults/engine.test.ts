@@ -32,7 +32,7 @@ describe("FaultEngine", () => {
     expect(engine.list()).toEqual([]);
   });
 
-  it("counts only requests with its command, whatever the case", ({ expect }) => {
+  it("counts only requests with its command, case-insensitively", ({ expect }) => {
     const engine = new FaultEngine();
     engine.add({ target: "main", kind: "error", command: "evalsha", count: 1 });
     expect(engine.decide("main", "GET")).toBeNull();
@@ -53,7 +53,7 @@ describe("FaultEngine", () => {
     expect(engine.decide("node-1", "GET", "isolate-2")?.fate).toEqual({ kind: "drop" });
   });
 
-  it("repeats the same hits for the same seed and others for another", ({ expect }) => {
+  it("produces the same hits for the same seed, and different ones for another", ({ expect }) => {
     const hits = (seed: number) => {
       const engine = new FaultEngine();
       engine.add({ target: "main", kind: "garbage", probability: 0.5, seed });
@@ -63,7 +63,7 @@ describe("FaultEngine", () => {
     expect(hits(7)).not.toBe(hits(8));
   });
 
-  it("hits about as often as its probability says", ({ expect }) => {
+  it("hits at roughly its probability", ({ expect }) => {
     const engine = new FaultEngine();
     engine.add({ target: "main", kind: "delay", delayMs: 1, probability: 0.3, seed: 5 });
     let hits = 0;
@@ -75,9 +75,7 @@ describe("FaultEngine", () => {
     expect(engine.list()[0]?.hits).toBe(hits);
   });
 
-  it("adds up delays, and does not ask later faults once one has ended the request", ({
-    expect,
-  }) => {
+  it("adds up delays, and skips later faults once one has ended the request", ({ expect }) => {
     const engine = new FaultEngine();
     engine.add({ target: "main", kind: "delay", delayMs: 10 });
     engine.add({ target: "*", kind: "delay", delayMs: 5 });
@@ -88,7 +86,7 @@ describe("FaultEngine", () => {
     expect(engine.decide("main", "GET")).toMatchObject({ delayMs: 15, reply: "send" });
   });
 
-  it("decides about connections separately from requests", ({ expect }) => {
+  it("evaluates connections separately from requests", ({ expect }) => {
     const engine = new FaultEngine();
     engine.add({ target: "main", kind: "refuse", count: 1 });
     expect(engine.decide("main", "GET")).toBeNull();
@@ -97,7 +95,7 @@ describe("FaultEngine", () => {
     expect(engine.refuses("main")).toBe(false);
   });
 
-  it("keeps a lag whatever requests arrive", ({ expect }) => {
+  it("keeps a lag active regardless of requests", ({ expect }) => {
     const engine = new FaultEngine();
     const { id } = engine.add({ target: "replica", kind: "lag", delayMs: 250 });
     expect(engine.decide("replica", "GET")).toBeNull();
@@ -119,7 +117,7 @@ describe("FaultEngine", () => {
     expect(engine.clear()).toBe(1);
   });
 
-  it("says which field is wrong and why", ({ expect }) => {
+  it("reports which field is invalid and why", ({ expect }) => {
     const engine = new FaultEngine({
       targets: [
         { id: "main", canLag: false },
@@ -158,7 +156,7 @@ describe("FaultEngine", () => {
     expect(issuesOf(() => engine.add({ target: "main", kind: "refuse" }))).toMatch(/limit of 100/);
   });
 
-  it("accepts a fault of every kind as it was returned", ({ expect }) => {
+  it("accepts its own output for every kind of fault", ({ expect }) => {
     void fc.assert(
       fc.property(
         fc.constantFrom(...FAULT_KINDS),

@@ -49,7 +49,7 @@ describe("npm run postgres", () => {
     return { child, exited, printed };
   };
 
-  it("prints what to paste, serves it, and stops at Ctrl-C; the password stays, also with --host", async ({
+  it("prints a working connection string, stops on Ctrl-C, and keeps its password, also with --host", async ({
     expect,
   }) => {
     await copyPostgresTemplate(join(data, "pgdata"));
@@ -105,7 +105,7 @@ describe("npm run postgres", () => {
     await expect.poll(server, { timeout: 10_000 }).toBeNull();
   });
 
-  it("ends with 1 when its Postgres has died and does not start again, and says why", async ({
+  it("exits with 1 and the reason when Postgres dies and cannot be restarted", async ({
     expect,
   }) => {
     const cluster = join(data, "pgdata", "cluster");
@@ -118,7 +118,7 @@ describe("npm run postgres", () => {
     expect(await exited).toEqual({ code: 1, text: expect.stringContaining('"plenty"') });
   });
 
-  it("ends when its port is taken, and says which option chooses another", async ({ expect }) => {
+  it("exits when its port is in use, and names the option that changes it", async ({ expect }) => {
     const taken = createServer().listen(0, "127.0.0.1");
     await once(taken, "listening");
     const { port } = taken.address() as AddressInfo;
@@ -135,7 +135,7 @@ describe("npm run postgres", () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  it("explains itself, and says in a sentence what is wrong", async ({ expect }) => {
+  it("prints its help, and a short message for invalid arguments", async ({ expect }) => {
     const hangsUp = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
     await once(hangsUp, "listening");
     const { port } = hangsUp.address() as AddressInfo;

@@ -6,7 +6,7 @@ import { FaultEngine } from "../faults/engine.ts";
 import { SqlEndpoint } from "./endpoint.ts";
 
 describe("SqlEndpoint", () => {
-  it("lets go of a request that a fault holds, and asks nothing of the database", async ({
+  it("releases a request that a fault is delaying, without querying the database", async ({
     expect,
   }) => {
     let asked = 0;

@@ -5,7 +5,7 @@ import { reservePort } from "../supervisor/reserved-ports.ts";
 import type { NeonHttpConfig } from "./main.ts";
 import { type TemporaryPostgres, temporaryPostgres } from "./test/temporary-postgres.ts";
 
-describe("neon-http as a child process, in front of a server of the user's", () => {
+describe("neon-http as a child process, in front of an external server", () => {
   let postgres: TemporaryPostgres;
   beforeAll(async () => {
     postgres = await temporaryPostgres();
@@ -37,7 +37,7 @@ describe("neon-http as a child process, in front of a server of the user's", () 
     return { child, statusOf, counters };
   }
 
-  it("says that it is ready, counts, and takes faults", async ({ expect }) => {
+  it("reports readiness, counts requests and accepts faults", async ({ expect }) => {
     const { child, statusOf, counters } = await start();
     const query = { query: "SELECT 1", params: [] };
     expect(await statusOf({ queries: [query, query] })).toBe(200);
@@ -53,7 +53,7 @@ describe("neon-http as a child process, in front of a server of the user's", () 
     });
   });
 
-  it("ends by itself when it is asked to, even during a query", async ({ expect }) => {
+  it("exits on a stop signal, even during a query", async ({ expect }) => {
     const { child, statusOf, counters } = await start();
     const query = statusOf({ query: "SELECT pg_sleep(60)", params: [] }).catch(() => "ended");
     while ((await counters())?.["requests"] === 0);
@@ -62,7 +62,7 @@ describe("neon-http as a child process, in front of a server of the user's", () 
     expect(await query).not.toBe(200);
   });
 
-  it("tells its supervisor why it cannot start", async ({ expect }) => {
+  it("reports to its supervisor why it cannot start", async ({ expect }) => {
     await expect(start("mysql://db")).rejects.toThrow("connection string is invalid.");
   });
 });

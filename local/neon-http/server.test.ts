@@ -14,9 +14,7 @@ describe("startNeonHttp", () => {
   const query = (text: string, params: readonly unknown[] = []) =>
     endpoint.post(JSON.stringify({ query: text, params }));
 
-  it("answers a caller without headers of its own with objects of typed values", async ({
-    expect,
-  }) => {
+  it("returns rows as objects of typed values by default", async ({ expect }) => {
     const { status, json } = await query(
       "SELECT 1 AS a, 'x' AS b, NULL AS c, 1.5::float8 AS d, '{{1,2},{3,NULL}}'::int4[] AS e, '{\"k\": [1]}'::jsonb AS f, 9::int8 AS g",
     );
@@ -42,20 +40,20 @@ describe("startNeonHttp", () => {
     });
   });
 
-  it("knows the arrays of a type that was made just now", async ({ expect }) => {
+  it("decodes arrays of a newly created type", async ({ expect }) => {
     await query("SELECT '{1}'::int4[]");
     await query("CREATE TYPE shade AS ENUM ('dark', 'light')");
     const { json } = await query("SELECT '{dark,light}'::shade[] AS shades");
     expect(json).toMatchObject({ rows: [{ shades: ["dark", "light"] }] });
   });
 
-  it("says so of an array that Postgres writes in another way", async ({ expect }) => {
+  it("reports an error for an array in an unsupported format", async ({ expect }) => {
     const { status, json } = await query("SELECT '1 2'::int2vector AS places");
     expect(status).toBe(500);
     expect(json).toMatchObject({ message: "could not parse postgres response", code: "" });
   });
 
-  it("gives back every array of texts that is sent", async ({ expect }) => {
+  it("round-trips any array of strings", async ({ expect }) => {
     const item = fc.option(
       fc.string({ unit: "grapheme" }).filter((text) => !text.includes("\0")),
       {
@@ -73,7 +71,7 @@ describe("startNeonHttp", () => {
     );
   });
 
-  it("carries a batch, and says its mode back", async ({ expect }) => {
+  it("runs a batch, and echoes its transaction mode", async ({ expect }) => {
     const { status, headers, json } = await endpoint.post(
       JSON.stringify({
         queries: [{ query: "SELECT 1 AS a" }, { query: "SELECT 2", arrayMode: true }],
@@ -91,7 +89,7 @@ describe("startNeonHttp", () => {
     expect(headers.get("neon-batch-deferrable")).toBe(null);
   });
 
-  it("lets a browser of any origin ask", async ({ expect }) => {
+  it("allows browser requests from any origin", async ({ expect }) => {
     const preflight = await fetch(endpoint.http.url, { method: "OPTIONS" });
     expect(preflight.status).toBe(200);
     expect(preflight.headers.get("access-control-allow-origin")).toBe("*");
@@ -117,7 +115,7 @@ describe("startNeonHttp", () => {
     }
   });
 
-  it("refuses a wrong password before it reads what is asked", async ({ expect }) => {
+  it("rejects a wrong password before parsing the query", async ({ expect }) => {
     const connectionString = "postgres://local:wrong@127.0.0.1/local";
     const { status, json } = await endpoint.post("not JSON", {
       "Neon-Connection-String": connectionString,
@@ -129,7 +127,7 @@ describe("startNeonHttp", () => {
     });
   });
 
-  it("takes a body of 10 MiB and refuses one byte more", async ({ expect }) => {
+  it("accepts a body of 10 MiB and rejects one byte more", async ({ expect }) => {
     const body = (sizeBytes: number) =>
       JSON.stringify({ query: "SELECT 1 AS a" }).padEnd(sizeBytes);
     const limit = 10 * 1024 * 1024;
@@ -139,7 +137,7 @@ describe("startNeonHttp", () => {
     expect(json).toMatchObject({ message: "request is too large (max is 10485760 bytes)" });
   });
 
-  it("answers every body with JSON and goes on", async ({ expect }) => {
+  it("responds to any body with JSON, and keeps serving", async ({ expect }) => {
     const bodies = fc.oneof(
       fc.string(),
       fc.json(),
@@ -160,7 +158,7 @@ describe("startNeonHttp", () => {
     expect((await query("SELECT 1 AS a")).json).toMatchObject({ rows: [{ a: 1 }] });
   });
 
-  it("survives a client that says something else than HTTP, or stops in the middle", async ({
+  it("survives a client that does not speak HTTP, or disconnects mid-request", async ({
     expect,
   }) => {
     for (const bytes of [
@@ -176,7 +174,7 @@ describe("startNeonHttp", () => {
     expect((await query("SELECT 1 AS a")).json).toMatchObject({ rows: [{ a: 1 }] });
   });
 
-  it("hangs up on a client that sends on past ten times the bound", async ({ expect }) => {
+  it("disconnects a client that sends more than ten times the limit", async ({ expect }) => {
     const sentMaxMiB = 200;
     const socket = connect(endpoint.http.port, "127.0.0.1");
     socket.on("error", () => {});
@@ -194,7 +192,7 @@ describe("startNeonHttp", () => {
   });
 
   // Outside Linux, 127.0.0.1 is the only loopback address that can be tested.
-  it.runIf(process.platform === "linux")("listens on 127.0.0.1 alone", async ({ expect }) => {
+  it.runIf(process.platform === "linux")("listens only on 127.0.0.1", async ({ expect }) => {
     const socket = connect(endpoint.http.port, "127.0.0.2");
     await expect(once(socket, "connect")).rejects.toMatchObject({ code: "ECONNREFUSED" });
   });
@@ -225,8 +223,8 @@ describe("startNeonHttp", () => {
 const SLOTS = 20;
 
 // These tests mostly wait, so they run concurrently, each with its own server.
-describe.concurrent("neon-http at its bounds", () => {
-  it("closes at once, whatever runs", async ({ expect }) => {
+describe.concurrent("neon-http at its limits", () => {
+  it("closes immediately, even while queries are running", async ({ expect }) => {
     const database = { run: () => new Promise<never>(() => {}), close: () => Promise.resolve() };
     const http = await startNeonHttp({ port: 0, database, password: "p" });
     const answer = fetch(http.url, {
@@ -240,7 +238,7 @@ describe.concurrent("neon-http at its bounds", () => {
     await failed;
   });
 
-  it("answers as Neon does when too many wait", async ({ expect }) => {
+  it("responds like Neon when the queue is full", async ({ expect }) => {
     const endpoint = await testEndpoint({ waitingMax: 1 });
     const post = (text: string) => endpoint.post(JSON.stringify({ query: text }));
     const asked = Array.from({ length: SLOTS + 2 }, () => post("SELECT pg_sleep(1)"));
@@ -252,7 +250,7 @@ describe.concurrent("neon-http at its bounds", () => {
     await endpoint.dispose();
   });
 
-  it("does not run what its client gave up while it waited", async ({ expect }) => {
+  it("does not run a request that its client aborted while it was queued", async ({ expect }) => {
     const endpoint = await testEndpoint();
     const { sql } = endpoint;
     const runs = Promise.all(Array.from({ length: SLOTS }, () => sql`SELECT pg_sleep(1.5)`));
@@ -270,7 +268,7 @@ describe.concurrent("neon-http at its bounds", () => {
     await endpoint.dispose();
   });
 
-  it("ends a statement that takes too long without keeping others from their answer", async ({
+  it("cancels a statement that takes too long, without delaying other requests", async ({
     expect,
   }) => {
     const endpoint = await testEndpoint({ statementTimeoutMs: 2_000 });

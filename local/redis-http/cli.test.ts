@@ -36,9 +36,7 @@ function node(...args: readonly string[]) {
 }
 
 describe("the command line of redis-http", () => {
-  it("serves the Redis it is given, prints what to paste, and ends with Ctrl-C", async ({
-    expect,
-  }) => {
+  it("serves the given Redis, prints its variables, and stops on Ctrl-C", async ({ expect }) => {
     const server = await startRedisServer({ args: ["--requirepass", "hidden"] });
     onTestFinished(() => server.stop());
     const redis = `redis://:hidden@127.0.0.1:${server.port}`;
@@ -65,7 +63,7 @@ describe("the command line of redis-http", () => {
     expect(await exit).toEqual([0, null]);
   });
 
-  it("starts a Redis of its own, which ends with it; data and token stay", async ({ expect }) => {
+  it("starts its own Redis, stops it on exit, and keeps the data and token", async ({ expect }) => {
     const data = mkdtempSync(join(tmpdir(), "redis-alone-"));
     onTestFinished(() => rmSync(data, { recursive: true, force: true }));
     let token: string | undefined;
@@ -119,7 +117,7 @@ describe("the command line of redis-http", () => {
     expect(await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S+)$/m)).toBe("mine");
   });
 
-  it("answers --help with every option", async ({ expect }) => {
+  it("lists every option for --help", async ({ expect }) => {
     const { text, exit } = run("--help");
     expect(await exit).toEqual([0, null]);
     for (const option of ["--redis", "--http-port", "--token", "--read-only-token"]) {
@@ -127,7 +125,7 @@ describe("the command line of redis-http", () => {
     }
   });
 
-  it("says what is wrong, without the password, and exits with 1", async ({ expect }) => {
+  it("reports the problem without the password, and exits with 1", async ({ expect }) => {
     const server = await startRedisServer({ args: ["--requirepass", "right"] });
     onTestFinished(() => server.stop());
     const closed = await startRedisServer();

@@ -54,7 +54,7 @@ describe("startReplicationRelay", () => {
     }
   });
 
-  it("keeps the replica's data as old as the delay", async ({ expect }) => {
+  it("keeps the replica behind by the delay", async ({ expect }) => {
     const { writer, reader, sees, lag } = await laggingPair();
     lag(400);
     await writer.set("k", "old");
@@ -65,7 +65,7 @@ describe("startReplicationRelay", () => {
     expect((await sees("k", "new")) - wroteMs).toBeGreaterThanOrEqual(399);
   });
 
-  it("keeps the order of writes through a lag that changes", async ({ expect }) => {
+  it("preserves the order of writes while the lag changes", async ({ expect }) => {
     const { writer, reader, sees, lag } = await laggingPair();
     for (let n = 1; n <= 300; n += 1) {
       lag(n % 3 === 0 ? 30 : 0);
@@ -88,7 +88,7 @@ describe("startReplicationRelay", () => {
     expect((await sees("k", "1")) - endedMs).toBeLessThan(30_000);
   });
 
-  it("loses what it held back when the primary dies", async ({ expect }) => {
+  it("loses the delayed writes when the primary dies", async ({ expect }) => {
     const { primary, writer, reader, lag } = await laggingPair();
     lag(60_000);
     await writer.set("k", "1");

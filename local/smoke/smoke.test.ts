@@ -145,7 +145,7 @@ describe("npm run smoke", () => {
     }
   });
 
-  it("tells that the Worker is far from a database", async ({ expect }) => {
+  it("reports that the Worker is far from a database", async ({ expect }) => {
     await inject({ target: "*", kind: "delay", delayMs: 40 });
     const timed = ["leaderboard", "cache-aside", "quorum-consistency"];
     const probes = PROBES.filter(({ pattern }) => timed.includes(pattern));
@@ -156,7 +156,7 @@ describe("npm run smoke", () => {
     expect(said).toContain("3 passed, 0 failed");
   });
 
-  it("names the pattern that fails, and goes on with the others", async ({ expect }) => {
+  it("names the pattern that fails, and continues with the others", async ({ expect }) => {
     const message = "Your project has exceeded the compute time quota";
     await inject({ target: "postgres", kind: "error", status: 402, message });
     const { code, said } = await smoke("--pattern", "cache-aside,bloom-sstable");
@@ -172,14 +172,14 @@ describe("npm run smoke", () => {
     expect([code, said.split("\n").at(-2)]).toEqual([0, "3 passed, 0 failed, 7 skipped"]);
   });
 
-  it("does not take half of a pair of secrets for a deployment without Redis", async ({
+  it("does not mistake half of a pair of secrets for a deployment without Redis", async ({
     expect,
   }) => {
     const url = await deploy({ UPSTASH_REDIS_REST_URL: running.stack.redis.main.url });
     expect((await inspectDeployment({ url, key: "key" })).missing).toEqual([]);
   });
 
-  it("names the check that fails, goes on with the others, and cleans up after it", async ({
+  it("names the check that fails, continues with the others, and cleans up after it", async ({
     expect,
   }) => {
     const [probe] = PROBES.filter(({ pattern }) => pattern === "bloom-sstable");
@@ -198,7 +198,7 @@ describe("npm run smoke", () => {
     expect(cleaned).toEqual(["number 1", "number 2"]);
   });
 
-  it("prints no address, although the error has one", async ({ expect }) => {
+  it("redacts the address in an error", async ({ expect }) => {
     const { url, key } = running.stack;
     const target = ["--target", `${url}/elsewhere`, "--key", key];
     const { said } = await smoke(...target, "--pattern", "bloom-sstable");
@@ -206,7 +206,7 @@ describe("npm run smoke", () => {
     expect(said).not.toContain(new URL(url).hostname);
   });
 
-  it("says once that the key is wrong", async ({ expect }) => {
+  it("reports a wrong key only once", async ({ expect }) => {
     const { code, said } = await smoke("--target", running.stack.url, "--key", "another");
     expect(said.match(/To fix it: use a key/g)).toHaveLength(1);
     expect(code).toBe(1);
@@ -240,7 +240,7 @@ describe("npm run smoke", () => {
     expect(JSON.stringify(data)).not.toContain("stale-");
   });
 
-  it("gives advice only for what is far, and for what stays", ({ expect }) => {
+  it("gives advice only about distant stores and leftover data", ({ expect }) => {
     const reportAt = (objectMs: number, leftover: Outcome["leftover"] = null) =>
       formatReport({
         facts: {},

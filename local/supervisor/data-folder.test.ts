@@ -38,7 +38,7 @@ describe("a data folder", () => {
     },
   );
 
-  it("may have other files of the user beside those of a stack", ({ expect }) => {
+  it("may contain other user files next to the stack's", ({ expect }) => {
     const dir = folder({ "notes.txt": "mine", "lock.json": "" });
     loadSecrets(dir, ["main"]);
     resolveTenant(dir);

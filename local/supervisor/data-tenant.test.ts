@@ -12,14 +12,14 @@ function folderWith(...names: readonly string[]): string {
 }
 
 describe("the tenant of a data folder", () => {
-  it("is that of a deployment, and stays the same when there are data", ({ expect }) => {
+  it("is the same as a deployment's, and does not change once there is data", ({ expect }) => {
     const dir = folderWith("bundle");
     expect(resolveTenant(dir)).toBe("main");
     mkdirSync(join(dir, "redis"));
     expect(resolveTenant(dir)).toBe("main");
   });
 
-  it("is the former one as long as data of an earlier version are there", ({ expect }) => {
+  it("is the legacy tenant as long as data from an earlier version exists", ({ expect }) => {
     const dir = folderWith("redis", "postgres", "worker");
     writeFileSync(join(dir, "secrets.json"), "{}");
     expect([resolveTenant(dir), resolveTenant(dir)]).toEqual(["local", "local"]);

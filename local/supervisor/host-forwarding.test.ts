@@ -21,7 +21,7 @@ async function served(onClient: (socket: Socket) => void) {
 }
 
 describe.runIf(process.platform === "linux")("another address of the machine", () => {
-  it("passes on a response that comes after the client has sent all", async ({ expect }) => {
+  it("forwards a response that arrives after the client has half-closed", async ({ expect }) => {
     const { port, host } = await served((socket) =>
       socket.resume().on("end", () => socket.end("!")),
     );
@@ -29,7 +29,7 @@ describe.runIf(process.platform === "linux")("another address of the machine", (
     expect(host.notice).toContain("requires the key");
   });
 
-  it("passes on a reset", async ({ expect }) => {
+  it("forwards a reset", async ({ expect }) => {
     const { port } = await served((socket) => socket.on("data", () => socket.resetAndDestroy()));
     const client = connect(port, HOST);
     client.write("?");
@@ -47,7 +47,7 @@ describe("--host", () => {
     expect(await openHost("127.0.0.1", [1])).toMatchObject({ name: "127.0.0.1", notice: null });
   });
 
-  it("takes 0.0.0.0 for every IPv4 address, and tells 127.0.0.1", async ({ expect }) => {
+  it("expands 0.0.0.0 to every IPv4 address, and advertises 127.0.0.1", async ({ expect }) => {
     const at = (address: string, family: string) => ({ address, family }) as NetworkInterfaceInfo;
     const interfaces = () => ({
       lo: [at("127.0.0.1", "IPv4"), at("::1", "IPv6")],

@@ -49,11 +49,11 @@ describe("basesProblem", () => {
     [8787, 8787, "overlap"],
     [8787, 8790, "overlap"],
     [8787, 8756, "overlap"],
-  ] as const)("refuses %i and %i", ([port, redisPort, said], { expect }) => {
+  ] as const)("rejects %i and %i", ([port, redisPort, said], { expect }) => {
     expect(basesProblem({ port, redisPort })).toContain(said);
   });
 
-  it("takes ranges that touch, and the last ones there are", ({ expect }) => {
+  it("accepts adjacent ranges, and the highest possible ones", ({ expect }) => {
     expect(basesProblem({ port: 8787, redisPort: 8791 })).toBeNull();
     expect(basesProblem({ port: 8787, redisPort: 8755 })).toBeNull();
     expect(basesProblem({ port: 65_532, redisPort: 65_500 })).toBeNull();
@@ -61,7 +61,7 @@ describe("basesProblem", () => {
 });
 
 describe("takenPorts", () => {
-  it("finds the port that somebody listens on and no other", async ({ expect }) => {
+  it("finds only the port that is in use", async ({ expect }) => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void server.close());
@@ -81,7 +81,7 @@ describe("freePorts", () => {
 });
 
 describe("reserved ports", () => {
-  it("are given only once, although nothing listens on them yet", async ({ expect }) => {
+  it("are handed out only once, even before anything listens on them", async ({ expect }) => {
     const stacks = await Promise.all([reserveStackPorts(), reserveStackPorts()]);
     const ports = [
       ...stacks.flatMap(({ bases }) => portUses(bases, false, 2).map(({ port }) => port)),

@@ -78,7 +78,7 @@ describe("a redis-server of the stack", () => {
     expect(await redis.get("k")).toBeNull();
   });
 
-  it("refuses a client without the password, which only its owner can read", async ({ expect }) => {
+  it("rejects a client without the password, which only its owner can read", async ({ expect }) => {
     const dir = folder();
     const one = await node();
     await started(one, dir);
@@ -142,7 +142,7 @@ describe("a redis-server of the stack", () => {
     await expect.poll(() => copy.get("k"), { timeout: 5000 }).toBe("v");
   });
 
-  it("stops being asked when the caller's time is over", async ({ expect }) => {
+  it("is no longer probed once the caller's signal is aborted", async ({ expect }) => {
     const silent = createServer((socket) => void socket.on("error", () => undefined));
     await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void silent.close());

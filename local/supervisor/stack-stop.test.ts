@@ -43,7 +43,7 @@ async function isReady(port: number): Promise<boolean> {
 }
 
 describe("a stack that was stopped before it had started", () => {
-  it("does not start, and gives its data folder back", async ({ expect }) => {
+  it("does not start, and releases its data folder", async ({ expect }) => {
     const dataDir = mkdtempSync(join(tmpdir(), "stack-stop-"));
     onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
     const serving = serveStack({
@@ -62,7 +62,7 @@ describe("a stack that was stopped before it had started", () => {
 });
 
 describe("Ctrl-C while the stack starts", () => {
-  it("ends it also in the last phase, while a replica does not follow its primary", async ({
+  it("stops it even in the last phase, while a replica is not following its primary", async ({
     expect,
   }) => {
     const dir = mkdtempSync(join(tmpdir(), "stack-stop-"));

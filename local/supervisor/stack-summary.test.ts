@@ -28,7 +28,7 @@ describe("stackSummary", () => {
     );
   });
 
-  it("says whose data the key uses, if programs would look for others", ({ expect }) => {
+  it("names the key's tenant if it is not the default", ({ expect }) => {
     const summaryOf = (tenant: string) =>
       stackSummary({ file: { ...FILE, tenant }, dataDir: "/data", tookMs: 1 });
     expect(summaryOf("main")).toContain("ekv_key\n");
@@ -37,7 +37,7 @@ describe("stackSummary", () => {
     );
   });
 
-  it("has an address of Postgres that tools take as it is", ({ expect }) => {
+  it("has a Postgres URL that tools accept unchanged", ({ expect }) => {
     expect(text).toContain("  postgres://app:secret@127.0.0.1/app\n");
   });
 
@@ -46,8 +46,8 @@ describe("stackSummary", () => {
   });
 });
 
-describe("the variables for a Worker of the user", () => {
-  it("have the names of a deployment's, and say where all of them are", ({ expect }) => {
+describe("the variables for the user's own Worker", () => {
+  it("have the same names as in a deployment, and name the file with all of them", ({ expect }) => {
     const text = ownWorkerVariables(FILE, { dataDir: "data", written: null, instance: "dev" });
     expect(text.split("\n")).toEqual([
       expect.stringContaining("URL is not your own Worker"),

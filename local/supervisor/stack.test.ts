@@ -172,7 +172,7 @@ describe("a running stack", () => {
     await expect.poll(() => redis(node, "PING"), BACK_WITHIN).toBe("PONG");
   });
 
-  it("pauses, resumes and empties a process", async ({ expect }) => {
+  it("pauses, resumes and wipes a process", async ({ expect }) => {
     const { main } = stack().redis;
     await redis(main, "SET", "wiped", "no");
     expect((await control("POST", "/processes/main/pause")).body).toMatchObject({
@@ -185,7 +185,7 @@ describe("a running stack", () => {
     await expect.poll(() => redis(main, "GET", "wiped"), BACK_WITHIN).toBeNull();
   });
 
-  it("does to the Postgres server what is done to postgres", async ({ expect }) => {
+  it("applies an action on postgres to the Postgres server too", async ({ expect }) => {
     await sql("CREATE TABLE kept AS SELECT 1 AS n");
     for (const [action, state, body] of [
       ["pause", "paused"],
@@ -205,7 +205,7 @@ describe("a running stack", () => {
     ]);
   });
 
-  it("starts neon-http again only when its server serves", async ({ expect }) => {
+  it("restarts neon-http only once its server is ready", async ({ expect }) => {
     const version = join(dataDir, "postgres", "cluster", "PG_VERSION");
     renameSync(version, `${version}.away`);
     const { pid } = (await control("POST", "/processes/postgres/kill")).body;
@@ -218,9 +218,7 @@ describe("a running stack", () => {
     expect(await sql("SELECT 1")).toEqual([["1"]]);
   });
 
-  it("keeps a fault active when the process that carries it out is restarted", async ({
-    expect,
-  }) => {
+  it("keeps a fault active when the process that applies it is restarted", async ({ expect }) => {
     const { main } = stack().redis;
     const spec = { target: "main", kind: "error", message: "ERR on purpose" };
     const { id } = (await control("POST", "/faults", spec)).body;
@@ -281,7 +279,7 @@ describe("the control endpoint", () => {
     ["GET", "/%ZZ", undefined, 400, "percent"],
     ["GET", "/nothing", undefined, 404, "/processes"],
   ] as const)(
-    "answers %s %s %j with %i",
+    "responds to %s %s %j with %i",
     async ([method, path, body, status, said], { expect }) => {
       const answer = await control(method, path, body);
       expect(answer.status).toBe(status);
@@ -289,7 +287,7 @@ describe("the control endpoint", () => {
     },
   );
 
-  it("refuses a body that is too large", async ({ expect }) => {
+  it("rejects a body that is too large", async ({ expect }) => {
     expect((await control("POST", "/faults", " ".repeat(65_536))).status).toBe(400);
     expect((await control("POST", "/faults", " ".repeat(65_537))).status).toBe(413);
   });
@@ -322,10 +320,8 @@ const callsOf = ({ url, faults }: StackFile) => [
   `${faults.url}/faults`,
 ];
 
-describe("for web pages, a stack", () => {
-  it("lets the pages of this machine call, whatever their port, and no others", async ({
-    expect,
-  }) => {
+describe("a stack's CORS policy", () => {
+  it("allows localhost pages on any port, and no others", async ({ expect }) => {
     for (const url of callsOf(running.stack)) {
       for (const origin of ["http://localhost:3000", "http://127.0.0.1:5173", "http://[::1]"]) {
         expect([url, await admitted(url, origin)]).toEqual([url, origin]);
@@ -334,7 +330,7 @@ describe("for web pages, a stack", () => {
     }
   });
 
-  it("lets them read the answers, refusals included", async ({ expect }) => {
+  it("lets them read the responses, including rejections", async ({ expect }) => {
     const headers = { Origin: "http://localhost:3000" };
     for (const url of callsOf(running.stack)) {
       const answer = await fetch(url, { headers });
@@ -369,8 +365,8 @@ describe("a second start", () => {
   });
 });
 
-describe("the end of a stack", () => {
-  it("by kill -9, also of its guard, is cleaned up by the next start, which has the same key and data", async ({
+describe("stopping a stack", () => {
+  it("with kill -9, including its guard, is cleaned up by the next start, which has the same key and data", async ({
     expect,
   }) => {
     const { key, redis: redisBefore } = stack();
@@ -390,7 +386,9 @@ describe("the end of a stack", () => {
     expect(await sql("SELECT n FROM survivors")).toEqual([["7"]]);
   });
 
-  it("by Ctrl-C takes at most 5 s and leaves no process and no stack.json", async ({ expect }) => {
+  it("with Ctrl-C takes at most 5 s and leaves no process and no stack.json", async ({
+    expect,
+  }) => {
     await control("POST", "/processes/node-1/pause");
     const pids = await everyPid();
     writeFileSync(DEV_VARS, "MODEL_API_KEY=2\n", { flag: "a" });
@@ -415,7 +413,7 @@ describe("a stack with --cors and --single-database", () => {
     running = await startStack({ bases, dataDir, more });
   });
 
-  it("lets the pages that it names call, and no others", async ({ expect }) => {
+  it("allows the listed origins, and no others", async ({ expect }) => {
     for (const url of callsOf(running.stack)) {
       for (const origin of ["http://localhost:3000", "https://app.example"]) {
         expect([url, await admitted(url, origin)]).toEqual([url, origin]);

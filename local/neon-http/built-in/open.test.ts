@@ -21,9 +21,7 @@ describe("openBuiltIn", () => {
   });
   afterEach(() => rm(parent, { recursive: true, force: true }));
 
-  it("makes a database, also after initdb was interrupted, and finds it again", async ({
-    expect,
-  }) => {
+  it("creates a database, even after an interrupted initdb, and reopens it", async ({ expect }) => {
     const folder = join(parent, "postgres");
     await mkdir(join(folder, "cluster.partial", "base"), { recursive: true });
     const first = await openBuiltIn({ folder, main });
@@ -35,7 +33,9 @@ describe("openBuiltIn", () => {
     await second.close();
   });
 
-  it("starts a killed server again, while a query of then still runs", async ({ expect }) => {
+  it("restarts a killed server while one of its old queries is still running", async ({
+    expect,
+  }) => {
     const folder = join(parent, "postgres");
     await copyPostgresTemplate(folder);
     const { database, close } = await openBuiltIn({ folder, main });
@@ -54,7 +54,7 @@ describe("openBuiltIn", () => {
     await close();
   });
 
-  it("leaves no session behind that does not react to the stop", async ({ expect }) => {
+  it("leaves no unresponsive session behind when it stops", async ({ expect }) => {
     const { database, dispose } = await temporaryPostgres();
     const [[session] = []] = await rowsOf(single(database, "SELECT pg_backend_pid()"));
     process.kill(Number(session), "SIGSTOP");
@@ -71,9 +71,7 @@ describe("openBuiltIn", () => {
     await dispose();
   });
 
-  it("leaves files alone that are not its own, and says which folder it cannot use", async ({
-    expect,
-  }) => {
+  it("leaves the user's files alone, and names a folder that it cannot use", async ({ expect }) => {
     const thesis = join(parent, "thesis.txt");
     await writeFile(thesis, "years of work");
     await expect(openBuiltIn({ folder: thesis, main })).rejects.toThrow("is not a usable folder");
@@ -83,7 +81,7 @@ describe("openBuiltIn", () => {
     expect(await readFile(thesis, "utf8")).toBe("years of work");
   });
 
-  it("says what Postgres said when it does not start", async ({ expect }) => {
+  it("reports Postgres' own error when it fails to start", async ({ expect }) => {
     const folder = await temporaryPostgresFolder();
     await writeFile(join(folder, "cluster", "PG_VERSION"), "12\n");
     await expect(openBuiltIn({ folder, main })).rejects.toThrow(
@@ -110,7 +108,7 @@ describe("a dump of a Neon database", () => {
       GRANT SELECT,INSERT,REFERENCES,DELETE,TRIGGER,TRUNCATE,UPDATE ON TABLES TO neon_superuser WITH GRANT OPTION;
     GRANT SELECT ON TABLE public.people TO neon_service;`;
 
-  it("loads: its roles and its extensions are there", async ({ expect }) => {
+  it("loads, because its roles and extensions exist", async ({ expect }) => {
     const { connectionString, dispose } = await temporaryPostgres();
     const names = { user: "neondb_owner", database: "neondb" };
     const client = new Client({ connectionString: connectionString(names) });

@@ -37,7 +37,7 @@ const OF_A_USER = `
   CREATE ROLE clerk; GRANT SELECT ON orders TO clerk;
   ALTER DATABASE postgres SET search_path = "My Shop", public;`;
 
-describe("data of earlier versions, which PGlite has written", () => {
+describe("PGlite data from earlier versions", () => {
   let original: string;
   let parent: string;
   beforeAll(async () => {
@@ -55,7 +55,7 @@ describe("data of earlier versions, which PGlite has written", () => {
   });
   afterEach(() => rm(parent, { recursive: true, force: true }));
 
-  it("are carried over whole, and the next start finds them", async ({ expect }) => {
+  it("is migrated completely, and is there on the next start", async ({ expect }) => {
     const folder = join(parent, "postgres");
     cpSync(original, folder, { recursive: true });
     await writeFile(join(folder, "backup.sql"), "somebody's own file");
@@ -98,7 +98,7 @@ describe("data of earlier versions, which PGlite has written", () => {
     await second.close();
   });
 
-  it("are carried over from the beginning after an interruption, also while files were moved", async ({
+  it("is migrated from scratch after an interruption, even one during the file move", async ({
     expect,
   }) => {
     const folder = join(parent, "postgres");

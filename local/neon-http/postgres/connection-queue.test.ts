@@ -5,8 +5,10 @@ import { type Admission, ConnectionQueue } from "./connection-queue.ts";
 const line = (slots: number, waitingMax: number) =>
   new ConnectionQueue({ slots, waitingMax, waitMaxMs: 60_000 });
 
-describe("WaitingLine", () => {
-  it("lets in as many as there are slots, then in the order they came", async ({ expect }) => {
+describe("ConnectionQueue", () => {
+  it("admits as many requests as there are slots, then the rest in arrival order", async ({
+    expect,
+  }) => {
     const one = line(1, 10);
     const order: number[] = [];
     const entries = [1, 2, 3].map((who) => one.enter().then(() => order.push(who)));
@@ -18,7 +20,7 @@ describe("WaitingLine", () => {
     expect(order).toEqual([1, 2, 3]);
   });
 
-  it("turns away the one that finds too many waiting", async ({ expect }) => {
+  it("rejects a request when the queue is full", async ({ expect }) => {
     const one = line(1, 1);
     await one.enter();
     const waits = one.enter();
@@ -27,9 +29,7 @@ describe("WaitingLine", () => {
     expect(await waits).toBe("entered");
   });
 
-  it("turns away the one that waited too long, and keeps its place for nobody", async ({
-    expect,
-  }) => {
+  it("rejects a request that waited too long, and frees its place", async ({ expect }) => {
     const one = new ConnectionQueue({ slots: 1, waitingMax: 2, waitMaxMs: 5 });
     await one.enter();
     expect(await one.enter()).toBe("busy");
@@ -37,7 +37,7 @@ describe("WaitingLine", () => {
     expect(await one.enter()).toBe("entered");
   });
 
-  it("lets go of the one whose signal fires", async ({ expect }) => {
+  it("removes a request whose signal is aborted", async ({ expect }) => {
     const one = line(1, 2);
     const gone = new AbortController();
     await one.enter();
@@ -50,7 +50,7 @@ describe("WaitingLine", () => {
     expect(await next).toBe("entered");
   });
 
-  it("closes: who waits is turned away, who is inside is waited for", async ({ expect }) => {
+  it("on close, rejects waiting requests and waits for admitted ones", async ({ expect }) => {
     const one = line(1, 2);
     await one.enter();
     const waits = one.enter();
@@ -65,7 +65,7 @@ describe("WaitingLine", () => {
     await closing;
   });
 
-  it("never has more inside than slots, nor an idle slot while somebody waits", async ({
+  it("never admits more requests than slots, nor leaves a slot idle while one waits", async ({
     expect,
   }) => {
     const steps = fc.array(fc.constantFrom("enter", "leave", "abort"), { maxLength: 40 });

@@ -61,12 +61,12 @@ describe("values", () => {
     ]);
   });
 
-  it("tells NULL from an empty text, and void is empty", async ({ expect }) => {
+  it("distinguishes NULL from an empty string, and returns void as empty", async ({ expect }) => {
     const rows = await rowsOf(single(database, "SELECT $1::text, $2::text, pg_sleep(0)", null, ""));
     expect(rows).toEqual([[null, "", ""]]);
   });
 
-  it("describes the columns even when no row comes", async ({ expect }) => {
+  it("describes the columns even when there are no rows", async ({ expect }) => {
     await single(database, "CREATE TABLE described (id int4 PRIMARY KEY, name varchar(20))");
     const outcome = await single(database, "SELECT name, 1::int2 AS one FROM described");
     expect(outcome).toMatchObject({
@@ -83,7 +83,7 @@ describe("values", () => {
     expect(outcome).not.toMatchObject({ results: [{ fields: [{ tableID: 0 }, {}] }] });
   });
 
-  it("carries a text and a bytea of 1 MiB, whatever their bytes", async ({ expect }) => {
+  it("round-trips a text and a bytea of 1 MiB with arbitrary bytes", async ({ expect }) => {
     const text = 'é\u{1f600}\n"\\\t'.repeat(120_000).slice(0, 1 << 20);
     const bytes = Buffer.alloc(1 << 20, Buffer.from(Array.from({ length: 256 }, (_, i) => i)));
     const hex = `\\x${bytes.toString("hex")}`;
@@ -92,7 +92,7 @@ describe("values", () => {
     expect(row?.[1] === hex).toBe(true);
   });
 
-  it("takes 65,535 parameters, as many as the protocol has room for", async ({ expect }) => {
+  it("accepts 65,535 parameters, the protocol's maximum", async ({ expect }) => {
     const params = Array.from({ length: 65_535 }, (_, i) => `${i}`);
     const list = params.map((_, i) => `$${i + 1}::int4`).join(",");
     const rows = await rowsOf(
@@ -103,7 +103,7 @@ describe("values", () => {
 });
 
 describe("a statement", () => {
-  it("gives the command tag as the server sends it", async ({ expect }) => {
+  it("returns the command tag as the server sends it", async ({ expect }) => {
     const tags: string[] = [];
     for (const text of [
       "CREATE TABLE tagged (id int4 PRIMARY KEY)",
@@ -119,7 +119,7 @@ describe("a statement", () => {
     expect(tags).toEqual(["CREATE TABLE", "INSERT 0 3", "UPDATE 0", "INSERT 0 2", "SELECT 0", ""]);
   });
 
-  it("refuses two statements in one text", async ({ expect }) => {
+  it("rejects two statements in one query", async ({ expect }) => {
     const outcome = await single(database, "SELECT 1; SELECT 2");
     expect(outcome).toMatchObject({
       error: {
@@ -129,7 +129,7 @@ describe("a statement", () => {
     });
   });
 
-  it("gives every field of an error, and nothing of the request", async ({ expect }) => {
+  it("returns every field of an error, and nothing from the request", async ({ expect }) => {
     await single(database, "CREATE TABLE unique_things (id int4 CONSTRAINT only_one PRIMARY KEY)");
     await single(database, "INSERT INTO unique_things VALUES (1)");
     const outcome = await single(database, "INSERT INTO unique_things VALUES ($1)", "1");
@@ -157,7 +157,9 @@ describe("a statement", () => {
     });
   });
 
-  it("gives the position of an error, inside a function as an internal one", async ({ expect }) => {
+  it("returns the position of an error, or its internal position inside a function", async ({
+    expect,
+  }) => {
     expect(await single(database, "SELECT oops FROM nowhere")).toMatchObject({
       error: { code: "42P01", position: "18", internalPosition: null, internalQuery: null },
     });
@@ -176,11 +178,11 @@ describe("a statement", () => {
     });
   });
 
-  it("refuses a NUL in a text as the server does", async ({ expect }) => {
+  it("rejects a NUL in a string, as the server does", async ({ expect }) => {
     expect(codeOf(await single(database, "SELECT $1::text", "a\0b"))).toBe("22021");
   });
 
-  it("says of COPY that the server spoke out of turn, and goes on", async ({ expect }) => {
+  it("reports COPY as an unexpected message, and keeps working", async ({ expect }) => {
     await single(database, "CREATE TABLE copied (id int4)");
     expect(await single(database, "COPY copied FROM STDIN")).toEqual({
       kind: "unexpected-message",
@@ -231,7 +233,7 @@ describe("the session of a request", () => {
     expect(await rowsOf(single(database, "SELECT id FROM left_open"))).toEqual([["1"]]);
   });
 
-  it("gives the next request a session that knows nothing of the last", async ({ expect }) => {
+  it("gives the next request a clean session", async ({ expect }) => {
     for (const text of [
       "SET search_path = 'elsewhere'",
       "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE, READ ONLY",
@@ -284,7 +286,7 @@ describe("a transaction", () => {
     });
   });
 
-  it("refuses at COMMIT what a deferred constraint forbids", async ({ expect }) => {
+  it("fails at COMMIT if a deferred constraint is violated", async ({ expect }) => {
     await single(
       database,
       "CREATE TABLE deferred (id int4 PRIMARY KEY DEFERRABLE INITIALLY DEFERRED)",
@@ -297,7 +299,7 @@ describe("a transaction", () => {
     expect(await rowsOf(single(database, "SELECT id FROM deferred"))).toEqual([]);
   });
 
-  it("runs with the isolation, read-only and deferrable mode asked for, once", async ({
+  it("applies the requested isolation, read-only and deferrable modes to that transaction only", async ({
     expect,
   }) => {
     const show = `SELECT current_setting('transaction_isolation'),
@@ -317,7 +319,7 @@ describe("a transaction", () => {
     expect(codeOf(refused)).toBe("25006");
   });
 
-  it("does not bring back the mode of a transaction that failed", async ({ expect }) => {
+  it("does not leak the mode of a failed transaction", async ({ expect }) => {
     await transaction(database, ["SELECT 1/0"], { isolation: "SERIALIZABLE", isReadOnly: true });
     expect(
       await rowsOf(single(database, "SELECT current_setting('transaction_isolation')")),
@@ -348,7 +350,7 @@ describe("a transaction", () => {
   });
 });
 
-describe("bounds of size, time and waiting", () => {
+describe("limits on size, time and queueing", () => {
   it("gives up on a result larger than 10 MiB, and rolls its transaction back", async ({
     expect,
   }) => {
@@ -363,7 +365,9 @@ describe("bounds of size, time and waiting", () => {
     expect((await rowsOf(single(database, fits))).length).toBe(9);
   });
 
-  it("ends a statement that takes too long, undoes it, and serves the next", async ({ expect }) => {
+  it("cancels and rolls back a statement that takes too long, and serves the next", async ({
+    expect,
+  }) => {
     const slow = await open({ statementTimeoutMs: 2_000 });
     await single(slow, "CREATE TABLE before_slow (id int4)");
     const ended = await transaction(slow, [
@@ -377,7 +381,9 @@ describe("bounds of size, time and waiting", () => {
     expect(await rowsOf(single(slow, "SELECT id FROM before_slow"))).toEqual([]);
   });
 
-  it("gives each statement the whole time, in a batch and after another", async ({ expect }) => {
+  it("gives each statement the full timeout, in a batch and after another request", async ({
+    expect,
+  }) => {
     const timed = await open({ statementTimeoutMs: 2_000 });
     const nap = "SELECT pg_sleep(0.8)";
     expect((await transaction(timed, [nap, nap, nap])).kind).toBe("done");
@@ -385,7 +391,7 @@ describe("bounds of size, time and waiting", () => {
     expect((await single(timed, nap)).kind).toBe("done");
   });
 
-  it("turns away who finds too many waiting, and who waited too long", async ({ expect }) => {
+  it("rejects a request when the queue is full or it has waited too long", async ({ expect }) => {
     const small = await open({ waitingMax: 1, waitMaxMs: 100 });
     const busy = Array.from({ length: CONNECTIONS }, () => single(small, "SELECT pg_sleep(2)"));
     const waits = single(small, "CREATE TABLE too_late (id int4)");
@@ -398,7 +404,7 @@ describe("bounds of size, time and waiting", () => {
     ).toEqual([[null, null]]);
   });
 
-  it("drops a request that is given up while it waits", async ({ expect }) => {
+  it("drops a request that is aborted while queued", async ({ expect }) => {
     const busy = Array.from({ length: CONNECTIONS }, () =>
       single(database, "SELECT pg_sleep(0.2)"),
     );
@@ -413,7 +419,7 @@ describe("bounds of size, time and waiting", () => {
     expect(await rowsOf(single(database, "SELECT to_regclass('given_up')"))).toEqual([[null]]);
   });
 
-  it("runs nothing once it is closed, and closes twice", async ({ expect }) => {
+  it("runs nothing once it is closed, and can be closed twice", async ({ expect }) => {
     const closed = await open();
     await closed.close();
     await closed.close();
@@ -433,7 +439,7 @@ describe("settings that the user has chosen", () => {
     await single(database, "ALTER DATABASE postgres RESET timezone");
   });
 
-  it("takes options from its URL, and none from the shell", async ({ expect }) => {
+  it("takes options from its URL, but not from the shell", async ({ expect }) => {
     vi.stubEnv("PGOPTIONS", "-c timezone=Asia/Tokyo");
     const asked = `${postgres.connectionString}&options=${encodeURIComponent("-c datestyle=SQL")}`;
     expect(await shown(asked, "timezone")).toBe("GMT");
@@ -452,7 +458,7 @@ const meet = (place: string) => `DO $$ BEGIN
   RAISE EXCEPTION 'nobody else came to ${place}';
 END $$`;
 
-describe("requests at the same time", () => {
+describe("concurrent requests", () => {
   const meetingPlace = async (place: string) => {
     await single(database, `CREATE SEQUENCE ${place}`);
     return meet(place);
@@ -513,13 +519,13 @@ const stubborn = (runsOnSeconds: number) => `DO $$ BEGIN
   PERFORM pg_sleep(${runsOnSeconds});
 END $$`;
 
-describe("a request that is given up", () => {
+describe("an aborted request", () => {
   const isActive = async (text: string) => {
     const active = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query = $1";
     return (await rowsOf(single(database, active, text)))[0]?.[0] !== "0";
   };
 
-  it("says of a batch that was applied that it was, and keeps its connection", async ({
+  it("reports a batch that was already applied as done, and keeps its connection", async ({
     expect,
   }) => {
     await single(database, "CREATE TABLE applied (pid int4)");
@@ -544,9 +550,7 @@ describe("a request that is given up", () => {
     expect(await rowsOf(single(database, kept))).toEqual([["1"]]);
   });
 
-  it("takes the connection from a query that does not end when it is cancelled", async ({
-    expect,
-  }) => {
+  it("closes the connection of a query that ignores cancellation", async ({ expect }) => {
     const givenUp = new AbortController();
     const statement = { text: stubborn(10), params: [] };
     const runs = database.run({ kind: "single", statement }, givenUp.signal);
@@ -555,7 +559,9 @@ describe("a request that is given up", () => {
     expect(await runs).toEqual({ kind: "cancelled" });
   });
 
-  it("ends what still runs a moment after it was closed", async ({ expect }) => {
+  it("is ended shortly after the database is closed, if it is still running", async ({
+    expect,
+  }) => {
     const closing = await open();
     const runs = single(closing, "SELECT pg_sleep(10.5)");
     await until(() => isActive("SELECT pg_sleep(10.5)"));
@@ -565,7 +571,7 @@ describe("a request that is given up", () => {
 });
 
 describe("a connection that breaks", () => {
-  it("cancels a query whose caller gives up, and uses the connection again", async ({ expect }) => {
+  it("cancels an aborted query, and reuses the connection", async ({ expect }) => {
     await single(database, "CREATE TABLE given_up_on (id int4)");
     const givenUp = new AbortController();
     const text = "INSERT INTO given_up_on SELECT 1 FROM pg_sleep(30)";
@@ -579,13 +585,13 @@ describe("a connection that breaks", () => {
     expect(await rowsOf(single(database, "SELECT id FROM given_up_on"))).toEqual([]);
   });
 
-  it("passes on that the server ended the session, and opens another", async ({ expect }) => {
+  it("reports that the server ended the session, and opens another", async ({ expect }) => {
     const ended = await single(database, "SELECT pg_terminate_backend(pg_backend_pid())");
     expect(codeOf(ended)).toBe("57P01");
     expect((await single(database, "SELECT 1")).kind).toBe("done");
   });
 
-  it("passes on why the server takes no connection", async ({ expect }) => {
+  it("reports why the server rejects connections", async ({ expect }) => {
     await single(database, "CREATE DATABASE shut");
     const url = new URL(postgres.connectionString);
     url.pathname = "/shut";
@@ -603,7 +609,9 @@ describe("a connection that breaks", () => {
     await shut.close();
   });
 
-  it("says what is known when the server dies, and goes on when it is back", async ({ expect }) => {
+  it("reports the outcome when the server dies, and recovers when it is back", async ({
+    expect,
+  }) => {
     const runs = single(database, "SELECT pg_sleep(30)");
     const active = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(30)'";
     await until(async () => (await rowsOf(single(database, active)))[0]?.[0] === "1");
@@ -624,9 +632,7 @@ describe("a connection that breaks", () => {
     expect((await single(database, "SELECT 1")).kind).toBe("done");
   });
 
-  it("refuses at once a server that does not answer, and a text that is no address", async ({
-    expect,
-  }) => {
+  it("fails fast for an unreachable server or an invalid connection string", async ({ expect }) => {
     const hangsUp = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
     await once(hangsUp, "listening");
     const { port } = hangsUp.address() as AddressInfo;

@@ -5,7 +5,7 @@ import { withAdvice } from "../postgres/error.ts";
 import { explainedErrors } from "./explained-errors.ts";
 import { fatalError } from "./session.ts";
 
-it("changes the error alone, however the bytes are cut", async () => {
+it("changes only the error, however the bytes are chunked", async () => {
   const missing = 'extension "vector" is not available';
   const error = fatalError("0A000", missing);
   // A row that holds the bytes of that error.

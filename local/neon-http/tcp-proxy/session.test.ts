@@ -44,7 +44,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     }
   });
 
-  it("says why an extension of Neon is missing, there and over HTTP", async ({ expect }) => {
+  it("explains a missing Neon extension, over TCP and over HTTP", async ({ expect }) => {
     const said = /^extension "vector" is not available offline, although Neon may have it\./;
     const client = await connected();
     await expect(client.query("CREATE EXTENSION vector")).rejects.toThrow(said);
@@ -74,7 +74,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     expect((await ask("no_such_database")).json).toMatchObject({ rows: [{ seen: null }] });
   });
 
-  it("refuses a wrong password and an unknown database with Postgres' codes", async ({
+  it("rejects a wrong password and an unknown database with Postgres' codes", async ({
     expect,
   }) => {
     const wrongPassword = connected((url) => {
@@ -90,7 +90,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     await expect(wrongDatabase).rejects.toMatchObject({ code: "3D000" });
   });
 
-  it("passes on cancellations and notifications", async ({ expect }) => {
+  it("forwards cancellations and notifications", async ({ expect }) => {
     const [client, other] = [await connected(), await connected()];
     await client.query("LISTEN news");
     const heard = once(client, "notification");
@@ -111,7 +111,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     await Promise.all([client.end(), other.end()]);
   });
 
-  it("says that it has no TLS, and goes on", async ({ expect }) => {
+  it("declines TLS, and continues without it", async ({ expect }) => {
     const socket = connect(endpoint.http.port, "127.0.0.1");
     for (const request of [80_877_103, 80_877_104]) {
       const packet = Buffer.alloc(8);
@@ -123,7 +123,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     socket.destroy();
   });
 
-  it("hangs up on what is not the protocol", async ({ expect }) => {
+  it("disconnects a client that does not speak the protocol", async ({ expect }) => {
     for (const bytes of [[0, 0, 0, 0], [0, 1, 0, 0], [0, 0, 0, 8, 0, 1, 0, 0], [0]]) {
       const socket = connect(endpoint.http.port, "127.0.0.1");
       await once(socket, "connect");
@@ -135,7 +135,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
     await client.end();
   });
 
-  it("carries interactive transactions of Neon's Pool over WebSockets, side by side", async ({
+  it("runs concurrent interactive transactions of Neon's Pool over WebSockets", async ({
     expect,
   }) => {
     Object.assign(neonConfig, {
@@ -161,13 +161,13 @@ describe("Postgres' protocol on the port of neon-http", () => {
     await pool.end();
   });
 
-  it("has WebSockets at /v2 alone", async ({ expect }) => {
+  it("accepts WebSockets only at /v2", async ({ expect }) => {
     const socket = new WebSocket(`ws://127.0.0.1:${endpoint.http.port}/v1`);
     const [error] = await once(socket, "error");
     expect(String(error)).toContain("404");
   });
 
-  it("tells its clients that it stops", async ({ expect }) => {
+  it("notifies its clients when it shuts down", async ({ expect }) => {
     const stopping = await testEndpoint();
     const client = new Client({ connectionString: stopping.connectionString });
     await client.connect();
@@ -180,7 +180,7 @@ describe("Postgres' protocol on the port of neon-http", () => {
   });
 });
 
-it("sends clients elsewhere when Postgres is a server of the user's own", async ({ expect }) => {
+it("tells clients to connect directly when Postgres is an external server", async ({ expect }) => {
   const database = { run: () => Promise.reject(), close: () => Promise.resolve() };
   const http = await startNeonHttp({ port: 0, database, password: "p" });
   const client = new Client({ connectionString: `postgres://u:p@127.0.0.1:${http.port}/d` });

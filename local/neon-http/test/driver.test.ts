@@ -503,7 +503,7 @@ describe.for([
   });
   afterAll(() => void vi.unstubAllEnvs());
 
-  it.for(COLUMNS)("reads the %s %s and gives it back", async ([type, text, value, givenBack]) => {
+  it.for(COLUMNS)("round-trips the %s %s", async ([type, text, value, givenBack]) => {
     const read = await selected(`CAST($1::text AS ${type})`, text);
     expect(read).toEqual(value);
     const same = await selected(`CAST($1::text AS ${type})::text`, text);
@@ -520,7 +520,7 @@ describe.for([
     });
   }
 
-  it.for(CALLS)("answers: %s", async ([, call, answer]) => {
+  it.for(CALLS)("succeeds: %s", async ([, call, answer]) => {
     expect(await call()).toEqual(answer);
   });
 

@@ -36,7 +36,7 @@ CREATE TABLE drizzle_users (id serial PRIMARY KEY, name text NOT NULL UNIQUE, mo
   seen timestamp(3) with time zone, key uuid DEFAULT gen_random_uuid());`;
   const database = () => drizzle({ client: neon(endpoint.connectionString), schema: { users } });
 
-  it("migrates, once", async ({ expect }) => {
+  it("applies a migration only once", async ({ expect }) => {
     const folder = await mkdtemp(join(tmpdir(), "neon-http-"));
     await mkdir(join(folder, "meta"));
     await writeFile(join(folder, "0000_start.sql"), MIGRATION);
@@ -97,7 +97,7 @@ CREATE TABLE drizzle_users (id serial PRIMARY KEY, name text NOT NULL UNIQUE, mo
     expect(plain).toEqual([{ tags: [] }]);
   });
 
-  it("batches in one transaction, and undoes it whole", async ({ expect }) => {
+  it("runs a batch in one transaction, and rolls all of it back on failure", async ({ expect }) => {
     const db = database();
     const batch = db.batch([
       db.insert(users).values({ name: "Dee" }),

@@ -39,7 +39,9 @@ describe("faults, seen through the unmodified driver", () => {
     expect(await applied()).toBe(0);
   });
 
-  it("drop-response: the driver fails in the same way, and it is written", async ({ expect }) => {
+  it("drop-response: the driver fails in the same way, but the write is applied", async ({
+    expect,
+  }) => {
     const { insert, applied } = await writes();
     inject({ kind: "drop-response" });
     await expect(insert()).rejects.toMatchObject({
@@ -56,7 +58,7 @@ describe("faults, seen through the unmodified driver", () => {
     expect(await applied()).toBe(0);
   });
 
-  it("duplicate: written twice, answered once", async ({ expect }) => {
+  it("duplicate: applied twice, with one response", async ({ expect }) => {
     const { insert, applied } = await writes();
     inject({ kind: "duplicate", delayMs: 0 });
     expect(await insert()).toEqual([]);
@@ -64,7 +66,7 @@ describe("faults, seen through the unmodified driver", () => {
     expect(await applied()).toBe(2);
   });
 
-  it("delay: a write whose client has gone is written all the same", async ({ expect }) => {
+  it("delay: the write is applied even if its client has disconnected", async ({ expect }) => {
     const { insert, applied } = await writes();
     inject({ kind: "delay", delayMs: 150 });
     const givenUp = new AbortController();
@@ -82,7 +84,7 @@ describe("faults, seen through the unmodified driver", () => {
     expect(await applied()).toBe(2);
   });
 
-  it("delay-response: written at once, answered late", async ({ expect }) => {
+  it("delay-response: applied immediately, with a late response", async ({ expect }) => {
     const { insert, applied } = await writes();
     inject({ kind: "delay-response", delayMs: 200 });
     let isAnswered = false;
@@ -94,7 +96,7 @@ describe("faults, seen through the unmodified driver", () => {
     await answer;
   });
 
-  it("garbage: written, and the answer cannot be read", async ({ expect }) => {
+  it("garbage: applied, but the response cannot be parsed", async ({ expect }) => {
     const { insert, applied } = await writes();
     inject({ kind: "garbage" });
     await expect(insert()).rejects.toThrow(SyntaxError);
@@ -121,7 +123,7 @@ describe("faults, seen through the unmodified driver", () => {
     expect(await applied()).toBe(0);
   });
 
-  it("counts a request once, and its statements as often as the database got them", async ({
+  it("counts a request once, and its statements each time the database runs them", async ({
     expect,
   }) => {
     const { insert } = await writes();
@@ -136,7 +138,7 @@ describe("faults, seen through the unmodified driver", () => {
     expect(http.counters()).toEqual({ requests: 2, statements: 2 });
   });
 
-  it("hits by the first word of the SQL, in any case, and nothing else", async ({ expect }) => {
+  it("matches only the first word of the SQL, case-insensitively", async ({ expect }) => {
     const { sql } = endpoint;
     endpoint.faults.add({ target: "postgres", kind: "error", command: "select" });
     await expect(sql`/* a note */ SELECT 1`).rejects.toThrow("HTTP status 500");

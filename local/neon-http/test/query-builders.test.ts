@@ -20,7 +20,7 @@ describe("libraries built on the driver", () => {
     const database = () =>
       new Kysely<Tables>({ dialect: new NeonDialect({ neon: neon(endpoint.connectionString) }) });
 
-    it("makes a schema, writes, reads and reports counts", async ({ expect }) => {
+    it("creates a schema, writes, reads and reports counts", async ({ expect }) => {
       const db = database();
       await db.schema
         .createTable("kysely_people")
@@ -51,7 +51,7 @@ describe("libraries built on the driver", () => {
   });
 
   describe("@prisma/adapter-neon over HTTP", () => {
-    it("gives columns, types and counts, and Postgres' errors", async ({ expect }) => {
+    it("returns columns, types and counts, and Postgres' errors", async ({ expect }) => {
       const adapter = await new PrismaNeonHttp(endpoint.connectionString, {}).connect();
       const ask = (text: string, args: readonly unknown[] = []) => ({
         sql: text,

@@ -4,8 +4,8 @@ import { checkCredentials } from "./connection-string.ts";
 const asked = (connectionString: string | undefined, authorization?: string) =>
   checkCredentials({ connectionString, authorization }, "s3:cr@t");
 
-describe("refusalOf", () => {
-  it("lets in who has the password, whatever host, user and database are", ({ expect }) => {
+describe("checkCredentials", () => {
+  it("accepts the right password with any host, user and database", ({ expect }) => {
     for (const text of [
       "postgres://u:s3%3Acr%40t@127.0.0.1:4444/db",
       "postgresql://neondb_owner:s3%3Acr%40t@ep-x-123.eu-central-1.aws.neon.tech/neondb?sslmode=require",
@@ -15,7 +15,7 @@ describe("refusalOf", () => {
     }
   });
 
-  it("says what is wrong in Neon's words", ({ expect }) => {
+  it("reports errors in Neon's words", ({ expect }) => {
     const refusals = [
       [undefined, "invalid header: neon-connection-string"],
       ["nonsense", "invalid connection string: relative URL without a base"],
@@ -32,7 +32,7 @@ describe("refusalOf", () => {
     for (const [text, message] of refusals) expect(asked(text), text).toBe(message);
   });
 
-  it("wants no token beside the password", ({ expect }) => {
+  it("rejects a token in addition to the password", ({ expect }) => {
     expect(asked("postgres://u:s3%3Acr%40t@h/d", "Bearer abc")).toBe(
       "missing authentication credentials: required password",
     );

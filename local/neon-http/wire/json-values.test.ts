@@ -21,9 +21,9 @@ const arrayText = (value: unknown): string =>
       ? "NULL"
       : `"${String(value).replace(/["\\]/g, "\\$&")}"`;
 
-describe("jsonOf", () => {
+describe("toJson", () => {
   // The examples of Neon's own tests, proxy/src/serverless/json.rs.
-  it("gives atoms the JSON type that Neon gives them", ({ expect }) => {
+  it("gives scalars the same JSON type as Neon", ({ expect }) => {
     expect(parsed("foo", TEXT)).toBe("foo");
     expect(parsed("42", 23)).toBe(42);
     expect(parsed("42", 21)).toBe(42);
@@ -37,7 +37,7 @@ describe("jsonOf", () => {
     expect(parsed('{"s":"str","a":[null,3]}', 3802)).toEqual({ s: "str", a: [null, 3] });
   });
 
-  it("embeds JSON as it is: digits that JavaScript cannot hold stay", ({ expect }) => {
+  it("embeds JSON verbatim, preserving digits that JavaScript cannot represent", ({ expect }) => {
     expect(toJson('{"n": 9007199254740993}', 114, getElementType)).toBe('{"n": 9007199254740993}');
   });
 
@@ -54,13 +54,13 @@ describe("jsonOf", () => {
     expect(parsed("{}", TEXT_ARRAY)).toEqual([]);
   });
 
-  it("says so when the text is no array", ({ expect }) => {
+  it("throws if the text is not an array", ({ expect }) => {
     for (const text of ["", "{", "{a", '{"a', "{a}b", "{a}}", "1 2"]) {
       expect(() => toJson(text, TEXT_ARRAY, getElementType), text).toThrow(ArrayTextError);
     }
   });
 
-  it("reads back every array of strings that can be written", ({ expect }) => {
+  it("round-trips any array of strings", ({ expect }) => {
     const item = fc.option(fc.string({ unit: "grapheme" }), { nil: null });
     fc.assert(
       fc.property(

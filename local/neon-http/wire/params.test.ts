@@ -3,7 +3,7 @@ import { keepDigits, paramText } from "./json-values.ts";
 
 describe("paramText", () => {
   // The examples of Neon's own tests, proxy/src/serverless/json.rs.
-  it("writes atoms as Neon does", ({ expect }) => {
+  it("writes scalars as Neon does", ({ expect }) => {
     expect([true, false, 42, 'foo"', null].map(paramText)).toEqual([
       "true",
       "false",

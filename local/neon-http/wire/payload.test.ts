@@ -25,7 +25,7 @@ describe("readPayload", () => {
     expect(shapes.map(({ isArray }) => isArray)).toEqual([false, true, true]);
   });
 
-  it("reads a batch and its transaction mode; only the exact word true is true", ({ expect }) => {
+  it('reads a batch and its transaction mode, accepting only "true" as true', ({ expect }) => {
     const body = JSON.stringify({ queries: [{ query: "SELECT 1" }] });
     expect(
       readPayload(body, {
@@ -51,7 +51,7 @@ describe("readPayload", () => {
     });
   });
 
-  it("refuses what Neon refuses, in its words", ({ expect }) => {
+  it("rejects what Neon rejects, with the same message", ({ expect }) => {
     const refusals = [
       ["{", "could not parse the HTTP request body: "],
       ["[]", "data did not match any variant of untagged enum Payload"],
@@ -72,7 +72,7 @@ describe("readPayload", () => {
     }
   });
 
-  it("takes 65,535 parameters and refuses one more", ({ expect }) => {
+  it("accepts 65,535 parameters and rejects one more", ({ expect }) => {
     const body = (count: number) =>
       JSON.stringify({ query: "a", params: Array.from({ length: count }, () => 1) });
     expect(readPayload(body(65_535), {}).request).toMatchObject({ kind: "single" });
@@ -92,21 +92,21 @@ describe("readPayload", () => {
     }
   });
 
-  it("takes a whole surrogate pair for what it is", ({ expect }) => {
+  it("accepts a complete surrogate pair", ({ expect }) => {
     const { request } = readPayload('{"query": "a", "params": ["\\ud83d\\ude00"]}', {});
     expect(request).toMatchObject({ statement: { params: ["\u{1f600}"] } });
   });
 });
 
-describe("labelOf", () => {
-  it("is the first word of the SQL, past comments and parentheses", ({ expect }) => {
+describe("faultLabel", () => {
+  it("is the first word of the SQL, skipping comments and parentheses", ({ expect }) => {
     expect(faultLabel(single("select 1"))).toBe("SELECT");
     expect(faultLabel(single("  -- note\n /* long\n note */ ((Insert into t"))).toBe("INSERT");
     expect(faultLabel(single("-- nothing"))).toBe("");
     expect(faultLabel(single(""))).toBe("");
   });
 
-  it("is that of the first statement of a batch", ({ expect }) => {
+  it("comes from the first statement of a batch", ({ expect }) => {
     const { request } = readPayload(
       JSON.stringify({ queries: [{ query: "update t" }, { query: "select 1" }] }),
       {},

@@ -49,8 +49,8 @@ const REFUSALS: readonly (readonly [
   [{ kind: "unexpected-message" }, 400, "unexpected message from server", ""],
 ];
 
-describe("refusalReply", () => {
-  it("has Neon's status, words and every field for each outcome", ({ expect }) => {
+describe("failureReply", () => {
+  it("has Neon's status, message and fields for each outcome", ({ expect }) => {
     for (const [outcome, status, message, code] of REFUSALS) {
       const reply = failureReply(outcome);
       const body = JSON.parse(String(reply.body));
@@ -75,7 +75,7 @@ describe("resultReply", () => {
   };
   const options = { isBatch: false, getElementType: () => null };
 
-  it("writes rows as objects of typed values unless asked otherwise", ({ expect }) => {
+  it("writes rows as objects of typed values by default", ({ expect }) => {
     const body = (isArray: boolean, isRawText: boolean) =>
       String(resultReply([result], [{ isArray, isRawText }], options).body);
     expect(body(false, false)).toContain('"rows":[{"a\\"":1,"a\\"":null}]');
@@ -90,7 +90,7 @@ describe("resultReply", () => {
     });
   });
 
-  it("is too large when its JSON is, though its values are not", ({ expect }) => {
+  it("is too large if its JSON is, even if its values are not", ({ expect }) => {
     const shapes = [{ isArray: true, isRawText: true }];
     for (const [character, times] of [
       ["\u0001", 2 * 1024 * 1024],

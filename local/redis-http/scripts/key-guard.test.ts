@@ -39,7 +39,7 @@ describe("the guard of declared keys", () => {
       ["KEYS[2] = 'added' return redis.call('GET', 'added')", "added"],
     ];
     for (const [body, key] of refuses) {
-      it(`are refused: ${body}`, async ({ expect }) => {
+      it(`are rejected: ${body}`, async ({ expect }) => {
         expect(await run("EVAL", FLAGGED + body, 1, "declared", "arg")).toEqual(
           error(undeclared(key)),
         );
@@ -50,7 +50,9 @@ describe("the guard of declared keys", () => {
       });
     }
 
-    it("are told to redis.pcall and to Lua's pcall as any other error", async ({ expect }) => {
+    it("are reported to redis.pcall and to Lua's pcall like any other error", async ({
+      expect,
+    }) => {
       const script = `${FLAGGED}
         local reply = redis.pcall('GET', 'a')
         local ok, text = pcall(redis.call, 'GET', 'b')
@@ -89,7 +91,7 @@ describe("the guard of declared keys", () => {
       expect(await fixture.redis.exists("k")).toBe(1);
     });
 
-    it("are found again after many declared ones", async ({ expect }) => {
+    it("are still detected after many declared ones", async ({ expect }) => {
       const keys = Array.from({ length: 2_000 }, (_, index) => `k${index}`);
       const script = `${FLAGGED}redis.call('DEL', unpack(KEYS)) return redis.call('GET', 'k2000')`;
       expect(await run("EVAL", script, keys.length, ...keys)).toEqual(error(undeclared("k2000")));
@@ -153,7 +155,7 @@ describe("the guard of declared keys", () => {
     const keys = ["k1", "text", "k3", "k4"];
 
     for (const body of bodies) {
-      it(`a script answers as without it: ${JSON.stringify(body)}`, async ({ expect }) => {
+      it(`a script returns the same as without it: ${JSON.stringify(body)}`, async ({ expect }) => {
         const answers: string[] = [];
         for (const head of ["#!lua\n", FLAGGED]) {
           await fixture.redis.flushall();

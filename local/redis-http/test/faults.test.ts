@@ -26,7 +26,7 @@ describe("faults through the SDK", () => {
     expect(await fixture.client().incr("n")).toBe(1);
   });
 
-  it("with a client: whoever has another name in its URL, or none, is spared", async ({
+  it("with a client name: clients with another name, or none, are unaffected", async ({
     expect,
   }) => {
     inject({ kind: "refuse", client: "isolate-2" });
@@ -96,7 +96,9 @@ describe("faults through the SDK", () => {
     expect(await fixture.client().pipeline().get("n").incr("n").exec()).toEqual([5, 6]);
   });
 
-  it("the SDK's own retries apply a lost answer twice", async ({ expect }) => {
+  it("the SDK's own retries apply a command twice when its response is lost", async ({
+    expect,
+  }) => {
     const { Redis } = await import("@upstash/redis");
     const client = new Redis({
       url: fixture.url,
@@ -108,7 +110,7 @@ describe("faults through the SDK", () => {
     expect(await client.incr("n")).toBe(2);
   });
 
-  it("a seeded coin hits the same calls in every run", async ({ expect }) => {
+  it("a seeded probability hits the same calls in every run", async ({ expect }) => {
     const run = async () => {
       faults.clear();
       inject({ kind: "error", probability: 0.5, seed: 42 });

@@ -18,7 +18,7 @@ describe("libraries over redis-http", () => {
     const lockOf = (id: string) =>
       new Lock({ id, redis: fixture.client(), lease: 10_000, retry: { attempts: 1, delay: 1 } });
 
-    it("is held by one at a time, and free again after release", async ({ expect }) => {
+    it("has one holder at a time, and is free again after release", async ({ expect }) => {
       const first = lockOf("job");
       const second = lockOf("job");
       expect(await first.acquire()).toBe(true);
@@ -39,7 +39,7 @@ describe("libraries over redis-http", () => {
     });
   });
 
-  describe("@upstash/queue, which brings a client of its own from 2024", () => {
+  describe("@upstash/queue, which bundles its own client from 2024", () => {
     const queueOf = async (visibilityTimeout: number) => {
       const { Redis } = await import("@upstash/redis");
       const redis = new Redis({ url: fixture.url, token: "standard-token" });
@@ -52,7 +52,7 @@ describe("libraries over redis-http", () => {
       });
     };
 
-    it("hands each message out once, in order, and forgets the verified", async ({ expect }) => {
+    it("delivers each message once, in order, and deletes verified ones", async ({ expect }) => {
       const queue = await queueOf(60_000);
       await queue.sendMessage({ n: 1 });
       await queue.sendMessage({ n: 2 });
@@ -64,7 +64,7 @@ describe("libraries over redis-http", () => {
       expect(await queue.receiveMessage()).toBeNull();
     });
 
-    it("hands a message out again that was not verified in time", async ({ expect }) => {
+    it("redelivers a message that was not verified in time", async ({ expect }) => {
       const queue = await queueOf(1);
       await queue.sendMessage({ n: 1 });
       const first = await queue.receiveMessage<{ n: number }>();

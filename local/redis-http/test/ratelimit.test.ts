@@ -39,27 +39,27 @@ describe.for(ALGORITHMS)("%s", ([name, limiter]) => {
   const make = (more: Partial<Config> = {}) =>
     inOneRegion({ limiter, ephemeralCache: isCached && new Map(), ...more });
 
-  it("lets three pass and refuses the fourth", async () => {
+  it("allows three calls and rejects the fourth", async () => {
     const ratelimit = make();
     expect(await passes(ratelimit, 5)).toEqual([true, true, true, false, false]);
     expect(await passes(ratelimit, 1, "another")).toEqual([true]);
   });
 
-  it("tells what is left and takes nothing for it", async () => {
+  it("reports the remaining tokens without consuming any", async () => {
     const ratelimit = make();
     expect(await remaining(ratelimit)).toBe(3);
     await passes(ratelimit, 2);
     expect([await remaining(ratelimit), await remaining(ratelimit)]).toEqual([1, 1]);
   });
 
-  it("begins anew after resetUsedTokens", async () => {
+  it("starts over after resetUsedTokens", async () => {
     const ratelimit = make();
     await passes(ratelimit, 4);
     await ratelimit.resetUsedTokens("id");
     expect(await remaining(ratelimit)).toBe(3);
   });
 
-  it("lets one call take several", async () => {
+  it("lets one call consume several tokens", async () => {
     const ratelimit = make();
     const first = await ratelimit.limit("id", { rate: 2 });
     await first.pending;
@@ -84,7 +84,7 @@ describe("a limiter", () => {
   const ONE_A_DAY = Ratelimit.fixedWindow(1, "1 d");
   const requests = () => regions[0].http.counters()[NODE]?.requests ?? 0;
 
-  it("gets NOSCRIPT at its first use, and then needs one request a call", async () => {
+  it("gets NOSCRIPT on first use, and then needs one request per call", async () => {
     await clientOf(regions[0]).scriptFlush();
     const ratelimit = inOneRegion({ limiter: Ratelimit.slidingWindow(3, "1 d") });
     const before = requests();
@@ -100,7 +100,7 @@ describe("a limiter", () => {
     expect(await ratelimit.blockUntilReady("id", 5_000)).toMatchObject({ success: true });
   });
 
-  it("with a cache needs no request for a caller that it has refused", async () => {
+  it("with a cache needs no request for a caller that it has already rejected", async () => {
     const ratelimit = inOneRegion({ limiter: ONE_A_DAY, ephemeralCache: new Map() });
     expect(await passes(ratelimit, 2)).toEqual([true, false]);
     const before = requests();
@@ -108,7 +108,7 @@ describe("a limiter", () => {
     expect(requests()).toBe(before);
   });
 
-  it("with analytics counts who was let through and who was not", async () => {
+  it("with analytics counts allowed and rejected calls", async () => {
     const ratelimit = inOneRegion({ limiter: ONE_A_DAY, analytics: true });
     await passes(ratelimit, 3);
     expect(await ratelimit["analytics"]?.getMostAllowedBlocked(1, 5)).toMatchObject({
@@ -117,7 +117,7 @@ describe("a limiter", () => {
     });
   });
 
-  it("with protection refuses a name on the deny list", async () => {
+  it("with protection rejects a name on the deny list", async () => {
     const [prefix, redis] = ["protected", clientOf(regions[0])];
     const limiter = Ratelimit.fixedWindow(3, "1 d");
     const ratelimit = inOneRegion({ limiter, prefix, enableProtection: true });
@@ -134,11 +134,11 @@ describe.for(MULTI_REGION_ALGORITHMS)("%s in three regions", ([, limiter]) => {
   const make = () =>
     new MultiRegionRatelimit({ redis: regions.map(clientOf), limiter, ephemeralCache: false });
 
-  it("lets three pass and refuses the fourth", async () => {
+  it("allows three calls and rejects the fourth", async () => {
     expect(await passes(make(), 5)).toEqual([true, true, true, false, false]);
   });
 
-  it("tells what is left, and begins anew after resetUsedTokens", async () => {
+  it("reports the remaining tokens, and starts over after resetUsedTokens", async () => {
     const ratelimit = make();
     await passes(ratelimit, 2);
     expect(await remaining(ratelimit)).toBe(1);

@@ -24,7 +24,7 @@ describe("scripts through redis-http", () => {
   const error = (text: string) => ({ error: text });
 
   describe("the flag allow-key-locking", () => {
-    it("is taken out alone: no-writes stays in force", async ({ expect }) => {
+    it("is the only flag removed: no-writes stays in force", async ({ expect }) => {
       const writes =
         "#!lua flags=no-writes,allow-key-locking\nreturn redis.call('SET',KEYS[1],'1')";
       expect(await run("EVAL", writes, 1, "k")).toEqual(
@@ -40,7 +40,7 @@ describe("scripts through redis-http", () => {
       );
     });
 
-    it("leaves other flags to Redis's judgement", async ({ expect }) => {
+    it("leaves other flags for Redis to validate", async ({ expect }) => {
       expect(await run("EVAL", "#!lua flags=allow-key-locking,bogus\nreturn 1", 0)).toEqual(
         error("ERR Unexpected flag in script shebang: bogus"),
       );
@@ -109,9 +109,7 @@ describe("scripts through redis-http", () => {
       expect(await run("EVALSHA", sha, 1, "n")).toEqual(result(3));
     });
 
-    it("survive more scripts than are remembered: the client sends its text again", async ({
-      expect,
-    }) => {
+    it("survive eviction from the cache: the client resends the script", async ({ expect }) => {
       await run("EVAL", script, 1, "n");
       const loads = Array.from({ length: SCRIPTS_MAX + 1 }, (_, index) => [
         "SCRIPT",

@@ -55,7 +55,7 @@ describe("@upstash/redis, alone, auto-pipelined, in a pipeline and in a transact
     }
   });
 
-  it.for(MISSING)("%s fails and says why", async ([name, call, error], { expect }) => {
+  it.for(MISSING)("%s fails with the expected error", async ([name, call, error], { expect }) => {
     await seed();
     if (!isRedis70) {
       // A newer Redis may have the command.

@@ -22,7 +22,9 @@ async function sent({ http }: Fixture, commands: number): Promise<void> {
 const ANSWERED_WITHIN_MS = 1_000;
 
 describe("redis-http without its Redis", () => {
-  it("says at once that nothing was sent, in each form, and never hangs", async ({ expect }) => {
+  it("reports immediately that nothing was sent, for each kind of request, and never hangs", async ({
+    expect,
+  }) => {
     const { command, ask, server } = await fixtureOf();
     await command("SET", "k", "1");
     await server.kill();
@@ -62,7 +64,7 @@ describe("redis-http without its Redis", () => {
     }
   });
 
-  it("says that a command may have been applied when its connection dies, and never sends it again", async ({
+  it("reports that a command may have been applied when its connection dies, and never resends it", async ({
     expect,
   }) => {
     const fixture = await fixtureOf();
@@ -92,7 +94,7 @@ describe("redis-http without its Redis", () => {
     expect((await command("GET", "n")).json()).toEqual({ result: null });
   });
 
-  it("finishes what a paused Redis was asked once it goes on", async ({ expect }) => {
+  it("completes pending commands when a paused Redis resumes", async ({ expect }) => {
     const fixture = await fixtureOf();
     const { command, server } = fixture;
     fixture.http.resetCounters();
@@ -103,7 +105,7 @@ describe("redis-http without its Redis", () => {
     expect((await paused).json()).toEqual({ result: 1 });
   });
 
-  it("gives up on a Redis that never answers, and the next command gets its own reply", async ({
+  it("times out on an unresponsive Redis, and the next command gets its own reply", async ({
     expect,
   }) => {
     const server = await startRedisServer();
@@ -140,9 +142,7 @@ describe("redis-http without its Redis", () => {
     expect(http.isReady("late")).toBe(true);
   });
 
-  it("authenticates to a Redis with a password, and names the trouble when it is wrong", async ({
-    expect,
-  }) => {
+  it("authenticates to a Redis with a password, and reports a wrong one", async ({ expect }) => {
     const server = await startRedisServer({ args: ["--requirepass", "secret word/?#"] });
     onTestFinished(() => server.stop());
     const { port } = server;
@@ -189,7 +189,7 @@ describe("redis-http without its Redis", () => {
 });
 
 describe("redis-http on a replica", () => {
-  it("runs flagged read-only scripts there, and refuses writes until it is promoted", async ({
+  it("runs flagged read-only scripts, and rejects writes until the replica is promoted", async ({
     expect,
   }) => {
     const { server, redis, command: onPrimary } = await fixtureOf();

@@ -115,7 +115,7 @@ describe("values through redis-http", () => {
     expect(await client.get("empty")).toBe("");
   });
 
-  it("refuses a JSON body that is no UTF-8 instead of storing something else", async ({
+  it("rejects a JSON body that is not UTF-8 instead of storing corrupted data", async ({
     expect,
   }) => {
     const body = new Uint8Array([...Buffer.from('["SET","k","'), 0xff, ...Buffer.from('"]')]);
@@ -127,7 +127,7 @@ describe("values through redis-http", () => {
     expect(await fixture.redis.exists("k")).toBe(0);
   });
 
-  it("bounds a body of unknown length too", async ({ expect }) => {
+  it("also limits a body of unknown length", async ({ expect }) => {
     const chunk = new Uint8Array(MIB);
     let chunks = 0;
     const body = new ReadableStream({

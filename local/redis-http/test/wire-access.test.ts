@@ -17,7 +17,7 @@ describe("access to redis-http", () => {
     fixture.ask({ path: "/multi-exec", body: JSON.stringify(commands) });
 
   describe("tokens", () => {
-    it("refuses a wrong or missing token with 401 and JSON, with nothing applied", async ({
+    it("rejects a wrong or missing token with a 401 in JSON, and applies nothing", async ({
       expect,
     }) => {
       for (const token of ["", "wrong"]) {
@@ -30,7 +30,7 @@ describe("access to redis-http", () => {
       expect(await fixture.redis.get("a")).toBeNull();
     });
 
-    it("takes the token from the query, and then it is no argument", async ({ expect }) => {
+    it("takes the token from the query without treating it as an argument", async ({ expect }) => {
       const answer = await fixture.ask({
         token: "",
         path: "/set/a/1?_token=standard-token&EX=100",
@@ -71,7 +71,9 @@ describe("access to redis-http", () => {
       expect(await fixture.redis.get("a")).toBe("1");
     });
 
-    it("denies inside a pipeline one slot, and a transaction as a whole", async ({ expect }) => {
+    it("denies a single command in a pipeline, but a transaction as a whole", async ({
+      expect,
+    }) => {
       const body = JSON.stringify([
         ["GET", "a"],
         ["SET", "a", "2"],

@@ -18,7 +18,7 @@ describe("batches through redis-http", () => {
     fixture.ask({ path: "/multi-exec", body: JSON.stringify(commands) });
 
   describe("pipelines", () => {
-    it("answers 200 with one slot a command, and a command that fails fails alone", async ({
+    it("returns 200 with one result per command, and a failing command does not affect the others", async ({
       expect,
     }) => {
       const answer = await pipeline([
@@ -47,7 +47,7 @@ describe("batches through redis-http", () => {
       );
     });
 
-    it("refuses a body that is no list of commands, with nothing applied", async ({ expect }) => {
+    it("rejects a body that is not a list of commands, and applies nothing", async ({ expect }) => {
       const wrong: readonly [string, string][] = [
         ["", "EOF"],
         ["[", "ERR failed to parse pipeline request"],
@@ -86,7 +86,7 @@ describe("batches through redis-http", () => {
       ]);
     });
 
-    it("applies nothing when a command is refused at queueing", async ({ expect }) => {
+    it("applies nothing when a command is rejected at queueing", async ({ expect }) => {
       const answer = await transaction([["SET", "a", "1"], ["GET"]]);
       expect(answer.status).toBe(400);
       expect(answer.json()).toEqual({
@@ -107,7 +107,7 @@ describe("batches through redis-http", () => {
       expect(await fixture.redis.get("a")).toBeNull();
     });
 
-    it("never mixes concurrent transactions and commands", async ({ expect }) => {
+    it("never interleaves concurrent transactions and commands", async ({ expect }) => {
       const answers = await Promise.all(
         Array.from({ length: 60 }, (_, index) =>
           index % 3 === 2

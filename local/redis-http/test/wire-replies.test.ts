@@ -19,7 +19,7 @@ describe("replies of redis-http", () => {
     fixture.ask({ path: "/multi-exec", body: JSON.stringify(commands) });
 
   describe("replies", () => {
-    it("encodes every string at every depth in base64, but for a bare OK", async ({ expect }) => {
+    it("encodes every string at every depth in base64, except a bare OK", async ({ expect }) => {
       await fixture.redis.hset("h", "field", "value");
       await fixture.redis.xadd("s", "1-1", "f", "v");
       const answer = await pipeline(
@@ -58,7 +58,7 @@ describe("replies of redis-http", () => {
       expect((await fixture.command("GET", "a")).json()).toEqual({ result: "grüße" });
     });
 
-    it("makes integers JSON numbers with all their digits, and never bulk strings", async ({
+    it("returns integers as JSON numbers with all their digits, and never converts bulk strings", async ({
       expect,
     }) => {
       await fixture.redis.set("big", "9223372036854775806");
@@ -72,7 +72,7 @@ describe("replies of redis-http", () => {
       });
     });
 
-    it("gives flat arrays, as RESP2 does", async ({ expect }) => {
+    it("returns flat arrays, as RESP2 does", async ({ expect }) => {
       await fixture.redis.zadd("z", 1.5, "m");
       await fixture.redis.hset("h", "f", "v");
       await fixture.redis.xadd("s", "1-1", "f", "v");
@@ -92,7 +92,7 @@ describe("replies of redis-http", () => {
       ]);
     });
 
-    it("answers a single failed command with 400 and Redis's words alone", async ({ expect }) => {
+    it("returns 400 with only Redis's message for a single failed command", async ({ expect }) => {
       const answer = await fixture.command("EVALSHA", "f".repeat(40), 0);
       expect(answer.status).toBe(400);
       expect(answer.json()).toEqual({ error: "NOSCRIPT No matching script. Please use EVAL." });
@@ -100,7 +100,7 @@ describe("replies of redis-http", () => {
   });
 
   describe("the sync token", () => {
-    it("is new with every kind of answer, whatever was sent", async ({ expect }) => {
+    it("is new in every kind of response, regardless of the token sent", async ({ expect }) => {
       const tokens = await Promise.all([
         fixture.command("SET", "a", "1"),
         fixture.command("EVAL", "return 1", 0),
@@ -122,7 +122,7 @@ describe("replies of redis-http", () => {
   describe("the RESP2 format", () => {
     const RESP2 = { "upstash-response-format": "resp2" };
 
-    it("gives Redis's own bytes", async ({ expect }) => {
+    it("returns Redis's own bytes", async ({ expect }) => {
       await fixture.redis.set("a", "OK");
       const answer = await pipeline(
         [
@@ -152,13 +152,13 @@ describe("replies of redis-http", () => {
       );
     });
 
-    it("answers a failed command with 400", async ({ expect }) => {
+    it("returns 400 for a failed command", async ({ expect }) => {
       const answer = await fixture.ask({ body: '["NOSUCH"]', headers: RESP2 });
       expect(answer.status).toBe(400);
       expect(answer.text).toMatch(/^-ERR unknown command/);
     });
 
-    it("does not go with base64, with transactions, or with other names", async ({ expect }) => {
+    it("is rejected with base64 or transactions, as are unknown formats", async ({ expect }) => {
       const body = '["PING"]';
       for (const asked of [
         { body, headers: { ...RESP2, ...BASE64 } },

@@ -35,7 +35,7 @@ describe("requests to redis-http", () => {
       expect(await fixture.redis.get("n")).toBe("1");
     });
 
-    it("puts the body behind the path and the query behind the body", async ({ expect }) => {
+    it("orders the arguments as path, body, query", async ({ expect }) => {
       const answer = await fixture.ask({ path: "/set/a?EX=100&NX", body: "va lue" });
       expect(answer.json()).toEqual({ result: "OK" });
       expect(await fixture.redis.get("a")).toBe("va lue");
@@ -53,7 +53,7 @@ describe("requests to redis-http", () => {
       expect((await fixture.redis.get("a")) === value).toBe(true);
     });
 
-    it("refuses broken percent-encoding with 400", async ({ expect }) => {
+    it("rejects invalid percent-encoding with 400", async ({ expect }) => {
       const answer = await fixture.ask({ method: "GET", path: "/set/a/%zz" });
       expect([answer.status, answer.json()]).toEqual([
         400,
@@ -63,7 +63,7 @@ describe("requests to redis-http", () => {
   });
 
   describe("requests", () => {
-    it("answers 405 with JSON to other methods", async ({ expect }) => {
+    it("returns a 405 in JSON for other methods", async ({ expect }) => {
       for (const method of ["DELETE", "PATCH"]) {
         const answer = await fixture.ask({ method, path: "/get/a" });
         expect([answer.status, answer.json()]).toEqual([
@@ -73,7 +73,7 @@ describe("requests to redis-http", () => {
       }
     });
 
-    it("asks for no content type", async ({ expect }) => {
+    it("requires no content type", async ({ expect }) => {
       for (const type of ["text/plain", "application/x-www-form-urlencoded", "application/json"]) {
         const answer = await fixture.ask({
           body: '["ECHO","hi"]',
@@ -97,7 +97,7 @@ describe("requests to redis-http", () => {
       ]);
     });
 
-    it("refuses blocking commands at once", async ({ expect }) => {
+    it("rejects blocking commands immediately", async ({ expect }) => {
       for (const command of [
         ["BLPOP", "l", "0"],
         ["BLMOVE", "a", "b", "LEFT", "LEFT", "0"],
@@ -125,7 +125,7 @@ describe("requests to redis-http", () => {
       expect(answer.json()).toEqual({ result: [["block", [["1-1", ["f", "v"]]]]] });
     });
 
-    it("does not let WAIT hold up the others", async ({ expect }) => {
+    it("does not let WAIT block other requests", async ({ expect }) => {
       const waiting = fixture.command("WAIT", 1, 20_000);
       const blocked = async () =>
         /^id=(\d+) .* cmd=wait /m.exec(`${await fixture.redis.client("LIST")}`);
@@ -136,7 +136,9 @@ describe("requests to redis-http", () => {
       expect((await waiting).json()).toEqual({ result: 0 });
     });
 
-    it("refuses a body over 10 MiB in Upstash's words, announced or not", async ({ expect }) => {
+    it("rejects a body over 10 MiB with Upstash's message, with or without Content-Length", async ({
+      expect,
+    }) => {
       const limit = 10 * 1024 * 1024;
       const fits = await fixture.ask({ path: "/set/a", body: "x".repeat(limit) });
       expect(fits.json()).toEqual({ result: "OK" });
@@ -150,7 +152,7 @@ describe("requests to redis-http", () => {
       expect(await fixture.redis.strlen("a")).toBe(limit);
     });
 
-    it("refuses an announced body that is too large without waiting for it", async ({ expect }) => {
+    it("rejects an oversized Content-Length without waiting for the body", async ({ expect }) => {
       const token = "authorization: Bearer standard-token";
       const text = await answerTo(
         `POST / HTTP/1.1\r\nhost: x\r\n${token}\r\ncontent-length: 99999999\r\n\r\n[`,
@@ -174,7 +176,7 @@ describe("requests to redis-http", () => {
       expect(names).toEqual(["content-type", "upstash-sync-token", "content-length"]);
     });
 
-    it("answers with JSON even what is no HTTP", async ({ expect }) => {
+    it("responds with JSON even to input that is not HTTP", async ({ expect }) => {
       const text = await answerTo("*1\r\n$4\r\nPING\r\n");
       expect(text).toMatch(/^HTTP\/1\.1 400 /);
       expect(JSON.parse(text.slice(text.indexOf("\r\n\r\n")))).toEqual({
@@ -182,7 +184,7 @@ describe("requests to redis-http", () => {
       });
     });
 
-    it("answers requests that come in one packet, in order", async ({ expect }) => {
+    it("responds in order to requests that arrive in one packet", async ({ expect }) => {
       const one = (path: string) =>
         `GET ${path} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer standard-token\r\n\r\n`;
       const text = await answerTo(

@@ -58,7 +58,7 @@ describe("event streams", () => {
     expect(await next()).toBe("data: message,chat,by path");
   });
 
-  it("takes patterns that are not encoded, and several names", async ({ expect }) => {
+  it("accepts unencoded patterns, and several names", async ({ expect }) => {
     const { next } = await open("/psubscribe/user:*/room:[12]");
     expect(await next()).toBe("data: psubscribe,user:*,1");
     expect(await next()).toBe("data: psubscribe,room:[12],2");
@@ -66,14 +66,14 @@ describe("event streams", () => {
     expect(await next()).toBe('data: pmessage,user:*,user:1,{"a":1}');
   });
 
-  it("keeps a message of several lines one event", async ({ expect }) => {
+  it("sends a multiline message as one event", async ({ expect }) => {
     const { next } = await open("/subscribe/chat");
     await next();
     await fixture.redis.publish("chat", "one\ntwo");
     expect(await next()).toBe("data: message,chat,one\ndata: two");
   });
 
-  it("drops the subscription when the client goes", async ({ expect }) => {
+  it("drops the subscription when the client disconnects", async ({ expect }) => {
     const { next, close } = await open("/subscribe/left");
     await next();
     expect(await subscribers("left")).toBe(1);
@@ -81,7 +81,7 @@ describe("event streams", () => {
     while ((await subscribers("left")) !== 0);
   });
 
-  it("monitors: what Redis is asked, line by line", async ({ expect }) => {
+  it("streams MONITOR output line by line", async ({ expect }) => {
     const { next } = await open("/monitor");
     expect(await next()).toBe('data: "OK"');
     await fixture.command("SET", "k", 'with "quotes"');
@@ -98,7 +98,7 @@ describe("event streams", () => {
     expect(await response.json()).toEqual({ error: expect.stringMatching(/^NOPERM/) });
   });
 
-  it("refuses a stream that could not be read as one", async ({ expect }) => {
+  it("rejects an invalid stream request", async ({ expect }) => {
     const answer = await fixture.ask({ path: "/subscribe/chat" });
     expect([answer.status, answer.json()]).toEqual([
       400,
@@ -111,7 +111,7 @@ describe("event streams", () => {
     ]);
   });
 
-  it("ends with its Redis", async ({ expect }) => {
+  it("ends when its Redis stops", async ({ expect }) => {
     const own = await startFixture();
     onTestFinished(() => own.stop());
     const response = await fetch(`${own.url}/subscribe/chat`, {
@@ -125,7 +125,7 @@ describe("event streams", () => {
     expect(await text).toBe("data: subscribe,chat,1\n\n");
   });
 
-  it("sends headers while its Redis still makes it wait", async ({ expect }) => {
+  it("sends headers before Redis has replied", async ({ expect }) => {
     const own = await startFixture();
     onTestFinished(() => own.stop());
     process.kill(own.server.pid, "SIGSTOP");

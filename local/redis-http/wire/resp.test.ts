@@ -47,7 +47,7 @@ describe("ReplySplitter", () => {
     );
   });
 
-  it("refuses what is no RESP2", ({ expect }) => {
+  it("rejects input that is not RESP2", ({ expect }) => {
     const bytes = Buffer.from("$abc\r\nabc\r\n");
     expect(() => new ReplySplitter().take(bytes)).toThrow(
       "The server's reply is not RESP2. Check that the address belongs to a Redis server.",

@@ -52,13 +52,13 @@ describe("the faults of a stack", () => {
     expect(await faults.list()).toEqual([]);
   });
 
-  it("are at most 100 that can still hit", async ({ expect }) => {
+  it("are limited to 100 that can still hit", async ({ expect }) => {
     const { faults } = board();
     for (let n = 0; n < FAULTS_MAX; n += 1) await faults.add(once);
     await expect(faults.add(once)).rejects.toThrow(`limit of ${FAULTS_MAX}`);
   });
 
-  it("do not start to hit again after a restart on request, once they have hit count times", async ({
+  it("do not hit again after a requested restart, once they have reached their count", async ({
     expect,
   }) => {
     const { faults, gateway } = board();
@@ -70,7 +70,7 @@ describe("the faults of a stack", () => {
     expect(gateway.hits("main")).toBe(false);
   });
 
-  it("stay while one of the two processes that carry them out does not answer", async ({
+  it("are kept while one of the two processes that apply them is unresponsive", async ({
     expect,
   }) => {
     const { faults, gateway, postgres } = board();

@@ -9,7 +9,7 @@ import { startControlServer } from "./control-server.ts";
 import { latestReport } from "./lab-report.ts";
 
 describe("the report in the console", () => {
-  it("is that of the latest run, and the example only until there is one", async ({ expect }) => {
+  it("is the latest run's, or the example until there is a run", async ({ expect }) => {
     const dir = mkdtempSync(join(tmpdir(), "results-"));
     onTestFinished(() => rmSync(dir, { recursive: true }));
     expect(await latestReport(join(dir, "none"))).toMatch(/This is an example.*npm run lab.*<h1>/);
@@ -26,7 +26,7 @@ describe("the report in the console", () => {
     expect(await latestReport(dir)).toBe("a");
   });
 
-  it("may be framed by the pages of wrangler dev, leads to their panels, and says why it cannot be read", async ({
+  it("can be framed by the pages of wrangler dev, links to their panels, and reports read errors", async ({
     expect,
   }) => {
     const resultsDir = mkdtempSync(join(tmpdir(), "results-"));

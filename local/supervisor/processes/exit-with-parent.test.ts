@@ -44,7 +44,7 @@ const PARENT = `
   });`;
 
 describe("a process whose parent is killed with its whole group", () => {
-  it("may save its data, also when it was paused, and leaves no child", async ({ expect }) => {
+  it("gets to save its data, even if it was paused, and leaves no child", async ({ expect }) => {
     const parent = spawn(process.execPath, ["--input-type=module", "-e", PARENT], {
       detached: true,
     });

@@ -14,7 +14,7 @@ describe("the lock of a folder", () => {
   });
   afterEach(() => rm(parent, { recursive: true, force: true }));
 
-  it("keeps a second one out until the first lets go", async ({ expect }) => {
+  it("excludes a second process until the first releases it", async ({ expect }) => {
     const folder = join(parent, "data");
     const first = await lockFolder(folder);
     await expect(lockFolder(folder, 0)).rejects.toThrow(`${folder} is in use by another process`);
@@ -23,7 +23,7 @@ describe("the lock of a folder", () => {
     await (await waits).release();
   });
 
-  it("is never given to two at once, also while the lock of a killed process is cleared away", async ({
+  it("is never held by two at once, even while a killed process's lock is being removed", async ({
     expect,
   }) => {
     const folder = join(parent, "data");
@@ -46,7 +46,7 @@ describe("the lock of a folder", () => {
     expect(taken).toBeGreaterThan(0);
   });
 
-  it("locks folders apart from each other", async ({ expect }) => {
+  it("is independent for each folder", async ({ expect }) => {
     const locks = await Promise.all([
       lockFolder(join(parent, "a"), 0),
       lockFolder(join(parent, "b"), 0),
@@ -63,7 +63,7 @@ describe("the lock of a folder", () => {
     await (await lockFolder(folder, 0)).release();
   });
 
-  it("tells a second stack who has it, and leaves nothing behind", async ({ expect }) => {
+  it("tells a second stack which stack holds it, and leaves nothing behind", async ({ expect }) => {
     const first = await lockDataFolder(parent, "http://127.0.0.1:1");
     await expect(lockDataFolder(parent, "u")).rejects.toThrow(
       `(http://127.0.0.1:1, pid ${process.pid})`,
@@ -73,7 +73,7 @@ describe("the lock of a folder", () => {
     await (await lockDataFolder(parent, "u")).release();
   });
 
-  it("keeps a stack out while another one has only just begun to start", async ({ expect }) => {
+  it("excludes a stack while another is still starting", async ({ expect }) => {
     const starting = await lockFolder(parent);
     await expect(lockDataFolder(parent, "u")).rejects.toThrow("Another local stack already uses");
     await starting.release();

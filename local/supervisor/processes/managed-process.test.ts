@@ -78,7 +78,7 @@ describe("a managed process", () => {
     expect(events.filter(({ kind }) => kind === "died")).toEqual([]);
   });
 
-  it("says why its first start failed, and does not repeat it", async ({ expect }) => {
+  it("reports why its first start failed, and does not retry", async ({ expect }) => {
     const { process: one } = managed('process.send({type:"failed",message:"no room"});');
     await expect(one.start()).rejects.toThrow("no room");
     expect(one.snapshot()).toMatchObject({ state: "stopped", restarts: 0 });
@@ -91,7 +91,7 @@ describe("a managed process", () => {
     await expect(one.start()).rejects.toThrow("ENOENT");
   });
 
-  it("is killed after the grace when it does not stop by itself", async ({ expect }) => {
+  it("is killed after the grace period if it does not stop", async ({ expect }) => {
     const { process: one } = managed(`process.on("SIGINT",()=>{});${SERVE}`, { stopGraceMs: 50 });
     await one.start();
     const { pid } = one.snapshot();
@@ -131,7 +131,7 @@ describe("a managed process", () => {
     expect(events).toContainEqual({ kind: "died", cause: "the disk is full" });
   });
 
-  it("is killed when the check of its start fails, and says why", async ({ expect }) => {
+  it("is killed with the reason when its readiness check fails", async ({ expect }) => {
     const untilReady = () => Promise.reject(new Error("a table is missing"));
     const { process: one } = managed("", {
       launch: () => ({ command: "sleep", args: ["600"], untilReady }),
@@ -156,7 +156,7 @@ describe("a managed process", () => {
     expect(isAlive(paused.snapshot().pid)).toBe(false);
   });
 
-  it("stops gracefully also when it was paused", async ({ expect }) => {
+  it("stops gracefully even if it was paused", async ({ expect }) => {
     const dir = mkdtempSync(join(tmpdir(), "managed-process-"));
     onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
     const marker = join(dir, "stopped");
@@ -194,7 +194,7 @@ describe("a managed process", () => {
     expect(events.at(-1)).toEqual({ kind: "worker-replaced" });
   });
 
-  it("matches answers to requests, and rejects a request that can have none", async ({
+  it("matches replies to requests, and rejects a request that cannot get one", async ({
     expect,
   }) => {
     const { process: one } = managed(

@@ -56,8 +56,8 @@ describe("a process's identity", () => {
 const recorded = (pids: Readonly<Record<string, number>>) =>
   Object.entries(pids).map(([id, pid]) => ({ id, pid, startedAt: identify(pid)?.startedAt ?? "" }));
 
-describe("endLeftovers", () => {
-  it("ends recorded processes, also one that does not want to stop and one that is paused", async ({
+describe("stopLeftovers", () => {
+  it("stops recorded processes, including one that ignores the signal and one that is paused", async ({
     expect,
   }) => {
     const dir = folder();
@@ -71,7 +71,7 @@ describe("endLeftovers", () => {
     expect(readdirSync(dir)).toEqual([]);
   });
 
-  it("does not end another process that has got the pid of a recorded one", async ({ expect }) => {
+  it("does not stop another process that has reused a recorded pid", async ({ expect }) => {
     const dir = folder();
     const pid = await running();
     writeRecord(dir, [{ id: "main", pid, startedAt: "earlier" }]);
@@ -79,7 +79,7 @@ describe("endLeftovers", () => {
     expect(identify(pid)).not.toBeNull();
   });
 
-  it("ends a Postgres with the folder's title, also from a path with spaces, and no other process", async ({
+  it("stops a Postgres with the folder's title, even from a path with spaces, and no other process", async ({
     expect,
   }) => {
     const dir = folder();

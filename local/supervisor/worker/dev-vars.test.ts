@@ -18,7 +18,7 @@ function devVars(content?: string | Buffer) {
 }
 
 describe("a .dev.vars that the stack creates", () => {
-  it("has the bindings, is private, and is deleted at the stop", ({ expect }) => {
+  it("has the bindings, is private, and is deleted when the stack stops", ({ expect }) => {
     const { path, values } = devVars();
     expect(addDevVars(path, BINDINGS)).toEqual({ isWritten: true, notes: [] });
     expect(values()).toEqual(BINDINGS);
@@ -62,7 +62,7 @@ describe("a .dev.vars that the stack creates", () => {
   });
 });
 
-describe("a .dev.vars of the user", () => {
+describe("the user's own .dev.vars", () => {
   it.for([
     ["no final newline", "MINE=1"],
     ["CRLF and a BOM", "\uFEFFMINE=1\r\n\r\n"],
@@ -70,7 +70,7 @@ describe("a .dev.vars of the user", () => {
     ["one of our names inside a value", 'MINE=1\nTEXT="a\nINSTANCE=b"\n'],
     ["a line that the stack writes, too", "INSTANCE='dev'\nMINE=1\n"],
     ["no content", ""],
-  ] as const)("gets the bindings, and its own bytes back: %s", ([, content], { expect }) => {
+  ] as const)("gets the bindings, and is restored byte for byte: %s", ([, content], { expect }) => {
     const { path, values } = devVars(content);
     const before = values();
     expect(addDevVars(path, BINDINGS)).toEqual({ isWritten: true, notes: [] });
@@ -80,7 +80,7 @@ describe("a .dev.vars of the user", () => {
     expect(fs.readFileSync(path)).toEqual(Buffer.from(content));
   });
 
-  it("keeps its own value of a variable, which a note names", ({ expect }) => {
+  it("keeps its own value of a variable, with a note", ({ expect }) => {
     const { path, values } = devVars("export DATABASE_URL=postgres://hush\n");
     const { notes } = addDevVars(path, BINDINGS);
     expect(values()).toEqual({ INSTANCE: "dev", DATABASE_URL: "postgres://hush" });
@@ -137,7 +137,7 @@ SESSION_ORIGINS=''
 SESSION_LAN_HTTP='true'
 `;
 
-  it("is replaced, and deleted at the stop", ({ expect }) => {
+  it("is replaced, and deleted when the stack stops", ({ expect }) => {
     const { path, values } = devVars(LEGACY);
     addDevVars(path, BINDINGS);
     expect(values()).toEqual(BINDINGS);

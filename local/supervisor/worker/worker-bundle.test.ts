@@ -54,7 +54,7 @@ describe("the key of a bundle", () => {
 });
 
 describe("wrangler dev", () => {
-  it("reloads the Worker after a change in any folder that has sources of it", ({ expect }) => {
+  it("reloads the Worker after a change in any of its source folders", ({ expect }) => {
     const config = readFileSync(join(import.meta.dirname, "../../../wrangler.toml"), "utf8");
     const [, watched = "[]"] = /^watch_dir = (.*)$/m.exec(config) ?? [];
     expect(JSON.parse(watched)).toEqual(["functions", "durable-objects", "shared"]);

@@ -28,7 +28,9 @@ const OPTIONS = {
 };
 
 describe("a Worker in several isolates", () => {
-  it("has memory, a clock and bindings in each, and its objects once", async ({ expect }) => {
+  it("has separate memory, clocks and bindings, but shares its Durable Objects", async ({
+    expect,
+  }) => {
     const dir = mkdtempSync(join(tmpdir(), "worker-host-"));
     writeFileSync(join(dir, "index.js"), WORKER);
     writeFileSync(join(dir, "options.json"), JSON.stringify(OPTIONS));
