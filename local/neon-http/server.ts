@@ -13,8 +13,6 @@ import { type EndpointCounters, SqlEndpoint } from "./endpoint.ts";
 import { openPort } from "./tcp-proxy/protocol-sniffer.ts";
 import { serveSession } from "./tcp-proxy/session.ts";
 
-// The Postgres wire protocol over a WebSocket, as used by `Pool` and `Client` of `@neondatabase/serverless`.
-
 /** The WebSocket path of Neon's proxy. */
 const WEB_SOCKET_PATH = "/v2";
 /** Maximum size of a WebSocket message. The driver sends each query as a single message. */

@@ -7,8 +7,7 @@
  * 2. A transaction with a rejected command is discarded entirely, before anything is sent.
  */
 
-import type { Translated } from "./command.ts";
-import { type Command, runsScript } from "./command.ts";
+import { type Command, runsScript, type Translated } from "./command.ts";
 import { checkCommand, isPromotion, type Permissions } from "./command-filter.ts";
 import type { RedisConnection } from "./redis-connection.ts";
 import { ScriptTranslator } from "./scripts/script-translator.ts";
