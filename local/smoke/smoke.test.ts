@@ -51,7 +51,7 @@ async function reportFor(probes: readonly Probe[]): Promise<string> {
   return formatReport({ facts: {}, outcomes, findings: null, secrets: [] });
 }
 
-/** Lasts until the test ends. */
+/** Injects a fault until the test ends. */
 async function inject(fault: object): Promise<void> {
   const { faults, key } = running.stack;
   const send = (init: RequestInit) =>

@@ -37,7 +37,7 @@ process.on("message", async ({ argv, env, replaced }: DeployRun) => {
   await import(replaced);
   // A new query string makes Node evaluate the module again.
   await import(`../../deploy.ts?run=${runs}`);
-  // Lets the output that it wrote without waiting drain.
+  // Wait a tick for any output that is still pending.
   await sleep(0);
   process.send?.({ code: Number(process.exitCode), output } satisfies DeployRan);
 });
