@@ -230,9 +230,11 @@ function assumptions(app: App, { amounts, operations, setup, lockNodes }: Bill):
 
 /** Aligns rows in columns. A row with a single cell is free text and does not affect the column widths. */
 function columns(rows: readonly (readonly string[])[], rightAligned: readonly number[]): string[] {
-  const widthOf = (column: number) =>
+  const columnWidth = (column: number) =>
     Math.max(...rows.map((row) => (row.length > 1 ? (row[column]?.length ?? 0) : 0)));
   const padded = (cell: string, column: number) =>
-    rightAligned.includes(column) ? cell.padStart(widthOf(column)) : cell.padEnd(widthOf(column));
+    rightAligned.includes(column)
+      ? cell.padStart(columnWidth(column))
+      : cell.padEnd(columnWidth(column));
   return rows.map((row) => row.map(padded).join("  ").trimEnd());
 }

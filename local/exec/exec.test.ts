@@ -54,15 +54,15 @@ async function exec(...options: readonly string[]) {
     env: { PATH: process.env["PATH"], TMPDIR, URL: "http://127.0.0.1:1" },
   });
   onTestFinished(() => void child.kill());
-  let said = "";
+  let printed = "";
   child.stderr.on("data", (text: Buffer) => {
-    said += text;
+    printed += text;
   });
   const lines: string[] = [];
   const stdout = createInterface(child.stdout).on("line", (line) => lines.push(line));
   const ended = once(child, "close").then(([code]) => ({ code, lines: lines.length }));
   await Promise.race([once(stdout, "line"), ended]);
-  if (lines[0] === undefined) throw new Error(said);
+  if (lines[0] === undefined) throw new Error(printed);
   return { child, ended, told: JSON.parse(lines[0]) as Told };
 }
 

@@ -12,12 +12,17 @@ function run(program: string, ...args: readonly string[]) {
   const DIR = mkdtempSync(join(tmpdir(), "run-command-"));
   onTestFinished(() => rmSync(DIR, { recursive: true, force: true }));
   const stop = new AbortController();
-  const said: string[] = [];
+  const printed: string[] = [];
   const env = { ...process.env, DIR };
-  const say = (line: string) => void said.push(line);
+  const say = (line: string) => void printed.push(line);
   const read = (file: string) =>
     existsSync(join(DIR, file)) ? readFileSync(join(DIR, file), "utf8") : "";
-  return { code: runCommand({ program, args, env, stopped: stop.signal, say }), stop, said, read };
+  return {
+    code: runCommand({ program, args, env, stopped: stop.signal, say }),
+    stop,
+    said: printed,
+    read,
+  };
 }
 
 describe("the command of exec", () => {

@@ -24,13 +24,13 @@ describe("neon-http as a child process, in front of an external server", () => {
     const address = `127.0.0.1:${config.port}`;
     const statusOf = async (body: object) => {
       const headers = { "neon-connection-string": `postgres://local:secret@${address}/local` };
-      const answer = await fetch(`http://${address}/sql`, {
+      const response = await fetch(`http://${address}/sql`, {
         method: "POST",
         headers,
         body: JSON.stringify(body),
       });
-      await answer.body?.cancel();
-      return answer.status;
+      await response.body?.cancel();
+      return response.status;
     };
     const counters = async () =>
       (await child.channel?.ask({ type: "counters" }))?.counters["postgres"];

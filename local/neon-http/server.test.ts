@@ -242,9 +242,9 @@ describe.concurrent("neon-http at its limits", () => {
     const endpoint = await testEndpoint({ waitingMax: 1 });
     const post = (text: string) => endpoint.post(JSON.stringify({ query: text }));
     const asked = Array.from({ length: SLOTS + 2 }, () => post("SELECT pg_sleep(1)"));
-    const answers = await Promise.all(asked);
-    expect(answers.filter(({ status }) => status === 200)).toHaveLength(SLOTS + 1);
-    expect(answers.find(({ status }) => status === 500)?.json).toMatchObject({
+    const responses = await Promise.all(asked);
+    expect(responses.filter(({ status }) => status === 200)).toHaveLength(SLOTS + 1);
+    expect(responses.find(({ status }) => status === 500)?.json).toMatchObject({
       message: expect.stringContaining("Too many database connection attempts"),
     });
     await endpoint.dispose();

@@ -116,17 +116,19 @@ describe("npm run smoke", () => {
     expect,
   }) => {
     const { result, sources, commands } = await watchingRedis(smoke);
-    const { code, said } = result;
+    const { code, said: report } = result;
     for (const { id } of PATTERNS)
-      expect(said).toMatch(new RegExp(`^${id}( +\\d+ ms){3} +(\\d) of \\2$`, "m"));
-    expect(said).toMatch(/^\d+ of \d+ probes of the database match Redis/m);
-    expect([code, said.split("\n").at(-2)]).toEqual([0, "10 passed, 0 failed"]);
+      expect(report).toMatch(new RegExp(`^${id}( +\\d+ ms){3} +(\\d) of \\2$`, "m"));
+    expect(report).toMatch(/^\d+ of \d+ probes of the database match Redis/m);
+    expect([code, report.split("\n").at(-2)]).toEqual([0, "10 passed, 0 failed"]);
     expect(
       scriptsMissingFrom(sources).filter((path) => !NOT_REACHED.includes(path)),
       "add a check to local/smoke/checks/, or list the script in local/smoke/test/scripts.ts",
     ).toEqual([]);
     expect(scriptsMissingFrom([])).toEqual(expect.arrayContaining([...NOT_REACHED]));
-    expect(Number(/at most (\d+) in one call/.exec(said)?.[1])).toSatisfy((n) => n > 0 && n <= 50);
+    expect(Number(/at most (\d+) in one call/.exec(report)?.[1])).toSatisfy(
+      (n) => n > 0 && n <= 50,
+    );
     expect(commands, "with the setup of a new deployment: 5% of Upstash Free").toBeLessThan(25_000);
     const { url, key } = running.stack;
     const lists = [
@@ -139,9 +141,11 @@ describe("npm run smoke", () => {
       "rate-limiting/policies",
     ];
     for (const list of lists) {
-      const answer = await fetch(`${url}/${list}`, { headers: { Authorization: `Bearer ${key}` } });
-      expect(answer.status, list).toBe(200);
-      expect(await answer.text(), list).not.toContain(`${NAME}${list.includes(NAME) ? "-" : ""}`);
+      const response = await fetch(`${url}/${list}`, {
+        headers: { Authorization: `Bearer ${key}` },
+      });
+      expect(response.status, list).toBe(200);
+      expect(await response.text(), list).not.toContain(`${NAME}${list.includes(NAME) ? "-" : ""}`);
     }
   });
 
@@ -149,27 +153,27 @@ describe("npm run smoke", () => {
     await inject({ target: "*", kind: "delay", delayMs: 40 });
     const timed = ["leaderboard", "cache-aside", "quorum-consistency"];
     const probes = PROBES.filter(({ pattern }) => timed.includes(pattern));
-    const said = await reportFor(probes.map((probe) => ({ ...probe, checks: [] })));
+    const report = await reportFor(probes.map((probe) => ({ ...probe, checks: [] })));
     for (const place of ["the main Redis", "Postgres", "the Redis nodes"])
-      expect(said).toMatch(new RegExp(`^${place} +\\d+ ms +far$`, "m"));
-    expect(said).toContain("--region");
-    expect(said).toContain("3 passed, 0 failed");
+      expect(report).toMatch(new RegExp(`^${place} +\\d+ ms +far$`, "m"));
+    expect(report).toContain("--region");
+    expect(report).toContain("3 passed, 0 failed");
   });
 
   it("names the pattern that fails, and continues with the others", async ({ expect }) => {
     const message = "Your project has exceeded the compute time quota";
     await inject({ target: "postgres", kind: "error", status: 402, message });
-    const { code, said } = await smoke("--pattern", "cache-aside,bloom-sstable");
-    expect(said).toMatch(/^cache-aside +write failed: .*^cache-aside:\n.*Neon.*To fix it: /ms);
-    expect([code, said.split("\n").at(-2)]).toEqual([1, "1 passed, 1 failed"]);
+    const { code, said: report } = await smoke("--pattern", "cache-aside,bloom-sstable");
+    expect(report).toMatch(/^cache-aside +write failed: .*^cache-aside:\n.*Neon.*To fix it: /ms);
+    expect([code, report.split("\n").at(-2)]).toEqual([1, "1 passed, 1 failed"]);
   });
 
   it("skips what needs a database that the deployment does not have", async ({ expect }) => {
-    const { code, said } = await smoke("--target", await deploy({}), "--key", "key");
-    expect(said).toMatch(/^rate-limiting .* 5 of 5$/m);
-    expect(said).toMatch(/^leaderboard +skipped: no Redis is configured$/m);
-    expect(said).toContain("add --redis URL");
-    expect([code, said.split("\n").at(-2)]).toEqual([0, "3 passed, 0 failed, 7 skipped"]);
+    const { code, said: report } = await smoke("--target", await deploy({}), "--key", "key");
+    expect(report).toMatch(/^rate-limiting .* 5 of 5$/m);
+    expect(report).toMatch(/^leaderboard +skipped: no Redis is configured$/m);
+    expect(report).toContain("add --redis URL");
+    expect([code, report.split("\n").at(-2)]).toEqual([0, "3 passed, 0 failed, 7 skipped"]);
   });
 
   it("does not mistake half of a pair of secrets for a deployment without Redis", async ({
@@ -192,23 +196,23 @@ describe("npm run smoke", () => {
         expectEqual("count", actual, 1);
       },
     }));
-    const said = await reportFor([{ ...probe, checks }]);
-    expect(said).toContain("bloom-sstable (number 2):\n  Wrong count: expected 1, got 2.");
-    expect(said).toContain("0 passed, 1 failed");
+    const report = await reportFor([{ ...probe, checks }]);
+    expect(report).toContain("bloom-sstable (number 2):\n  Wrong count: expected 1, got 2.");
+    expect(report).toContain("0 passed, 1 failed");
     expect(cleaned).toEqual(["number 1", "number 2"]);
   });
 
   it("redacts the address in an error", async ({ expect }) => {
     const { url, key } = running.stack;
     const target = ["--target", `${url}/elsewhere`, "--key", key];
-    const { said } = await smoke(...target, "--pattern", "bloom-sstable");
-    expect(said).toContain("http://[redacted]:");
-    expect(said).not.toContain(new URL(url).hostname);
+    const { said: report } = await smoke(...target, "--pattern", "bloom-sstable");
+    expect(report).toContain("http://[redacted]:");
+    expect(report).not.toContain(new URL(url).hostname);
   });
 
   it("reports a wrong key only once", async ({ expect }) => {
-    const { code, said } = await smoke("--target", running.stack.url, "--key", "another");
-    expect(said.match(/To fix it: use a key/g)).toHaveLength(1);
+    const { code, said: report } = await smoke("--target", running.stack.url, "--key", "another");
+    expect(report.match(/To fix it: use a key/g)).toHaveLength(1);
     expect(code).toBe(1);
   });
 

@@ -281,9 +281,9 @@ describe("the control endpoint", () => {
   ] as const)(
     "responds to %s %s %j with %i",
     async ([method, path, body, status, said], { expect }) => {
-      const answer = await control(method, path, body);
-      expect(answer.status).toBe(status);
-      expect(answer.body).toMatchObject({ status, detail: expect.stringContaining(said) });
+      const response = await control(method, path, body);
+      expect(response.status).toBe(status);
+      expect(response.body).toMatchObject({ status, detail: expect.stringContaining(said) });
     },
   );
 
@@ -333,9 +333,9 @@ describe("a stack's CORS policy", () => {
   it("lets them read the responses, including rejections", async ({ expect }) => {
     const headers = { Origin: "http://localhost:3000" };
     for (const url of callsOf(running.stack)) {
-      const answer = await fetch(url, { headers });
-      expect(answer.headers.get("Access-Control-Allow-Origin")).toBe(headers.Origin);
-      expect(answer.status).toBeGreaterThanOrEqual(400);
+      const response = await fetch(url, { headers });
+      expect(response.headers.get("Access-Control-Allow-Origin")).toBe(headers.Origin);
+      expect(response.status).toBeGreaterThanOrEqual(400);
     }
   });
 });

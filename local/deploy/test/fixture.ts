@@ -118,9 +118,9 @@ let again: { readonly child: ChildProcess; readonly ended: Promise<never> } | nu
 
 async function runAgain(run: DeployRun): Promise<DeployRan> {
   again ??= startAgain();
-  const answer = once(again.child, "message").then(([ran]) => ran as DeployRan);
+  const result = once(again.child, "message").then(([ran]) => ran as DeployRan);
   again.child.send(run);
-  return Promise.race([answer, again.ended]);
+  return Promise.race([result, again.ended]);
 }
 
 function startAgain() {

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { Client } from "pg";
 import { afterEach, beforeEach, describe, it, onTestFinished, vi } from "vitest";
 import { identify } from "../../supervisor/processes/process-identity.ts";
-import { rowsOf, single } from "../test/sql-calls.ts";
+import { lastRows, single } from "../test/sql-calls.ts";
 import {
   copyPostgresTemplate,
   temporaryPostgres,
@@ -29,7 +29,7 @@ describe("openBuiltIn", () => {
     await first.close();
     await first.close();
     const second = await openBuiltIn({ folder, main });
-    expect(await rowsOf(single(second.database, "SELECT id FROM kept"))).toEqual([["1"]]);
+    expect(await lastRows(single(second.database, "SELECT id FROM kept"))).toEqual([["1"]]);
     await second.close();
   });
 
@@ -44,19 +44,19 @@ describe("openBuiltIn", () => {
     const endless = "SELECT count(*) FROM (SELECT generate_series(1, 100000000000)) AS numbers";
     void single(database, endless);
     const running = `SELECT FROM pg_stat_activity WHERE query = '${endless}' AND state = 'active' AND query_start < now() - interval '50 ms'`;
-    while ((await rowsOf(single(database, running))).length === 0);
+    while ((await lastRows(single(database, running))).length === 0);
     const pidFile = await readFile(join(folder, "cluster", "postmaster.pid"), "utf8");
     const started = "SELECT pg_postmaster_start_time()";
-    const [[before] = []] = await rowsOf(single(database, started));
+    const [[before] = []] = await lastRows(single(database, started));
     process.kill(Number.parseInt(pidFile, 10), "SIGKILL");
     const kept = `SELECT id FROM kept WHERE (${started}) > '${before}'`;
-    await expect.poll(() => rowsOf(single(database, kept)), { timeout: 20_000 }).toEqual([["1"]]);
+    await expect.poll(() => lastRows(single(database, kept)), { timeout: 20_000 }).toEqual([["1"]]);
     await close();
   });
 
   it("leaves no unresponsive session behind when it stops", async ({ expect }) => {
     const { database, dispose } = await temporaryPostgres();
-    const [[session] = []] = await rowsOf(single(database, "SELECT pg_backend_pid()"));
+    const [[session] = []] = await lastRows(single(database, "SELECT pg_backend_pid()"));
     process.kill(Number(session), "SIGSTOP");
     await dispose();
     await expect.poll(() => identify(Number(session)), { timeout: 10_000 }).toBeNull();
@@ -67,7 +67,7 @@ describe("openBuiltIn", () => {
     vi.stubEnv("PGPORT", "6543");
     vi.stubEnv("PGSSLMODE", "require");
     const { database, dispose } = await temporaryPostgres();
-    expect(await rowsOf(single(database, "SELECT 1"))).toEqual([["1"]]);
+    expect(await lastRows(single(database, "SELECT 1"))).toEqual([["1"]]);
     await dispose();
   });
 

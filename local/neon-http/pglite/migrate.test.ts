@@ -14,7 +14,7 @@ import {
   vi,
 } from "vitest";
 import { openBuiltIn } from "../built-in/open.ts";
-import { rowsOf, single } from "../test/sql-calls.ts";
+import { lastRows, single } from "../test/sql-calls.ts";
 
 const main = { user: "local", database: "local" };
 const SCHEMA = new URL("../../../functions/cache-aside/postgres/schema.sql", import.meta.url);
@@ -61,7 +61,7 @@ describe("PGlite data from earlier versions", () => {
     await writeFile(join(folder, "backup.sql"), "somebody's own file");
     const said: string[] = [];
     const first = await openBuiltIn({ folder, main, say: (line) => said.push(line) });
-    const ask = (text: string) => rowsOf(single(first.database, text));
+    const ask = (text: string) => lastRows(single(first.database, text));
     expect(await ask("SELECT count(*), max(version), min(value::text) FROM edge_kv_items")).toEqual(
       [["100", "100", '{"n": 1.10}']],
     );
@@ -93,7 +93,7 @@ describe("PGlite data from earlier versions", () => {
       "postgres.log",
     ]);
     const second = await openBuiltIn({ folder, main, say: (line) => said.push(line) });
-    expect(await rowsOf(single(second.database, "SELECT count(*) FROM cups"))).toEqual([["3"]]);
+    expect(await lastRows(single(second.database, "SELECT count(*) FROM cups"))).toEqual([["3"]]);
     expect(said).toHaveLength(2);
     await second.close();
   });
@@ -113,7 +113,9 @@ describe("PGlite data from earlier versions", () => {
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv("PATH", `${parent}:${process.env["PATH"]}`);
     const { database, close } = await openBuiltIn({ folder, main });
-    expect(await rowsOf(single(database, "SELECT count(*) FROM edge_kv_items"))).toEqual([["100"]]);
+    expect(await lastRows(single(database, "SELECT count(*) FROM edge_kv_items"))).toEqual([
+      ["100"],
+    ]);
     // The old data still existed when the new data was flushed to disk.
     expect(await readFile(join(parent, "synced"), "utf8")).toContain("PG_VERSION");
     await close();

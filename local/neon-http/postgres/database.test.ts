@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { afterAll, beforeAll, describe, it, onTestFinished, vi } from "vitest";
 import type { SqlDatabase, SqlOutcome } from "../database.ts";
 import { type ForeignServer, foreignServer } from "../test/external-server.ts";
-import { rowsOf, single, transaction } from "../test/sql-calls.ts";
+import { lastRows, single, transaction } from "../test/sql-calls.ts";
 import { openPostgres, type PostgresOptions } from "./database.ts";
 
 const codeOf = (outcome: SqlOutcome) =>
@@ -35,7 +35,7 @@ async function open(options: Partial<PostgresOptions> = {}): Promise<SqlDatabase
 
 describe("values", () => {
   it("passes values as Postgres' own text in both directions", async ({ expect }) => {
-    const rows = await rowsOf(
+    const rows = await lastRows(
       single(
         database,
         `SELECT $1::int8, $2::numeric, $3::bool, $4::bytea, $5::jsonb, $6::text[], $7::timestamptz(6)`,
@@ -62,7 +62,9 @@ describe("values", () => {
   });
 
   it("distinguishes NULL from an empty string, and returns void as empty", async ({ expect }) => {
-    const rows = await rowsOf(single(database, "SELECT $1::text, $2::text, pg_sleep(0)", null, ""));
+    const rows = await lastRows(
+      single(database, "SELECT $1::text, $2::text, pg_sleep(0)", null, ""),
+    );
     expect(rows).toEqual([[null, "", ""]]);
   });
 
@@ -87,7 +89,7 @@ describe("values", () => {
     const text = 'é\u{1f600}\n"\\\t'.repeat(120_000).slice(0, 1 << 20);
     const bytes = Buffer.alloc(1 << 20, Buffer.from(Array.from({ length: 256 }, (_, i) => i)));
     const hex = `\\x${bytes.toString("hex")}`;
-    const [row] = await rowsOf(single(database, "SELECT $1::text, $2::bytea", text, hex));
+    const [row] = await lastRows(single(database, "SELECT $1::text, $2::bytea", text, hex));
     expect(row?.[0] === text).toBe(true);
     expect(row?.[1] === hex).toBe(true);
   });
@@ -95,7 +97,7 @@ describe("values", () => {
   it("accepts 65,535 parameters, the protocol's maximum", async ({ expect }) => {
     const params = Array.from({ length: 65_535 }, (_, i) => `${i}`);
     const list = params.map((_, i) => `$${i + 1}::int4`).join(",");
-    const rows = await rowsOf(
+    const rows = await lastRows(
       single(database, `SELECT sum(v) FROM unnest(ARRAY[${list}]) AS v`, ...params),
     );
     expect(rows).toEqual([["2147385345"]]);
@@ -190,7 +192,7 @@ describe("a statement", () => {
     expect(await single(database, "COPY (SELECT 1) TO STDOUT")).toEqual({
       kind: "unexpected-message",
     });
-    expect(await rowsOf(single(database, "SELECT count(*) FROM copied"))).toEqual([["0"]]);
+    expect(await lastRows(single(database, "SELECT count(*) FROM copied"))).toEqual([["0"]]);
   });
 });
 
@@ -221,7 +223,7 @@ describe("the session of a request", () => {
   it("has the session settings of Neon", async ({ expect }) => {
     const names = Object.keys(SETTINGS);
     const text = `SELECT ${names.map((name) => `current_setting('${name}')`).join(", ")}`;
-    const [row = []] = await rowsOf(single(database, text));
+    const [row = []] = await lastRows(single(database, text));
     expect(Object.fromEntries(names.map((name, index) => [name, row[index]]))).toEqual(SETTINGS);
   });
 
@@ -230,7 +232,7 @@ describe("the session of a request", () => {
     await single(database, "BEGIN");
     await single(database, "INSERT INTO left_open VALUES (1)");
     await single(database, "ROLLBACK");
-    expect(await rowsOf(single(database, "SELECT id FROM left_open"))).toEqual([["1"]]);
+    expect(await lastRows(single(database, "SELECT id FROM left_open"))).toEqual([["1"]]);
   });
 
   it("gives the next request a clean session", async ({ expect }) => {
@@ -245,7 +247,7 @@ describe("the session of a request", () => {
     ]) {
       expect((await single(database, text)).kind, text).toBe("done");
     }
-    const rows = await rowsOf(
+    const rows = await lastRows(
       single(
         database,
         `SELECT current_setting('search_path'), current_setting('transaction_isolation'),
@@ -276,7 +278,7 @@ describe("a transaction", () => {
       "INSERT INTO whole VALUES (1)",
     ]);
     expect(codeOf(refused)).toBe("23505");
-    expect(await rowsOf(single(database, "SELECT id FROM whole"))).toEqual([]);
+    expect(await lastRows(single(database, "SELECT id FROM whole"))).toEqual([]);
     const applied = await transaction(database, [
       "INSERT INTO whole VALUES (3)",
       "SELECT id FROM whole",
@@ -296,7 +298,7 @@ describe("a transaction", () => {
       "INSERT INTO deferred VALUES (1)",
     ]);
     expect(codeOf(refused)).toBe("23505");
-    expect(await rowsOf(single(database, "SELECT id FROM deferred"))).toEqual([]);
+    expect(await lastRows(single(database, "SELECT id FROM deferred"))).toEqual([]);
   });
 
   it("applies the requested isolation, read-only and deferrable modes to that transaction only", async ({
@@ -305,11 +307,11 @@ describe("a transaction", () => {
     const show = `SELECT current_setting('transaction_isolation'),
       current_setting('transaction_read_only'), current_setting('transaction_deferrable')`;
     for (const isolation of ["SERIALIZABLE", "REPEATABLE READ", "READ UNCOMMITTED"] as const) {
-      const rows = await rowsOf(
+      const rows = await lastRows(
         transaction(database, [show], { isolation, isReadOnly: true, isDeferrable: true }),
       );
       expect(rows).toEqual([[isolation.toLowerCase(), "on", "on"]]);
-      expect(await rowsOf(transaction(database, [show]))).toEqual([
+      expect(await lastRows(transaction(database, [show]))).toEqual([
         ["read committed", "off", "off"],
       ]);
     }
@@ -322,7 +324,7 @@ describe("a transaction", () => {
   it("does not leak the mode of a failed transaction", async ({ expect }) => {
     await transaction(database, ["SELECT 1/0"], { isolation: "SERIALIZABLE", isReadOnly: true });
     expect(
-      await rowsOf(single(database, "SELECT current_setting('transaction_isolation')")),
+      await lastRows(single(database, "SELECT current_setting('transaction_isolation')")),
     ).toEqual([["read committed"]]);
   });
 
@@ -336,7 +338,7 @@ describe("a transaction", () => {
       ]),
     );
     const readers = Array.from({ length: 40 }, () =>
-      rowsOf(
+      lastRows(
         single(
           database,
           "SELECT count(*) FROM (SELECT id FROM pairs GROUP BY id HAVING count(*) <> 2) h",
@@ -360,9 +362,9 @@ describe("limits on size, time and queueing", () => {
     expect(await transaction(database, ["INSERT INTO before_large VALUES (1)", large])).toEqual({
       kind: "too-large",
     });
-    expect(await rowsOf(single(database, "SELECT id FROM before_large"))).toEqual([]);
+    expect(await lastRows(single(database, "SELECT id FROM before_large"))).toEqual([]);
     const fits = "SELECT repeat('x', 1048576) FROM generate_series(1, 9)";
-    expect((await rowsOf(single(database, fits))).length).toBe(9);
+    expect((await lastRows(single(database, fits))).length).toBe(9);
   });
 
   it("cancels and rolls back a statement that takes too long, and serves the next", async ({
@@ -378,7 +380,7 @@ describe("limits on size, time and queueing", () => {
       kind: "failed",
       error: { code: "57014", message: "canceling statement due to statement timeout" },
     });
-    expect(await rowsOf(single(slow, "SELECT id FROM before_slow"))).toEqual([]);
+    expect(await lastRows(single(slow, "SELECT id FROM before_slow"))).toEqual([]);
   });
 
   it("gives each statement the full timeout, in a batch and after another request", async ({
@@ -400,7 +402,7 @@ describe("limits on size, time and queueing", () => {
     expect(await waits).toEqual({ kind: "busy" });
     await Promise.all(busy);
     expect(
-      await rowsOf(single(small, "SELECT to_regclass('too_late'), to_regclass('too_many')")),
+      await lastRows(single(small, "SELECT to_regclass('too_late'), to_regclass('too_many')")),
     ).toEqual([[null, null]]);
   });
 
@@ -416,7 +418,7 @@ describe("limits on size, time and queueing", () => {
     givenUp.abort();
     expect(await waits).toEqual({ kind: "cancelled" });
     await Promise.all(busy);
-    expect(await rowsOf(single(database, "SELECT to_regclass('given_up')"))).toEqual([[null]]);
+    expect(await lastRows(single(database, "SELECT to_regclass('given_up')"))).toEqual([[null]]);
   });
 
   it("runs nothing once it is closed, and can be closed twice", async ({ expect }) => {
@@ -430,7 +432,7 @@ describe("limits on size, time and queueing", () => {
 describe("settings that the user has chosen", () => {
   const shown = async (url: string, name: string) => {
     const own = await open({ connectionString: url });
-    return (await rowsOf(single(own, `SHOW ${name}`)))[0]?.[0];
+    return (await lastRows(single(own, `SHOW ${name}`)))[0]?.[0];
   };
 
   it("keeps what SQL has set for the database", async ({ expect }) => {
@@ -522,7 +524,7 @@ END $$`;
 describe("an aborted request", () => {
   const isActive = async (text: string) => {
     const active = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query = $1";
-    return (await rowsOf(single(database, active, text)))[0]?.[0] !== "0";
+    return (await lastRows(single(database, active, text)))[0]?.[0] !== "0";
   };
 
   it("reports a batch that was already applied as done, and keeps its connection", async ({
@@ -547,7 +549,7 @@ describe("an aborted request", () => {
     // Long enough for a terminated session to disappear.
     await single(database, "SELECT pg_sleep(0.3)");
     const kept = "SELECT count(*) FROM applied JOIN pg_stat_activity USING (pid)";
-    expect(await rowsOf(single(database, kept))).toEqual([["1"]]);
+    expect(await lastRows(single(database, kept))).toEqual([["1"]]);
   });
 
   it("closes the connection of a query that ignores cancellation", async ({ expect }) => {
@@ -577,12 +579,12 @@ describe("a connection that breaks", () => {
     const text = "INSERT INTO given_up_on SELECT 1 FROM pg_sleep(30)";
     const runs = database.run({ kind: "single", statement: { text, params: [] } }, givenUp.signal);
     const active = `SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query = '${text}'`;
-    await until(async () => (await rowsOf(single(database, active)))[0]?.[0] === "1");
+    await until(async () => (await lastRows(single(database, active)))[0]?.[0] === "1");
     givenUp.abort();
     expect(await runs).toEqual({ kind: "cancelled" });
     // The caller gets its result immediately, and the cancellation reaches the server on another connection.
-    await until(async () => (await rowsOf(single(database, active)))[0]?.[0] === "0");
-    expect(await rowsOf(single(database, "SELECT id FROM given_up_on"))).toEqual([]);
+    await until(async () => (await lastRows(single(database, active)))[0]?.[0] === "0");
+    expect(await lastRows(single(database, "SELECT id FROM given_up_on"))).toEqual([]);
   });
 
   it("reports that the server ended the session, and opens another", async ({ expect }) => {
@@ -614,7 +616,7 @@ describe("a connection that breaks", () => {
   }) => {
     const runs = single(database, "SELECT pg_sleep(30)");
     const active = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(30)'";
-    await until(async () => (await rowsOf(single(database, active)))[0]?.[0] === "1");
+    await until(async () => (await lastRows(single(database, active)))[0]?.[0] === "1");
     await postgres.kill();
     const ended = await runs;
     expect(ended.kind === "lost" || codeOf(ended) === "57P02", JSON.stringify(ended)).toBe(true);

@@ -50,8 +50,8 @@ describe("Postgres' protocol on the port of neon-http", () => {
     await expect(client.query("CREATE EXTENSION vector")).rejects.toThrow(said);
     expect((await client.query("SELECT 1 AS n")).rows).toEqual([{ n: 1 }]);
     await client.end();
-    const answer = await endpoint.post('{"query": "CREATE EXTENSION vector"}');
-    expect(answer.json).toMatchObject({ message: expect.stringMatching(said) });
+    const response = await endpoint.post('{"query": "CREATE EXTENSION vector"}');
+    expect(response.json).toMatchObject({ message: expect.stringMatching(said) });
   });
 
   it("shows over HTTP what was written over TCP, in the database that the address names", async ({
@@ -154,10 +154,10 @@ describe("Postgres' protocol on the port of neon-http", () => {
     client.release();
     expect((await pool.query("SELECT balance FROM accounts")).rows).toEqual([{ balance: 7 }]);
     const large = "x".repeat(1 << 20);
-    const answer = await pool.query("SELECT length($1) AS sent, repeat('y', 1048576) AS got", [
+    const response = await pool.query("SELECT length($1) AS sent, repeat('y', 1048576) AS got", [
       large,
     ]);
-    expect([answer.rows[0].sent, answer.rows[0].got.length]).toEqual([1 << 20, 1 << 20]);
+    expect([response.rows[0].sent, response.rows[0].got.length]).toEqual([1 << 20, 1 << 20]);
     await pool.end();
   });
 

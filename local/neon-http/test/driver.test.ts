@@ -520,8 +520,8 @@ describe.for([
     });
   }
 
-  it.for(CALLS)("succeeds: %s", async ([, call, answer]) => {
-    expect(await call()).toEqual(answer);
+  it.for(CALLS)("succeeds: %s", async ([, call, response]) => {
+    expect(await call()).toEqual(response);
   });
 
   it.for(ERRORS)("fails: %s", async ([, call, fields]) => {

@@ -88,12 +88,12 @@ describe("faults, seen through the unmodified driver", () => {
     const { insert, applied } = await writes();
     inject({ kind: "delay-response", delayMs: 200 });
     let isAnswered = false;
-    const answer = insert().then(() => {
+    const response = insert().then(() => {
       isAnswered = true;
     });
     while ((await applied()) < 1);
     expect(isAnswered).toBe(false);
-    await answer;
+    await response;
   });
 
   it("garbage: applied, but the response cannot be parsed", async ({ expect }) => {

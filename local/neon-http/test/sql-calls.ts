@@ -21,7 +21,7 @@ export const transaction = (
   });
 
 /** Returns the rows of the last result. Throws if the request failed. */
-export async function rowsOf(outcome: Promise<SqlOutcome>): Promise<SqlResult["rows"]> {
+export async function lastRows(outcome: Promise<SqlOutcome>): Promise<SqlResult["rows"]> {
   const ended = await outcome;
   if (ended.kind !== "done") throw new Error(JSON.stringify(ended));
   return ended.results.at(-1)?.rows ?? [];

@@ -156,14 +156,14 @@ describe("the guard of declared keys", () => {
 
     for (const body of bodies) {
       it(`a script returns the same as without it: ${JSON.stringify(body)}`, async ({ expect }) => {
-        const answers: string[] = [];
+        const responses: string[] = [];
         for (const head of ["#!lua\n", FLAGGED]) {
           await fixture.redis.flushall();
           await fixture.redis.set("text", "value");
           const { text } = await fixture.command("EVAL", head + body, keys.length, ...keys, "arg");
-          answers.push(text.replaceAll(sha1(head + body), "<sha>"));
+          responses.push(text.replaceAll(sha1(head + body), "<sha>"));
         }
-        expect(answers[1]).toBe(answers[0]);
+        expect(responses[1]).toBe(responses[0]);
       });
     }
 

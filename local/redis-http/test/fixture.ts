@@ -12,7 +12,7 @@ export const TOKEN = "standard-token";
 export const READ_ONLY_TOKEN = "read-only-token";
 export const NODE = "main";
 
-export interface Answer {
+export interface FixtureResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -35,8 +35,8 @@ export interface Fixture {
   readonly redis: Redis;
   readonly server: { readonly port: number; readonly pid: number; kill(): Promise<void> };
   /** Sends a plain HTTP request, with `command` as its JSON body if given. */
-  ask(asked: Asked): Promise<Answer>;
-  command(...command: readonly unknown[]): Promise<Answer>;
+  ask(asked: Asked): Promise<FixtureResponse>;
+  command(...command: readonly unknown[]): Promise<FixtureResponse>;
   /** The SDK with its default options, except for retries, which would hide what is being tested. */
   client(name?: string): RestClient;
   stop(): Promise<void>;
@@ -84,7 +84,7 @@ export async function startFixture(
   };
 }
 
-async function request(url: string, asked: Asked): Promise<Answer> {
+async function request(url: string, asked: Asked): Promise<FixtureResponse> {
   const { method = "POST", path = "/", headers = {}, body, token = TOKEN } = asked;
   const response = await fetch(`${url}${path}`, {
     method,

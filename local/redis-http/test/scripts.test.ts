@@ -79,8 +79,8 @@ describe("scripts through redis-http", () => {
       expect(await run("EVALSHA", sha, 1, "n")).toEqual(result(2));
       const body = JSON.stringify([["EVALSHA", sha, 1, "n"]]);
       for (const path of ["/pipeline", "/multi-exec"]) {
-        const answer = await fixture.ask({ path, body });
-        expect(answer.json()).toEqual([result(path === "/pipeline" ? 3 : 4)]);
+        const response = await fixture.ask({ path, body });
+        expect(response.json()).toEqual([result(path === "/pipeline" ? 3 : 4)]);
       }
       const raw = await fixture.ask({
         body: JSON.stringify(["SCRIPT", "LOAD", script]),

@@ -48,10 +48,10 @@ beforeAll(async () => {
 afterAll(() => fixture.stop());
 
 describe("@upstash/redis, alone, auto-pipelined, in a pipeline and in a transaction", () => {
-  it.for(WORKING)("%s works", async ([name, call, answer], { expect }) => {
+  it.for(WORKING)("%s works", async ([name, call, response], { expect }) => {
     for (const form of formsOf(name)) {
       await seed();
-      expect(await send(call, form), form).toEqual(answer);
+      expect(await send(call, form), form).toEqual(response);
     }
   });
 

@@ -5,7 +5,7 @@ import { RedisConnection } from "../redis-connection.ts";
 import { startRedisHttp } from "../server.ts";
 import { type Fixture, NODE, startFixture } from "./fixture.ts";
 
-async function fixtureOf(): Promise<Fixture> {
+async function setUp(): Promise<Fixture> {
   const fixture = await startFixture();
   onTestFinished(() => fixture.stop());
   return fixture;
@@ -25,12 +25,12 @@ describe("redis-http without its Redis", () => {
   it("reports immediately that nothing was sent, for each kind of request, and never hangs", async ({
     expect,
   }) => {
-    const { command, ask, server } = await fixtureOf();
+    const { command, ask, server } = await setUp();
     await command("SET", "k", "1");
     await server.kill();
     const startedMs = performance.now();
     const pair = '[["SET","k","1"],["GET","k"]]';
-    const answers = [
+    const responses = [
       await command("GET", "k"),
       await ask({ path: "/pipeline", body: pair }),
       await ask({ path: "/multi-exec", body: pair }),
@@ -39,7 +39,7 @@ describe("redis-http without its Redis", () => {
       await command("WAIT", 0, 0),
     ];
     expect(performance.now() - startedMs).toBeLessThan(ANSWERED_WITHIN_MS);
-    for (const { status, json } of answers) {
+    for (const { status, json } of responses) {
       expect([status, json()]).toEqual([
         503,
         {
@@ -50,7 +50,7 @@ describe("redis-http without its Redis", () => {
   });
 
   it("serves again within a second of its return", async ({ expect }) => {
-    const { command, server, redis } = await fixtureOf();
+    const { command, server, redis } = await setUp();
     redis.disconnect();
     await server.kill();
     expect((await command("PING")).status).toBe(503);
@@ -67,7 +67,7 @@ describe("redis-http without its Redis", () => {
   it("reports that a command may have been applied when its connection dies, and never resends it", async ({
     expect,
   }) => {
-    const fixture = await fixtureOf();
+    const fixture = await setUp();
     const { command, ask, server, redis } = fixture;
     await command("PING");
     await ask({ body: '["PING"]', headers: { "upstash-response-format": "resp2" } });
@@ -95,7 +95,7 @@ describe("redis-http without its Redis", () => {
   });
 
   it("completes pending commands when a paused Redis resumes", async ({ expect }) => {
-    const fixture = await fixtureOf();
+    const fixture = await setUp();
     const { command, server } = fixture;
     fixture.http.resetCounters();
     process.kill(server.pid, "SIGSTOP");
@@ -174,7 +174,7 @@ describe("redis-http without its Redis", () => {
   });
 
   it("names the port that is in use and leaves nothing open", async ({ expect }) => {
-    const { server, http } = await fixtureOf();
+    const { server, http } = await setUp();
     const redis = { host: "127.0.0.1", port: server.port };
     const port = http.nodes.get("main")?.port ?? 0;
     await expect(
@@ -192,7 +192,7 @@ describe("redis-http on a replica", () => {
   it("runs flagged read-only scripts, and rejects writes until the replica is promoted", async ({
     expect,
   }) => {
-    const { server, redis, command: onPrimary } = await fixtureOf();
+    const { server, redis, command: onPrimary } = await setUp();
     await redis.config("SET", "repl-diskless-sync-delay", "0");
     const replica = await startRedisServer({
       args: ["--replicaof", "127.0.0.1", `${server.port}`],

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, it } from "vitest";
-import { type Answer, type Fixture, startFixture } from "./fixture.ts";
+import { type Fixture, type FixtureResponse, startFixture } from "./fixture.ts";
 
 const MIB = 1024 * 1024;
 
@@ -43,7 +43,7 @@ describe("values through redis-http", () => {
 
   const BASE64 = { "upstash-encoding": "base64" };
   const RESP2 = { "upstash-response-format": "resp2" };
-  const decoded = (answer: Answer) =>
+  const decoded = (answer: FixtureResponse) =>
     Buffer.from((answer.json() as { result: string }).result, "base64");
   const bytesOf = async (path: string, init: RequestInit) => {
     const headers = { authorization: "Bearer standard-token", ...RESP2 };

@@ -21,9 +21,9 @@ describe("access to redis-http", () => {
       expect,
     }) => {
       for (const token of ["", "wrong"]) {
-        const answer = await fixture.ask({ token, body: '["SET","a","1"]' });
-        expect(answer.status).toBe(401);
-        expect(answer.json()).toEqual({
+        const response = await fixture.ask({ token, body: '["SET","a","1"]' });
+        expect(response.status).toBe(401);
+        expect(response.json()).toEqual({
           error: expect.stringMatching(/^WRONGPASS invalid or missing auth token/),
         });
       }
@@ -31,12 +31,12 @@ describe("access to redis-http", () => {
     });
 
     it("takes the token from the query without treating it as an argument", async ({ expect }) => {
-      const answer = await fixture.ask({
+      const response = await fixture.ask({
         token: "",
         path: "/set/a/1?_token=standard-token&EX=100",
         method: "GET",
       });
-      expect(answer.json()).toEqual({ result: "OK" });
+      expect(response.json()).toEqual({ result: "OK" });
       expect(await fixture.redis.ttl("a")).toBeGreaterThan(90);
     });
 
@@ -59,9 +59,9 @@ describe("access to redis-http", () => {
         ["FLUSHALL"],
         ["INFO"],
       ]) {
-        const answer = await readOnly(...denied);
+        const response = await readOnly(...denied);
         const name = denied[0]?.toLowerCase();
-        expect([answer.status, answer.json()]).toEqual([
+        expect([response.status, response.json()]).toEqual([
           400,
           {
             error: `NOPERM this user has no permissions to run the '${name}' command or its subcommand`,
@@ -97,8 +97,8 @@ describe("access to redis-http", () => {
       });
       expect(preflight.status).toBe(200);
       expect(preflight.headers.get("access-control-allow-headers")).toBe("authorization");
-      const answer = await fixture.ask({ body: '["PING"]', headers: { origin } });
-      expect(answer.headers.get("access-control-allow-origin")).toBe(origin);
+      const response = await fixture.ask({ body: '["PING"]', headers: { origin } });
+      expect(response.headers.get("access-control-allow-origin")).toBe(origin);
     });
   });
 

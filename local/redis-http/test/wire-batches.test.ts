@@ -21,7 +21,7 @@ describe("batches through redis-http", () => {
     it("returns 200 with one result per command, and a failing command does not affect the others", async ({
       expect,
     }) => {
-      const answer = await pipeline([
+      const response = await pipeline([
         ["SET", "a", "1"],
         ["LPUSH", "a", "x"],
         ["noSuch"],
@@ -29,8 +29,8 @@ describe("batches through redis-http", () => {
         ["EVALSHA", "0000000000000000000000000000000000000000", 0],
         ["INCR", "a"],
       ]);
-      expect(answer.status).toBe(200);
-      expect(answer.json()).toEqual([
+      expect(response.status).toBe(200);
+      expect(response.json()).toEqual([
         { result: "OK" },
         { error: "WRONGTYPE Operation against a key holding the wrong kind of value" },
         { error: expect.stringMatching(/^ERR unknown command 'noSuch'/) },
@@ -41,8 +41,8 @@ describe("batches through redis-http", () => {
     });
 
     it("runs 1,000 commands in order", async ({ expect }) => {
-      const answer = await pipeline(Array.from({ length: 1_000 }, () => ["INCR", "n"]));
-      expect(answer.json()).toEqual(
+      const response = await pipeline(Array.from({ length: 1_000 }, () => ["INCR", "n"]));
+      expect(response.json()).toEqual(
         Array.from({ length: 1_000 }, (_, index) => ({ result: index + 1 })),
       );
     });
@@ -64,8 +64,8 @@ describe("batches through redis-http", () => {
         ],
       ];
       for (const [body, error] of wrong) {
-        const answer = await fixture.ask({ path: "/pipeline", body });
-        expect([body, answer.status, answer.json()]).toEqual([body, 400, { error }]);
+        const response = await fixture.ask({ path: "/pipeline", body });
+        expect([body, response.status, response.json()]).toEqual([body, 400, { error }]);
       }
       expect(await fixture.redis.dbsize()).toBe(0);
     });
@@ -73,13 +73,13 @@ describe("batches through redis-http", () => {
 
   describe("transactions", () => {
     it("keeps what succeeded when a command fails while running", async ({ expect }) => {
-      const answer = await transaction([
+      const response = await transaction([
         ["SET", "a", "1"],
         ["LPUSH", "a", "x"],
         ["INCR", "a"],
       ]);
-      expect(answer.status).toBe(200);
-      expect(answer.json()).toEqual([
+      expect(response.status).toBe(200);
+      expect(response.json()).toEqual([
         { result: "OK" },
         { error: "WRONGTYPE Operation against a key holding the wrong kind of value" },
         { result: 2 },
@@ -87,28 +87,28 @@ describe("batches through redis-http", () => {
     });
 
     it("applies nothing when a command is rejected at queueing", async ({ expect }) => {
-      const answer = await transaction([["SET", "a", "1"], ["GET"]]);
-      expect(answer.status).toBe(400);
-      expect(answer.json()).toEqual({
+      const response = await transaction([["SET", "a", "1"], ["GET"]]);
+      expect(response.status).toBe(400);
+      expect(response.json()).toEqual({
         error: "EXECABORT Transaction discarded because of previous errors.",
       });
       expect(await fixture.redis.get("a")).toBeNull();
     });
 
     it("applies nothing when a command is not available", async ({ expect }) => {
-      const answer = await transaction([
+      const response = await transaction([
         ["SET", "a", "1"],
         ["WATCH", "a"],
       ]);
-      expect(answer.status).toBe(400);
-      expect(answer.json()).toEqual({
+      expect(response.status).toBe(400);
+      expect(response.json()).toEqual({
         error: expect.stringMatching(/^ERR Command is not available: 'WATCH'/),
       });
       expect(await fixture.redis.get("a")).toBeNull();
     });
 
     it("never interleaves concurrent transactions and commands", async ({ expect }) => {
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         Array.from({ length: 60 }, (_, index) =>
           index % 3 === 2
             ? fixture.command("INCR", "shared")
@@ -116,8 +116,8 @@ describe("batches through redis-http", () => {
         ),
       );
       const seen: number[] = [];
-      for (const answer of answers) {
-        const json = answer.json() as { result: number } | { result: number }[];
+      for (const response of responses) {
+        const json = response.json() as { result: number } | { result: number }[];
         const counts = [json].flat().map(({ result }) => result);
         counts.forEach((count, index) => {
           expect(count).toBe((counts[0] ?? 0) + index);

@@ -22,7 +22,7 @@ describe("replies of redis-http", () => {
     it("encodes every string at every depth in base64, except a bare OK", async ({ expect }) => {
       await fixture.redis.hset("h", "field", "value");
       await fixture.redis.xadd("s", "1-1", "f", "v");
-      const answer = await pipeline(
+      const response = await pipeline(
         [
           ["SET", "a", "b"],
           ["GET", "a"],
@@ -38,7 +38,7 @@ describe("replies of redis-http", () => {
         ],
         BASE64,
       );
-      expect(answer.json()).toEqual([
+      expect(response.json()).toEqual([
         { result: "OK" },
         { result: base64("b") },
         { result: base64("PONG") },
@@ -76,14 +76,14 @@ describe("replies of redis-http", () => {
       await fixture.redis.zadd("z", 1.5, "m");
       await fixture.redis.hset("h", "f", "v");
       await fixture.redis.xadd("s", "1-1", "f", "v");
-      const answers = await pipeline([
+      const responses = await pipeline([
         ["ZRANGE", "z", 0, -1, "WITHSCORES"],
         ["CONFIG", "GET", "databases"],
         ["HGETALL", "none"],
         ["hgetall", "h"],
         ["XINFO", "STREAM", "s"],
       ]);
-      expect(answers.json()).toEqual([
+      expect(responses.json()).toEqual([
         { result: ["m", "1.5"] },
         { result: ["databases", "16"] },
         { result: [] },
@@ -93,9 +93,9 @@ describe("replies of redis-http", () => {
     });
 
     it("returns 400 with only Redis's message for a single failed command", async ({ expect }) => {
-      const answer = await fixture.command("EVALSHA", "f".repeat(40), 0);
-      expect(answer.status).toBe(400);
-      expect(answer.json()).toEqual({ error: "NOSCRIPT No matching script. Please use EVAL." });
+      const response = await fixture.command("EVALSHA", "f".repeat(40), 0);
+      expect(response.status).toBe(400);
+      expect(response.json()).toEqual({ error: "NOSCRIPT No matching script. Please use EVAL." });
     });
   });
 
@@ -124,7 +124,7 @@ describe("replies of redis-http", () => {
 
     it("returns Redis's own bytes", async ({ expect }) => {
       await fixture.redis.set("a", "OK");
-      const answer = await pipeline(
+      const response = await pipeline(
         [
           ["SET", "b", "1"],
           ["GET", "a"],
@@ -137,8 +137,8 @@ describe("replies of redis-http", () => {
         ],
         RESP2,
       );
-      expect(answer.headers.get("content-type")).toBe("application/octet-stream");
-      expect(answer.text).toBe(
+      expect(response.headers.get("content-type")).toBe("application/octet-stream");
+      expect(response.text).toBe(
         [
           "+OK\r\n",
           "$2\r\nOK\r\n",
@@ -153,9 +153,9 @@ describe("replies of redis-http", () => {
     });
 
     it("returns 400 for a failed command", async ({ expect }) => {
-      const answer = await fixture.ask({ body: '["NOSUCH"]', headers: RESP2 });
-      expect(answer.status).toBe(400);
-      expect(answer.text).toMatch(/^-ERR unknown command/);
+      const response = await fixture.ask({ body: '["NOSUCH"]', headers: RESP2 });
+      expect(response.status).toBe(400);
+      expect(response.text).toMatch(/^-ERR unknown command/);
     });
 
     it("is rejected with base64 or transactions, as are unknown formats", async ({ expect }) => {
@@ -166,8 +166,8 @@ describe("replies of redis-http", () => {
         { body, headers: { "upstash-response-format": "resp3" } },
         { body, headers: { "upstash-encoding": "hex" } },
       ]) {
-        const answer = await fixture.ask(asked);
-        expect([answer.status, answer.json()]).toEqual([
+        const response = await fixture.ask(asked);
+        expect([response.status, response.json()]).toEqual([
           400,
           { error: expect.stringMatching(/^ERR /) },
         ]);

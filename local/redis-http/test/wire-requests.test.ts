@@ -26,8 +26,8 @@ describe("requests to redis-http", () => {
   describe("the path form", () => {
     it("takes a command from the path with each method", async ({ expect }) => {
       for (const method of ["GET", "POST", "PUT"]) {
-        const answer = await fixture.ask({ method, path: `/set/a%2Fb/${method}/EX/100` });
-        expect(answer.json()).toEqual({ result: "OK" });
+        const response = await fixture.ask({ method, path: `/set/a%2Fb/${method}/EX/100` });
+        expect(response.json()).toEqual({ result: "OK" });
         expect(await fixture.redis.get("a/b")).toBe(method);
       }
       const head = await fixture.ask({ method: "HEAD", path: "/incr/n" });
@@ -36,8 +36,8 @@ describe("requests to redis-http", () => {
     });
 
     it("orders the arguments as path, body, query", async ({ expect }) => {
-      const answer = await fixture.ask({ path: "/set/a?EX=100&NX", body: "va lue" });
-      expect(answer.json()).toEqual({ result: "OK" });
+      const response = await fixture.ask({ path: "/set/a?EX=100&NX", body: "va lue" });
+      expect(response.json()).toEqual({ result: "OK" });
       expect(await fixture.redis.get("a")).toBe("va lue");
       expect(await fixture.redis.ttl("a")).toBeGreaterThan(90);
       expect((await fixture.ask({ path: "/set/a?NX", body: "other" })).json()).toEqual({
@@ -48,14 +48,14 @@ describe("requests to redis-http", () => {
     it("takes a value of 1 MiB from the path", async ({ expect }) => {
       const value = "€".repeat(350_000);
       const path = `/set/a/${encodeURIComponent(value)}`;
-      const answer = await fixture.ask({ method: "GET", path });
-      expect(answer.json()).toEqual({ result: "OK" });
+      const response = await fixture.ask({ method: "GET", path });
+      expect(response.json()).toEqual({ result: "OK" });
       expect((await fixture.redis.get("a")) === value).toBe(true);
     });
 
     it("rejects invalid percent-encoding with 400", async ({ expect }) => {
-      const answer = await fixture.ask({ method: "GET", path: "/set/a/%zz" });
-      expect([answer.status, answer.json()]).toEqual([
+      const response = await fixture.ask({ method: "GET", path: "/set/a/%zz" });
+      expect([response.status, response.json()]).toEqual([
         400,
         { error: "ERR the URL is not valid percent-encoding" },
       ]);
@@ -65,8 +65,8 @@ describe("requests to redis-http", () => {
   describe("requests", () => {
     it("returns a 405 in JSON for other methods", async ({ expect }) => {
       for (const method of ["DELETE", "PATCH"]) {
-        const answer = await fixture.ask({ method, path: "/get/a" });
-        expect([answer.status, answer.json()]).toEqual([
+        const response = await fixture.ask({ method, path: "/get/a" });
+        expect([response.status, response.json()]).toEqual([
           405,
           { error: expect.stringMatching(/^ERR method not allowed/) },
         ]);
@@ -75,11 +75,11 @@ describe("requests to redis-http", () => {
 
     it("requires no content type", async ({ expect }) => {
       for (const type of ["text/plain", "application/x-www-form-urlencoded", "application/json"]) {
-        const answer = await fixture.ask({
+        const response = await fixture.ask({
           body: '["ECHO","hi"]',
           headers: { "content-type": type },
         });
-        expect(answer.json()).toEqual({ result: "hi" });
+        expect(response.json()).toEqual({ result: "hi" });
       }
     });
 
@@ -111,8 +111,8 @@ describe("requests to redis-http", () => {
         ["SHUTDOWN"],
         ["CONFIG", "SET", "maxmemory", "1"],
       ]) {
-        const answer = await fixture.command(...command);
-        expect([answer.status, answer.json()]).toEqual([
+        const response = await fixture.command(...command);
+        expect([response.status, response.json()]).toEqual([
           400,
           { error: expect.stringMatching(/^ERR Command is not available: '/) },
         ]);
@@ -121,8 +121,8 @@ describe("requests to redis-http", () => {
 
     it("reads a stream whose key is called block", async ({ expect }) => {
       await fixture.redis.xadd("block", "1-1", "f", "v");
-      const answer = await fixture.command("XREAD", "STREAMS", "block", "0");
-      expect(answer.json()).toEqual({ result: [["block", [["1-1", ["f", "v"]]]]] });
+      const response = await fixture.command("XREAD", "STREAMS", "block", "0");
+      expect(response.json()).toEqual({ result: [["block", [["1-1", ["f", "v"]]]]] });
     });
 
     it("does not let WAIT block other requests", async ({ expect }) => {
@@ -142,8 +142,8 @@ describe("requests to redis-http", () => {
       const limit = 10 * 1024 * 1024;
       const fits = await fixture.ask({ path: "/set/a", body: "x".repeat(limit) });
       expect(fits.json()).toEqual({ result: "OK" });
-      const answer = await fixture.ask({ path: "/set/a", body: "x".repeat(limit + 1) });
-      expect([answer.status, answer.json()]).toEqual([
+      const response = await fixture.ask({ path: "/set/a", body: "x".repeat(limit + 1) });
+      expect([response.status, response.json()]).toEqual([
         413,
         {
           error: `ERR max request size exceeded. Limit: ${limit} bytes, Actual: ${limit + 1} bytes`,
@@ -162,8 +162,8 @@ describe("requests to redis-http", () => {
     });
 
     it("keeps an idle connection for more than a minute", async ({ expect }) => {
-      const answer = await fixture.command("PING");
-      const seconds = Number(/timeout=(\d+)/.exec(answer.headers.get("keep-alive") ?? "")?.[1]);
+      const response = await fixture.command("PING");
+      const seconds = Number(/timeout=(\d+)/.exec(response.headers.get("keep-alive") ?? "")?.[1]);
       expect(seconds).toBeGreaterThan(60);
     });
 

@@ -205,8 +205,8 @@ describe("a managed process", () => {
       "one is not running. Start it first.",
     );
     await one.start();
-    const answers = await Promise.all([1, 2, 3].map(() => one.sendRequest({ type: "counters" })));
-    expect(answers.map(({ counters }) => counters)).toEqual([1, 2, 3].map((id) => ({ x: { id } })));
+    const replies = await Promise.all([1, 2, 3].map(() => one.sendRequest({ type: "counters" })));
+    expect(replies.map(({ counters }) => counters)).toEqual([1, 2, 3].map((id) => ({ x: { id } })));
     await expect(one.sendRequest({ type: "list-faults" })).rejects.toThrow("died");
   });
 
