@@ -15,13 +15,15 @@ const LOOKS_PER_ROUND = 4;
 
 const clock = () => 1_000_000;
 
-/** Four partitions on a, b and c. The node d once had them, still stores their records, and is to have them again. */
+/**
+ * Four partitions on a, b and c. Node d held them earlier, still stores their records, and is about to get them back.
+ */
 class RingLeftByD {
   readonly rows: PartitionRow[];
   isDAlive = true;
   isDFull = false;
   wanted: readonly string[] = ["a", "b", "d"];
-  /** Whether the last round asked for the next one at once. */
+  /** Whether the last round requested another round immediately. */
   isBusy = true;
   readonly #models = new Map([...NODES, "d"].map((node) => [node, new NodeModel(clock)]));
   readonly #ledger: Ledger;

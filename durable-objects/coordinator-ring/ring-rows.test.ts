@@ -46,7 +46,7 @@ describe("the row of a partition that an older version has stored", () => {
     const [{ row }] = readRows<{ row: string }>(sql, "SELECT row FROM partitions") as [
       { row: string },
     ];
-    // It checks a partition ten minutes after this time.
+    // The older version sweeps a partition ten minutes after this time.
     expect(JSON.parse(row)).toMatchObject({ sweptAtMs: 0 });
     const later = JSON.stringify({ ...JSON.parse(row), sweptAtMs: 1_000 });
     sql.exec("UPDATE partitions SET row = ?", later);

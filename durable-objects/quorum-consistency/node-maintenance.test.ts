@@ -12,7 +12,7 @@ const START_MS = 1_000_000;
 const HOUR_MS = 3_600_000;
 const BLOCKED = { inMs: 500, isBlocked: true };
 
-/** A keeper that is asked only when its next round is due. */
+/** A keeper that runs only when its next round is due. */
 function keeperOn(sql: ReturnType<typeof memorySql>) {
   const rows = new MaintenanceRows(sql);
   const quorum = () => {

@@ -12,9 +12,9 @@ const mapOf = (epoch: number, leader: string, down: readonly string[] = []): Map
 
 let nowMs: number;
 let map: MapText | null;
-/** Calls to the coordinator: a request `waited` for the answer, or it came `later`. */
+/** Calls to the coordinator: either a request `waited` for the response, or it arrived `later`. */
 let asked: string[];
-/** The coordinator takes no reports. */
+/** The coordinator fails to receive reports. */
 let isDeaf: boolean;
 let source: MapSource;
 let ring: RingMap;

@@ -10,7 +10,7 @@ import {
   type ShardingContext,
 } from "./context.ts";
 
-/** An isolate whose directory raises the epoch with each question. */
+/** An isolate whose directory raises the epoch with each call. */
 function isolate() {
   const state = { nowMs: 1_000_000, asked: 0 };
   const later: ((context: ShardingContext) => Promise<unknown>)[] = [];

@@ -1,7 +1,7 @@
 /**
  * @module
- * A whole ring in a simulation. Coordinator and Workers run the real code on models of the nodes, while messages get lost
- * and nodes fail. The answers that the clients get are recorded as a history.
+ * A whole ring in a simulation. The coordinator and the Workers run the real code on models of the nodes, while
+ * messages get lost and nodes fail. The clients' responses are recorded as a history.
  */
 
 import { History } from "../../../shared/histories/history.ts";
@@ -47,7 +47,7 @@ const STORM: NetworkConditions = {
 };
 
 export interface ChaosOptions {
-  /** Writes have an `Idempotency-Key`, and some are repeated. */
+  /** Writes have an `Idempotency-Key`, and some are retried. */
   readonly hasRepeats?: boolean;
   /** Most values expire. */
   readonly hasExpiry?: boolean;
@@ -78,7 +78,7 @@ class ChaosRing {
   readonly #repeats: Repeats | null;
   readonly #hasExpiry: boolean;
   readonly #hasMoves: boolean;
-  /** By caller, the database that it has configured for `MOVING`. */
+  /** The database that each caller has configured for `MOVING`. */
   readonly #addresses = new Map<string, string>();
   #ids = 0;
 
@@ -149,7 +149,7 @@ class ChaosRing {
     return this.#models.get(node === MOVING ? address : node) as NodeModel;
   }
 
-  /** The database that the coordinator takes for this node. */
+  /** The database that the coordinator treats as this node. */
   readonly #deployed = (node: string) => this.#modelOf(node, this.#addresses.get("coordinator"));
 
   #ringClient(name: string, role: "reader" | "writer"): RingClient {
@@ -210,7 +210,7 @@ class ChaosRing {
     }
   }
 
-  /** Returns the version in the answer, if there is one. */
+  /** Returns the version in the response, if there is one. */
   async #call(name: string, key: string, call: KeyValueCall): Promise<string | null> {
     const pending = this.#history.begin(name, key, call);
     const client = this.#ringClient(name, call.kind === "read" ? "reader" : "writer");
@@ -264,7 +264,7 @@ class ChaosRing {
         () => this.#leaveOnlyLeader(world.pick(["client-0", "client-1", "client-2"])),
         () => this.#clockOffsets.set(node, world.between(-clockStepMs, clockStepMs)),
         () => this.#coordinator.restart(),
-        // Only the rows tell which of a moved node's databases is the current one.
+        // Only the rows record which of a moved node's databases is the current one.
         () => (this.#hasMoves ? this.#coordinator.restart() : this.#coordinator.forget()),
         () => this.#coordinator.target(),
         () => this.#coordinator.target(),

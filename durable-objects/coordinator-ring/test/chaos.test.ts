@@ -24,10 +24,10 @@ import {
 
 const LONG_RUN_MS = 4 * 3_600_000;
 const STEPS_MAX = 200_000;
-/** A seed that shows `FORGETS_REFUSALS`. */
+/** A seed that exposes `FORGETS_REFUSALS`. */
 const REFUSED_AGAIN = 23;
 
-/** Every run of every day has the seeds that show a planted bug: it would find each of them in the code itself. */
+/** Every run includes the seeds that expose the planted bugs, so it would find each of those bugs in the real code. */
 function seedsOf(count: number, known: readonly number[]): readonly number[] {
   const first = Array.from({ length: count }, (_, at) => at + 1);
   return [...new Set([...first, ...known])];
@@ -91,7 +91,7 @@ describe("a simulated ring with many failures", () => {
     for (const seed of seedsOf(RUNS / 3, [REFUSED_AGAIN])) {
       const { contradictions, verdict } = await judged(seed, {}, { hasRepeats: true });
       expect(contradictions, `seed ${seed}`).toEqual([]);
-      // Repeats are not in the history, so one that took effect would be found.
+      // Retries are not in the history, so the checker would detect a retry that took effect.
       expect(verdict, `seed ${seed}`).toEqual({ kind: "linearizable" });
     }
   });

@@ -13,17 +13,17 @@ import {
   type Partition,
 } from "../../../shared/protocols/coordinator-ring/test/node-model.ts";
 
-/** The parts that a test replaces with wrong ones. */
+/** The parts that a test replaces with faulty ones. */
 export interface Planted {
   /** A node that behaves differently. */
   readonly node?: (clock: () => number) => NodeModel;
-  /** Changes the calls to nodes of a Worker that reads. */
+  /** Wraps a reading Worker's calls to the nodes. */
   readonly reader?: (nodes: RingMaintenance) => RingMaintenance;
-  /** Changes the calls to nodes of a Worker that writes. */
+  /** Wraps a writing Worker's calls to the nodes. */
   readonly writer?: (nodes: RingMaintenance) => RingMaintenance;
-  /** Changes the calls to nodes of the coordinator. */
+  /** Wraps the coordinator's calls to the nodes. */
   readonly coordinator?: (nodes: RingMaintenance) => RingMaintenance;
-  /** How old a deleted record is when it is removed. */
+  /** The age at which a tombstone is removed. */
   readonly collectAfterMs?: number;
   /** How far a node's clock may differ from the others. */
   readonly clockStepMs?: number;
@@ -104,7 +104,7 @@ class IgnoresMinEpoch extends NodeModel {
 
 const nodeOf = (Model: typeof NodeModel): Planted => ({ node: (clock) => new Model(clock) });
 
-/** Only a repeat of a refused write shows this bug. */
+/** Only a retry of a rejected write exposes this bug. */
 export const FORGETS_REFUSALS = nodeOf(ForgetsRefusals);
 
 /** Clocks that differ by more than a deadline: a write may have expired on one node and not on another. */
@@ -114,7 +114,7 @@ export const FAR_CLOCKS: Planted = { clockStepMs: 3_000, collectAfterMs: 30_000 
 export const STEPPING_CLOCKS: Planted = { clockStepMs: 400, collectAfterMs: 30_000 };
 
 export interface Known {
-  /** A seed that finds it. After a change of the protocol or the simulation, another one may be needed. */
+  /** A seed that finds the bug. A change to the protocol or the simulation may require a new seed. */
   readonly seed: number;
   readonly planted: Planted;
 }
@@ -228,7 +228,7 @@ export const PLANTED_MOVES: Readonly<Record<string, Known>> = {
   "a replaced database that still acts as its node": { seed: 20, planted: nodeOf(IgnoresMinEpoch) },
 };
 
-/** Bugs that only values show which expire. */
+/** Bugs that only show with expiring values. */
 export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
   "readers that each judge by a node's clock, and store nothing": {
     seed: 94,

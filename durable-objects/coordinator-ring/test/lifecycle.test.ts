@@ -98,7 +98,7 @@ describe("deleting all keys of a ring", () => {
   it("leaves the ring working when a node fails before it has promised", async ({ expect }) => {
     const { models, live, settle } = ringInMemory();
     await settle();
-    // The node answers once, and then never again.
+    // The node responds once, and then never again.
     let answers = 1;
     const travel = async (node: string) => {
       if (node !== "c") return;

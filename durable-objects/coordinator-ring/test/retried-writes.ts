@@ -10,9 +10,9 @@ import type { Simulation } from "../../../shared/testing/simulation/simulation.t
 const REPEATED_SHARE = 0.5;
 const PAUSE_MS_MAX = 600;
 
-/** Repeats some writes with the same `Idempotency-Key`. That must change nothing, and get the first answer. */
+/** Retries some writes with the same `Idempotency-Key`. A retry must change nothing, and return the original result. */
 export class Repeats {
-  /** Repeats that got another answer. */
+  /** Retries that returned a different result. */
   readonly contradictions: string[] = [];
   readonly #world: Simulation;
 

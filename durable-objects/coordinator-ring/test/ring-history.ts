@@ -8,13 +8,13 @@ export type RingHistory = History<KeyValueCall, KeyValueAnswer>;
 export interface Ran {
   readonly history: RingHistory;
   readonly epochs: number;
-  /** Repeated writes that got another answer than the first time. */
+  /** Retried writes whose result differed from the original. */
   readonly contradictions: readonly string[];
-  /** After the failures ended, the partition got the wanted nodes, and all have the same data. */
+  /** After the failures ended, the partition reached its target nodes, and they all have the same data. */
   readonly isSettled: boolean;
 }
 
-/** Adds the answer of a write to the history. Returns the version in that answer, if there is one. */
+/** Adds a write's result to the history. Returns the version in that result, if there is one. */
 export function settled(
   pending: ReturnType<RingHistory["begin"]>,
   written: RingWritten["written"],

@@ -8,7 +8,7 @@ import type { PartitionRow } from "../round-context.ts";
 const NODES = ["a", "b", "c"];
 const CURRENT = { epoch: 7, leader: "a", holders: NODES, members: NODES };
 
-/** What an operator sees of a partition that a leads and that is complete on all nodes, after `change`. */
+/** The operator's view, after `change`, of a partition that node `a` leads and that is complete on all nodes. */
 function viewWith(change: Partial<PartitionRow>, down: readonly string[] = []) {
   const rows = new RingRows(memorySql());
   rows.savePartition({ ...newRow(0, CURRENT), synced: NODES, syncedAtMs: 5, ...change });

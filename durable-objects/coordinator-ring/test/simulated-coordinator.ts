@@ -37,7 +37,7 @@ interface Parts {
 }
 
 const ROUND_EVERY_MS = 30;
-/** Workers report deleted records at most so often. */
+/** Minimum interval between a Worker's reports of tombstones. */
 export const DELETED_REPORT_MS = 40;
 
 class Died extends Error {}
@@ -53,7 +53,7 @@ export class SimulatedCoordinator {
   readonly #sinceMs = new Map<string, number>();
   /** The ledger of the running rounds. */
   #ledger: Ledger | null = null;
-  /** Ends the sleep of the coordinator. */
+  /** Wakes the coordinator. */
   #wake = () => {};
   /** A Worker has reported a failure. */
   #isAsked = true;
@@ -107,8 +107,9 @@ export class SimulatedCoordinator {
   }
 
   /**
-   * Restarts without its rows, and must read the configuration from the nodes. Not while only the rows know that a new
-   * member has all data: an old one may already be gone, and that would be one failure too many.
+   * Restarts without its rows, so that it must read the configuration from the nodes. Skipped while only the rows
+   * record that a new member has all data, because an old member may already be gone, and that would be one failure too
+   * many.
    */
   forget(): void {
     const isOnlyHere = this.#row?.hasMoved && !isStable(this.#row.current);
@@ -214,7 +215,7 @@ export class SimulatedCoordinator {
     }
   }
 
-  /** Sleeps until a Worker reports something, or until it is time to check the keys. */
+  /** Sleeps until a Worker sends a report or a sweep is due. */
   #rest(sweepAtMs: number | undefined): Promise<void> {
     const { world } = this.#parts;
     return new Promise((resolve) => {

@@ -14,7 +14,7 @@ const NODES = ["a", "b", "c"];
 const PARTITIONS = 8;
 const KEYS = 6;
 const TIMES = { collectAfterMs: 21_000, deletedReportMs: 300_000 };
-/** After a report, all deleted records are removed within this time. */
+/** After a report, all tombstones are removed within this time. */
 const REMOVED_MS = 2 * TIMES.deletedReportMs + TIMES.collectAfterMs;
 
 let nowMs = 1_000_000;
@@ -24,7 +24,7 @@ const models = new Map(NODES.map((node) => [node, new NodeModel(() => nowMs)]));
 const modelOf = (node: string) => models.get(node) as NodeModel;
 
 let calls = 0;
-/** What happens after each call to a node. */
+/** Runs after each call to a node. */
 let afterCall = () => {};
 const nodes = modelPort(async (node, happen) => {
   calls += 1;
@@ -33,7 +33,7 @@ const nodes = modelPort(async (node, happen) => {
   return reply;
 });
 
-/** Partitions that contain only deleted keys, on all nodes. `ops` are the writes that the keys remember. */
+/** Partitions that contain only deleted keys, on all nodes. `ops` are the keys' remembered writes. */
 function deletedEverywhere(ops = ""): PartitionRow[] {
   const current = { epoch: 1, leader: "a", holders: NODES, members: NODES };
   return Array.from({ length: PARTITIONS }, (_, partition) => {
@@ -163,7 +163,7 @@ describe("deleted keys", () => {
     const ledger = ledgerOf(rows.map((row) => withDeleted(row, nowMs, TIMES)));
     await runRounds(ledger, 40);
     expect(left()).toBe(0);
-    // Their Worker reports no other ones for a while.
+    // The Worker reports no further deletions for a while.
     deletedEverywhere();
     nowMs += REMOVED_MS;
     await runRounds(ledger, 40);

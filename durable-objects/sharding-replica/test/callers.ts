@@ -1,8 +1,8 @@
 /**
  * @module
- * Callers that use a few keys, each with its own session, and check every reply. Each key has only one writer,
- * which writes one value after another. So a read must return one of these values, and never one older than its session
- * has seen.
+ * Callers that use a few keys, each with its own session, and check every reply. Each key has only one writer, which
+ * writes one value after another. A read must therefore return one of these values, and never one older than its
+ * session has seen.
  */
 import {
   type Fixture,
@@ -22,7 +22,7 @@ interface Caller {
   isBusy: boolean;
 }
 
-/** A value expires at once, within the test, or after it. */
+/** A value expires immediately, during the test, or after it. */
 const TTLS_MS = [1, 20, 60_000];
 
 export class Callers {
@@ -32,7 +32,7 @@ export class Callers {
   readonly #sleepers: (() => void)[] = [];
   #random: () => number = () => 0;
   #sessions = new Map<Caller, ReturnType<typeof newSession>>();
-  /** By caller and key: the position from which on a read may return values. */
+  /** The lowest position that a read may return, by caller and key. */
   #floors = new Map<string, number>();
   #keys: readonly string[] = [];
   #values: readonly Value[][] = [];

@@ -2,7 +2,7 @@
  * @module
  * The values of one key in the order of its writes, and which of them a read may return.
  *
- * Each value has a position. The moment in which it expires lies half a position after it.
+ * Each value has a position. Its expiry comes half a position later.
  */
 export interface Value {
   /** Null deletes. */
@@ -20,7 +20,9 @@ export interface Shown {
   readonly endedAtMs: number;
 }
 
-/** The position of what was shown, not before `floor`. Null when no correct store would have shown it. */
+/**
+ * The position of the value that a read returned, at or after `floor`. Null if no correct store could have returned it.
+ */
 export function positionOf(
   values: readonly Value[],
   floor: number,

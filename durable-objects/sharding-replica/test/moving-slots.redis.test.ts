@@ -7,7 +7,7 @@ import type { Script } from "../../../shared/redis/port.ts";
 import { MovingSlots, type Plant } from "./moving-slots.ts";
 
 const SEEDS = Number(process.env["SEEDS"] ?? 60);
-/** Each of the planted bugs must be found within so many seeds. */
+/** Each planted bug must be found within this many seeds. */
 const SEEDS_FOR_A_BUG = 300;
 
 const redis = useDirectRedis();
@@ -27,7 +27,7 @@ async function firstFault(
   return null;
 }
 
-/** Changes a part of the script that contains it; every other script stays the same. */
+/** Replaces a fragment in the script that contains it. Every other script is unchanged. */
 function changed(part: string | RegExp, by: string): Plant {
   const changes = new Map<string, Script>();
   return (script) => {
@@ -40,7 +40,7 @@ function changed(part: string | RegExp, by: string): Plant {
   };
 }
 
-/** Also makes all digests equal. The directory then cannot notice the bug itself, so the callers must. */
+/** Also makes all digests equal. The directory then cannot notice the bug itself, so the callers must detect it. */
 const BLIND = (plant: Plant): Plant => {
   const blind = changed("string.format('%.0f %.0f', count, hash)", "''");
   return (script, args) => {

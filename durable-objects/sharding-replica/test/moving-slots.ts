@@ -14,7 +14,7 @@ import { ROLLBACK_MS } from "../migrate.ts";
 import { DirectoryRows } from "../rows.ts";
 import { Callers, KEYS, type Later } from "./callers.ts";
 
-/** The directory crashes here. The next one has its rows. */
+/** The directory crashes here. Its successor keeps its rows. */
 class Died extends Error {}
 
 /** Plants a bug: changes a script before it runs, or leaves the call out. */
@@ -22,10 +22,10 @@ export type Plant = (script: Script, args: readonly (string | number)[]) => Scri
 
 const FATES: readonly Fate[] = ["die_before", "die_after", "lost", "unheard"];
 const SHARDS = ["a", "b"].map((id) => ({ id, primary: "main", replicas: [] }));
-/** With more calls than this the directory makes no progress. */
+/** More calls than this mean that the directory is making no progress. */
 const CALLS_MAX = 600;
 const DEATHS_MAX = 6;
-/** The share of the directory's calls of which a copy arrives late. */
+/** The fraction of the directory's calls that are duplicated and arrive late. */
 const LATE_SHARE = 0.8;
 
 type Fate = "go_on" | "die_before" | "die_after" | "lost" | "unheard";

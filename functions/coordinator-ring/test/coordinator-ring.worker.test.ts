@@ -213,7 +213,7 @@ describe("the ring", () => {
         const atMs = await storage.getAlarm();
         return atMs === null ? Number.POSITIVE_INFINITY : atMs - Date.now();
       });
-    // Other tests have deleted keys. It removes them 81 s later.
+    // Other tests have deleted keys, whose tombstones the coordinator removes 81 s later.
     await expect.poll(sleepsForMs, { timeout: 90_000 }).toBeGreaterThan(60_000);
     expect((await call(`${K}/d`)).text).toBe("1");
     expect(await sleepsForMs()).toBeGreaterThan(60_000);

@@ -19,11 +19,11 @@ beforeAll(async () => {
   await worker.list(ALL);
 });
 
-/** Round trips, requests, and commands with those inside scripts. */
+/** Round trips, requests, and commands, including those inside scripts. */
 async function costOf(call: () => Promise<unknown>): Promise<readonly number[]> {
   const commands = await commandsOf(counter, async () => {
     await call();
-    // The copy for the slowest node may still be on its way. This connection handles it first.
+    // The copy for the slowest node may still be in flight. This connection handles it first.
     await redis.command(["PING"]);
   });
   const { trips, requests } = worker.traffic.spent();

@@ -19,7 +19,7 @@ const HOUR_MS = 3_600_000;
 const ANY: Precondition = { kind: "none" };
 let ids = 0;
 
-/** Writes a value that expires; at once if `ttlMs` is 0. Returns its version. */
+/** Writes a value that expires, immediately if `ttlMs` is 0. Returns its version. */
 async function putFor(key: string, ttlMs: number): Promise<string> {
   const content = { valueBase64: "MQ==", contentType: "a/b" };
   const op = { id: `expiring${++ids}`, body: "", nonce: "" };
@@ -53,7 +53,7 @@ describe("a value that has expired", () => {
     expect,
   }) => {
     await putFor("rollback", 0);
-    // Earlier versions keep the entry of the expiry among the remembered writes.
+    // Earlier versions keep the expiry entry among the remembered writes.
     for (const node of ["node-1", "node-2", "node-3"]) {
       const record = fixture.keysOf(node).record(placeOf("rollback").key);
       await redis.command(["HSET", record, "version", "0-9-9", "value", "old"]);

@@ -85,7 +85,7 @@ describe("a value that expires", () => {
     ring.reset();
     await ring.pass(DAY_MS);
     expect(ring.records()).toBe(before + NODES.length);
-    // One check, and a second round that finds nothing to do.
+    // One sweep, and a second round that finds nothing to do.
     expect(ring.alarms).toBeLessThanOrEqual(2);
     await ring.pass(DAY_MS / 8);
     expect(ring.records()).toBe(before);
@@ -104,7 +104,7 @@ describe("a value that expires", () => {
       await ring.put(nextKey(), "1", 10 * 60 * MINUTE_MS);
       await ring.pass(10 * MINUTE_MS);
     }
-    // A check each hour, which is a tenth of the time that a value lives.
+    // One sweep per hour, which is a tenth of a value's lifetime.
     expect(ring.alarms).toBeLessThan(3 * 24 * 2);
     expect(ring.records()).toBeLessThan(NODES.length * 6 * 13);
     await ring.pass(DAY_MS);
@@ -122,12 +122,12 @@ describe("a value that expires", () => {
       const key = nextKey();
       keys.push(key);
       await ring.put(key, "1", HOURS * 60 * MINUTE_MS);
-      // It has expired a moment ago, so the first reader stores that it is gone.
+      // The value has only just expired, so the first reader stores a tombstone.
       const missed = keys[minute - HOURS * 60];
       if (missed !== undefined) expect(await ring.get(missed)).toBeUndefined();
       await ring.pass(MINUTE_MS);
     }
-    // Less than one check in half an hour, each with a second round that finds nothing to do.
+    // Less than one sweep per half hour, each with a second round that finds nothing to do.
     expect(ring.alarms).toBeLessThan(HOURS * 2 * 2);
     expect(ring.records()).toBeLessThan(NODES.length * (HOURS + 2) * 60);
     await ring.pass(DAY_MS);

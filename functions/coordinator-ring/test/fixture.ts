@@ -25,7 +25,7 @@ import { type MapSource, RingMapCache } from "../ring-map.ts";
 
 export const NODES = ["node-1", "node-2", "node-3", "node-4"] as const;
 
-/** After so many rounds of the coordinator there must be nothing left to do. */
+/** The coordinator must be idle after this many rounds. */
 const ROUNDS_MAX = 400;
 
 const clock = () => Date.now();
@@ -63,7 +63,7 @@ export class RingFixture {
     this.#coordinator = this.#newCoordinator();
   }
 
-  /** Runs rounds of the coordinator until nothing is left to do. The first one asks all nodes whether they work. */
+  /** Runs rounds of the coordinator until nothing is left to do. The first round probes all nodes. */
   async settle(): Promise<void> {
     for (const { current } of this.#rows.partitions.slice(0, 1)) {
       this.#coordinator.reported(0, current.leader, "silent");
@@ -130,7 +130,7 @@ const TENANT = "t";
 export class RingWorker {
   readonly #parts: WorkerParts;
   readonly #known = new RingMapCache();
-  /** The calls to nodes of the last request. */
+  /** The last request's calls to the nodes. */
   traffic = storeTraffic(clock);
 
   constructor(parts: WorkerParts) {

@@ -18,7 +18,7 @@ export const NODES = ["node-1", "node-2", "node-3"];
 const ALARMS_MAX = 1_000;
 const LOST = new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
 
-/** By node. A node that is not listed has its first address. */
+/** Each node's address. A node that is not listed has its first address. */
 type Urls = Readonly<Record<string, string>>;
 
 export interface Isolate {
@@ -46,7 +46,7 @@ export class InMemoryRing {
   readonly models = new Map(
     NODES.map((node) => [node, new NodeModel(() => this.nowMs + (this.aheadMs.get(node) ?? 0))]),
   );
-  /** What a node stores at other addresses than its first one, by `<node> <url>`. */
+  /** A node's data at addresses other than its first, by `<node> <url>`. */
   readonly elsewhere = new Map<string, NodeModel>();
   #urls: Urls = {};
   #isolate: Isolate = { nodes: this.#nodesAt({}), known: new RingMapCache() };
@@ -90,7 +90,7 @@ export class InMemoryRing {
     });
   }
 
-  /** Partitions that only an operator can open again. */
+  /** Partitions that only an operator can reopen. */
   lost(): number {
     return new RingRows(this.#sql).partitions.filter(isLost).length;
   }
@@ -163,7 +163,7 @@ export class InMemoryRing {
     });
   }
 
-  /** An operator looks at the state of the nodes, or has changed something. */
+  /** Simulates an operator who views the state of the nodes, or has changed something. */
   async look(): Promise<void> {
     await this.#coordinator.examine();
     this.#wakeIn(this.#coordinator.restMs());

@@ -57,7 +57,7 @@ describe("a read of many keys", () => {
     const slow = fixture.worker();
     slow.wrap = (nodes) => ({
       ...nodes,
-      // So each key is read by itself.
+      // This forces each key to be read individually.
       async readAll() {
         throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
       },
@@ -82,7 +82,7 @@ describe("a read of many keys", () => {
       fixture.down.add(node);
       const other = fixture.worker();
       expect(await other.getAll(KEYS)).toEqual(VALUES);
-      // One node is asked in vain, then two others answer.
+      // One node fails to respond, then the two others respond.
       expect(other.traffic.spent().trips).toBe(2);
       await fixture.settle();
       expect(await fixture.worker().getAll(KEYS)).toEqual(VALUES);

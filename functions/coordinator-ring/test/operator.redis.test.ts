@@ -51,7 +51,7 @@ describe("an operator", () => {
     fixture.coordinator.leave("node-1");
     while (fixture.rows.operations.last()?.state === "running") await fixture.coordinator.round();
     fixture.down.add("node-1");
-    // This throws if the coordinator never has nothing to do.
+    // This throws if the coordinator never becomes idle.
     await fixture.settle();
     expect(fixture.coordinator.members()).not.toContain("node-1");
   });
@@ -75,7 +75,7 @@ describe("an operator", () => {
     await fixture.coordinator.join("node-4");
     await fixture.coordinator.round();
     fixture.down.add("node-4");
-    // This throws if the coordinator tries again without a pause.
+    // This throws if the coordinator retries without a pause.
     await fixture.settle();
     expect(fixture.rows.operations.last()).toMatchObject({ state: "running" });
     fixture.down.clear();
@@ -151,7 +151,7 @@ describe("deleting all keys", () => {
     const operation = await fixture.coordinator.discard();
     await fixture.settle();
     expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "running" });
-    // Nobody reports that it has returned.
+    // No Worker reports that the node has returned.
     expect(fixture.coordinator.restMs()).toBeLessThanOrEqual(60_000);
     fixture.down.delete("node-1");
     await fixture.settle();
@@ -195,7 +195,7 @@ describe("a write that is repeated within a minute", () => {
     const row = fixture.rows.partitions[partition];
     if (row !== undefined) fixture.rows.savePartition({ ...row, sweepsAtMs: [0] });
     for (let round = 0; round < 40; round += 1) await fixture.coordinator.round();
-    // The record is still needed, so there will be another check.
+    // The tombstone is still needed, so another sweep follows.
     expect(fixture.rows.partitions[partition]?.sweepsAtMs).toEqual([expect.any(Number)]);
     expect(fixture.rows.partitions[partition]?.sweepsAtMs).not.toEqual([0]);
     await worker.send({ ...write, op: { ...op, nonce: "2" } });

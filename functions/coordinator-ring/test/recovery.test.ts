@@ -12,7 +12,7 @@ import { InMemoryRing, NODES } from "./in-memory-ring.ts";
 const KEYS = Array.from({ length: 6 }, (_, at) => `key-${at}`);
 const MINUTE_MS = 60_000;
 
-/** Everything that a node stores, as its provider saves it. */
+/** A backup of everything that a node stores. */
 function backupOf({ partitions, records, nodeIdentity }: NodeModel) {
   return structuredClone({ partitions, records, nodeIdentity });
 }
@@ -26,7 +26,7 @@ function restore(model: NodeModel, backup: Backup): void {
   model.nodeIdentity = backup.nodeIdentity;
 }
 
-/** A ring that two of its three nodes leave without data, after writes of which each node has missed some. */
+/** A ring in which two of three nodes lose their data, after each node has missed some writes. */
 class BrokenRing extends InMemoryRing {
   readonly random: () => number;
   readonly survivor: NodeModel;

@@ -63,7 +63,7 @@ describe("a write whose response from the leader is lost", () => {
     });
     await worker.put("unheard", "before");
     expect(await unlucky.put("unheard", "after")).toMatchObject({ kind: "written" });
-    // The lost call, its repeat, a read, and the copies.
+    // The lost call, its retry, a read, and the copies.
     expect(unlucky.traffic.spent().trips).toBeLessThanOrEqual(5);
     expect((await worker.get("unheard"))?.valueBase64).toBe("after");
   });

@@ -12,7 +12,7 @@ describeWrites("a write of a key", {
     await fixture.settle();
     const worker = fixture.worker();
     worker.attempts = (deadlineMs) => link.attempts(deadlineMs);
-    // The writer avoids a leader that has failed it, and would not see a record that only the leader has.
+    // The writer avoids a leader that has failed, and would not see a record that only the leader has.
     const reader = fixture.worker();
     const next = async () => {
       const key = crypto.randomUUID();

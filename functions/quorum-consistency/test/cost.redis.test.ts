@@ -13,7 +13,7 @@ let fixture: Fixture;
 
 beforeAll(async () => {
   fixture = new Fixture(nodes.databases, memorySql());
-  // On a busy machine no node counts as late.
+  // Prevents a busy machine from making a node count as late.
   fixture.after = () => ({ cancel() {} });
   await fixture.settle();
 });
@@ -38,7 +38,7 @@ async function write(key: string, value: string | null, options = {}) {
 
 describe("a call costs what docs/costs.md says:", () => {
   beforeAll(async () => {
-    // The nodes know the scripts then.
+    // This loads the scripts on the nodes.
     await fixture.put("warm", "1");
     await fixture.held("warm");
     for (const node of NODES) await fixture.promiseOnly(node, "warm");
@@ -72,7 +72,7 @@ describe("a call costs what docs/costs.md says:", () => {
 
 describe("a value that expires costs what docs/costs.md says:", () => {
   beforeAll(async () => {
-    // The nodes know the scripts then.
+    // This loads the scripts on the nodes.
     await fixture.put("warm", "1", { ttlMs: 1 });
     await sleep(5);
     await fixture.get("warm");
@@ -102,7 +102,7 @@ describe("many keys cost what docs/costs.md says:", () => {
     const read = () => costOf((traffic) => readMany(quorum(traffic), asked));
     const all = { tenant: "t", prefix: "", after: null, limit: 100, valueBytes: 1_000 };
     const list = () => costOf((traffic) => listKeys(quorum(traffic), all));
-    // The nodes know the scripts then.
+    // This loads the scripts on the nodes.
     for (let at = 0; at < 20; at += 1) await list();
     expect(await read()).toMatchObject({ trips: 1, requests: 2, commands: 42 });
     expect(await list()).toMatchObject({ trips: 2, requests: 4, commands: 174 });
@@ -116,7 +116,7 @@ describe("many keys cost what docs/costs.md says:", () => {
         readMany(fixture.quorum({ traffic }), { names, valueBytes: 1_000 });
       return [await costOf(read), await costOf(read)];
     };
-    // The nodes know the scripts then.
+    // This loads the scripts on the nodes.
     for (let at = 0; at < 20; at += 1) await readExpired([`warm:${at}`]);
     const names = Array.from({ length: 10 }, (_, at) => `expired:${at}`);
     expect(await readExpired(names)).toMatchObject([
@@ -127,7 +127,7 @@ describe("many keys cost what docs/costs.md says:", () => {
 });
 
 describe("the keeper", () => {
-  /** Removes what is left of all deleted records, and counts the commands. */
+  /** Collects all tombstones, and counts the commands. */
   const clean = async () => {
     fixture.keeper.deleted(0, Date.now());
     fixture.laterMs = COLLECT_AFTER_MS;

@@ -51,7 +51,7 @@ const empty = (node: (typeof NODES)[number]) => command(node, "FLUSHALL");
 const THINK_MS = 50;
 
 /**
- * Writes rising numbers to a key until `isOver`. Returns the last acknowledged one, and all reads that returned an
+ * Writes increasing numbers to a key until `isOver`. Returns the last acknowledged one, and all reads that returned an
  * older one.
  */
 async function count(key: string, isOver: () => boolean) {
@@ -114,7 +114,7 @@ describe("the whole Worker on three nodes", () => {
       expect(wentBack).toEqual([]);
       expect(acknowledged).toBeGreaterThan(0);
     }
-    // The node votes again: it makes a majority with node-3.
+    // The node votes again: it forms a majority with node-3.
     refuse("node-2");
     await until(async () => (await service.get("kept-1")).text === "1");
     await until(async () => (await service.put("kept-1", "2")).status === 200);

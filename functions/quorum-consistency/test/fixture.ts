@@ -89,7 +89,10 @@ export class Fixture {
     }
   }
 
-  /** A round during which the keeper's clock stands still. Any other one ends after half a second, wherever it is. */
+  /**
+   * A round during which the keeper's clock stands still. A normal round stops after half a second, even if it is
+   * unfinished.
+   */
   unhurriedRound(): Promise<RoundResult> {
     this.#stoppedAtMs = clock();
     return this.keeper.round().finally(() => {
@@ -164,7 +167,7 @@ export class Fixture {
     return record.content === null ? null : atob(record.content.valueBase64);
   }
 
-  /** Leaves a promise behind, like a proposer that dies after it. */
+  /** Leaves an abandoned promise, like a proposer that dies after the prepare phase. */
   async promiseOnly(id: string, key: string): Promise<void> {
     const voter = this.quorum().voters.find((node) => node.id === id);
     const ballot = newBallot(clock, Math.random, "");
@@ -172,7 +175,7 @@ export class Fixture {
     await voter?.prepare(key, { epoch: "", ballot, ...asked });
   }
 
-  /** Waits until every node answers again. */
+  /** Waits until every node responds again. */
   async reached(): Promise<void> {
     for (let isBack = false; !isBack; ) {
       isBack = await this.held("any").then(

@@ -26,7 +26,7 @@ async function mend(): Promise<void> {
   await fixture.reached();
 }
 
-/** Writes a key that one node misses. Nobody notes a hint for it. */
+/** Writes a key that one node misses, without storing a hint. */
 async function putWithout(node: string, key: string, value: string): Promise<void> {
   refuse(node);
   await (await fixture.write(key, value)).missed;
@@ -142,7 +142,7 @@ describe("a list of keys", () => {
     await putWithout("node-1", tenantKey("late", keys[1] ?? ""), "2");
     const page = async () => {
       refuse("node-3");
-      // They answer what they hold, and nothing after that.
+      // The nodes respond to the first read, and to nothing after that.
       for (const target of ["node-1", "node-2"])
         nodes.faults.add({ target, kind: "refuse", skip: 2 });
       return await listKeys(fixture.quorum({ deadlineMs: 1_000 }), all);

@@ -13,7 +13,7 @@ const sql = memorySql();
 let before: Fixture;
 let after: Fixture;
 
-/** Moves node-3 to the fourth database. Its old one keeps `deleted`, and never gets `created`. */
+/** Moves node-3 to the fourth database. Its old database keeps the key `deleted`, and never gets the key `created`. */
 beforeAll(async () => {
   before = new Fixture(nodes.databases, sql);
   await before.settle();

@@ -9,7 +9,7 @@ export interface Answer {
   readonly text: string;
   /** How many nodes a read brought up to date. */
   readonly repaired: number;
-  /** Of a problem. */
+  /** The error code of a problem response. */
   readonly code?: string;
   readonly outcome?: string;
 }

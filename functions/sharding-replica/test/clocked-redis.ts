@@ -1,7 +1,7 @@
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { replaceClockReads } from "../../../shared/testing/program-edits.ts";
 
-/** The same database, whose scripts read another clock. Redis itself still deletes keys by its own. */
+/** Wraps a database so that its scripts read a different clock. Redis itself still expires keys by its own clock. */
 export function clockedRedis(redis: RedisPort, clock: () => number): RedisPort {
   return {
     command: redis.command,

@@ -46,7 +46,7 @@ describe("what a warm call costs", () => {
     const asked = { prefix: "test:", from: "replica", limit: 100, place: BEGIN } as const;
     const list = () => findPage(worker.request(), newSession(), asked);
     await list();
-    // The first slots have too few keys for a page, so each shard is asked a second time.
+    // The first slots have too few keys for a page, so each shard is queried a second time.
     expect(await tripsOf(redis, list)).toBe(2);
     // One for each slot, and for each stripe and call.
     expect(await commandsOf(direct, list)).toBe(1_298);
@@ -77,7 +77,7 @@ describe("what a warm call costs", () => {
   it("is a little more for a value that expires", async ({ expect }) => {
     const put = () => worker.put(newSession(), "expiring", "1", { ttlMs: 60_000 });
     await put();
-    // One of these writes in sixteen also looks for old entries of the index.
+    // One in sixteen of these writes also scans the index for old entries.
     const writes: number[] = [];
     while (writes.length < 6) writes.push(await commandsOf(direct, put));
     expect([Math.min(...writes), Math.max(...writes) <= 13]).toEqual([10, true]);

@@ -26,7 +26,7 @@ beforeEach(() => {
 const put = (key: string, value: string, ttlMs?: number) =>
   fixture.isolate().put(newSession(), key, value, { ttlMs });
 
-/** The Redis keys of a key on its shard, which has one already. */
+/** The Redis keys that store a key on its shard. The key must already exist. */
 async function storedAt(key: string) {
   const { member, slot } = toMember("test", key);
   for (const keys of SHARDS.map(({ id }) => shardKeys(fixture.instance, id))) {
@@ -38,7 +38,7 @@ async function storedAt(key: string) {
   throw new Error(`${key} is on no shard`);
 }
 
-/** Writes or deletes a key that expires as versions do that know no expiry. They take it for a deleted key. */
+/** Writes or deletes an expiring key like a version without expiry support, which treats it as a deleted key. */
 async function changeByEarlierVersion(key: string, value: string | null): Promise<void> {
   const { member, slot, record, stripe, live, dead } = await storedAt(key);
   const [epoch] = String(await redis.command(["HGET", stripe, String(slot)])).split(" ");

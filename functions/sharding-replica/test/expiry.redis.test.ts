@@ -70,7 +70,7 @@ describe("a value that expires", () => {
       expect(await worker.get(session, "k", from)).toMatchObject({ found: null, isReset: false });
       expect(await fixture.isolate().textOf(newSession(), "k", from)).toBeNull();
     }
-    // It is no sign of a replica that is behind.
+    // An expired key is not a sign that a replica is behind.
     expect(await worker.get(session, "k")).toMatchObject({ servedBy: { role: "replica" } });
   });
 

@@ -14,7 +14,7 @@ const KEYS = Array.from({ length: 60 }, (_, index) => `key-${index}`);
 const redis = useDirectRedis();
 let fixture: Fixture;
 let nowMs: number;
-/** The calls of callers arrive after this promise. */
+/** Callers' calls are delayed until this promise resolves. */
 let underWay: Promise<void>;
 /** Replies to calls of the directory that make a shard the owner of slots are lost. */
 let isOwningUnheard: boolean;

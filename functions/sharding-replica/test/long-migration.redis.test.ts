@@ -50,7 +50,7 @@ describe("a migration that outlasts the tombstones of its source", () => {
         const keys = shardKeys(fixture.instance, source);
         deleted.push(...KEYS.filter((_, index) => index % 3 === 0));
         for (const key of deleted) await worker.delete(newSession(), key);
-        // What the TTLs do after ten minutes.
+        // Simulates the TTLs expiring after ten minutes.
         const tombstones = deleted.map((key) => keys.record(toMember("test", key).member));
         await redis.command(["DEL", keys.dead(SLOT), ...tombstones]);
       };

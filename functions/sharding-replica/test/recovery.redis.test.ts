@@ -29,7 +29,7 @@ let instead: (call: Call) => string[] | undefined;
 let heard: (call: Call) => void;
 /** The faults of the callers' next calls; null lets a call through. */
 let faults: (UpstreamFault | null)[];
-/** How long each pause of a caller takes at least. */
+/** Minimum duration of each pause of a caller. */
 let pauseMinMs: number;
 
 function directoryRedis(shard: string): RedisPort {

@@ -29,7 +29,7 @@ beforeAll(async () => {
   await fixture.directory.map();
 });
 
-/** Callers that write and delete their own keys, also with an expiry, and read them back through another Worker. */
+/** Callers that write and delete their own keys, some with a TTL, and read them back through another Worker. */
 class Load {
   readonly held = new Map<string, string | null>();
   readonly wrong: string[] = [];
@@ -74,7 +74,7 @@ class Load {
   }
 }
 
-/** Runs a migration. Undoes it as soon as it reaches the phase; null lets it finish. */
+/** Runs a migration, and rolls it back as soon as it reaches the given phase. With null, it finishes. */
 async function migrate(kind: "join" | "leave", undoneIn: MigrationPhase | null): Promise<string> {
   const { directory } = fixture;
   const started = await directory.start(kind, "d");

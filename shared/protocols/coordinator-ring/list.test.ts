@@ -11,7 +11,7 @@ import { NodeModel } from "./test/node-model.ts";
 const NODES = ["a", "b", "c"];
 const TENANT = "t";
 
-/** Three nodes that answer, with any keys. `a` leads all partitions, and does not know yet what was written before. */
+/** Three responsive nodes with arbitrary keys. `a` leads all partitions, and has not yet recovered earlier writes. */
 class Nodes {
   readonly #models = new Map(NODES.map((node) => [node, new NodeModel(() => this.#nowMs)]));
   readonly #random;

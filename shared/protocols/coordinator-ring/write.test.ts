@@ -18,7 +18,7 @@ let nowMs: number;
 let cAheadMs: number;
 let models: ReadonlyMap<string, NodeModel>;
 let current: Configuration;
-/** The node that does not answer. */
+/** The node that does not respond. */
 let dead: string;
 const clock = () => nowMs;
 const nodes = modelPort(async (node, happen) => {

@@ -15,7 +15,7 @@ import {
 } from "./write-conditions.ts";
 import type { Precondition } from "./write-types.ts";
 
-/** The simplest use of the judge: a record with a version and no value. */
+/** The simplest use of `write-conditions.lua`: a record with a version and no value. */
 const WRITE = `#!lua flags=allow-key-locking
 local stored = redis.call('HMGET', KEYS[1], 'version', 'ops')
 local reply, ops = evaluate_write(stored[1], stored[2])
@@ -171,7 +171,8 @@ describe("the judge in Redis", () => {
   it("allows for earlier versions, which forget a write to make room for any other", async ({
     expect,
   }) => {
-    // What they leave of the write "mine" after 64 without an Idempotency-Key, which have expired since.
+    // What earlier versions leave of the write "mine" after 64 writes without an Idempotency-Key, which have since
+    // expired.
     const ops = Array.from({ length: REPEATS_MAX }, (_, at) => `w${at},,n,1,updated,v;`).join("");
     const key = `judge-${crypto.randomUUID()}`;
     await redis.command(["HSET", key, "version", "v", "ops", ops]);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the model of a node answers to calls for several partitions.
+ * The node model's replies to calls for several partitions.
  */
 import type { RangeRequest, ReadRequest, RingNodes } from "../node-interface.ts";
 import { indexMember } from "../partition.ts";

@@ -2,7 +2,7 @@ import type { RingMaintenance } from "../node-interface.ts";
 import { range, readAll } from "./batch-model.ts";
 import type { NodeModel } from "./node-model.ts";
 
-/** Calls models of nodes. `call` can lose, delay or repeat messages. */
+/** Calls models of nodes. `call` can lose, delay or duplicate messages. */
 export function modelPort(
   call: <Reply>(node: string, happen: (model: NodeModel) => Reply) => Promise<Reply>,
 ): RingMaintenance {

@@ -59,7 +59,7 @@ class Pair {
     return { ballot, value, ops, atMs: 5 };
   }
 
-  /** One random call to both. Returns [call, real answer, answer of the model]. */
+  /** Makes one random call to both. Returns [call, real reply, model's reply]. */
   async ask(): Promise<readonly [string, unknown, unknown]> {
     const { upTo, pick } = this.#seededRandom;
     this.#turn += 1;

@@ -248,12 +248,12 @@ export class NodeModel {
     return "forgotten";
   }
 
-  /** Whether a refused write may be repeated when another node leads. */
+  /** Whether a rejected write may be retried when another node leads. */
   protected isKeptByAll({ op }: WriteRequest): boolean {
     return op.body !== "";
   }
 
-  /** Whether a leader stores that an expired value is gone when it refuses a write for that reason. */
+  /** Whether a leader stores a tombstone for an expired value when it rejects a write because of the expiry. */
   protected isEndStored(): boolean {
     return true;
   }
@@ -287,7 +287,7 @@ export class NodeModel {
     return { epoch, counter: meta.counter };
   }
 
-  /** All records, without keys that only remember refused writes. */
+  /** All records, excluding keys that only remember rejected writes. */
   #index(partition: number): readonly string[] {
     const records = this.records.get(partition) ?? new Map<string, RingRecord>();
     const isRecord = (member: string) => records.get(member)?.ballot.epoch !== 0;

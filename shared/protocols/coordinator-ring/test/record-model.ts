@@ -1,6 +1,6 @@
 /**
  * @module
- * What the model of a node reads in a record: when its value expires, and what it tells of it.
+ * How the node model reads a record's expiry time, and what it reports about the record.
  */
 import { extraRetentionMs, parseOps } from "../../records/write-conditions.ts";
 import type { RingRecord } from "../node-interface.ts";
@@ -11,7 +11,7 @@ const ENTRY = /^\/([^,]*),,,9007199254740991,expires,(\d+);/;
 export const expiring = (version: string, endsAtMs: number): string =>
   `/${version},,,9007199254740991,expires,${endsAtMs};`;
 
-/** When the value of this version expires; null if it does not. And the writes that the record remembers. */
+/** Returns the expiry time of this version's value, or null if it has none, and the record's remembered writes. */
 export function expiryOf({ ops, value }: RingRecord, of = value?.version ?? null) {
   const [entry = "", version, endsAtMs] = ENTRY.exec(ops) ?? [];
   return { endsAtMs: version === of ? Number(endsAtMs) : null, ops: ops.slice(entry.length) };

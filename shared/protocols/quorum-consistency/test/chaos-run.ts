@@ -32,7 +32,7 @@ export interface Subject {
 const CLIENTS = 4;
 const CALLS = 8;
 const STEPS_MAX = 200_000;
-/** How far the clocks of two nodes can be apart, and the milliseconds that they round. */
+/** The maximum clock skew between two nodes, plus their rounding to milliseconds. */
 const APART_MS = 402;
 
 export async function chaosRun(
@@ -83,7 +83,7 @@ export async function chaosRun(
   return checkLinearizable(registerModel, all, { stepsMax: STEPS_MAX });
 }
 
-/** Does the keeper's work without a pause, and removes deletions at once. */
+/** Does the keeper's work without a pause, and removes tombstones immediately. */
 async function tend(cluster: Cluster): Promise<void> {
   const { world } = cluster;
   for (let round = 0; ; round += 1) {
@@ -168,7 +168,7 @@ function loseData(cluster: Cluster, id: string): void {
   }
 }
 
-/** Keepers repair the node. Each may die on the way, and the next one may begin before that. */
+/** Keepers repair the node. Each may die midway, and the next may start before that. */
 async function keep(cluster: Cluster, id: string): Promise<void> {
   const { world, nodes } = cluster;
   const notes: Notes = { recovery: null };

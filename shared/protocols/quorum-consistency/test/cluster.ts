@@ -26,9 +26,9 @@ export class Cluster {
   requests = 0;
   /** Requests beyond this count fail as they do at the subrequest limit. */
   requestsMax = Number.POSITIVE_INFINITY;
-  /** Called when a node has answered a `prepare`. */
+  /** Called when a node has responded to a `prepare`. */
   onPrepared: (process: Process, node: string) => void = () => {};
-  /** Called when a process finds that a node answers again. */
+  /** Called when a process finds that a node responds again. */
   onBack: (process: Process, node: string) => void = () => {};
 
   constructor(world: Simulation, makeNode = (id: string) => new ModelNode(id)) {

@@ -31,7 +31,7 @@ describe("a key that was deleted with a fencing token", () => {
       expect((await collectAfter(HOUR_MS)).nextInMs).toBeGreaterThan(22 * HOUR_MS);
       await collectAfter(22 * HOUR_MS);
       expect(await put("old", 8)).toBe("stale_fence");
-      // The refused write has left a promise behind, so the deletion is first accepted again.
+      // The rejected write has left a promise behind, so the tombstone is first accepted again.
       await collectAfter(2 * HOUR_MS);
       expect((await collectAfter(25 * HOUR_MS)).nextInMs).toBeNull();
       expect(await put("new", 8)).toBe("written");

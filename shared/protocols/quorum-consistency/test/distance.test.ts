@@ -6,7 +6,7 @@ import { read, readAny } from "../read.ts";
 import { write } from "../write.ts";
 import { Cluster, NODES } from "./cluster.ts";
 
-/** What the library gives the first attempt of a call. */
+/** The time that the library allows for the first attempt of a call. */
 const DEADLINE_MS = 2_250;
 
 function clusterAt(roundTripMs: number, seed = 1) {

@@ -59,7 +59,7 @@ describe("a value that expires", () => {
       cluster.aheadMs.set("b", -30_000);
       await world.sleep(TTL_MS + 100);
       expect(await without("c", get)).toBe("1");
-      // Now a majority says that it has expired.
+      // Now the value has expired on a majority.
       cluster.aheadMs.set("b", 0);
       expect(await without("a", get)).toBeNull();
       cluster.aheadMs.set("b", -30_000);
@@ -110,7 +110,7 @@ describe("a value that expires", () => {
       };
       const story = async () => {
         await put("1", TTL_MS);
-        // Somebody got promises and did not go on, as a writer whose condition is not met.
+        // A proposer got promises and never proceeded, like a writer whose condition is not met.
         const ballot = newBallot(world.clock, world.random, "");
         const asked = {
           epoch: "",
@@ -154,7 +154,7 @@ describe("a value that expires", () => {
         await world.sleep(nextInMs);
         ({ nextInMs } = await collect(quorum()));
       }
-      // When the value has expired, and when its deletion is old enough on each node.
+      // Once after the value has expired, and once after its tombstone is old enough on each node.
       expect(visits).toBeLessThan(8);
     };
     await world.run(story());

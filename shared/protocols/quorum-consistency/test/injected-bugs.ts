@@ -25,7 +25,7 @@ import { FIRST_EPOCH } from "./cluster.ts";
 import { ModelNode } from "./model-node.ts";
 import { type Register, register } from "./workload.ts";
 
-/** Returns the newest of the first two answers, and repairs nothing. */
+/** Returns the newest of the first two replies, and repairs nothing. */
 async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> {
   const { verdict } = await queryVoters(quorum, {
     first: MAJORITY,
@@ -44,7 +44,7 @@ async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> 
 
 const readNewest: Register["read"] = async (quorum, name) => (await newest(quorum, name)).record;
 
-/** Takes a value that has expired for deleted, and deletes nothing. */
+/** Treats an expired value as deleted, but stores no tombstone. */
 const readByClocks: Register["read"] = (quorum, name) => {
   const voters = quorum.voters.map((voter) => ({
     ...voter,
@@ -56,7 +56,7 @@ const readByClocks: Register["read"] = (quorum, name) => {
   return register.read({ ...quorum, voters }, name);
 };
 
-/** Writes without a promise of the nodes. */
+/** Writes without getting promises from the nodes. */
 const writeUnpromised =
   (isAboveFound: boolean): Register["write"] =>
   async (quorum, name, asked) => {
@@ -98,7 +98,7 @@ class Refusal extends Error {
   }
 }
 
-/** A refusal leaves as soon as the newest record is seen. */
+/** Returns a rejection as soon as the newest record is seen. */
 const refuseEarly: Register["write"] = async (quorum, name, asked) => {
   const { deadline, clock } = quorum.attempts;
   const look = (answer: PrepareResult) => {
@@ -117,7 +117,7 @@ const refuseEarly: Register["write"] = async (quorum, name, asked) => {
   }
 };
 
-/** Does not wait for a late voter: takes it for one that has promised the ballot and holds nothing. */
+/** Does not wait for a late voter, but assumes that it has promised the ballot and holds nothing. */
 const hurry: Register["write"] = async (quorum, name, asked) => {
   const { attempts, peers } = quorum;
   const voters = quorum.voters.map((voter) => ({

@@ -13,8 +13,8 @@ const DEADLINE_MS = 5_000;
 const ASLEEP_MS = 1_500;
 
 /**
- * Two callers create one key. The first gets promises from a and b, and is paused. Node a loses its data, and so its
- * promise, and gets its vote back. The second caller writes to a and c. Then the first one continues.
+ * Two callers create one key. The first gets promises from a and b, and is paused. Node a loses its data, including its
+ * promise, and is readmitted. The second caller writes to a and c. Then the first one continues.
  */
 async function twoCreations(
   makeNode?: (id: string) => ModelNode,
@@ -32,7 +32,7 @@ async function twoCreations(
     const quorum = cluster.quorum(process, DEADLINE_MS);
     return (await write(quorum, "key", { content, condition, op })).answer;
   };
-  // The first caller's ballot stays the highest, and only a and b know it.
+  // The first caller's ballot stays the highest, and only a and b have seen it.
   first.setClock(DEADLINE_MS);
   cluster.network.cut("first", "c");
   cluster.network.cut("second", "b");

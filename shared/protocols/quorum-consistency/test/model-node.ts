@@ -1,7 +1,6 @@
 /**
  * @module
- * What the scripts of a node do inside Redis, in TypeScript. The simulation uses it, and a test compares it with the
- * scripts.
+ * A TypeScript model of a node's Redis scripts. The simulation uses it, and a test compares it with the scripts.
  */
 import { extraRetentionMs } from "../../records/write-conditions.ts";
 import { later, NO_BALLOT, successorBallot } from "../ballot.ts";
@@ -27,7 +26,7 @@ interface Mark {
   epoch: string;
   /** Ballot of the epoch in which the node got its vote. */
   readonly born: string;
-  /** For an absent record, ballots up to this one are refused. */
+  /** For an absent record, ballots up to this one are rejected. */
   floor: string;
 }
 
@@ -235,7 +234,7 @@ export class ModelNode {
     this.candidate = null;
   }
 
-  /** Gets its vote, and keeps its data. */
+  /** Admits the node as a voter, and keeps its data. */
   vote(members: string, epoch: string): void {
     this.members = members;
     for (let stripe = 0; stripe < STRIPES; stripe += 1) {

@@ -51,7 +51,7 @@ export class Process {
     };
   };
 
-  /** Makes its clock wrong by this much. */
+  /** Skews the process's clock by this much. */
   setClock(aheadMs: number): void {
     this.#aheadMs = aheadMs;
   }

@@ -13,7 +13,7 @@ function newCluster() {
   const cluster = new Cluster(world);
   cluster.network.conditions = RELIABLE_NETWORK;
   const [writer, reader] = [cluster.process("writer"), cluster.process("reader")];
-  /** Without the hint for a voter that misses it. */
+  /** Stores no hint for a voter that misses the write. */
   const put = async (id: string) => {
     const content = { valueBase64: id, contentType: "" };
     const op = { id, body: "", nonce: "" };

@@ -10,8 +10,8 @@ import { write } from "../write.ts";
 import { Cluster } from "./cluster.ts";
 
 /**
- * Node b misses a record, and then node a loses its data. The call asks b before b gets the record, and its request to a
- * arrives when a has its vote back, but not the record.
+ * Node b misses a record, and then node a loses its data. The call queries b before b gets the record, and reaches a
+ * after a has been readmitted but before it has the record.
  */
 async function whileRecovering<Result>(call: (quorum: Quorum) => Promise<Result>): Promise<Result> {
   const world = new Simulation(1, setImmediate);

@@ -37,7 +37,7 @@ const recordOf = (
 });
 
 describe("a node in Redis", () => {
-  /** Whether the answer tells the time must be the same, but not the time. */
+  /** Both replies must include or omit the time, but the times may differ. */
   const timeless = (expect: ExpectStatic, answer: object) =>
     "nowMs" in answer && answer.nowMs !== null ? { ...answer, nowMs: expect.any(Number) } : answer;
 
@@ -263,7 +263,7 @@ describe("a node in Redis", () => {
     await admitted(node, ballotOf(1));
     const asked = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
     await node.accept("k", { ...asked, record: recordOf("v", asked.ballot) });
-    // As that version leaves it.
+    // The state that the earlier version leaves.
     const [deleted, expiring] = [keys.deleted(stripeOf("k")), keys.expiring(stripeOf("k"))];
     for (const set of [deleted, expiring]) await redis.command(["ZADD", set, 1, "k"]);
     const listed = { names: ["k"], expired: ["k"], nextAtMs: null };

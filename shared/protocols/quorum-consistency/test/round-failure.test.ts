@@ -32,7 +32,7 @@ describe("a round without a majority", () => {
 });
 
 describe("a call whose last round the deadline cuts short", () => {
-  /** For `downMs` the voters are unreachable. Later calls of them end only with the deadline. */
+  /** For `downMs` the voters are unreachable. Later calls to them hang until the deadline. */
   function reasons(downMs: number) {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);

@@ -6,7 +6,7 @@ const VOTERS = [{ id: "a" }, { id: "b" }, { id: "c" }];
 const USUAL_MS = 4;
 const START_MS = 1_000_000;
 
-/** A process that has asked every voter often. */
+/** A process that has queried every voter often. */
 function acquainted() {
   const peers = new VoterHealth();
   const random = seededRandom(1);

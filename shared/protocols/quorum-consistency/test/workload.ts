@@ -1,6 +1,6 @@
 /**
  * @module
- * Clients that read and write keys while the simulation injects faults, and the history of the answers that they got.
+ * Clients that read and write keys while the simulation injects faults, and the history of their responses.
  */
 
 import type { History, Pending } from "../../../histories/history.ts";
@@ -45,7 +45,7 @@ export interface Workload {
   readonly subject: Register;
   /** The longest pause between two calls. */
   readonly thinkMs: number;
-  /** Whether a call without a clear answer may be repeated with the same operation id. */
+  /** Whether a call with an unknown outcome may be retried with the same operation id. */
   readonly mayRepeat: boolean;
   /** Whether some of the values expire. */
   readonly mayExpire: boolean;
