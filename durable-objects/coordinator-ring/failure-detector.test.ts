@@ -22,7 +22,7 @@ describe("a node", () => {
     ]);
   });
 
-  it("is alive again after two answers in a row, not after one", ({ expect }) => {
+  it("is alive again after two successful probes in a row, not after one", ({ expect }) => {
     expect([
       stateAfter(no, no, yes),
       stateAfter(no, no, yes, no, yes),
@@ -35,7 +35,7 @@ describe("a node", () => {
     expect(stateAfter(late, late, late)).toBe("alive");
   });
 
-  it("is not down when no node answers", ({ expect }) => {
+  it("is not marked down when no node responds", ({ expect }) => {
     const silence = probe(false, { didMostAnswer: false });
     expect(stateAfter(silence, silence, silence)).toBe("suspect");
     expect(stateAfter(silence, no)).toBe("down");

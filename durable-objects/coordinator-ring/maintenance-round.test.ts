@@ -90,7 +90,7 @@ class RingLeftByD {
 }
 
 describe("a node that is down because it is full", () => {
-  it("is emptied of the partitions that have moved away", async ({ expect }) => {
+  it("is cleared of the partitions that have moved away", async ({ expect }) => {
     const ring = new RingLeftByD();
     ring.isDAlive = false;
     ring.isDFull = true;
@@ -101,7 +101,7 @@ describe("a node that is down because it is full", () => {
 });
 
 describe("a node that rejoins a partition", () => {
-  it("is emptied step by step while the other nodes keep working", async ({ expect }) => {
+  it("is cleared step by step while the other nodes keep working", async ({ expect }) => {
     const ring = new RingLeftByD();
     while (ring.left() > 0) {
       expect(ring.promised()).toEqual([1, 1, 1, 1]);
@@ -125,14 +125,14 @@ describe("a node that rejoins a partition", () => {
     expect([ring.rows[0]?.current.holders, ring.left()]).toEqual([["a", "b", "d"], 600]);
   });
 
-  it("is not waited for when it fails", async ({ expect }) => {
+  it("does not block the round when it fails", async ({ expect }) => {
     const ring = new RingLeftByD();
     ring.isDAlive = false;
     await ring.round();
     expect(ring.rows.map(({ current }) => current.epoch)).toEqual([2, 2, 2, 2]);
   });
 
-  it("does not delay the repair of a partition that does not work", async ({ expect }) => {
+  it("does not delay the repair of an unavailable partition", async ({ expect }) => {
     const ring = new RingLeftByD();
     ring.rows[2] = { ...(ring.rows[2] as PartitionRow), isFenced: true };
     const before = ring.left();

@@ -28,7 +28,7 @@ describe("the row of a node", () => {
 });
 
 describe("the row of a partition that an older version has stored", () => {
-  it("opens with a check of all keys that is due, and without an unfinished one", ({ expect }) => {
+  it("loads with a sweep due, and without the cursor of an unfinished sweep", ({ expect }) => {
     const stored = `{"partition":0,"current":{"epoch":7,"leader":"a","holders":["a","b","c"],"members":["a","b","c"]},"synced":["a","b","c"],"syncedAtMs":5,"missed":[],"hasMoved":true,"isFenced":false,"sweptAtMs":4,"emptied":[],"pass":{"after":"t k","others":["b","c"],"isSweep":true},"leftovers":[]}`;
     const sql = memorySql();
     new RingRows(sql);
@@ -38,7 +38,7 @@ describe("the row of a partition that an older version has stored", () => {
     ]);
   });
 
-  it("is checked again when that version has run after this one", ({ expect }) => {
+  it("is swept again when the older version has run after this one", ({ expect }) => {
     const sql = memorySql();
     const current = { epoch: 7, leader: "a", holders: ["a", "b", "c"], members: ["a", "b", "c"] };
     new RingRows(sql).savePartition({ ...newRow(0, current), sweepsAtMs: [] });

@@ -22,7 +22,9 @@ function keeperOn(sql: ReturnType<typeof memorySql>) {
 }
 
 describe("the pause after a round", () => {
-  it("grows while a node stays away, also when the object starts anew in between", ({ expect }) => {
+  it("grows while a node stays unavailable, even if the object restarts in between", ({
+    expect,
+  }) => {
     const sql = memorySql();
     const pauseAfter = (ms: number) => keeperOn(sql).keeper.pauseMs(BLOCKED, START_MS + ms);
     expect([0, 4_000, 40_000, HOUR_MS, 24 * HOUR_MS].map(pauseAfter)).toEqual([
@@ -42,8 +44,8 @@ describe("the pause after a round", () => {
   });
 });
 
-describe("news for the keeper", () => {
-  it("is known while the keeper is blocked, except that a node answers again", ({ expect }) => {
+describe("an event reported to the keeper", () => {
+  it("starts no round while the keeper is blocked, unless a node responds again", ({ expect }) => {
     const { keeper, rows } = keeperOn(memorySql());
     const areKnown = () =>
       (["missed", "empty", "back"] as const).map((what) => keeper.isKnown(what));
@@ -55,8 +57,8 @@ describe("news for the keeper", () => {
   });
 });
 
-describe("the removal of deleted records", () => {
-  it("is planned with the first deletion, and not postponed by further ones", ({ expect }) => {
+describe("tombstone collection", () => {
+  it("is scheduled by the first deletion, and not postponed by further ones", ({ expect }) => {
     const { keeper, rows } = keeperOn(memorySql());
     rows.note({ collectAtMs: null });
     keeper.deleted(600, START_MS);
@@ -64,7 +66,7 @@ describe("the removal of deleted records", () => {
     expect(rows.facts.collectAtMs).toBe(START_MS + 600);
   });
 
-  it("is due at once for an object that was stored before it was planned", ({ expect }) => {
+  it("is due immediately for an object whose stored state has no schedule yet", ({ expect }) => {
     const sql = memorySql();
     keeperOn(sql);
     const before = { isFounded: true, founding: null, repairFrom: null, recovery: null };

@@ -51,7 +51,7 @@ beforeEach(async () => {
 const leader = async (beyond = 0) => (await ring.configurationOf(0, beyond)).leader;
 
 describe("a cached map", () => {
-  it("is renewed in the background, and no request waits for it", async ({ expect }) => {
+  it("is refreshed in the background, without blocking any request", async ({ expect }) => {
     for (let second = 0; second < 20; second += 1) {
       nowMs += 1_000;
       await leader();
@@ -59,7 +59,7 @@ describe("a cached map", () => {
     expect(asked).toEqual(["later", "later", "later", "later"]);
   });
 
-  it("is renewed first when a node refused its epoch, the leader failed, or it is very old", async ({
+  it("is refreshed first when a node rejected its epoch, the leader failed, or it is very old", async ({
     expect,
   }) => {
     map = mapOf(2, "b");
@@ -74,7 +74,7 @@ describe("a cached map", () => {
     expect(asked).toEqual(["waited", "silent b", "waited", "waited"]);
   });
 
-  it("is used while the coordinator does not answer, and only one request waits for that", async ({
+  it("is used while the coordinator is unavailable, and only one request waits for the coordinator", async ({
     expect,
   }) => {
     map = null;
@@ -92,7 +92,7 @@ describe("a cached map", () => {
 });
 
 describe("an isolate without a map", () => {
-  it("reports that nothing was applied when the coordinator does not answer", async ({
+  it("reports that nothing was applied when the coordinator does not respond", async ({
     expect,
   }) => {
     map = null;
@@ -117,7 +117,7 @@ describe("a failure report", () => {
     expect(asked).toEqual(["absent c"]);
   });
 
-  it("is sent now and then if that node still leads, because another one may have returned", async ({
+  it("is sent periodically if that node still leads, because another node may have returned", async ({
     expect,
   }) => {
     map = mapOf(2, "a", ["a", "b"]);
@@ -148,7 +148,7 @@ describe("a failure report", () => {
 });
 
 describe("a report", () => {
-  it("is sent when a node answers that the coordinator believes to be down", async ({ expect }) => {
+  it("is sent when a node responds that the coordinator considers down", async ({ expect }) => {
     map = mapOf(2, "a", ["c"]);
     await leader(1);
     asked = [];
@@ -156,7 +156,7 @@ describe("a report", () => {
     expect(asked).toEqual(["returned c"]);
   });
 
-  it("of deleted records is sent once in five minutes for each partition", async ({ expect }) => {
+  it("of tombstones is sent once per five minutes and partition", async ({ expect }) => {
     for (let minute = 0; minute < 10; minute += 1) {
       ring.reportDeleted(0);
       nowMs += 60_000;

@@ -21,7 +21,7 @@ function sessionOf(sights: readonly { incarnation: number; stripe: number; seque
 }
 
 describe("Session", () => {
-  it("never requires less than what was seen, also after it was written as text and parsed", ({
+  it("never requires less than it has seen, even after it was serialized and parsed", ({
     expect,
   }) => {
     fc.assert(
@@ -53,7 +53,7 @@ describe("Session", () => {
     }
   });
 
-  it("reads only one of five primaries without replicas when all their stripes were seen", ({
+  it("reads one of five shards only from its primary when all their stripes were seen", ({
     expect,
   }) => {
     const sights = Array.from({ length: 5 * STRIPES }, (_, index) => ({
@@ -66,7 +66,7 @@ describe("Session", () => {
     expect(needs.filter((sequence) => sequence === Number.POSITIVE_INFINITY)).toHaveLength(1);
   });
 
-  it("tells when a primary that it has seen no longer exists", ({ expect }) => {
+  it("reports when a primary that it has seen no longer exists", ({ expect }) => {
     const session = sessionOf([
       { incarnation: 1, stripe: 0, sequence: 5 },
       { incarnation: 2, stripe: 0, sequence: 7 },
@@ -76,7 +76,7 @@ describe("Session", () => {
     expect([session.needs(1, 0), session.needs(2, 0)]).toEqual([0, 7]);
   });
 
-  it("reports a loss when it has seen more primaries than fit into its text", ({ expect }) => {
+  it("reports a loss when it has seen more primaries than fit into its token", ({ expect }) => {
     const incarnations = Array.from({ length: 1_000 }, (_, index) => index + 1);
     const session = sessionOf(
       incarnations.map((incarnation) => ({ incarnation, stripe: 0, sequence: NOW })),
@@ -100,7 +100,7 @@ describe("Session", () => {
     expect(parseSession(session.toString())?.isOver(behind)).toBe(false);
   });
 
-  it("is parsed only from the text of a session", ({ expect }) => {
+  it("is parsed only from a valid token", ({ expect }) => {
     const text = sessionOf([{ incarnation: 1, stripe: 0, sequence: NOW }]).toString();
     for (const broken of ["", "A", "%", text.slice(0, -2), `${text}AAAA`, "x".repeat(3_000)]) {
       expect(parseSession(broken), broken).toBeNull();

@@ -38,7 +38,9 @@ function isolate() {
 const epochOf = async (context: ShardingContext) => (await currentMap(context)).epoch;
 
 describe("the cached shard map", () => {
-  it("is renewed after a reply before it is too old, by one request only", async ({ expect }) => {
+  it("is refreshed in the background before it expires, by one request only", async ({
+    expect,
+  }) => {
     const { state, access: context, later } = isolate();
     expect(await epochOf(context)).toBe(1);
     state.nowMs += 0.9 * MAP_TTL_MS;
@@ -49,7 +51,7 @@ describe("the cached shard map", () => {
     expect([await epochOf(context), state.asked]).toEqual([2, 2]);
   });
 
-  it("is never used when it is too old, also if its renewal failed", async ({ expect }) => {
+  it("is never used after it has expired, even if its refresh failed", async ({ expect }) => {
     const { state, access: context } = isolate();
     await epochOf(context);
     state.nowMs += 0.9 * MAP_TTL_MS;

@@ -73,7 +73,7 @@ const CASES: readonly Case[] = [
 
 describe("the reply of", () => {
   for (const [name, [mark, last], expected, verdict] of CASES) {
-    it(`${name} is judged ${verdict}`, ({ expect }) => {
+    it(`${name} is evaluated as ${verdict}`, ({ expect }) => {
       expect(evaluateFreshness({ mark, last }, { ...EXPECTED, ...expected })).toBe(verdict);
     });
   }

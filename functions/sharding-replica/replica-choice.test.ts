@@ -35,7 +35,7 @@ function isolate() {
   return { took, chosen };
 }
 
-describe("the replica that a read asks", () => {
+describe("the replica that a read queries", () => {
   it("is the only one if there is one, and the primary if there is none", ({ expect }) => {
     const { chosen } = isolate();
     expect([...chosen(shardOf(["r"]), "replica").keys()]).toEqual(["r"]);

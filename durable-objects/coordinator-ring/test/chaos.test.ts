@@ -51,7 +51,7 @@ async function judged(seed: number, planted: Planted = {}, options?: ChaosOption
 }
 
 describe("a simulated ring with many failures", () => {
-  it("stays linearizable, answers most calls, and repairs itself", {
+  it("stays linearizable, serves most calls, and repairs itself", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     let answered = 0;
@@ -85,7 +85,7 @@ describe("a simulated ring with many failures", () => {
     }
   });
 
-  it("gives a repeated write its first answer, whichever node leads", {
+  it("returns the original result for a retried write, whichever node leads", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     for (const seed of seedsOf(RUNS / 3, [REFUSED_AGAIN])) {
@@ -96,7 +96,7 @@ describe("a simulated ring with many failures", () => {
     }
   });
 
-  it("never shows a value again that has expired for anybody", {
+  it("never returns a value again once any reader has seen it expire", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     const seeds = seedsOf(RUNS, seedsIn(PLANTED_EXPIRY));
@@ -111,7 +111,7 @@ describe("a simulated ring with many failures", () => {
     }
   });
 
-  it("finds a planted bug: a refusal that only its leader remembers", {
+  it("finds a planted bug: a rejection that only its leader remembers", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     const shows = async (storm: number) => {

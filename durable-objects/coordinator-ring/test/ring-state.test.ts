@@ -19,7 +19,7 @@ function viewWith(change: Partial<PartitionRow>, down: readonly string[] = []) {
 }
 
 describe("the view of a partition", () => {
-  it("names the leader while it works", ({ expect }) => {
+  it("names the leader while it is available", ({ expect }) => {
     expect(viewWith({})).toEqual({ leader: "a", state: "ok" });
     expect(viewWith({}, ["b"])).toEqual({ leader: "a", state: "degraded" });
     expect(viewWith({ synced: ["a", "b"] })).toEqual({ leader: "a", state: "degraded" });

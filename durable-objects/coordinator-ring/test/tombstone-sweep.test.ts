@@ -99,7 +99,7 @@ describe("deleted keys", () => {
     expect(left()).toBe(0);
   });
 
-  it("do not return with a late copy, also if a node has missed the last deletion", async ({
+  it("are not resurrected by a late copy, even if a node has missed the last deletion", async ({
     expect,
   }) => {
     const ledger = ledgerOf(deletedEverywhere());
@@ -117,9 +117,7 @@ describe("deleted keys", () => {
     expect(left()).toBe(0);
   });
 
-  it("are not looked for again and again when the leader has lost a deletion", async ({
-    expect,
-  }) => {
+  it("are not swept endlessly when the leader has lost a deletion", async ({ expect }) => {
     const ledger = ledgerOf(deletedEverywhere());
     modelOf("a").accept(copyOf(8, WRITTEN));
     modelOf("b").accept(copyOf(9, null));
@@ -137,9 +135,7 @@ describe("deleted keys", () => {
     expect(nextWakeupMs(stuck, nowMs)).toBe(8_000);
   });
 
-  it("are not looked for when no Worker has reported any, or all are removed", async ({
-    expect,
-  }) => {
+  it("are not swept when no Worker has reported any, or all are removed", async ({ expect }) => {
     const rows = deletedEverywhere().map((row) => ({ ...row, sweepsAtMs: [] }));
     nowMs += REMOVED_MS;
     calls = 0;
@@ -155,9 +151,7 @@ describe("deleted keys", () => {
     expect(calls).toBe(0);
   });
 
-  it("are removed by a later check if they were reported while one was running", async ({
-    expect,
-  }) => {
+  it("are removed by a later sweep if they were reported during a sweep", async ({ expect }) => {
     const rows = deletedEverywhere();
     nowMs += REMOVED_MS;
     const ledger = ledgerOf(rows.map((row) => withDeleted(row, nowMs, TIMES)));
@@ -170,7 +164,7 @@ describe("deleted keys", () => {
     expect(left()).toBe(0);
   });
 
-  it("stay for a day if they were written with a fencing token, also on a node that had missed them", async ({
+  it("are retained for a day if they were written with a fencing token, even on a node that had missed them", async ({
     expect,
   }) => {
     const ledger = ledgerOf(deletedEverywhere("jobs/l,,,9007199254740991,fenced,9;"));

@@ -98,7 +98,7 @@ const BUGS: readonly [name: string, plant: Plant][] = [
 ];
 
 describe("slots that move under writes", () => {
-  it("lose no write and bring no deleted value back, whatever crashes or arrives late", async ({
+  it("lose no write and resurrect no deleted value, despite crashes and late calls", async ({
     expect,
   }) => {
     expect(await firstFault(SEEDS)).toBeNull();

@@ -4,7 +4,7 @@ import type { Call } from "../../http/endpoint.ts";
 import { createRingClient } from "./request-context.ts";
 
 describe("a deployment without Redis", () => {
-  it("is told what to configure, not that the leader is down", ({ expect }) => {
+  it("reports the missing configuration, not that the leader is down", ({ expect }) => {
     const deps = { config: readConfig({}), clock: () => 0, attempts: {} };
     const call = { deps, spec: {}, bodyBytes: [] } as unknown as Call;
     expect(() => createRingClient(call)).toThrow("UPSTASH_REDIS_REST_URL is not set");
@@ -12,7 +12,7 @@ describe("a deployment without Redis", () => {
 });
 
 describe("a node that was taken out of REDIS_NODES before it left the ring", () => {
-  it("counts as a node that does not answer, so the others serve its keys", async ({ expect }) => {
+  it("counts as unresponsive, so the other nodes serve its keys", async ({ expect }) => {
     const named = ["a", "b", "c"].map((id) => ({
       id,
       url: `http://${id}`,

@@ -38,7 +38,7 @@ describe("a key on the ring", () => {
     expect((await put("a", "3")).status).toBe(201);
   });
 
-  it("tells how long it still exists, and does not exist after that", async ({ expect }) => {
+  it("reports its remaining TTL, and expires after that", async ({ expect }) => {
     const timed = (key: string, ttlMs: number) => put(`${key}?ttlMs=${ttlMs}`, "1");
     expect((await timed("timed", 60_000)).status).toBe(201);
     const left = Number((await call(`${K}/timed`)).headers.get("Kv-Expires-In-Ms"));
@@ -51,14 +51,16 @@ describe("a key on the ring", () => {
     expect((await call(`${K}/timed`)).headers.get("Kv-Expires-In-Ms")).toBeNull();
   });
 
-  it("refuses a lower fencing token than before", async ({ expect }) => {
+  it("rejects a lower fencing token than before", async ({ expect }) => {
     const under = (fence: number) => ({ "Kv-Fence": `jobs/lock/${fence}` });
     expect((await put("fenced", "1", under(9))).status).toBe(201);
     expect((await put("fenced", "2", under(8))).code).toBe("stale_fence");
     expect((await call(`${K}/fenced`)).text).toBe("1");
   });
 
-  it("gives a repeated request the first answer, even after another write", async ({ expect }) => {
+  it("returns the original response for a retried request, even after another write", async ({
+    expect,
+  }) => {
     const again = { "Idempotency-Key": "once", "If-None-Match": "*" };
     const first = await put("b", "1", again);
     await put("b", "2");
@@ -110,7 +112,7 @@ describe("many keys on the ring", () => {
     }
   });
 
-  it("end a page of the list, and are left out of mget, once their values are too long", async ({
+  it("end a page of the listing, and are omitted from mget, once their values are too large", async ({
     expect,
   }) => {
     const keys = Array.from({ length: 14 }, (_, at) => `large-${at}`);
@@ -129,9 +131,7 @@ describe("many keys on the ring", () => {
     expect(seen.toSorted()).toEqual(keys.toSorted());
   });
 
-  it("are gone when somebody deletes what the first page shows until it is empty", async ({
-    expect,
-  }) => {
+  it("are all removed by deleting the first page until it is empty", async ({ expect }) => {
     const names = Array.from({ length: 12 }, (_, at) => `old-${at}`);
     for (const name of names) await put(name, "1");
     const deleted: string[] = [];
@@ -225,7 +225,7 @@ describe("the ring", () => {
     expect([answer.status, answer.json()]).toEqual([200, { recovered: 0, lost: 0 }]);
   });
 
-  it("tells an operator why a change is refused", async ({ expect }) => {
+  it("explains to an operator why a change is rejected", async ({ expect }) => {
     const refusals = [
       [await post("/nodes", { id: "node-1" }), 409, "already_member"],
       [await post("/nodes", { id: "elsewhere" }), 422, "unknown_node"],

@@ -42,14 +42,14 @@ describe("a value that has expired", () => {
     expect(await worker.get("gone")).toMatchObject({ valueBase64: "2" });
   });
 
-  it("leaves nothing to the value that is written after it", async ({ expect }) => {
+  it("does not affect the value that is written after it", async ({ expect }) => {
     await putFor("replaced", HOUR_MS);
     expect((await worker.get("replaced"))?.expiresInMs).toBeGreaterThan(HOUR_MS - 60_000);
     await worker.put("replaced", "2");
     expect(await worker.get("replaced")).not.toHaveProperty("expiresInMs");
   });
 
-  it("leaves nothing to a value that an earlier version of the code writes after it", async ({
+  it("does not affect a value that an earlier version of the code writes after it", async ({
     expect,
   }) => {
     await putFor("rollback", 0);
@@ -62,7 +62,7 @@ describe("a value that has expired", () => {
   });
 });
 
-describe("the end of a value", () => {
+describe("the expiry time of a value", () => {
   it("is the same after a new leader, a repaired node and a node that joins", async ({
     expect,
   }) => {

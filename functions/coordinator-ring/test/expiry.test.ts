@@ -29,7 +29,7 @@ beforeEach(async () => {
 const spent = () => ({ calls: ring.calls, rows: ring.rows, alarms: ring.alarms });
 
 describe("a value that expires", () => {
-  it("never returns once a reader has missed it, although the next leader's clock is behind", async ({
+  it("never reappears once a reader has seen it expire, even if the next leader's clock is behind", async ({
     expect,
   }) => {
     const leader = ring.leaderOf("key");
@@ -46,7 +46,9 @@ describe("a value that expires", () => {
     expect(await ring.get("key")).toBeUndefined();
   });
 
-  it("lives on while a node that is asked says so, if nobody has missed it", async ({ expect }) => {
+  it("stays alive while the queried node considers it alive, unless a reader has seen it expire", async ({
+    expect,
+  }) => {
     const leader = ring.leaderOf("key");
     ring.aheadMs.set(leader, 5_000);
     await ring.put("key", "1", MINUTE_MS);
@@ -57,7 +59,7 @@ describe("a value that expires", () => {
     expect(await ring.get("key")).toBeUndefined();
   });
 
-  it("costs one round trip to miss when the clocks of all nodes are past its end", async ({
+  it("is reported missing in one round trip when the clocks of all nodes are past its expiry", async ({
     expect,
   }) => {
     await ring.put("key", "1", MINUTE_MS);
@@ -75,7 +77,7 @@ describe("a value that expires", () => {
     expect(ring.calls).toBe(2);
   });
 
-  it("gives its memory back without a reader, and the ring rests before and after", async ({
+  it("frees its memory without a reader, and the ring is idle before and after", async ({
     expect,
   }) => {
     const before = ring.records();
@@ -96,7 +98,7 @@ describe("a value that expires", () => {
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 
-  it("does not have all keys checked every few minutes while one after the other expires", async ({
+  it("does not cause a sweep every few minutes while values expire one after another", async ({
     expect,
   }) => {
     const nextKey = namesBeside("key");
@@ -111,7 +113,7 @@ describe("a value that expires", () => {
     expect(ring.records()).toBe(NODES.length);
   });
 
-  it("does not have all keys checked every few minutes because readers miss one after the other", async ({
+  it("does not cause a sweep every few minutes while readers find one value after another expired", async ({
     expect,
   }) => {
     const nextKey = namesBeside("key");
@@ -134,7 +136,7 @@ describe("a value that expires", () => {
     expect(ring.records()).toBe(NODES.length);
   });
 
-  it("gives its memory back once a reader has missed it, although its writer's report was lost", async ({
+  it("frees its memory once a reader has seen it expire, even if its writer's report was lost", async ({
     expect,
   }) => {
     const before = ring.records();

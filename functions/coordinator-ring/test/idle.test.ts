@@ -16,13 +16,13 @@ beforeEach(async () => {
 const spent = () => ({ calls: ring.calls, rows: ring.rows, alarms: ring.alarms });
 
 describe("a ring with data", () => {
-  it("costs nothing while nobody uses it", async ({ expect }) => {
+  it("costs nothing while it is unused", async ({ expect }) => {
     ring.evict();
     await ring.pass(24 * HOUR_MS);
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 
-  it("costs only the calls of its reads when it is used now and then", async ({ expect }) => {
+  it("costs only the calls of its reads when it is used occasionally", async ({ expect }) => {
     const reads = (2 * HOUR_MS) / 25_000;
     for (let read = 0; read < reads; read += 1) {
       ring.evict();
@@ -57,7 +57,9 @@ describe("a node that fails", () => {
     expect(await ring.get("key-1")).toBe("2");
   });
 
-  it("is asked less and less often, and at once when a request reaches it", async ({ expect }) => {
+  it("is probed less and less often, but immediately when a request reaches it", async ({
+    expect,
+  }) => {
     const node = ring.leaderOf("key-1");
     ring.down.add(node);
     await ring.put("key-1", "2");
@@ -79,7 +81,7 @@ describe("a node that fails", () => {
     expect(spent()).toEqual({ calls: 0, rows: 0, alarms: 0 });
   });
 
-  it("gets what it has missed, also when it was not noticed that it was away", async ({
+  it("receives the writes that it has missed, even if its outage went unnoticed", async ({
     expect,
   }) => {
     const leader = ring.leaderOf("key-1");
@@ -94,7 +96,7 @@ describe("a node that fails", () => {
 
 describe("nodes that never return", () => {
   it.for([1, 2, 3])(
-    "cost nothing after a while when nobody uses the ring: %i of 3",
+    "cost nothing after a while when the ring is unused: %i of 3",
     async (away, { expect }) => {
       for (const node of NODES.slice(0, away)) ring.down.add(node);
       await ring.put("key-1", "2").catch(() => {});

@@ -38,16 +38,14 @@ describe("a read of many keys", () => {
     expect(await found).toEqual([null]);
   });
 
-  it("leaves out the values after the first ones of a node that are large together", async ({
-    expect,
-  }) => {
+  it("omits further values once a node's first values reach the size limit", async ({ expect }) => {
     const found = await worker.getAll(KEYS, 20);
     expect(found.filter((value) => value === "left out").length).toBeGreaterThan(40);
     expect(found[0]).toBe(VALUES[0]);
     expect(found).not.toContain(undefined);
   });
 
-  it("never leaves out the first value, even if its node answers last", async ({ expect }) => {
+  it("never omits the first value, even if its node responds last", async ({ expect }) => {
     const keys = KEYS.slice(0, 20);
     const others = new Set(keys.slice(1));
     let end = () => {};
@@ -75,7 +73,7 @@ describe("a read of many keys", () => {
     expect(found).toContain("left out");
   });
 
-  it("finds everything while one of the nodes is down, also when nobody knows it yet", async ({
+  it("finds everything while one node is down, even before the failure is detected", async ({
     expect,
   }) => {
     for (const node of ["node-1", "node-2", "node-3"]) {
@@ -111,15 +109,15 @@ describe("a read of many keys", () => {
     await worker.put(key, VALUES[0] ?? "");
   });
 
-  it("misses a value that has expired, and no later read finds it", async ({ expect }) => {
+  it("reports an expired value as missing, and no later read finds it", async ({ expect }) => {
     await worker.send({ ...writeOf("brief", "1"), ttlMs: 0 });
     expect(await worker.getAll(["brief", KEYS[1] ?? ""])).toEqual([null, VALUES[1]]);
     expect(await redis.command(["HEXISTS", recordOf("brief"), "value"])).toBe(0);
   });
 });
 
-describe("a list of keys", () => {
-  it("has each key once, although nodes fail and data moves between its pages", async ({
+describe("a listing of keys", () => {
+  it("includes each key once, even if nodes fail and data moves between pages", async ({
     expect,
   }) => {
     const trouble = [

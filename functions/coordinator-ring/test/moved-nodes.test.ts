@@ -66,7 +66,7 @@ describe("a node that moves to an empty database", () => {
     expect(leaders()).toContain("node-1");
   });
 
-  it("is refilled when the deploy is undone, and never serves its old values", async ({
+  it("is refilled when the deploy is rolled back, and never serves its old values", async ({
     expect,
   }) => {
     ring.deploy(MOVED);
@@ -143,7 +143,7 @@ describe("wrong addresses", () => {
     },
   );
 
-  it("do not make a backup trusted after a real loss", async ({ expect }) => {
+  it("do not cause a backup to be trusted after a real loss", async ({ expect }) => {
     const backups = ["node-1", "node-2"].map((node) => [node, copyOf(first(node))] as const);
     for (const [node] of backups) first(node).empty();
     await ring.look();

@@ -56,7 +56,7 @@ describe("an operator", () => {
     expect(fixture.coordinator.members()).not.toContain("node-1");
   });
 
-  it("adds a node once when asked twice at the same time", async ({ expect }) => {
+  it("adds a node only once for two concurrent requests", async ({ expect }) => {
     await fixture.settle();
     const twice = [fixture.coordinator.join("node-4"), fixture.coordinator.join("node-4")];
     const replies = await Promise.all(twice);
@@ -68,7 +68,7 @@ describe("an operator", () => {
     expect(fixture.coordinator.leave("node-1")).toMatchObject({ code: "not_started" });
   });
 
-  it("may add a node that fails while another one is away", async ({ expect }) => {
+  it("may add a node that fails while another node is unavailable", async ({ expect }) => {
     await fixture.settle();
     fixture.down.add("node-2");
     await fixture.settle();
@@ -124,7 +124,7 @@ describe("deleting all keys", () => {
     expect(await fixture.worker().get("key")).toBeNull();
   });
 
-  it("deletes nothing while a node does not answer, and the ring keeps working", async ({
+  it("deletes nothing while a node does not respond, and the ring keeps working", async ({
     expect,
   }) => {
     await fixture.settle();
@@ -142,7 +142,7 @@ describe("deleting all keys", () => {
     expect(await fixture.worker().get("key")).toBeNull();
   });
 
-  it("goes on when a node returns that was removed while it was down", async ({ expect }) => {
+  it("continues when a node returns that was removed while it was down", async ({ expect }) => {
     await withFour();
     fixture.down.add("node-1");
     await fixture.settle();
@@ -172,17 +172,15 @@ describe("deleting all keys", () => {
 });
 
 describe("a ring that cannot be created", () => {
-  it("logs the reason once, and is not tried again until somebody uses it", async ({ expect }) => {
+  it("logs the reason once, and is not retried until it is used", async ({ expect }) => {
     fixture.down.add("node-2");
     for (let round = 0; round < 3; round += 1) expect(await fixture.coordinator.round()).toBeNull();
     expect(fixture.rows.events(0, 10)).toMatchObject([{ kind: "waiting" }]);
   });
 });
 
-describe("a write that is repeated within a minute", () => {
-  it("is recognised even if the key was deleted and all keys were checked meanwhile", async ({
-    expect,
-  }) => {
+describe("a write that is retried within a minute", () => {
+  it("is recognised even if the key was deleted and a sweep has run since", async ({ expect }) => {
     await fixture.settle();
     const worker = fixture.worker();
     const content = { valueBase64: "MQ==", contentType: "" };
@@ -204,7 +202,7 @@ describe("a write that is repeated within a minute", () => {
 });
 
 describe("the events", () => {
-  it("tell why a node is down", async ({ expect }) => {
+  it("show why a node is down", async ({ expect }) => {
     await fixture.settle();
     fixture.down.add("node-2");
     await fixture.settle();

@@ -77,8 +77,8 @@ function newestOf(nodes: readonly NodeModel[], key: string): string | undefined 
   return newest?.value?.valueBase64;
 }
 
-describe("a ring whose two nodes have lost their data", () => {
-  it("continues with the newer record of the node that is left and a restored backup", {
+describe("a ring in which two nodes have lost their data", () => {
+  it("continues with the newer record from the surviving node and a restored backup", {
     timeout: RUNS * 1_000,
   }, async ({ expect }) => {
     for (let seed = 1; seed <= RUNS / 30; seed += 1) {
@@ -115,7 +115,7 @@ describe("a ring whose two nodes have lost their data", () => {
   });
 
   it.for(["recover", "round"] as const)(
-    "is opened for good while the coordinator works: %s first",
+    "is reopened permanently while the coordinator is running: %s first",
     async (first, { expect }) => {
       const second = first === "round" ? "recover" : "round";
       for (let begun = 1; begun < 12; begun += 1) {

@@ -70,7 +70,7 @@ describe("a write whose response from the leader is lost", () => {
 });
 
 describe("a delayed write", () => {
-  it("is refused by the old leader and all other nodes, for existing and new keys", async ({
+  it("is rejected by the old leader and all other nodes, for existing and new keys", async ({
     expect,
   }) => {
     const [touched, untouched] = [ledBy("node-1", "touched"), ledBy("node-1", "untouched")];
@@ -121,7 +121,7 @@ describe("a delayed write", () => {
 });
 
 describe("the ring", () => {
-  it("works without any single node, and accepts it again with or without its data", async ({
+  it("works without any single node, and readmits it with or without its data", async ({
     expect,
   }) => {
     await fill("first");
@@ -188,7 +188,7 @@ describe("the ring", () => {
     expect(await wrongAfter("again")).toEqual([]);
   });
 
-  it("refuses calls after two nodes have lost their data, until an operator deletes all keys", async ({
+  it("rejects calls after two nodes have lost their data, until an operator deletes all keys", async ({
     expect,
   }) => {
     await emptyNode("node-2");

@@ -3,8 +3,8 @@ import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/c
 import { createDepsFor } from "../../runtime/deps.ts";
 import { notifyKeeper, reportExpiry } from "./request-context.ts";
 
-describe("what the keeper is told", () => {
-  it("is sent again when no answer arrives", async ({ expect }) => {
+describe("a report to the keeper", () => {
+  it("is retried when no response arrives", async ({ expect }) => {
     const told: number[] = [];
     const attend = async (inMs: number) => {
       told.push(inMs);
@@ -18,7 +18,9 @@ describe("what the keeper is told", () => {
     expect(told).toEqual([COLLECT_AFTER_MS, COLLECT_AFTER_MS]);
   });
 
-  it("is when the first value expires, as the keeper then finds the others", async ({ expect }) => {
+  it("covers only the earliest expiry, because the keeper then finds the others", async ({
+    expect,
+  }) => {
     const told: number[] = [];
     const attend = async (inMs: number) => {
       told.push(inMs - COLLECT_AFTER_MS);

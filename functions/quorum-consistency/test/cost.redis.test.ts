@@ -142,7 +142,7 @@ describe("the keeper", () => {
     expect(await fixture.keeper.round()).toEqual({ inMs: null, isBlocked: false });
   });
 
-  it("removes a deletion ten minutes later, with few commands, and then rests", async ({
+  it("removes a tombstone ten minutes later, with few commands, and then stays idle", async ({
     expect,
   }) => {
     await clean();

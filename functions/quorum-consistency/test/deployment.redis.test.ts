@@ -70,7 +70,7 @@ async function count(key: string, isOver: () => boolean) {
 const refuse = (node: (typeof NODES)[number]) => nodes.faults.add({ target: node, kind: "refuse" });
 
 describe("the whole Worker on three nodes", () => {
-  it("completes a write that only one of the answering nodes has", async ({ expect }) => {
+  it("completes a write that only one of the responding nodes has", async ({ expect }) => {
     await until(() => service.isWhole("first"));
     refuse("node-3");
     expect((await service.put("first", "2")).status).toBe(200);
@@ -81,9 +81,7 @@ describe("the whole Worker on three nodes", () => {
     expect((await service.put("first", "1")).status).toBe(200);
   });
 
-  it("brings a node a record that it has missed, also when the hint was lost", async ({
-    expect,
-  }) => {
+  it("sends a node a record that it has missed, even if the hint was lost", async ({ expect }) => {
     await until(async () => (await service.put("missed", "1")).status < 300);
     await until(() => service.isWhole("missed"));
     const recordOn = (node: string) => nodeKeys("i", node).record(tenantKey("t", "missed"));
@@ -102,7 +100,7 @@ describe("the whole Worker on three nodes", () => {
     });
   });
 
-  it("repairs an emptied node by itself while callers go on", async ({ expect }) => {
+  it("repairs an emptied node automatically while calls continue", async ({ expect }) => {
     const keys = Array.from({ length: 8 }, (_, at) => `kept-${at}`);
     for (const key of keys) await until(async () => (await service.put(key, "1")).status < 300);
     await empty("node-1");
@@ -121,7 +119,7 @@ describe("the whole Worker on three nodes", () => {
     nodes.faults.clear();
   });
 
-  it("reports within the deadline that a write was not applied when too few nodes answer", async ({
+  it("reports within the deadline that a write was not applied when too few nodes respond", async ({
     expect,
   }) => {
     await until(() => service.isWhole("first"));
@@ -140,7 +138,7 @@ describe("the whole Worker on three nodes", () => {
     await until(async () => (await service.put("first", "3")).status === 200);
   });
 
-  it("answers `deadline`, not `contended`, when the deadline is too short", async ({ expect }) => {
+  it("returns `deadline`, not `contended`, when the deadline is too short", async ({ expect }) => {
     const written = await service.put("first", "4", 50);
     expect([written.status, written.code, written.outcome]).toEqual([
       504,
@@ -149,7 +147,7 @@ describe("the whole Worker on three nodes", () => {
     ]);
   });
 
-  it("waits for an operator when two nodes have lost their data, and says so in /health/ready", async ({
+  it("waits for an operator when two nodes have lost their data, and reports that in /health/ready", async ({
     expect,
   }) => {
     await until(() => service.isWhole("first"));

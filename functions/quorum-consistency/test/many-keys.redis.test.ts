@@ -34,7 +34,7 @@ async function putWithout(node: string, key: string, value: string): Promise<voi
 }
 
 describe("several keys", () => {
-  it("are read as they are now, whichever node is away or has missed some of them", async ({
+  it("are read up to date, whichever node is unavailable or has missed some of them", async ({
     expect,
   }) => {
     for (const away of NODES) {
@@ -54,9 +54,7 @@ describe("several keys", () => {
     }
   });
 
-  it("come without further values when these would be too much, but with all versions", async ({
-    expect,
-  }) => {
+  it("omit values beyond the size limit, but include all versions", async ({ expect }) => {
     const names = ["large-1", "large-2", "large-3"];
     for (const name of names) await fixture.put(name, "x".repeat(600));
     const asked = { names, valueBytes: 1_000 };
@@ -69,7 +67,7 @@ describe("several keys", () => {
   });
 });
 
-describe("a list of keys", () => {
+describe("a listing of keys", () => {
   /** The keys on each page, until the list ends. `between` runs after each page. */
   const pagesOf = async (asked: Partial<ListKeys> = {}, between = async () => {}) => {
     const pages: (readonly string[])[] = [];
@@ -83,7 +81,7 @@ describe("a list of keys", () => {
     return pages;
   };
 
-  it("has every key once, although nodes fail meanwhile and have missed some keys", async ({
+  it("includes every key once, even if nodes fail during the listing and have missed some keys", async ({
     expect,
   }) => {
     const keys = Array.from({ length: 50 }, (_, at) => `list/${at}`);
@@ -102,7 +100,7 @@ describe("a list of keys", () => {
     expect(Math.max(...pages.map((page) => page.length))).toBe(LIMIT);
   });
 
-  it("has only keys of the tenant that exist and begin with the prefix", async ({ expect }) => {
+  it("includes only the tenant's existing keys that start with the prefix", async ({ expect }) => {
     const keys = ["ü/1", "ü/2 b", "ü/gone", "ü/expired", "u/1"];
     for (const key of keys) await fixture.put(tenantKey("one", key), "1");
     for (const tenant of ["on", "one:", "one2"]) await fixture.put(tenantKey(tenant, "ü/3"), "1");
@@ -115,7 +113,9 @@ describe("a list of keys", () => {
     expect(await pagesOf({ tenant: "nobody" })).toEqual([[]]);
   });
 
-  it("ends a page before the values are too much, and goes on behind it", async ({ expect }) => {
+  it("ends a page before its values exceed the size limit, and resumes from there", async ({
+    expect,
+  }) => {
     const keys = Array.from({ length: 5 }, (_, at) => `large/${at}`);
     for (const key of keys) await fixture.put(tenantKey("large", key), "x".repeat(600));
     const pages = await pagesOf({ tenant: "large", valueBytes: 1_000 });
@@ -123,7 +123,7 @@ describe("a list of keys", () => {
     expect(pages.flat().toSorted()).toEqual(keys);
   });
 
-  it("misses no key when the nodes differ on the first one and the others are too much", async ({
+  it("misses no key when the nodes differ on the first key and the other values exceed the size limit", async ({
     expect,
   }) => {
     const keys = Array.from({ length: 4 }, (_, at) => `differing/${at}`);

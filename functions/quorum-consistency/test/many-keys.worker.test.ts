@@ -90,7 +90,7 @@ describe("a shop that shows a basket", () => {
     expect(deleted.toSorted()).toEqual(names.toSorted());
   });
 
-  it("is told what is wrong with a request", async ({ expect }) => {
+  it("gets an explanation of what is wrong with a request", async ({ expect }) => {
     for (const keys of [[], [""], Array(101).fill("k"), [1]]) {
       const { answer } = await mget(keys);
       expect([answer.status, answer.code]).toEqual([400, "bad_body"]);

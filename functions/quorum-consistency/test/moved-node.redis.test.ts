@@ -39,7 +39,7 @@ describe("a database that was replaced under the same id", () => {
     await expect(list(before)).rejects.toThrow("not_applied");
   });
 
-  it("is emptied, refilled and votes again when the deploy is undone", async ({ expect }) => {
+  it("is emptied, refilled and votes again when the deploy is rolled back", async ({ expect }) => {
     const undone = new Fixture(nodes.databases, sql);
     expect(await undone.held("deleted")).toEqual([null, null, "1"]);
     await undone.unhurriedRound();

@@ -31,7 +31,7 @@ const refuse = (...targets: readonly string[]) => {
 };
 
 describe("while nodes fail", () => {
-  it("a node that is away delays nobody, and gets what it missed when it is back", async ({
+  it("an unavailable node delays no call, and receives the missed writes when it is back", async ({
     expect,
   }) => {
     await fixture.put("hinted", "1");
@@ -73,7 +73,7 @@ describe("while nodes fail", () => {
     for (const key of keys) expect(await fixture.held(key)).toEqual(["1", "1", "1"]);
   });
 
-  it("a read that has to ask again reports no repair if there was none", async ({ expect }) => {
+  it("a read that has to retry reports no repair if there was none", async ({ expect }) => {
     await fixture.put("again", "1");
     await fixture.settle();
     for (const target of ["node-2", "node-3"]) {
@@ -82,7 +82,7 @@ describe("while nodes fail", () => {
     expect(await read(fixture.quorum(), "again")).toMatchObject({ acks: 2, repaired: 0 });
   });
 
-  it("calls fail within the deadline while two nodes are away, and succeed again without an operator", async ({
+  it("calls fail within the deadline while two nodes are unavailable, and succeed again without an operator", async ({
     expect,
   }) => {
     await fixture.put("few", "1");
@@ -98,7 +98,7 @@ describe("while nodes fail", () => {
     expect((await fixture.put("few", "3")).kind).toBe("written");
   });
 
-  it("a node that has lost its data gets its vote and its records back while writes go on", async ({
+  it("a node that has lost its data gets its vote and its records back while writes continue", async ({
     expect,
   }) => {
     for (const lost of NODES) {
@@ -113,7 +113,7 @@ describe("while nodes fail", () => {
     }
   });
 
-  it("an abandoned promise blocks neither the repair of a record nor the removal of a deletion", async ({
+  it("an abandoned promise blocks neither the repair of a record nor the removal of a tombstone", async ({
     expect,
   }) => {
     await fixture.put("abandoned", "1");
@@ -149,7 +149,9 @@ describe("while nodes fail", () => {
 });
 
 describe("the keeper", () => {
-  it("plans another round for a deletion that is too recent to be removed", async ({ expect }) => {
+  it("schedules another round for a tombstone that is too recent to be removed", async ({
+    expect,
+  }) => {
     await fixture.put("young", "1");
     await fixture.put("young", null);
     fixture.keeper.deleted(0, Date.now());
@@ -161,7 +163,9 @@ describe("the keeper", () => {
     expect((await collect(fixture.quorum())).nextInMs).toBeGreaterThan(1_000);
   });
 
-  it("forgets on every node what an earlier version has left in the lists", async ({ expect }) => {
+  it("removes from every node the index entries that an earlier version has left", async ({
+    expect,
+  }) => {
     await fixture.put("replaced", "1");
     for (const id of NODES) {
       const { deleted, expiring } = nodeKeys("test", id);
@@ -177,7 +181,9 @@ describe("the keeper", () => {
     expect(await fixture.held("replaced")).toEqual(["1", "1", "1"]);
   });
 
-  it("comes back for a deletion that it is told of while it removes others", async ({ expect }) => {
+  it("schedules another round for a deletion that is reported during a collection", async ({
+    expect,
+  }) => {
     await fixture.settle();
     fixture.keeper.deleted(0, Date.now());
     for (const target of NODES) nodes.faults.add({ target, kind: "delay", delayMs: 50 });
@@ -189,7 +195,7 @@ describe("the keeper", () => {
     expect(fixture.rows.facts.collectAtMs).not.toBeNull();
   });
 
-  it("pauses while a node answers but takes no records", async ({ expect }) => {
+  it("pauses while a node responds but accepts no records", async ({ expect }) => {
     await fixture.put("full", "1");
     await fixture.settle();
     refuse("node-3");
@@ -205,7 +211,7 @@ describe("the keeper", () => {
     expect(await fixture.held("full")).toEqual(["2", "2", "2"]);
   });
 
-  it("does not delete all keys while a node is away", async ({ expect }) => {
+  it("does not delete all keys while a node is unavailable", async ({ expect }) => {
     await fixture.put("kept", "1");
     await fixture.settle();
     refuse("node-3");
@@ -247,7 +253,7 @@ describe("the keeper", () => {
     expect(await fixture.get("far")).toBeNull();
   });
 
-  it("deletes from the first key when a node still votes", async ({ expect }) => {
+  it("restarts the deletion from the first key if a node still votes", async ({ expect }) => {
     await fixture.put("restored", "1");
     await fixture.settle();
     const operation = fixture.keeper.operation(fixture.keeper.begin("bootstrap", ""));
@@ -256,7 +262,7 @@ describe("the keeper", () => {
     expect(await fixture.get("restored")).toBeNull();
   });
 
-  it("continues a recovery that a former round began", async ({ expect }) => {
+  it("resumes a recovery that an earlier round started", async ({ expect }) => {
     await fixture.put("kept", "1");
     await fixture.settle();
     await fixture.emptyNode("node-2");

@@ -49,7 +49,7 @@ describe("a key on three voters", () => {
     expect((await put("a", "3")).status).toBe(201);
   });
 
-  it("is absent from its expiry on, for reads and for conditions", async ({ expect }) => {
+  it("is absent once it has expired, for reads and for conditions", async ({ expect }) => {
     expect((await put("code?ttlMs=60000", "1")).status).toBe(201);
     for (const level of ["", "?level=one"]) {
       const read = await call(`${K}/code${level}`);
@@ -65,7 +65,7 @@ describe("a key on three voters", () => {
     expect([created.status, (await call(`${K}/code`)).text]).toEqual([201, "3"]);
   });
 
-  it("refuses a lower fencing token than before", async ({ expect }) => {
+  it("rejects a lower fencing token than before", async ({ expect }) => {
     const under = (fence: number) => ({ "Kv-Fence": `jobs/lock/${fence}` });
     expect((await put("fenced", "1", under(9))).status).toBe(201);
     expect((await put("fenced", "2")).status).toBe(200);
@@ -73,7 +73,7 @@ describe("a key on three voters", () => {
     expect((await call(`${K}/fenced`)).text).toBe("2");
   });
 
-  it("answers a repeated write as the first time, also when that was a refusal", async ({
+  it("returns the original response for a retried write, even if that was a rejection", async ({
     expect,
   }) => {
     const once = { "Idempotency-Key": "once" };
@@ -88,7 +88,7 @@ describe("a key on three voters", () => {
     expect((await put("b", "3", create)).status).toBe(412);
   });
 
-  it("is read from one node with level=one, and the reply says so", async ({ expect }) => {
+  it("is read from one node with level=one, which the response indicates", async ({ expect }) => {
     await put("c", "1");
     const read = await call(`${K}/c?level=one`);
     expect(read.headers.get("Kv-Consistency")).toBe("eventual");
@@ -125,7 +125,7 @@ describe("an operator", () => {
     expect((await call(`${PATTERN}/operations/none`)).code).toBe("no_such_operation");
   });
 
-  it("deletes all keys, and the nodes accept writes again by themselves", async ({ expect }) => {
+  it("deletes all keys, and the nodes accept writes again automatically", async ({ expect }) => {
     await put("e", "1");
     const { operation } = await begin("bootstrap", { discard: true });
     expect(await ended(operation)).toMatchObject({ state: "done" });
@@ -134,7 +134,7 @@ describe("an operator", () => {
 });
 
 describe("the keeper", () => {
-  it("runs again at a time that was asked for during a round", async ({ expect }) => {
+  it("runs again at a time that was requested during a round", async ({ expect }) => {
     await put("f", "1");
     await Promise.all(works);
     const keeper = env.QUORUM_KEEPER.getByName("asked");

@@ -52,7 +52,7 @@ describe("what a warm call costs", () => {
     expect(await commandsOf(direct, list)).toBe(1_298);
   });
 
-  it("is the number of Redis commands that docs/costs.md names", async ({ expect }) => {
+  it("is the number of Redis commands that docs/costs.md lists", async ({ expect }) => {
     const session = newSession();
     const counted = async (call: () => Promise<unknown>) => await commandsOf(direct, call);
     const created = await counted(() => worker.put(session, "counted", "1"));

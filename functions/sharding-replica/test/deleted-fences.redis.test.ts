@@ -37,7 +37,7 @@ const fenced = (number: number) =>
   ({ condition: { kind: "none", fence: { lock: "jobs/lock", number } } }) as const;
 
 describe("the fencing token of a deleted key", () => {
-  it("is remembered for a day, also when its slot moves after other deletions expired", async ({
+  it("is retained for a day, even if its slot moves after other tombstones have expired", async ({
     expect,
   }) => {
     const [key = "", other = "", guarded = ""] = await neighbours();

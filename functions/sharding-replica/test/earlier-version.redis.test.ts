@@ -57,8 +57,8 @@ async function changeByEarlierVersion(key: string, value: string | null): Promis
   }
 }
 
-describe("a key that expires and was changed by a version that knows no expiry", () => {
-  it("moves to another shard as it is", async ({ expect }) => {
+describe("an expiring key that was changed by a version without expiry support", () => {
+  it("moves to another shard unchanged", async ({ expect }) => {
     const keys = Array.from({ length: 60 }, (_, index) => `key-${index}`);
     const ways = [
       async (key: string) => {
@@ -97,7 +97,7 @@ describe("a key that expires and was changed by a version that knows no expiry",
     expect(shown).toEqual(values);
   });
 
-  it("leaves the index of keys that expire with its next write", async ({ expect }) => {
+  it("is removed from the expiry index by its next write", async ({ expect }) => {
     for (const ttlMs of [undefined, 2 * HOUR_MS]) {
       await put("k", "1", HOUR_MS);
       await changeByEarlierVersion("k", "2");

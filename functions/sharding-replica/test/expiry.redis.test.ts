@@ -59,7 +59,7 @@ async function lifetimes(key: string) {
 }
 
 describe("a value that expires", () => {
-  it("is there until then, and for nobody afterwards", async ({ expect }) => {
+  it("is readable until it expires, and never afterwards", async ({ expect }) => {
     const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "k", "1", { ttlMs: MINUTE_MS });
@@ -94,7 +94,7 @@ describe("a value that expires", () => {
     expect(await worker.textOf(newSession(), "k")).toBe("2");
   });
 
-  it("is not brought back by a late copy of its write", async ({ expect }) => {
+  it("is not resurrected by a late copy of its write", async ({ expect }) => {
     const worker = fixture.isolate();
     const op = newOp();
     const first = await worker.put(newSession(), "k", "1", { op, ttlMs: 5 });
@@ -116,14 +116,14 @@ describe("a value that expires", () => {
     expect(await worker.put(newSession(), "k", "2", under(7))).toMatchObject(stale);
   });
 
-  it("leaves nothing in Redis, although nobody reads it again", async ({ expect }) => {
+  it("leaves nothing in Redis, even if it is never read again", async ({ expect }) => {
     const worker = fixture.isolate();
     const endMs = MINUTE_MS + TOMBSTONE_MS;
     await worker.put(newSession(), "k", "1", { ttlMs: MINUTE_MS });
     expect(await lifetimes("k")).toEqual({ record: endMs, expiring: endMs });
   });
 
-  it("is a deleted key for a version of this program that knows no expiry", async ({ expect }) => {
+  it("looks like a deleted key to a version without expiry support", async ({ expect }) => {
     const worker = fixture.isolate();
     const { member } = toMember("test", "k");
     const { written } = (await worker.put(newSession(), "k", "1", { ttlMs: 5 })) as {
@@ -144,9 +144,7 @@ describe("a value that expires", () => {
     expect(await worker.textOf(newSession(), "k")).toBe("2");
   });
 
-  it("stays for good after a write without an expiry, and the other way round", async ({
-    expect,
-  }) => {
+  it("is permanent after a write without a TTL, and vice versa", async ({ expect }) => {
     const worker = fixture.isolate();
     await worker.put(newSession(), "k", "1", { ttlMs: MINUTE_MS });
     await worker.put(newSession(), "k", "2");
@@ -173,7 +171,7 @@ describe("a session that has found a key expired", () => {
     expect(await worker.textOf(newSession(), "k", "primary")).toBe("1");
   });
 
-  it("does not take a clock that is wrong by an hour for the time", async ({ expect }) => {
+  it("ignores a clock that is wrong by an hour", async ({ expect }) => {
     const worker = fixture.isolate();
     const session = newSession();
     await worker.put(session, "k", "1", { ttlMs: 3_600_000 });

@@ -79,7 +79,7 @@ const shown = async () => {
 };
 
 describe("a promotion", () => {
-  it("loses nothing while the old primary answers, and no session notices it", async ({
+  it("loses nothing while the old primary responds, and no session notices it", async ({
     expect,
   }) => {
     const worker = fixture.isolate();
@@ -99,7 +99,7 @@ describe("a promotion", () => {
     }
   });
 
-  it("is refused if the old primary answers and no replica catches up; the primary goes on", async ({
+  it("is rejected if the old primary responds and no replica catches up, and the primary keeps serving", async ({
     expect,
   }) => {
     const worker = fixture.isolate();
@@ -114,7 +114,7 @@ describe("a promotion", () => {
     }
   });
 
-  it("says what may be lost when the primary is dead, and tells sessions that saw it", async ({
+  it("reports what may be lost when the primary is dead, and notifies sessions that had seen it", async ({
     expect,
   }) => {
     const worker = fixture.isolate();
@@ -149,8 +149,8 @@ describe("a promotion", () => {
   });
 });
 
-describe("a promotion of a shard in trouble", () => {
-  it("waits for a replica to catch up, also when the primary has lost the mark of a slot", async ({
+describe("a promotion of an unhealthy shard", () => {
+  it("waits for a replica to catch up, even if the primary has lost the mark of a slot", async ({
     expect,
   }) => {
     const reply = await fixture.directory.map();
@@ -191,7 +191,7 @@ describe("a promotion of a shard in trouble", () => {
     }
   });
 
-  it("that failed leaves no replica that shows old values for ever", async ({ expect }) => {
+  it("that failed leaves no replica serving stale values forever", async ({ expect }) => {
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     isNextOwnerUnheard = true;
@@ -204,7 +204,7 @@ describe("a promotion of a shard in trouble", () => {
     }
   });
 
-  it("that failed leaves the shard without a primary until the old one answers", async ({
+  it("that failed leaves the shard without a primary until the old one responds", async ({
     expect,
   }) => {
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
@@ -278,7 +278,7 @@ describe("a promotion while slots move", () => {
     expect(await shown()).toEqual(new Set(["1"]));
   });
 
-  it("of a dead target gives slots back that had not reached its replica", async ({ expect }) => {
+  it("of a dead target returns the slots that had not reached its replica", async ({ expect }) => {
     for (const key of KEYS) await fixture.isolate().put(newSession(), key, "1");
     await pairs.caughtUp();
     pairs.lag(BEHIND_MS);

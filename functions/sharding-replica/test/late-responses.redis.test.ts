@@ -57,7 +57,7 @@ beforeEach(() => {
   });
 });
 
-describe("a migration that is undone", () => {
+describe("a migration that is rolled back", () => {
   it("loses no write that a Worker with an old map has sent to the target", async ({ expect }) => {
     const { directory } = fixture;
     await directory.map();

@@ -59,8 +59,8 @@ async function finish(): Promise<string | undefined> {
   return fixture.directory.migration("latest")?.phase;
 }
 
-describe("a list of keys", () => {
-  it("has every lasting key once, while others come and go and slots move there and back", async ({
+describe("a listing of keys", () => {
+  it("includes every permanent key once, while other keys come and go and slots move back and forth", async ({
     expect,
   }) => {
     const worker = fixture.isolate();
@@ -85,9 +85,7 @@ describe("a list of keys", () => {
     expect(new Set(keys).size).toBe(keys.length);
   });
 
-  it("has only keys with the prefix, of one tenant, and none that has expired", async ({
-    expect,
-  }) => {
+  it("includes only the tenant's unexpired keys with the prefix", async ({ expect }) => {
     const worker = fixture.isolate();
     for (const key of KEYS.slice(0, 50)) await worker.put(newSession(), key, "1");
     await worker.put(newSession(), "key/brief", "1", { ttlMs: 60_000 });
@@ -107,7 +105,7 @@ describe("a list of keys", () => {
     expect(await listed(fixture, { prefix: "key%2Fb" })).toEqual([]);
   });
 
-  it("has all keys of a slot that takes several calls, also when they are written meanwhile", async ({
+  it("includes all keys of a slot that takes several calls, even if they are written meanwhile", async ({
     expect,
   }) => {
     const reply = await fixture.directory.map();
@@ -130,7 +128,7 @@ describe("a list of keys", () => {
     expect([all.length, new Set(all).size]).toEqual([6_000, 6_000]);
   });
 
-  it("has what its session has written while the replicas are behind", async ({ expect }) => {
+  it("includes its session's writes while the replicas are behind", async ({ expect }) => {
     const pairs = await startReplicatedShards(["a", "b"]);
     try {
       const { shards, redisNamed } = pairs;

@@ -4,7 +4,7 @@ import { createHttpCalls } from "./http-calls.ts";
 
 const { call, newKey } = createHttpCalls(exports.default, inject("apiKey"));
 
-describe("a list over HTTP", () => {
+describe("a listing over HTTP", () => {
   async function filled(count: number, valueBase64 = "MQ==") {
     const prefix = `${newKey()}/`;
     const keys = Array.from({ length: count }, (_, index) => `${prefix}${index}`);
@@ -18,7 +18,7 @@ describe("a list over HTTP", () => {
     return { prefix, keys, page };
   }
 
-  it("has the keys that begin with the prefix, page by page", async ({ expect }) => {
+  it("returns the keys that start with the prefix, page by page", async ({ expect }) => {
     const { prefix, keys, page } = await filled(25);
     const found: string[] = [];
     let [cursor, pages]: [string | null, number] = ["", 0];
@@ -41,7 +41,7 @@ describe("a list over HTTP", () => {
     });
   });
 
-  it("ends a page before the reply is too large", async ({ expect }) => {
+  it("ends a page before the response is too large", async ({ expect }) => {
     const { keys, page } = await filled(8, btoa("x".repeat(250_000)));
     const found: string[] = [];
     for (let cursor: string | null = ""; cursor !== null; ) {
@@ -54,7 +54,7 @@ describe("a list over HTTP", () => {
     expect(found.sort()).toEqual(keys.sort());
   });
 
-  it("refuses a cursor of another list, and impossible pages", async ({ expect }) => {
+  it("rejects a cursor of another listing, and impossible pages", async ({ expect }) => {
     const { page } = await filled(3);
     const { cursor } = (await page("limit=1")).body;
     const bad = [cursor.slice(0, -1), `${cursor}0`, "1", "NaN"];

@@ -35,7 +35,7 @@ async function filled(): Promise<void> {
 }
 
 describe("a shard that comes back empty", () => {
-  it("refuses its keys until an operator accepts the loss", async ({ expect }) => {
+  it("rejects its keys until an operator accepts the loss", async ({ expect }) => {
     await filled();
     await empty("b");
     const worker = fixture.isolate();
@@ -80,7 +80,7 @@ describe("a shard whose address changes", () => {
 });
 
 describe("a directory that comes back empty", () => {
-  it("rebuilds the map from the marks, also in the middle of a migration", async ({ expect }) => {
+  it("rebuilds the map from the marks, even in the middle of a migration", async ({ expect }) => {
     await filled();
     const before = await fixture.directory.map();
     const started = await fixture.directory.start("join", "d");

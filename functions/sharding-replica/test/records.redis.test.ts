@@ -71,7 +71,7 @@ describe("a write", () => {
     expect(await raw.pttl(record)).toBe(-1);
   });
 
-  it("that is repeated changes nothing, also after a deletion", async ({ expect }) => {
+  it("that is retried changes nothing, even after a deletion", async ({ expect }) => {
     const worker = fixture.isolate();
     const session = newSession();
     const op = newOp();
@@ -81,7 +81,7 @@ describe("a write", () => {
     expect(await worker.textOf(session, "again")).toBeNull();
   });
 
-  it("that was refused stays refused when it is repeated", async ({ expect }) => {
+  it("that was rejected stays rejected when it is retried", async ({ expect }) => {
     const worker = fixture.isolate();
     const session = newSession();
     const op = newOp();
@@ -93,7 +93,7 @@ describe("a write", () => {
     expect(await worker.textOf(session, "cond")).toBe("2");
   });
 
-  it("changes no record when the index of its slot takes no more keys", async ({ expect }) => {
+  it("changes no record when the index of its slot accepts no more keys", async ({ expect }) => {
     const { keys, live, record } = await keysOf("full");
     const write = () =>
       writeRecords(redis, keys, {
@@ -109,7 +109,7 @@ describe("a write", () => {
     expect(await raw.zcard(live)).toBe(1);
   });
 
-  it("gets a higher sequence than the last one, also when the clock of Redis was set back", async ({
+  it("gets a higher sequence than the last one, even if the clock of Redis was set back", async ({
     expect,
   }) => {
     const worker = fixture.isolate();

@@ -117,7 +117,7 @@ async function writeEach(
 }
 
 describe("a migration", () => {
-  it("is undone when the copies never become equal, and leaves nothing on the target", async ({
+  it("is rolled back when the copies never become equal, and leaves nothing on the target", async ({
     expect,
   }) => {
     let digests = 0;
@@ -133,7 +133,7 @@ describe("a migration", () => {
     expect(warn.mock.calls).toEqual([[reason]]);
   });
 
-  it("says so when its rollback leaves copies behind, and the advice removes them", async ({
+  it("reports copies that its rollback left behind, and following the advice removes them", async ({
     expect,
   }) => {
     const { directory, instance } = fixture;
@@ -156,7 +156,7 @@ describe("a migration", () => {
     expect([await copies(), directory.migration("latest")?.trouble]).toEqual([[], null]);
   });
 
-  it("to a shard that does not answer can be undone", async ({ expect }) => {
+  it("to an unresponsive shard can be rolled back", async ({ expect }) => {
     instead = ({ shard }) => (shard === "d" ? unreachable() : undefined);
     await expect(fixture.directory.work()).rejects.toThrow("unreachable");
     const trouble = () => fixture.directory.migration("latest")?.trouble;
@@ -195,7 +195,7 @@ describe("a migration", () => {
     expect(shown).toEqual(new Set(["late", "from before the switch"]));
   });
 
-  it("can be undone and repeated when its target dies while it becomes the owner", async ({
+  it("can be rolled back and restarted when its target dies while becoming the owner", async ({
     expect,
   }) => {
     heard = (call) => {
@@ -225,7 +225,9 @@ describe("a migration", () => {
     expect(await finish()).toBe("done");
   });
 
-  it("lets the source take writes again when its target dies at the switch", async ({ expect }) => {
+  it("lets the source accept writes again when its target dies at the switch", async ({
+    expect,
+  }) => {
     let isFenced = false;
     instead = ({ shard, args }) => {
       isFenced ||= args[1] === "fenced";
@@ -239,13 +241,13 @@ describe("a migration", () => {
   });
 });
 
-describe("a slot that stays between two shards", () => {
+describe("a slot that is stuck in its cutover", () => {
   beforeEach(async () => {
     instead = (call) => (isOwning(call) ? unreachable() : undefined);
     await fixture.directory.work().catch(() => {});
   });
 
-  it("can be read many times, and no session is told of a loss", async ({ expect }) => {
+  it("can be read many times without any session reporting a loss", async ({ expect }) => {
     const worker = fixture.isolate();
     const session = newSession();
     const resets = new Set<boolean>();
@@ -253,7 +255,7 @@ describe("a slot that stays between two shards", () => {
     expect(resets).toEqual(new Set([false]));
   });
 
-  it("answers `unknown` only when no copy of the write can take effect any more", async ({
+  it("returns `unknown` only when no copy of the write can take effect any more", async ({
     expect,
   }) => {
     const worker = fixture.isolate();
@@ -273,7 +275,7 @@ describe("a slot that stays between two shards", () => {
     throw new Error("no key was between two shards");
   });
 
-  it("answers `unknown` when one shard may have applied a write and the next one fails", async ({
+  it("returns `unknown` when one shard may have applied a write and the next one fails", async ({
     expect,
   }) => {
     for (const key of KEYS) {
@@ -286,7 +288,7 @@ describe("a slot that stays between two shards", () => {
     throw new Error("no key was between two shards");
   });
 
-  it("is named as the reason, though a busy machine leaves no time for a last attempt", async ({
+  it("is reported as the reason, even if a busy machine leaves no time for a last attempt", async ({
     expect,
   }) => {
     pauseMinMs = 950;

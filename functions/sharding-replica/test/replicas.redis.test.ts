@@ -77,7 +77,7 @@ describe("a read", () => {
 });
 
 describe("a session while slots move and all replicas are behind", () => {
-  it("reads its own writes through Workers with different maps, also after a rollback", async ({
+  it("reads its own writes through Workers with different maps, even after a rollback", async ({
     expect,
   }) => {
     const [old, other] = [fixture.isolate(), fixture.isolate()];

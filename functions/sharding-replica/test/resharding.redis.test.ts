@@ -98,7 +98,7 @@ async function migrate(kind: "join" | "leave", undoneIn: MigrationPhase | null):
 
 describe("adding and removing a shard under load", () => {
   it(
-    "loses no write and brings no deleted value back, whichever phase is undone",
+    "loses no write and resurrects no deleted value, whichever phase is rolled back",
     async ({ expect }) => {
       const isolates = [fixture.isolate(), fixture.isolate()] as const;
       for (let from = 0; from < KEYS; from += BATCH) {

@@ -14,7 +14,7 @@ async function redis(...command: readonly string[]): Promise<void> {
 const sessionOf = ({ headers }: { headers: Headers }) => headers.get("Kv-Session") ?? "";
 
 describe("a key over HTTP", () => {
-  it("is written and read in one round trip each, and every reply carries a session", async ({
+  it("is written and read in one round trip each, and every response carries a session", async ({
     expect,
   }) => {
     const path = `/keys/${newKey()}`;
@@ -40,7 +40,7 @@ describe("a key over HTTP", () => {
     }
   });
 
-  it("changes only if the condition holds, and only once if a write is repeated", async ({
+  it("changes only if the condition holds, and only once if a write is retried", async ({
     expect,
   }) => {
     const path = `/keys/${newKey()}`;
@@ -54,7 +54,7 @@ describe("a key over HTTP", () => {
     expect(refused.headers.get("ETag")).toBe(`"${first.body.version}"`);
   });
 
-  it("tells how long it still exists, and does not exist after that", async ({ expect }) => {
+  it("reports its remaining TTL, and expires after that", async ({ expect }) => {
     const path = `/keys/${newKey()}`;
     const leftMs = async () => (await call("GET", path)).headers.get("Kv-Expires-In-Ms");
     expect((await call("PUT", `${path}?ttlMs=60000`, { body: "1" })).status).toBe(201);
@@ -80,7 +80,7 @@ describe("a key over HTTP", () => {
     expect(unchecked).toMatchObject({ status: 400, body: { code: "bad_header" } });
   });
 
-  it("refuses a malformed session", async ({ expect }) => {
+  it("rejects a malformed session", async ({ expect }) => {
     for (const session of ["no session", "AAAA", "x".repeat(3_000)]) {
       const headers = { "Kv-Session": session };
       const read = await call("GET", "/keys/k", { headers });
@@ -117,7 +117,7 @@ describe("many keys over HTTP", () => {
     ]);
   });
 
-  it("are written once under an Idempotency-Key, which a single key may use again", async ({
+  it("are written once under an Idempotency-Key, which a single-key write may reuse", async ({
     expect,
   }) => {
     const key = newKey();
@@ -135,7 +135,7 @@ describe("many keys over HTTP", () => {
     expect(mismatch.body.items).toEqual([{ key, status: 422, outcome: "not_applied" }]);
   });
 
-  it("expire each by itself", async ({ expect }) => {
+  it("expire independently", async ({ expect }) => {
     const [brief, lasting] = [newKey(), newKey()];
     const items = [
       { key: brief, valueBase64: "MQ==", ttlMs: 60_000 },
@@ -150,7 +150,7 @@ describe("many keys over HTTP", () => {
     expect([refused.status, refused.body.code]).toEqual([400, "bad_body"]);
   });
 
-  it("get the status 413 when the reply is full, and must not contain a key twice", async ({
+  it("get the status 413 when the response is full, and must not contain a key twice", async ({
     expect,
   }) => {
     const keys = Array.from({ length: 14 }, newKey);
@@ -168,7 +168,7 @@ describe("many keys over HTTP", () => {
     expect([refused.status, refused.body.code]).toEqual([400, "bad_body"]);
   });
 
-  it("are refused if a key has no UTF-8 form", async ({ expect }) => {
+  it("are rejected if a key has no UTF-8 form", async ({ expect }) => {
     const key = "\ud800";
     const read = await call("POST", "/mget", { body: { keys: [key] } });
     const written = await call("POST", "/mset", { body: { items: [{ key, valueBase64: "" }] } });
@@ -243,7 +243,7 @@ describe("shards over HTTP", () => {
     await expect.poll(state, { timeout: 20_000 }).toMatchObject({ phase: "rolled_back" });
   });
 
-  it("refuse impossible requests of an operator", async ({ expect }) => {
+  it("reject an operator's impossible requests", async ({ expect }) => {
     const asked: readonly [string, string, object | undefined, number, string][] = [
       ["POST", "/shards", { id: "shard-1" }, 409, "already_member"],
       ["POST", "/shards", { id: "nobody" }, 422, "unknown_shard"],
@@ -259,7 +259,7 @@ describe("shards over HTTP", () => {
     }
   });
 
-  it("that come back empty answer `data_lost` until the loss is accepted", async ({ expect }) => {
+  it("that come back empty return `data_lost` until the loss is accepted", async ({ expect }) => {
     const keys = Array.from({ length: 20 }, newKey);
     const items = keys.map((key) => ({ key, valueBase64: "" }));
     await call("POST", "/mset", { body: { items } });

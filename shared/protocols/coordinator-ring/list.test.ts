@@ -71,8 +71,8 @@ class Nodes {
   }
 }
 
-describe("a list of keys", () => {
-  it("has every acknowledged key once, whichever two nodes have it and whichever one fails", async ({
+describe("a listing of keys", () => {
+  it("includes every acknowledged key once, whichever two nodes have it and whichever one fails", async ({
     expect,
   }) => {
     for (let seed = 1; seed <= 20; seed += 1) {
@@ -98,7 +98,7 @@ describe("a list of keys", () => {
     }
   });
 
-  it("has only the tenant's keys with this prefix", async ({ expect }) => {
+  it("includes only the tenant's keys with this prefix", async ({ expect }) => {
     const nodes = new Nodes(1);
     for (const key of ["a", "a/1", "a/~", "a/é", "a0", "b/1"]) nodes.store(key, NODES);
     for (const tenant of ["t2", "s", "t!"]) nodes.store("a/other", NODES, tenant);

@@ -104,9 +104,7 @@ describe("a write without a response", () => {
     expect(await found()).toBe("second");
   });
 
-  it("has the outcome unknown when the key has too many writes to repeat it", async ({
-    expect,
-  }) => {
+  it("has the outcome unknown when the key has too many writes to retry it", async ({ expect }) => {
     for (let at = 0; at < OPS_MAX; at += 1) await put(client(10_000), `${at}`);
     const held: (() => Promise<unknown>)[] = [];
     const write: typeof nodes.write = async (node, ask) => {
@@ -122,7 +120,7 @@ describe("a write without a response", () => {
 });
 
 describe("a write whose condition is not met", () => {
-  it("is refused even if the new leader fails to answer once", async ({ expect }) => {
+  it("is rejected even if the new leader fails to respond once", async ({ expect }) => {
     await put(client(2_000), "first");
     await lead("b");
     let settling = 0;
@@ -138,7 +136,7 @@ describe("a write whose condition is not met", () => {
 });
 
 describe("a ring whose databases allow no further commands", () => {
-  it("says so at once, unless enough nodes are left", async ({ expect }) => {
+  it("fails immediately, unless enough nodes are left", async ({ expect }) => {
     const refuse = async () => {
       const refused = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
       throw new UpstreamError({ ...refused, storeCode: "MAX_REQUESTS" });

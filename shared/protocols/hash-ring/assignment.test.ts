@@ -32,7 +32,7 @@ function historyOf(start: Assignment, names: readonly string[]): Assignment[] {
 }
 
 describe("assignment", () => {
-  it.for([3, 5, 10])("spreads 100,000 keys over %i members evenly", (count, { expect }) => {
+  it.for([3, 5, 10])("spreads 100,000 keys evenly over %i members", (count, { expect }) => {
     const loads = [...keyLoads(assign(names(count), SLOTS)).values()];
     expect(loads).toHaveLength(count);
     expect(Math.max(...loads) / (KEYS / count)).toBeLessThanOrEqual(1.1);

@@ -32,7 +32,9 @@ const GROUP = { group: "group" };
 const move = (from: string, to: string, minIdleMs = 0) => ({ from, to, minIdleMs });
 
 describe("a reassignment", () => {
-  it("moves all of a consumer, on every partition, due at once", async ({ expect }) => {
+  it("moves all of a consumer's messages, on every partition, and makes them due immediately", async ({
+    expect,
+  }) => {
     const topic = await heldBy("ann", 20);
     const done = await reassign(fixture.request(), { ...GROUP, topic }, move("ann", "bob"));
     expect(done).toEqual({ kind: "moved", moved: 20, left: 0, isAwaited: false });
@@ -42,13 +44,13 @@ describe("a reassignment", () => {
     expect((await calls.settle(topic, again, ACK)).every((status) => status === "ok")).toBe(true);
   });
 
-  it("leaves what is not idle for so long", async ({ expect }) => {
+  it("leaves messages that have not been idle for long enough", async ({ expect }) => {
     const topic = await heldBy("ann", 3);
     const done = await reassign(fixture.request(), { ...GROUP, topic }, move("ann", "bob", 60_000));
     expect(done).toMatchObject({ moved: 0, left: 3 });
   });
 
-  it("gives nobody more than a consumer may hold", async ({ expect }) => {
+  it("gives no consumer more messages than it may hold", async ({ expect }) => {
     const topic = await heldBy("ann", 5);
     const { group } = fixture.keys(topic).group("group");
     await fixture.request().redis.command(["HSET", group, "c bob", PENDING_MAX - 3]);
@@ -58,7 +60,7 @@ describe("a reassignment", () => {
 });
 
 describe("a consumer's removal", () => {
-  it("loses nothing that it held, and its name is free again", async ({ expect }) => {
+  it("loses none of its messages, and frees its name", async ({ expect }) => {
     const topic = await heldBy("ann", 5);
     const done = await removeConsumer(fixture.request(), { ...GROUP, topic }, "ann");
     expect(done).toMatchObject({ moved: 5, left: 0 });
@@ -78,7 +80,9 @@ describe("a consumer's removal", () => {
     expect(await redis.command(["HGET", keys.group("group").group, "c (nobody)"])).toBe("0");
   });
 
-  it("keeps the delay of what it returned, and counts what it had", async ({ expect }) => {
+  it("keeps the delay of nacked messages, and counts the deliveries that it held", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, ["returned"]);
@@ -92,7 +96,7 @@ describe("a consumer's removal", () => {
     ]);
   });
 
-  it("counts no delivery that it never received, and keeps the delay of what it returned", async ({
+  it("counts no delivery that it never received, and keeps the delay of nacked messages", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();
@@ -108,7 +112,7 @@ describe("a consumer's removal", () => {
     ]);
   });
 
-  it("leaves no TTL but that of its answer", async ({ expect }) => {
+  it("leaves no TTL except on its stored result", async ({ expect }) => {
     const topic = await heldBy("ann", 2);
     const request = fixture.request({ deadlineMs: 2_000 });
     await removeConsumer(request, { ...GROUP, topic }, "ann");

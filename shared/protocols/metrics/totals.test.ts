@@ -11,7 +11,7 @@ const countOf = (all: Counters, name: string) =>
   Object.entries(all).find(([each]) => each === name)?.[1] ?? 0;
 
 describe("adding counters", () => {
-  it("gives for each counter the sum of what was added, in whatever order", ({ expect }) => {
+  it("sums each counter, in any order", ({ expect }) => {
     fc.assert(
       fc.property(fc.array(counters, { maxLength: 5 }), (deltas) => {
         const sum = deltas.reduce(addCounters, {});
@@ -24,7 +24,7 @@ describe("adding counters", () => {
     );
   });
 
-  it("counts what comes beyond the bound as other of its kind, and loses none", ({ expect }) => {
+  it("counts overflow as `other` of the same kind, and loses nothing", ({ expect }) => {
     const names = Array.from({ length: COUNTERS_MAX + 50 }, (_, i) => `code:c${i}`);
     const sum = addCounters({}, Object.fromEntries(names.map((name) => [name, 1])));
     expect(Object.keys(sum).length).toBeLessThanOrEqual(COUNTERS_MAX + 1);

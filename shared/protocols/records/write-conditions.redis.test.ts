@@ -51,8 +51,8 @@ function modelled(model: Model, asked: ConditionalWrite, next: string | null, no
   return null;
 }
 
-describe("the judge in Redis", () => {
-  it("decides 5,000 random writes as the judge in TypeScript does", async ({ expect }) => {
+describe("the write conditions in Redis", () => {
+  it("decide 5,000 random writes as the TypeScript implementation does", async ({ expect }) => {
     const random = seededRandom(5);
     const pick = <Item>(...items: readonly Item[]) =>
       items[Math.floor(random() * items.length)] as Item;
@@ -112,7 +112,7 @@ describe("the judge in Redis", () => {
     expect([...seen.keys()].sort()).toEqual(kinds);
   });
 
-  it("forgets writes that only their callers could repeat before it rejects a new write", ({
+  it("evict writes that only their callers could retry before rejecting a new write", ({
     expect,
   }) => {
     const nowMs = 1_000_000;
@@ -140,7 +140,7 @@ describe("the judge in Redis", () => {
     expect(kept(mixed)).toEqual(mixed);
   });
 
-  it("says of a rejection whether an earlier attempt may have been applied and forgotten", ({
+  it("report with a rejection whether an earlier attempt may have been applied and forgotten", ({
     expect,
   }) => {
     /** Applies a write, then others, and sends the first one again. */
@@ -168,7 +168,7 @@ describe("the judge in Redis", () => {
     expect(retriedAfter(100, "b")).toEqual([doubtful, doubtful]);
   });
 
-  it("allows for earlier versions, which forget a write to make room for any other", async ({
+  it("allow for earlier versions, which evict a write to make room for any other", async ({
     expect,
   }) => {
     // What earlier versions leave of the write "mine" after 64 writes without an Idempotency-Key, which have since
@@ -188,7 +188,7 @@ describe("the judge in Redis", () => {
     expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
   });
 
-  it("takes writes while as many refusals as possible are remembered, and the other way round", ({
+  it("accept writes while the maximum number of rejections is remembered, and vice versa", ({
     expect,
   }) => {
     const nowMs = 1_000_000;
@@ -212,7 +212,7 @@ describe("the judge in Redis", () => {
     ]);
   });
 
-  it("remembers the fencing tokens of a record through many writes without one", ({ expect }) => {
+  it("retain the fencing tokens of a record through many writes without a token", ({ expect }) => {
     const none = { kind: "none" } as const;
     let ops: readonly KnownOp[] = [];
     const ask = (at: number, number?: number) => {
@@ -233,7 +233,7 @@ describe("the judge in Redis", () => {
     expect(ask(1_003, 11)).toMatchObject({ written: { highest: 12 } });
   });
 
-  it("forgets writes that can no longer arrive, and then accepts new ones", async ({ expect }) => {
+  it("forget writes that can no longer arrive, and then accept new ones", async ({ expect }) => {
     const key = `judge:full:${Date.now()}`;
     const ask = (id: string, expiresAtMs: number) =>
       write(

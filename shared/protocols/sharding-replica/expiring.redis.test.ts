@@ -23,7 +23,7 @@ const [index, sweep] = [members(INDEX), members(SWEEP)];
 let keys = 0;
 const newKey = () => `expiring:${Date.now()}:${++keys}`;
 
-describe("the index of keys that expire", () => {
+describe("the expiry index", () => {
   it("lives as long as the last of its records, fencing tokens included", async ({ expect }) => {
     const key = newKey();
     const atMs = Date.now() + 60_000;
@@ -37,7 +37,7 @@ describe("the index of keys that expire", () => {
     expect(entries.map(memberIn)).toEqual(["t:a", "t:b", "t:c"]);
   });
 
-  it("loses the entries of deleted records while others are written", async ({ expect }) => {
+  it("drops the entries of deleted records while other records are written", async ({ expect }) => {
     const key = newKey();
     const atMs = Date.now() + 60_000;
     for (let at = 0; at < 300; at += 1) {

@@ -192,7 +192,7 @@ class Pair {
 }
 
 describe("the model of a node", () => {
-  it("answers and stores the same as a node in Redis, for random calls", async ({ expect }) => {
+  it("replies and stores the same as a node in Redis, for random calls", async ({ expect }) => {
     const kinds = new Map<string, number>();
     const compare = async (seed: number) => {
       const pair = new Pair(seed);

@@ -10,7 +10,7 @@ const NODE = "n1";
 const KEYS = ["x", "y/ü", " z"].map((key) => ({ tenant: "t", key }));
 
 describe("a node in Redis", () => {
-  it("answers all calls for elections and copies from its primary, never from a replica", async ({
+  it("serves all calls for elections and copies from its primary, never from a replica", async ({
     expect,
   }) => {
     const { port, commands } = notingCommands(redis);
@@ -68,7 +68,7 @@ describe("a node in Redis", () => {
     return { keys: keys(NODE), node, at, expiresAtMs, key, write };
   }
 
-  it("takes a late copy only of a record that it has, for others may have been removed", async ({
+  it("accepts a late copy only of a record that it has, because others may have been removed", async ({
     expect,
   }) => {
     const { node, at, key, write } = await leader("late");
@@ -85,7 +85,7 @@ describe("a node in Redis", () => {
     expect(read).toMatchObject({ records: [record, { ballot: { epoch: 0 } }] });
   });
 
-  it("stores no record when its index takes no more keys", async ({ expect }) => {
+  it("stores no record when its index accepts no more keys", async ({ expect }) => {
     const { keys, key, write } = await leader("full");
     await redis.command(["SET", keys.index(0), "no index"]);
     await expect(write("create", "none", "bmV3")).rejects.toThrow();
@@ -95,7 +95,7 @@ describe("a node in Redis", () => {
     expect(await redis.command(["ZCARD", keys.index(0)])).toBe(1);
   });
 
-  it("remembers a refused write after the deleted record has been removed", async ({ expect }) => {
+  it("remembers a rejected write after the tombstone has been removed", async ({ expect }) => {
     const { keys, node, at, expiresAtMs, key, write } = await leader("refused");
     const ttlMs = () => redis.command(["PTTL", keys.record(key)]);
     await write("early", "exists", "b2xk");

@@ -5,8 +5,8 @@ import { redisMaintenance } from "../redis/redis-maintenance.ts";
 
 const redis = useDirectRedis(useTestStores("redis").redis);
 
-describe("a node that is asked for its identity", () => {
-  it("fails if it accepts no writes, even if it can be read", async ({ expect }) => {
+describe("an identity probe of a node", () => {
+  it("fails if the node accepts no writes, even if it can be read", async ({ expect }) => {
     const node = redisMaintenance({ keysOf: nodeKeys("probe"), redisOf: () => redis });
     expect(await node.identity("a")).toBeNull();
     const { identity } = await node.identify("a", "nonce");

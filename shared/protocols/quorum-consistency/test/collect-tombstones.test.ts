@@ -8,7 +8,7 @@ import { Cluster } from "./cluster.ts";
 const HOUR_MS = 60 * 60_000;
 
 describe("a key that was deleted with a fencing token", () => {
-  it("refuses lower tokens for a day, and is then forgotten", async ({ expect }) => {
+  it("rejects lower tokens for a day, and is then forgotten", async ({ expect }) => {
     const world = new Simulation(1, setImmediate);
     const cluster = new Cluster(world);
     cluster.network.conditions = RELIABLE_NETWORK;

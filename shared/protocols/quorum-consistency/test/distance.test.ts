@@ -31,7 +31,7 @@ function clusterAt(roundTripMs: number, seed = 1) {
 }
 
 describe("a read in a cold isolate", () => {
-  it.for([150, 350, 800])("takes no voter for late at %i ms", async (roundTripMs, { expect }) => {
+  it.for([150, 350, 800])("considers no voter late at %i ms", async (roundTripMs, { expect }) => {
     const { world, cluster, fromColdIsolate } = clusterAt(roundTripMs);
     const quorum = fromColdIsolate();
     await world.run(read(quorum, "k"));
@@ -69,7 +69,7 @@ describe("ten isolates that replace the same version from 250 ms away", () => {
 });
 
 describe("a preempted write with the caller's own idempotency key", () => {
-  it("gets the same rejection when it is repeated", async ({ expect }) => {
+  it("gets the same rejection when it is retried", async ({ expect }) => {
     const { world, put } = clusterAt(20);
     const { answer } = await world.run(put("first"));
     const version = answer.kind === "written" ? answer.version : "";

@@ -37,7 +37,7 @@ function newCluster() {
 }
 
 describe("a value that expires", () => {
-  it("is there until then, also when a node is away, and afterwards nowhere", async ({
+  it("is readable until it expires, even if a node is unavailable, and never afterwards", async ({
     expect,
   }) => {
     const { world, put, get, without } = newCluster();
@@ -51,7 +51,7 @@ describe("a value that expires", () => {
     await world.run(story());
   });
 
-  it("stays gone for readers who ask nodes whose clocks are behind", async ({ expect }) => {
+  it("stays expired for readers that query nodes whose clocks are behind", async ({ expect }) => {
     const { world, cluster, put, get, without } = newCluster();
     const story = async () => {
       await put("1", TTL_MS);
@@ -100,7 +100,9 @@ describe("a value that expires", () => {
     await world.run(story());
   });
 
-  it("is found gone by many readers at once, who hinder no writer", async ({ expect }) => {
+  it("is found expired by many concurrent readers, without blocking a writer", async ({
+    expect,
+  }) => {
     for (const isPromised of [false, true]) {
       const { world, cluster, quorum, put } = newCluster();
       const failures: unknown[] = [];
@@ -132,7 +134,7 @@ describe("a value that expires", () => {
     }
   });
 
-  it("is judged by one node's clock when one node is asked", async ({ expect }) => {
+  it("expires by that node's clock when only one node is queried", async ({ expect }) => {
     const { world, quorum, put } = newCluster();
     const story = async () => {
       await put("1", TTL_MS);
@@ -144,7 +146,7 @@ describe("a value that expires", () => {
     await world.run(story());
   });
 
-  it("leaves nothing behind, although nobody reads the key", async ({ expect }) => {
+  it("leaves nothing behind, even if the key is never read", async ({ expect }) => {
     const { world, cluster, quorum, put } = newCluster();
     const story = async () => {
       await put("1", TTL_MS);

@@ -40,7 +40,7 @@ async function paceOf(seed: number, slowMs: number) {
   return times;
 }
 
-describe("the speed", () => {
+describe("latency", () => {
   it("hardly changes when one node is 200 ms slow", async ({ expect }) => {
     for (let seed = 1; seed <= 5; seed += 1) {
       const [healthy, slow] = [await paceOf(seed, 0), await paceOf(seed, 200)];
@@ -53,9 +53,7 @@ describe("the speed", () => {
     }
   });
 
-  it("is normal again as soon as nodes that were silent for a second answer", async ({
-    expect,
-  }) => {
+  it("returns to normal as soon as nodes respond after a second of silence", async ({ expect }) => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const world = new Simulation(seed, setImmediate);
       const cluster = new Cluster(world);

@@ -26,7 +26,7 @@ function newCluster() {
 }
 
 describe("a voter that has missed a record", () => {
-  it("is found by reads, unless the record may still be on its way", async ({ expect }) => {
+  it("is found by reads, unless the record may still be in flight", async ({ expect }) => {
     const { world, cluster, put, get } = newCluster();
     const differing = async () => {
       const found = new Set<string>();
@@ -48,8 +48,8 @@ describe("a voter that has missed a record", () => {
   });
 });
 
-describe("a voter that answers after it was away", () => {
-  it("is found by the next call that it answers, and once", async ({ expect }) => {
+describe("a voter that responds after an outage", () => {
+  it("is reported once, by the next call that it responds to", async ({ expect }) => {
     const { world, cluster, put } = newCluster();
     const back: string[] = [];
     cluster.onBack = (_, node) => back.push(node);

@@ -52,7 +52,7 @@ async function whileRecovering<Result>(call: (quorum: Quorum) => Promise<Result>
   return await world.run(story());
 }
 
-describe("a record that one node got, and the other one lost, while a call asked them", () => {
+describe("a record that one node received and the other lost during a call", () => {
   it("is read", async ({ expect }) => {
     const { record } = await whileRecovering((quorum) => read(quorum, "k"));
     expect(record.content?.valueBase64).toBe("1");

@@ -60,7 +60,7 @@ describe("a node in Redis", () => {
     await expect(readAfter("12345", ballotOf(3))).rejects.toBeInstanceOf(ValueTooLarge);
   });
 
-  it("answers 5,000 random questions as the model does", async ({ expect }) => {
+  it("responds to 5,000 random calls as the model does", async ({ expect }) => {
     const random = seededRandom(7);
     const upTo = (most: number) => Math.floor(random() * (most + 1));
     const seen = new Set<string>();
@@ -164,9 +164,7 @@ describe("a node in Redis", () => {
     expect(await stranger.read("k")).toEqual({ kind: "foreign" });
   });
 
-  it("uses scripts, which no read replica answers, for votes and recoveries", async ({
-    expect,
-  }) => {
+  it("uses scripts, which no read replica serves, for votes and recoveries", async ({ expect }) => {
     const { port, commands } = notingCommands(redis);
     const node = new RedisNode({ id: "a", keys: keysOfNew(), members: MEMBERS }, port);
     await admitted(node, ballotOf(1));
@@ -177,7 +175,7 @@ describe("a node in Redis", () => {
     expect(commands).toEqual([]);
   });
 
-  it("forgets a promise without a record after a day, and a record never", async ({ expect }) => {
+  it("expires a promise without a record after a day, but never a record", async ({ expect }) => {
     const keys = keysOfNew();
     const node = newNode(keys);
     await admitted(node, ballotOf(1));
@@ -223,7 +221,7 @@ describe("a node in Redis", () => {
     expect(await node.hints("b")).toEqual({ pending: 0, oldestAtMs: null, isOverflowed: false });
   });
 
-  it("accepts no record when its index takes no more names", async ({ expect }) => {
+  it("accepts no record when its index accepts no more names", async ({ expect }) => {
     const keys = keysOfNew();
     const node = newNode(keys);
     await admitted(node, ballotOf(1));
@@ -239,7 +237,7 @@ describe("a node in Redis", () => {
     expect(await node.names(stripeOf("k"), "", 10)).toEqual(["k"]);
   });
 
-  it("lists values that expire where versions that know no expiry do not look", async ({
+  it("indexes expiring values where versions without expiry support do not see them", async ({
     expect,
   }) => {
     const keys = keysOfNew();
@@ -255,7 +253,7 @@ describe("a node in Redis", () => {
     });
   });
 
-  it("no longer lists a value as one that expires after an earlier version has replaced it", async ({
+  it("no longer lists a value as expiring after an earlier version has replaced it", async ({
     expect,
   }) => {
     const keys = keysOfNew();
@@ -274,7 +272,7 @@ describe("a node in Redis", () => {
     expect(await node.ballots(["k"])).toEqual([asked.ballot]);
   });
 
-  it("counts a record that knows a fencing token as deleted a day later", async ({ expect }) => {
+  it("counts a record with a fencing token as deleted a day later", async ({ expect }) => {
     const node = newNode();
     await admitted(node, ballotOf(1));
     const asked = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };

@@ -54,7 +54,9 @@ describe("a call whose last round the deadline cuts short", () => {
     return world.run(Promise.all(calls.map((call) => call.catch(({ reason }) => reason))));
   }
 
-  it("says that nodes were away, if the round before has found that", async ({ expect }) => {
+  it("reports that nodes were unavailable, if the previous round found that", async ({
+    expect,
+  }) => {
     expect(await reasons(500)).toEqual(["too_few_nodes", "too_few_nodes"]);
     expect(await reasons(0)).toEqual(["deadline", "deadline"]);
   });

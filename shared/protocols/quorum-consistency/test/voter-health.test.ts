@@ -19,8 +19,8 @@ function acquainted() {
   return { peers, orderAt };
 }
 
-describe("the order in which voters are asked", () => {
-  it("spares each one equally often while all are quick", ({ expect }) => {
+describe("the order in which voters are queried", () => {
+  it("skips each voter equally often while all are fast", ({ expect }) => {
     const { orderAt } = acquainted();
     const spared = { a: 0, b: 0, c: 0 };
     for (let call = 0; call < 3_000; call += 1)
@@ -28,7 +28,7 @@ describe("the order in which voters are asked", () => {
     for (const count of Object.values(spared)) expect(count).toBeGreaterThan(900);
   });
 
-  it("ends with a late one, which one call a second tries again", ({ expect }) => {
+  it("ends with a late voter, which one call per second retries", ({ expect }) => {
     const { peers, orderAt } = acquainted();
     peers.answered("b", 200, START_MS);
     const orders = (nowMs: number) => Array.from({ length: 9 }, () => orderAt(nowMs).indexOf("b"));
@@ -41,7 +41,7 @@ describe("the order in which voters are asked", () => {
 });
 
 describe("the time after which a voter is late", () => {
-  it("follows what voters usually need, within its bounds", ({ expect }) => {
+  it("follows the usual round-trip time, within its bounds", ({ expect }) => {
     const { peers } = acquainted();
     expect(peers.timeoutMs).toBeCloseTo(3 * USUAL_MS, 0);
     for (let at = 0; at < 90; at += 1) peers.answered("a", 60, START_MS);
@@ -61,8 +61,8 @@ describe("the time after which a voter is late", () => {
   });
 });
 
-describe("a voter that is away", () => {
-  it("has not answered for ten seconds, however often it was asked", ({ expect }) => {
+describe("a voter that counts as unavailable", () => {
+  it("has not responded for ten seconds, however often it was queried", ({ expect }) => {
     const { peers } = acquainted();
     const isAwayAfter = (ms: number) => peers.isAway("b", START_MS + ms);
     peers.failed("b", START_MS);
@@ -74,7 +74,7 @@ describe("a voter that is away", () => {
 });
 
 describe("the clock of a voter", () => {
-  it("is known from the quickest answer, for ten seconds, until one of the clocks changes", ({
+  it("is estimated from the fastest reply, for ten seconds or until one of the clocks changes", ({
     expect,
   }) => {
     const peers = new VoterHealth();

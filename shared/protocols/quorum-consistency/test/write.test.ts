@@ -48,7 +48,7 @@ describe("a write that requires the key to exist", () => {
     expect(await world.run(put("2", { kind: "exists" }))).toMatchObject({ kind: "written" });
   });
 
-  it("is refused again when it is repeated, whatever was written in between", async ({
+  it("is rejected again when it is retried, whatever was written in between", async ({
     expect,
   }) => {
     const { world, put } = newCluster();
