@@ -206,7 +206,7 @@ async function loadDeployment(
     isDryRun || isTemporary ? null : await listSecrets(ROOT, { env, name: options.name });
   if (secretList?.kind === "failed") {
     process.stderr.write(
-      `${secretList.said}\nThe Worker's secrets could not be listed. Check that you are signed in.\n\n${neededText()}`,
+      `${secretList.diagnostics}\nThe Worker's secrets could not be listed. Check that you are signed in.\n\n${neededText()}`,
     );
     return null;
   }

@@ -62,8 +62,8 @@ describe("a secrets file", () => {
     [Buffer.from("TOKEN=a\nNAME=Zo\xeb", "latin1"), "is not valid UTF-8 (line 2)"],
     ['{"TOKEN":12345678901234567891}', "the number in TOKEN would lose digits"],
     [Buffer.from("TOKEN=a", "utf16le"), "Save it as UTF-8"],
-  ] as const)("is rejected if it looks like %j", async ([content, said], { expect }) => {
-    await expect(readSecretsFile(secretsFile(content))).rejects.toThrow(said);
+  ] as const)("is rejected if it looks like %j", async ([content, expected], { expect }) => {
+    await expect(readSecretsFile(secretsFile(content))).rejects.toThrow(expected);
   });
 
   it.for([
@@ -76,11 +76,11 @@ describe("a secrets file", () => {
     ["hush", "write NAME=value"],
   ] as const)(
     "is rejected for the line %j, without printing the line",
-    async ([line, said], { expect }) => {
+    async ([line, expected], { expect }) => {
       const path = secretsFile(`A='two\r\nlines' # comment\r\n\r\n${line}\r\nB=1\r\n`);
       const message = await readSecretsFile(path).then(() => "accepted", String);
       expect(message).toContain("line 4, cannot be read");
-      expect(message).toContain(said);
+      expect(message).toContain(expected);
       expect(message).not.toContain("hush");
     },
   );
@@ -93,10 +93,13 @@ describe("a secrets file", () => {
     ["A='1\nB=2", "line 1: the value of A starts with a quote"],
     ["A='1\nB=2'", "line 1: the value of A includes later lines"],
     ["A=1 # one\n// two", "line 2 is ignored as a comment"],
-  ] as const)("gets a note about the data that %j loses", async ([content, said], { expect }) => {
-    const { notes } = await readSecretsFile(secretsFile(content));
-    expect(notes.slice(1)).toEqual([expect.stringContaining(said)]);
-  });
+  ] as const)(
+    "gets a note about the data that %j loses",
+    async ([content, expected], { expect }) => {
+      const { notes } = await readSecretsFile(secretsFile(content));
+      expect(notes.slice(1)).toEqual([expect.stringContaining(expected)]);
+    },
+  );
 });
 
 describe("npm run deploy -- --secrets-file", () => {

@@ -26,7 +26,7 @@ export type SecretList =
   | { readonly kind: "listed"; readonly names: readonly string[] }
   /** The Worker has never been deployed. */
   | { readonly kind: "new" }
-  | { readonly kind: "failed"; readonly said: string };
+  | { readonly kind: "failed"; readonly diagnostics: string };
 
 /** Identifies a Worker in the account. */
 export interface Target {
@@ -99,13 +99,13 @@ export async function listSecrets(root: string, target: Target): Promise<SecretL
       const secrets = JSON.parse(stdout) as readonly { readonly name: string }[];
       return { kind: "listed", names: secrets.map(({ name }) => name) };
     } catch {
-      return { kind: "failed", said: stdout };
+      return { kind: "failed", diagnostics: stdout };
     }
   }
-  const said = `${stdout}${stderr}`.trim();
-  return /Worker ".*" .*not found|Worker ".*" not found/.test(said)
+  const diagnostics = `${stdout}${stderr}`.trim();
+  return /Worker ".*" .*not found|Worker ".*" not found/.test(diagnostics)
     ? { kind: "new" }
-    : { kind: "failed", said };
+    : { kind: "failed", diagnostics };
 }
 
 /** Parses text with wrangler's own `.dev.vars` reader, so that the two cannot disagree. */

@@ -146,7 +146,8 @@ async function secretsGap(
   };
   const listed = args.includes("--temporary") ? null : await listSecrets(project.dir, target);
   if (listed?.kind === "failed") {
-    const reason = listed.said.split("\n").find((line) => line.includes("ERROR")) ?? listed.said;
+    const reason =
+      listed.diagnostics.split("\n").find((line) => line.includes("ERROR")) ?? listed.diagnostics;
     const problem = `${unchecked} Wrangler could not list the Worker's secrets: ${stripVTControlCharacters(
       reason,
     )
