@@ -1,13 +1,13 @@
 /** The location of corrupt stored bytes. No response is ever built from them. */
 export interface CorruptLocation {
-  /** Id of the SSTable, or the SQLite table: `wal`, `manifest`, `fences`, `batches` or `ops`. */
+  /** The ID of the SSTable, or the name of the SQLite table: `wal`, `manifest`, `fences`, `batches` or `ops`. */
   readonly table: string;
-  /** Number of the block or row; null when the place is not one of these. */
+  /** The block or row number, or null if the damage is not in a numbered block or row. */
   readonly block: number | null;
   readonly detail: string;
 }
 
-/** Why a key is refused whose last write was in a damaged row of the log. */
+/** Describes the damage for a key whose last write was in a damaged row of the log. */
 export function lostInLog(row: number): CorruptLocation {
   const detail = "this row of the log was damaged, and the last write of each of its keys is lost";
   return { table: "wal", block: row, detail };

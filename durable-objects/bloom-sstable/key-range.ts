@@ -1,9 +1,9 @@
-/** Keys that follow each other, as byte strings (`byte-key.ts`). */
+/** A range of keys, given as byte strings (see `byte-key.ts`). */
 export interface KeyRange {
   readonly from: string;
-  /** Excluded; null for no end. */
+  /** The exclusive upper bound, or null for no bound. */
   readonly end: string | null;
-  /** Reads the last key first. Default: false. */
+  /** Reads in descending order. Default: false. */
   readonly isReversed?: boolean;
 }
 

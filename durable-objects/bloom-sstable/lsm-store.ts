@@ -1,30 +1,29 @@
 /**
  * @module
- * The storage engine: a log-structured merge tree with one writer. Writes go to a log and to memory, from there
- * into sorted tables, and compactions merge these tables in the background (O'Neil et al., "The Log-Structured
- * Merge-Tree", 1996; LevelDB, "impl").
+ * The storage engine: a log-structured merge tree with one writer. Writes go to a log and a memtable, which is flushed
+ * into sorted tables. Compactions merge these tables in the background (O'Neil et al., "The Log-Structured Merge-Tree",
+ * 1996; LevelDB, "impl").
  *
- * 1. A write is acknowledged after it has been appended to the log. The platform holds the reply back until the log is
- *    on disk.
- * 2. Background work runs one piece at a time: a flush, a step of a compaction, a deletion of tables.
- * 3. A write that the store has no capacity for is rejected before any part of it was applied.
+ * 1. A write is acknowledged after it has been appended to the log. The platform holds the response back until the log
+ *    is on disk.
+ * 2. Background tasks run one at a time: a flush, a compaction step, or a deletion of tables.
+ * 3. A write for which the store has no capacity is rejected before any part of it is applied.
  *
  * A crash is safe at any point (`test/crash.test.ts` crashes before each statement):
- *
- * - Before a write's row is in the log, the write has not happened, and nobody was told otherwise.
- * - Before a new table is in the manifest, the log still has everything. The next alarm deletes the table.
- * - Between two steps of a compaction, the next alarm continues after the last finished table.
+ * - Before a write's row is in the log, the write has not happened and has not been acknowledged.
+ * - Before a new table is in the manifest, the log still has all its data. The next alarm deletes the table.
+ * - Between two steps of a compaction, the next alarm resumes after the last finished table.
  * - Before replaced tables are deleted, the next alarm deletes them.
  *
- * Deleted, expired and replaced values are garbage. It is collected when there is much of it (`garbage.ts`), when a write
- * finds no space (`space-guard.ts`), and where it slows down a list (`scan.ts`).
+ * Deleted, expired and replaced values are garbage. Garbage is collected when enough has accumulated (`garbage.ts`),
+ * when a write finds no space (`space-guard.ts`), and when it slows down a listing (`scan.ts`).
  *
- * A write passes `backpressure.ts` and joins a group of up to 32 (`write-group.ts`). `committer.ts` checks conditions and
- * replays, appends one row to the log, and then updates the memtable. A full memtable becomes a level 0 table, in the
- * transaction that deletes its log rows. An alarm merges tables into deeper levels.
+ * A write passes through `backpressure.ts` and joins a group of up to 32 (`write-group.ts`). `committer.ts` checks
+ * conditions and replays, appends one row to the log, and then updates the memtable. A full memtable becomes a level 0
+ * table, in the transaction that deletes its log rows. An alarm merges tables into deeper levels.
  *
- * A read tries the memtables, then the tables from newest to oldest. Bloom filters rule out most tables; the others cost
- * one block each, read through a cache.
+ * A read tries the memtables, then the tables from newest to oldest. Bloom filters rule out most tables. Each remaining
+ * table costs one block, which is read through a cache.
  */
 import type { After, Sleep } from "../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../group-commit-window.ts";
@@ -59,12 +58,15 @@ import type {
   StoreWritten,
 } from "./write-types.ts";
 
-/** The shortest time between two calls of `onWork` by writes that were slowed down. */
+/** Minimum interval between the `onWork` calls that throttled writes trigger. */
 const CALL_MS = 1_000;
-/** How many tables are deleted before requests may run. SQLite reads every page that it frees. */
+/**
+ * Number of tables to delete before yielding to requests. Deleting is slow, because SQLite reads every page that it
+ * frees.
+ */
 const REMOVED_AT_ONCE = 4;
 
-/** What an increment weighs for backpressure: no sum is longer. */
+/** The content that backpressure assumes for an increment. No sum is longer than 25 bytes. */
 const COUNTER = { type: "application/json", value: new Uint8Array(25) };
 
 export interface LsmParts {
@@ -77,7 +79,7 @@ export interface LsmParts {
   readonly after: After;
   readonly gatherTime: GroupCommitWindow;
   readonly newId: () => string;
-  /** New writes get higher sequences than this one. Default: 0. */
+  /** New writes get sequence numbers above this value. Default: 0. */
   readonly firstSequence?: number;
   /** Called when `work()` has something to do. */
   readonly onWork: () => void;
@@ -126,40 +128,56 @@ export class LsmStore {
     const space = new SpaceGuard({ ...parts, state, rows, headroom, compactor, collect });
     const pressed = { state, rows, account, shape, clock, sleep, onBehind, space };
     this.#backpressure = new Backpressure({ ...pressed, after: parts.after, background: this });
-    // An earlier alarm may be lost: the platform gives up after an alarm has failed several times.
+    // An earlier alarm may have been lost, because the platform drops an alarm that fails repeatedly.
     if (this.hasWork) onBehind();
   }
 
-  /** For `stats` and `verify`. */
+  /** The internals that `stats` and `verify` need. */
   get parts(): VerifiedParts & { readonly account: Account; readonly stalls: number } {
     const { account } = this.#parts;
     return { state: this.#state, rows: this.#rows, account, stalls: this.#backpressure.stalls };
   }
 
-  /** Null when the key does not exist. @throws Corrupt */
+  /**
+   * Returns the key's entry, or null if the key does not exist.
+   *
+   * @throws Corrupt
+   */
   async get(key: string): Promise<Entry | null> {
     const nowMs = this.#expiry.nowMs();
     const { entry } = await this.#state.look(key);
     return this.#expiry.existing(entry, nowMs);
   }
 
-  /** The time by which values expire. */
+  /** The store's time, against which expiry is evaluated. */
   get nowMs(): number {
     return this.#expiry.nowMs();
   }
 
-  /** Several keys at one instant: see `readMany`. @throws Corrupt */
+  /**
+   * Reads several keys from one snapshot (see `readMany`).
+   *
+   * @throws Corrupt
+   */
   getMany(keys: readonly string[], bytesMax: number): Promise<readonly (ReadEntry | null)[]> {
     const { account } = this.#parts;
     return readMany(this.#state, keys, { bytesMax, account, expiry: this.#expiry });
   }
 
-  /** Whether the key exists, or is remembered as deleted or expired. @throws Corrupt */
+  /**
+   * Whether the store has any entry for the key, including a tombstone or an expired value.
+   *
+   * @throws Corrupt
+   */
   async knows(key: string): Promise<boolean> {
     return (await this.#state.look(key)).entry !== null;
   }
 
-  /** Replaces damaged data. @throws Corrupt when a condition or an increment depends on damaged data */
+  /**
+   * Applies a write or an increment. An unconditional write may overwrite damaged data.
+   *
+   * @throws Corrupt when a condition or an increment depends on damaged data
+   */
   async write(write: StoreWrite | StoreIncrement): Promise<StoreWritten> {
     const replayed = this.#committer.replayOf(write);
     if (replayed !== null) return replayed;
@@ -176,7 +194,7 @@ export class LsmStore {
 
   /** @throws Corrupt when a condition depends on damaged data */
   async writeBatch(batch: StoreBatch): Promise<StoreWritten> {
-    // A repeat reads and writes nothing, so neither damage nor backpressure stops it.
+    // A replay reads and writes nothing, so neither damage nor backpressure blocks it.
     if (this.#committer.knowsBatch(batch.op)) {
       const answer = await this.#commit({ kind: "batch", batch, lookup: new Map() });
       if (answer.kind !== "look_again") return answer;
@@ -198,10 +216,10 @@ export class LsmStore {
     return scan(this.#state, range, { ...this.#parts, expiry: this.#expiry, onGone });
   }
 
-  /** Writes everything that is in memory into tables. */
+  /** Flushes all memtables into tables. */
   flush(): Promise<void> {
     return this.#inTurn(async () => {
-      // A memtable whose flush failed earlier comes first.
+      // If an earlier flush failed, its memtable is flushed first, and the current memtable needs a second flush.
       const isLeftOver = this.#state.frozen !== null;
       await this.#flushFrozen();
       if (isLeftOver) await this.#flushFrozen();
@@ -209,9 +227,9 @@ export class LsmStore {
   }
 
   /**
-   * Plans to merge all tables into one level. `work()` does it.
+   * Schedules a full compaction, which `work()` carries out.
    *
-   * @param dropsDamage leaves out damaged blocks; older values of their keys may then show up again
+   * @param dropsDamage drops damaged blocks, after which older values of their keys may reappear
    */
   compactAll({ dropsDamage }: { readonly dropsDamage: boolean }): void {
     this.#compactor.planWhole(dropsDamage);
@@ -236,17 +254,17 @@ export class LsmStore {
     return this.#isFlushDue || this.#compactor.hasWork;
   }
 
-  /** When expired values will next give `work()` something to do. Null if they never will. */
+  /** When expiring values will next create background work, or null if they never will. */
   get nextExpiryMs(): number | null {
     return this.#compactor.nextExpiryMs;
   }
 
-  /** Whether readers still use tables that will be deleted after that. */
+  /** Whether any replaced tables still await deletion because reads were using them. */
   get isRead(): boolean {
     return this.#state.pins.retired.length > 0;
   }
 
-  /** It has neither a table nor a write in memory. */
+  /** Whether the store is completely empty: it has no tables and no writes in memory. */
   get isUnused(): boolean {
     return this.#state.memtableBytes === 0 && !this.#state.frozen && this.tables().length === 0;
   }
@@ -261,7 +279,7 @@ export class LsmStore {
     return verify(this.parts, after, { clock, pause: () => sleep(0), bytesMax });
   }
 
-  /** Deletes what a crash or a failed call left behind. Checks once after each. */
+  /** Deletes tables that a crash or a failed task left behind. The check runs once after each start or failure. */
   removeOrphans(): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#hasNoOrphans) return;
@@ -270,21 +288,21 @@ export class LsmStore {
     });
   }
 
-  /** The tables that are not in the manifest. They can be deleted. */
+  /** Returns the stored tables that are not in the manifest, and can therefore be deleted. */
   async #orphans(): Promise<readonly string[]> {
     const outputs = this.#rows.facts.compaction?.outputs ?? [];
     const { levels, pins } = this.#state;
     const known = new Set([...levels.flat(), ...pins.retired, ...outputs].map(({ id }) => id));
     const tables = await this.#parts.storage.list();
     const orphans = tables.filter((id) => !known.has(id));
-    // The platform may have replaced this object while it still runs. Then these orphans may be tables of its
-    // successor. But an object that was replaced cannot save this row, and the platform holds back the deletion in R2
-    // until the row is saved.
+    // The platform may have replaced this instance while it is still running, in which case the orphans may be its
+    // successor's tables. This write guards against that: a replaced instance cannot save the row, and the platform
+    // holds back the R2 deletion until the row is saved.
     if (orphans.length > 0) this.#rows.note({});
     return orphans;
   }
 
-  /** The keys that have a condition. Without their values, which could fill the memory. */
+  /** Looks up the keys that have a condition. Their values are dropped, because they could exhaust memory. */
   async #lookForAll(
     operations: readonly BatchOperation[],
   ): Promise<ReadonlyMap<string, KeyLookup>> {
@@ -318,7 +336,7 @@ export class LsmStore {
       const done = () => {
         this.#isFlushing = false;
       };
-      // `work()` repeats a flush that fails here, and reports the error.
+      // If this flush fails, `work()` retries it and reports the error.
       this.#inTurn(() => this.#flushDue()).then(done, () => {
         done();
         this.#callBackground();
@@ -338,7 +356,7 @@ export class LsmStore {
     onWork();
   }
 
-  /** Counts the memory that `work` uses while it runs. */
+  /** Charges `bytes` to the store's memory account while `work` runs. */
   async #holding(bytes: number, work: () => Promise<void>): Promise<void> {
     const { account } = this.#parts;
     account.add(bytes);
@@ -349,7 +367,7 @@ export class LsmStore {
     }
   }
 
-  /** Flushes what is due. There may be nothing left when its turn comes. */
+  /** Flushes while a flush is due. By the time this queued task runs, there may be nothing left to flush. */
   async #flushDue(): Promise<void> {
     while (this.#isFlushDue) await this.#flushFrozen();
   }
@@ -357,7 +375,7 @@ export class LsmStore {
   async #flushFrozen(): Promise<void> {
     const frozen = this.#state.freeze();
     if (frozen === null) return;
-    // The new table, and a copy of it on its way to storage.
+    // Twice the memtable's size: the new table, plus a copy while it is being stored.
     await this.#holding(2 * frozen.memtable.bytes, () => {
       const [state, rows, committer] = [this.#state, this.#rows, this.#committer];
       return flush(frozen, { ...this.#parts, state, rows, committer, expiry: this.#expiry });
@@ -365,9 +383,9 @@ export class LsmStore {
     if (this.#compactor.hasWork) this.#parts.onWork();
   }
 
-  /** Plans to remove the garbage of a range, including what only the memtable hides so far. */
+  /** Schedules garbage collection for a range. Flushes first, so that data hidden by the memtable is included. */
   async #collect(range: KeyRange): Promise<void> {
-    // `work()` repeats a flush that fails here, and reports the error.
+    // If this flush fails, `work()` retries it and reports the error.
     await this.flush().catch(() => {});
     this.#compactor.planCollection(range);
   }
@@ -382,7 +400,7 @@ export class LsmStore {
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const turn = this.#background.then(work);
     this.#background = turn.catch(() => {
-      // The failed call may have left a table that is not in the manifest.
+      // The failed task may have left a table that is not in the manifest.
       this.#hasNoOrphans = false;
     });
     return turn;

@@ -5,24 +5,25 @@ import type { StoreState } from "./store-state.ts";
 import { type Entry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
 import type { Account } from "./write/isolate-memory.ts";
 
-/** How many keys are looked up in tables at the same time. Each needs a block, which may be as large as its value. */
+/** Number of keys to look up in tables concurrently. Each lookup loads a block, which may be as large as its value. */
 export const KEYS_AT_ONCE = 10;
 
 export interface ReadEntry {
   readonly entry: Entry;
-  /** The value did not fit into the reply, and is empty here. */
+  /** Whether the value was replaced with an empty one because it did not fit into the response. */
   readonly isCut: boolean;
 }
 
 export interface ReadManyParts {
-  /** The maximum size of all values together. */
+  /** The maximum total size of the values. */
   readonly bytesMax: number;
   readonly account: Pick<Account, "add">;
   readonly expiry: Expiry;
 }
 
 /**
- * Reads several keys as they were at one instant, in the given order. Null where a key does not exist.
+ * Reads several keys from one snapshot, in the given order. The result is null for a key that does not exist.
+ *
  * @throws Corrupt when one of the keys is damaged
  */
 export async function readMany(
@@ -43,7 +44,7 @@ export async function readMany(
     account.add(length);
     return { entry: ownEntry(entry), isCut: false };
   };
-  // Nothing may be awaited between these two lines: some keys would show a write that others do not show.
+  // Do not await between the next two lines, or some keys could reflect a write that others do not.
   const recent = keys.map((key) => state.inMemory(key));
   const { levels, reader } = state;
   const find = async (key: string, place: number) =>

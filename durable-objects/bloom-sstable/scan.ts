@@ -9,44 +9,44 @@ import { byteKey } from "./table/byte-key.ts";
 import { type KeyedEntry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
 import type { Account } from "./write/isolate-memory.ts";
 
-/** The size of an entry in a reply, without its key, type and value. */
+/** The size of an entry in a response, excluding its key, type and value. */
 const ENTRY_OVERHEAD_BYTES = 100;
-/** A page ends after reading this many bytes of values that it leaves out, because they are garbage or not wanted. */
+/** A page ends after it has skipped this many bytes of values, whether they are garbage or were not requested. */
 const LEFT_OUT_BYTES_MAX = 8 * 1_024 * 1_024;
-/** A page that has read this many bytes of deleted, expired and replaced values has them collected. */
+/** A page that reads this many bytes of deleted, expired and replaced values triggers garbage collection. */
 const GARBAGE_BYTES_MAX = LEFT_OUT_BYTES_MAX / 2;
 /** The maximum size of a page while memory is scarce. */
 const SHORT_PAGE_BYTES = 256 * 1_024;
 
 export interface Range extends KeyRange {
   readonly entriesMax: number;
-  /** The maximum size of the entries together. The first entry always comes. */
+  /** The maximum total size of the entries. The first entry is always included. */
   readonly bytesMax: number;
-  /** Without them, each entry has an empty value. Default: true. */
+  /** If false, each entry has an empty value. Default: true. */
   readonly hasValues?: boolean;
 }
 
 export interface Page {
-  /** Only keys that exist. */
+  /** The live entries, without tombstones or expired values. */
   readonly entries: readonly KeyedEntry[];
-  /** The next page begins after this key; null when the range has no more keys. */
+  /** The next page starts after this key. Null if the range has no more keys. */
   readonly after: string | null;
 }
 
-/** `key` is a byte string, so each of its characters is one byte of the reply, or several if JSON escapes it. */
+/** `key` is a byte string, so each character takes one byte in the response, or several if JSON escapes it. */
 const sizeInJson = (key: string, type: string) => JSON.stringify([key, byteKey(type)]).length;
 
 export interface ScanParts {
   readonly account: Pick<Account, "add" | "pressure">;
   readonly expiry: Expiry;
   readonly shape: Pick<Shape, "goneMax">;
-  /** Called when a page has skipped much garbage in this range. */
+  /** Called when a page has skipped a lot of garbage in this range. */
   readonly onGone: (range: KeyRange) => void;
 }
 
 /**
- * Lists the keys of a range in order, as they were at one instant. Where memory is scarce the page is shorter, because many
- * pages may be read at once.
+ * Lists the keys of a range in order, from one snapshot. Pages are shorter while memory is scarce, because many may be
+ * read concurrently.
  *
  * @throws Corrupt
  */
@@ -78,7 +78,7 @@ export async function scan(state: StoreState, range: Range, parts: ScanParts): P
   return { entries, after };
 }
 
-/** A page to which entries are added until it is full. */
+/** Accumulates entries until the page is full. */
 class OpenPage {
   readonly entries: KeyedEntry[] = [];
   readonly #range: Range;
@@ -86,7 +86,10 @@ class OpenPage {
   #heldBytes = 0;
   #bytes = 0;
   #gone = 0;
-  /** The sizes of values: all in the blocks that the merge has finished, those of existing keys, and the unwanted among those. */
+  /**
+   * Total sizes of values: all values in the fully merged blocks, the values of live keys, and the live values that
+   * were not requested.
+   */
   #readBytes = 0;
   #liveBytes = 0;
   #unwantedBytes = 0;
@@ -110,12 +113,15 @@ class OpenPage {
     return Math.max(0, this.#readBytes - this.#liveBytes);
   }
 
-  /** The size of the values in it, which count as memory. */
+  /** The total size of the page's values, which is charged to the memory account. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** Counts what is read from a run. `take` sees only the newest entry of a key, and not the values that it hides. */
+  /**
+   * Wraps a run to count the bytes read from it. `take` cannot count them, because it sees only the newest entry of
+   * each key.
+   */
   metered(run: Run): Run {
     let part: readonly KeyedEntry[] | null = null;
     return {

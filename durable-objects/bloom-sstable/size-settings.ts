@@ -1,26 +1,31 @@
 /**
- * The sizes of memtables, tables and levels. Replies do not depend on them. Tests use small sizes, so that a few writes
- * reach every level.
+ * The sizes of memtables, tables and levels. They do not affect the results of calls. Tests use small sizes, so that a
+ * few writes reach every level.
  */
 export interface Shape {
-  /** A memtable of this size is flushed. */
+  /** A memtable is flushed when it reaches this size. */
   readonly memtableBytes: number;
-  /** A memtable is also flushed when its writes need so much of the log. They may all have replaced each other. */
+  /**
+   * A memtable is also flushed when its log reaches this size. Repeated overwrites grow the log but not the memtable.
+   */
   readonly logBytes: number;
   readonly blockBytes: number;
   readonly tableBytes: number;
-  /** Level 0 is compacted when it has so many tables. */
+  /** Level 0 is compacted when it has this many tables. */
   readonly flushedMax: number;
   readonly level1Bytes: number;
   /** How many times larger each level is than the previous one. */
   readonly growth: number;
-  /** When all tables together have this size, the store takes only deletions. */
+  /** When the total size of the tables reaches this limit, the store accepts only deletes. */
   readonly storeBytes: number;
-  /** The store also takes only deletions when its database has less free space than this, which they and compactions need. */
+  /**
+   * The store also accepts only deletes when its database has less free space than this. The space is reserved for
+   * deletes and compactions.
+   */
   readonly reserveBytes: number;
   /**
-   * A page of a list ends after so many deleted or expired keys, even if it is empty, so that one page never reads too much.
-   * Then they are removed for good in the background.
+   * A page of a listing ends after this many deleted or expired keys, even if it is empty, which bounds the work per
+   * page. Those keys are then purged in the background.
    */
   readonly goneMax: number;
 }
@@ -41,5 +46,5 @@ export const SHAPE: Shape = {
   goneMax: 10_000,
 };
 
-/** In R2 the size of a store is limited by the list of its tables, which is kept in memory. Only the log needs a reserve. */
+/** With R2, a store's size is limited by its list of tables, which is held in memory. Only the log needs a reserve. */
 export const SHAPE_IN_R2: Shape = { ...SHAPE, storeBytes: 65_536 * MIB, reserveBytes: 4 * MIB };

@@ -1,7 +1,7 @@
 /**
  * @module
- * The SstableStore object, one for each store. The class is a shell around `lsm-store.ts`. It translates keys
- * between text and bytes, returns damage as a reply instead of an exception, and runs the background work in its alarm.
+ * The Durable Object `SstableStore`, one for each store. The class is a shell around `lsm-store.ts`. It converts keys
+ * between text and bytes, returns damage as a result instead of throwing, and runs the background work in its alarm.
  */
 import { DurableObject } from "cloudflare:workers";
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
@@ -36,19 +36,20 @@ import type { StoreBatch, StoreIncrement, StoreWrite, StoreWritten } from "./wri
 /** Shared by all stores in this isolate, because they share its memory. */
 const LEDGER = new IsolateMemory();
 
-/** Of the values in a reply. Base64 in JSON adds a third, and a reply can have 4 MiB. */
+/** Maximum total size of the values in a response. Base64 adds a third, and a response is limited to 4 MiB. */
 const PAGE_BYTES_MAX = 3 * 1_024 * 1_024;
 /** How often to check whether replaced tables are still being read. */
 const READ_MS = 1_000;
 
-/** The deadline of a call to the cache in Redis. The cache itself uses a shorter timeout. */
+/** The deadline of a call to the Redis cache. The cache itself uses a shorter timeout. */
 const CACHE_MS = 1_000;
 
 const clock = () => Date.now();
 
 /**
- * Callers see sequences as versions. Each start of a store begins at one that no other store has reached: so a version of
- * one store is not valid for another, also if that one has the same name after the first was deleted.
+ * Callers see sequence numbers as versions. Each time a store starts, it begins at a time-based sequence number that no
+ * other store has reached. A version from one store is therefore never valid for another, even if a store is deleted
+ * and recreated under the same name.
  */
 const SEQUENCES_A_MS = 1_024;
 const firstSequence = () => Math.floor((clock() + Math.random()) * SEQUENCES_A_MS);
@@ -56,14 +57,14 @@ const firstSequence = () => Math.floor((clock() + Math.random()) * SEQUENCES_A_M
 export interface ListQuery {
   readonly prefix: string;
   readonly start: string;
-  /** Excluded. */
+  /** The exclusive upper bound. */
   readonly end: string | null;
   readonly limit: number;
-  /** The store must know this key, perhaps as deleted. Otherwise the reply is null. */
+  /** A key for which the store must have an entry, which may be a tombstone. Otherwise the result is null. */
   readonly known?: string;
-  /** Lists the same keys in the opposite order. Default: false. */
+  /** Lists the same keys in descending order. Default: false. */
   readonly isReversed?: boolean;
-  /** Without them, each item has an empty value. Default: true. */
+  /** If false, each item has an empty value. Default: true. */
   readonly hasValues?: boolean;
 }
 
@@ -73,11 +74,11 @@ export interface Listed {
   readonly next: string | null;
 }
 
-/** The stored data that the reply needs is damaged. */
+/** The stored data that the call needs is damaged. */
 export interface Damaged {
   readonly kind: "corrupt";
   readonly place: CorruptLocation;
-  /** The store is closed: it can serve no key. */
+  /** Whether the damage prevents the store from opening, so that it cannot serve any key. */
   readonly isClosed: boolean;
 }
 
@@ -91,7 +92,7 @@ interface StoreBindings {
 registerExportedClass("SstableStore");
 
 export class SstableStore extends DurableObject<WorkerEnv> {
-  /** The engine. If the log or the manifest is damaged so badly that no key can be served: the place of the damage. */
+  /** The storage engine, or the location of the damage if a damaged log or manifest prevents the store from opening. */
   #store: LsmStore | CorruptLocation;
   readonly #partsInRedis: PartCounts = { hits: 0, misses: 0 };
   #isAtWork = false;
@@ -111,7 +112,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     });
   }
 
-  /** Several keys at one instant, in the given order; null where a key does not exist. */
+  /** Reads several keys from one snapshot, in the given order. The result is null for a key that does not exist. */
   mget(keys: readonly string[]): Promise<OrDamaged<readonly (ReadValue | null)[]>> {
     return this.#answer(async (store) => {
       const found = await store.getMany(keys.map(byteKey), PAGE_BYTES_MAX);
@@ -119,7 +120,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     });
   }
 
-  /** Adds to the number under a key, atomically. An object of an earlier version does not have this method. */
+  /** Atomically increments the number stored under a key. Earlier versions of the object do not have this method. */
   increment(write: StoreIncrement): Promise<OrDamaged<StoreWritten>> {
     return this.#answer((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
   }
@@ -128,17 +129,26 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return this.#answer((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
   }
 
-  /** The same for a value that expires. An object of an earlier version does not know this call, and so never keeps it for ever. */
+  /**
+   * Like `write`, for a value that expires. It is a separate method so that an older version of the object fails the
+   * call instead of storing the value forever.
+   */
   writeExpiring(write: StoreWrite): Promise<OrDamaged<StoreWritten>> {
     return this.write(write);
   }
 
-  /** The same for a batch with such values. */
+  /**
+   * Like `writeBatch`, for a batch with expiring values. It is a separate method for the same reason as
+   * `writeExpiring`.
+   */
   writeBatchExpiring(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
     return this.writeBatch(batch);
   }
 
-  /** The same for a batch with conditions, which an object of an earlier version would ignore. */
+  /**
+   * Like `writeBatch`, for a batch with conditions. It is a separate method because an older version of the object
+   * would ignore the conditions.
+   */
   writeBatchIf(batch: StoreBatch): Promise<OrDamaged<StoreWritten>> {
     return this.writeBatch(batch);
   }
@@ -169,7 +179,10 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     });
   }
 
-  /** The same in the opposite order. An object of an earlier version does not know this call, and so never mixes up both. */
+  /**
+   * Like `list`, in descending order. It is a separate method so that an older version of the object fails the call
+   * instead of listing in ascending order.
+   */
   listReversed(query: ListQuery): Promise<OrDamaged<Listed | null>> {
     return this.list({ ...query, isReversed: true });
   }
@@ -179,8 +192,8 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Merges all tables into one level. `dropsDamage` also opens a store that damage keeps closed, without the damaged
-   * data.
+   * Merges all tables into one level. `dropsDamage` also reopens a store that damage has closed, by discarding the
+   * damaged data.
    */
   compact(options: { readonly dropsDamage: boolean }): Promise<OrDamaged<void>> {
     if (options.dropsDamage && !(this.#store instanceof LsmStore)) {
@@ -201,7 +214,10 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     return this.#answer(async (store) => statsOf(store, this.#partsInRedis));
   }
 
-  /** Does the background work. It decides from the rows what is due, so it may run twice or late. */
+  /**
+   * Runs the background work. The due work is derived from stored state, so it is safe for the alarm to fire twice or
+   * late.
+   */
   override async alarm(): Promise<void> {
     if (!(this.#store instanceof LsmStore)) return;
     this.#isAtWork = true;
@@ -210,14 +226,14 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     } finally {
       this.#isAtWork = false;
     }
-    // No await may stand between these reads and `#isAtWork = false`: work that came up in between would set no alarm.
+    // Do not await between `#isAtWork = false` and these reads, or work that arises in between would set no alarm.
     const { hasWork, isRead, nextExpiryMs } = this.#store;
     if (hasWork) await this.ctx.storage.setAlarm(clock());
     else if (isRead) await this.ctx.storage.setAlarm(clock() + READ_MS);
     else if (nextExpiryMs !== null) await this.ctx.storage.setAlarm(nextExpiryMs);
   }
 
-  /** Sets an alarm. A running alarm notices new work by itself. */
+  /** Sets an alarm, unless one is running: a running alarm picks up new work itself. */
   #wake(): void {
     if (!this.#isAtWork) this.ctx.waitUntil(this.ctx.storage.setAlarm(clock()));
   }
@@ -233,7 +249,8 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       return new LsmStore({
         sql,
         storage,
-        // Through the stub: the caller may be another object, which cannot use the storage of this one.
+        // Flush through the stub, because the caller may be another Durable Object, which cannot access this object's
+        // storage.
         account: LEDGER.open(async () => await this.#stores()?.get(id).flush()),
         shape: bucket ? SHAPE_IN_R2 : SHAPE,
         clock,
@@ -250,7 +267,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
     }
   }
 
-  /** A Worker that exports the class needs no binding. */
+  /** Returns the stores' namespace, from the binding or else from the Worker's exports. */
   #stores(): StoreBindings["SSTABLE_STORE"] {
     return (this.env as StoreBindings).SSTABLE_STORE ?? exportedNamespace("SSTABLE_STORE");
   }
@@ -276,7 +293,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   ): Promise<OrDamaged<Answer>> {
     if (!this.#listing.isDone) {
       const hasData = !(this.#store instanceof LsmStore && this.#store.isUnused);
-      // A store of an earlier version goes on serving if it cannot be listed. The next call tries again.
+      // A store that an earlier version created keeps serving even if registration fails. The next call retries.
       if (hasData) await this.#listing.add().catch(() => {});
       else if (kind === "write") await this.#listing.add();
     }

@@ -15,9 +15,12 @@ export interface StoreStats {
   readonly ledgerLimitBytes: number;
   /** Bytes written to the log and to tables for each byte that callers wrote. Null before the first flush. */
   readonly writeAmplification: number | null;
-  /** Blocks read for each read that needed tables. Null before the first. */
+  /** Average number of blocks read per lookup that reached the tables. Null before the first such lookup. */
   readonly readAmplification: number | null;
-  /** The size of all levels, divided by that of the deepest level, which has every key once. Null without tables. */
+  /**
+   * The size of all levels divided by the size of the deepest level, which holds each key once. Null if there are no
+   * tables.
+   */
   readonly spaceAmplification: number | null;
   readonly bloom: {
     readonly probes: number;
@@ -32,13 +35,16 @@ export interface StoreStats {
   readonly stalls: number;
   readonly walRows: number;
   readonly compactions: number;
-  /** The damage that has stopped the compactions until an operator decides; null when there is none. */
+  /** The damage that has halted compaction until an operator intervenes, or null if there is none. */
   readonly damage: CorruptLocation | null;
 }
 
 const ratio = (a: number, b: number): number | null => (b === 0 ? null : a / b);
 
-/** Counts begin at the start of the object. Write amplification and `compactions` cover the whole life of the store. */
+/**
+ * Counters reset when the Durable Object restarts, except for write amplification and `compactions`, which cover the
+ * store's lifetime.
+ */
 export function statsOf(store: LsmStore, l2: StoreStats["cache"]["l2"]): StoreStats {
   const { state, rows, account, stalls } = store.parts;
   const { filter, blocks, blocksRead, finds } = state.reader.counts;

@@ -1,9 +1,9 @@
 /**
  * @module
- * Registers a store, because the platform cannot list Durable Objects by name. The registry is itself a store: the object
- * `<instance>`, with one key `<tenant>/<store>` per store.
+ * Registers a store, because the platform cannot list Durable Objects by name. The registry is itself a store: the
+ * object `<instance>`, with one key `<tenant>/<store>` per store.
  *
- * A store does it once in its life: before its first write, or at its first call if an earlier version has made it.
+ * A store registers only once: before its first write or, if an earlier version created it, on its first call.
  */
 import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
@@ -18,7 +18,7 @@ interface Stores {
 }
 
 export class StoreRegistry {
-  /** Also true for the list itself. */
+  /** Whether the store is registered. Always true for the registry itself. */
   isDone: boolean;
   #adding: Promise<void> | null = null;
   readonly #ctx: DurableObjectState;
@@ -30,7 +30,7 @@ export class StoreRegistry {
     this.isDone = !STORE_NAME.test(ctx.id.name ?? "") || ctx.storage.kv.get(LISTED) === true;
   }
 
-  /** Calls at the same time share one write. Rejects if the list does not take it. */
+  /** Registers the store. Concurrent calls share one write. Rejects if the registry does not accept the write. */
   add(): Promise<void> {
     this.#adding ??= this.#write().finally(() => {
       this.#adding = null;

@@ -2,7 +2,8 @@
  * @module
  * The state of a store in memory: the memtables, the levels, and how both are rebuilt after a restart.
  *
- * 1. A write is in the memtable only if its row is in the log. So everything that a reader sees survives a crash.
+ * 1. A write is in the memtable only if its row is in the log. Everything that a reader sees therefore survives a
+ *    crash.
  * 2. A memtable that is being flushed (`frozen`) still serves reads, after the new memtable and before all tables.
  */
 import { entrySize, guessHiddenBytes, shrinkage } from "./compaction/garbage.ts";
@@ -19,7 +20,10 @@ import type { TableMeta } from "./table/table.ts";
 import type { Account } from "./write/isolate-memory.ts";
 import { type LiveMax, Memtable } from "./write/memtable.ts";
 
-/** A memtable is flushed early if it may hide this share of all tables, and at least the size of this many. */
+/**
+ * A memtable is flushed early if it may hide both this fraction of all table data and the size of `HIDDEN_TABLES_MIN`
+ * tables.
+ */
 const HIDDEN_SHARE_MAX = 1 / 16;
 const HIDDEN_TABLES_MIN = 2;
 
@@ -38,7 +42,7 @@ export interface KeyLookup {
 
 interface LoggedGroup {
   readonly entries: readonly KeyedEntry[];
-  /** The previous entries of their keys, as far as they were looked up. */
+  /** The previous entries of the written keys, for those keys that were looked up. */
   readonly replaced: ReadonlyMap<string, Entry | null>;
 }
 
@@ -47,7 +51,7 @@ export class StoreState {
   readonly pins: PinnedTables = new PinnedTables();
   readonly #account: Account;
   #memtable = new Memtable();
-  /** The size of the log's rows for this memtable, including writes that were replaced since then. */
+  /** The size of this memtable's log rows, including writes that have since been overwritten. */
   #logBytes = 0;
   /**
    * The space in tables that the tombstones and small values of this memtable hide. `guessed` covers all writes, but is too
@@ -79,7 +83,7 @@ export class StoreState {
     return this.#levels;
   }
 
-  /** Every flush raises it. */
+  /** A counter that each flush increments. */
   get generation(): number {
     return this.#generation;
   }
@@ -96,7 +100,7 @@ export class StoreState {
     return this.#memtable.bytes;
   }
 
-  /** The size of everything that is only in memory and in the log, not in a table yet. */
+  /** The size of the memtables, whose data is not in a table yet. */
   get unsortedBytes(): number {
     return this.#memtable.bytes + (this.#frozen?.memtable.bytes ?? 0);
   }
@@ -110,7 +114,7 @@ export class StoreState {
     return this.#tableBytes;
   }
 
-  /** Whether the memtable should be flushed. Compactions cannot remove what it hides until then. */
+  /** Whether the memtable should be flushed. Until it is, compactions cannot remove the data that it hides. */
   isFull({ memtableBytes, logBytes, tableBytes }: Shape): boolean {
     const hiddenBytesMax = Math.max(
       HIDDEN_TABLES_MIN * tableBytes,
@@ -127,12 +131,16 @@ export class StoreState {
     return this.#memtable.isEmpty && this.#frozen === null;
   }
 
-  /** The newest entry of a key in the memtables. Undefined when only the tables can tell. */
+  /** Returns the newest entry of a key in the memtables, or undefined if the tables must be consulted. */
   inMemory(key: string): Entry | undefined {
     return this.#memtable.get(key) ?? this.#frozen?.memtable.get(key);
   }
 
-  /** Finds the newest entry of a key. @throws Corrupt when that entry is damaged; an older one would be wrong */
+  /**
+   * Finds the newest entry of a key.
+   *
+   * @throws Corrupt when that entry is damaged, because returning an older entry would be wrong
+   */
   async look(key: string): Promise<KeyLookup> {
     const generation = this.#generation;
     const entry =
@@ -142,7 +150,10 @@ export class StoreState {
     return { entry, generation };
   }
 
-  /** The newest entry of a key that `look` read earlier. Null when a flush has changed the tables since then. */
+  /**
+   * Brings the result of an earlier `lookUp` up to date, synchronously. Returns null if a flush has happened since, so
+   * that the key must be looked up again.
+   */
   now(key: string, looked: KeyLookup): { readonly entry: Entry | null } | null {
     const recent = this.inMemory(key);
     if (recent !== undefined) return { entry: recent };
@@ -162,17 +173,21 @@ export class StoreState {
     this.#sequence = entries.at(-1)?.sequence ?? this.#sequence;
   }
 
-  /** The entries of a range in each memtable, the newest memtable first. `live`: see `Memtable.list`. */
+  /** Returns each memtable's entries in a range, newest memtable first. For `live`, see `Memtable.list`. */
   recent(range: KeyRange, live: LiveMax): readonly (readonly KeyedEntry[])[] {
     const newest = this.#memtable.list(range, live);
     if (this.#frozen === null) return [newest];
-    // Each deleted or expired key may hide an entry of the older memtable, so that one must list as many more.
+    // Each deleted or expired key may hide an entry of the older memtable, which must therefore list that many more
+    // entries.
     const gone = newest.filter((entry) => !isLive(entry, live.nowMs)).length;
     const liveMax = live.liveMax + gone;
     return [newest, this.#frozen.memtable.list(range, { ...live, liveMax })];
   }
 
-  /** The memtable to be flushed; null when there is none. After a failed flush it returns the same one again. */
+  /**
+   * Freezes and returns the memtable to flush, or null if it is empty. After a failed flush, returns the same memtable
+   * again.
+   */
   freeze(): Frozen | null {
     if (this.#frozen === null && !this.#memtable.isEmpty) {
       const [memtable, logBytes] = [this.#memtable, this.#logBytes];

@@ -1,26 +1,26 @@
 import type { ReadEntry } from "./read-many.ts";
 import type { Entry, EntryContent } from "./table/entry.ts";
 
-/** The value of a key, as callers of the object get it. */
+/** A key's value, as the Durable Object returns it. */
 export interface StoredValue extends Omit<EntryContent, "untilMs"> {
   readonly version: string;
-  /** How long it still exists. Missing if it does not expire. */
+  /** The remaining time to live. Omitted if the value does not expire. */
   readonly expiresInMs?: number;
 }
 
-/** One of several values. */
+/** A value in the result of `mget`. */
 export interface ReadValue extends StoredValue {
-  /** The value did not fit into the reply, and is empty here. */
+  /** Whether the value was replaced with an empty one because it did not fit into the response. */
   readonly isCut: boolean;
 }
 
-/** Null for a deletion. */
+/** Returns null for a tombstone. */
 export function storedValue({ sequence, content }: Entry, nowMs: number): StoredValue | null {
   if (content === null) return null;
   const { type, value, untilMs } = content;
   const version = String(sequence);
   if (untilMs === undefined) return { type, value, version };
-  // It may have expired since the read began.
+  // Clamped to 0, because the value may have expired since the read began.
   return { type, value, version, expiresInMs: Math.max(0, untilMs - nowMs) };
 }
 

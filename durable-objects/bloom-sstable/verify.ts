@@ -7,12 +7,13 @@ import { Lost } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 
 /**
- * A call starts no further table after this many bytes or this much time, because the caller is waiting. The time only bounds
- * reads from R2: on Cloudflare the clock stands still while an object computes or reads its own rows.
+ * A call stops starting new tables after this many bytes or this much time, because the caller is waiting. The time
+ * limit only bounds reads from R2: on Cloudflare, the clock is frozen while a Durable Object computes or reads its own
+ * rows.
  */
 export const VERIFY_BYTES: number = 32 * 1_024 * 1_024;
 const VERIFY_MS = 1_000;
-/** How much of a table is read at once. A page of rows counts as the same amount. */
+/** Number of bytes to read from a table at once. A page of SQLite rows counts as this many bytes too. */
 const SPAN_BYTES = 256 * 1_024;
 
 export interface VerifiedParts {
@@ -35,9 +36,9 @@ interface VerifyOptions {
 }
 
 /**
- * Checks the rows beside the tables first, then the tables in the order of their ids. `after` is where the previous
- * call stopped. Ids are random, so tables that a compaction writes in the meantime may be skipped. A compaction checks
- * every block that it reads.
+ * Checks the SQLite rows first, then the tables in ID order. `after` is where the previous call stopped. IDs are
+ * random, so tables that a compaction writes in the meantime may be skipped. However, a compaction checks every block
+ * that it reads.
  */
 export async function verify(
   { state, rows }: VerifiedParts,

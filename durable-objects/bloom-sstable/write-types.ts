@@ -12,16 +12,16 @@ import type { CorruptLocation } from "./corruption.ts";
 import type { EntryContent } from "./table/entry.ts";
 
 export interface NewContent extends Omit<EntryContent, "untilMs"> {
-  /** From so many milliseconds after the write on, the key does not exist. Default: it exists until it is deleted. */
+  /** The value's time to live. Default: it never expires. */
   readonly ttlMs?: number | undefined;
 }
 
 export interface StoreWrite {
   /** A byte string (`byte-key.ts`). */
   readonly key: string;
-  /** Null deletes. */
+  /** Null deletes the key. */
   readonly content: NewContent | null;
-  /** The id must be unique among the writes of all keys of the store. */
+  /** The operation's ID must be unique across all keys of the store. */
   readonly op: Op;
   readonly condition: Precondition;
   /** The store's clock decides whether the write has expired. */
@@ -29,8 +29,8 @@ export interface StoreWrite {
 }
 
 /**
- * Adds to the number under a key. In its result, `version` is the new value, so that a retry gets that value again. It is
- * `refused` if the key holds no number.
+ * Increments the number stored under a key. In the result, `version` holds the new value, so that a retry returns the
+ * same value. The result is `refused` if the key's value is not a number.
  */
 export interface StoreIncrement extends Omit<StoreWrite, "content"> {
   readonly by: number;
@@ -39,30 +39,37 @@ export interface StoreIncrement extends Omit<StoreWrite, "content"> {
 }
 
 export interface BatchOperation extends Pick<StoreWrite, "key" | "content"> {
-  /** Judged by what is stored before the batch. Default: none. */
+  /** Evaluated against the state before the batch. Default: no condition. */
   readonly condition?: Precondition;
 }
 
-/** All operations are applied, or none. The `version` of a refusal is the place of the operation that caused it, from 0. */
+/**
+ * An atomic batch of writes. If it is rejected, the result's `version` is the 0-based index of the operation whose
+ * condition failed.
+ */
 export interface StoreBatch {
   readonly operations: readonly BatchOperation[];
   readonly op: Op;
   readonly expiresAtMs: number;
-  /** Whether it is remembered for a minute, as a single write is, and not for a day if it has an Idempotency-Key. */
+  /**
+   * Whether the result is retained for only a minute, like that of a single write. Otherwise, a batch with an
+   * Idempotency-Key is retained for a day.
+   */
   readonly isBrief?: boolean;
 }
 
 /**
- * The write was rejected, and nothing of it was applied: memory is scarce, or flushes and compactions cannot keep up.
+ * The write was rejected without being applied, because memory is scarce or because flushes and compactions cannot keep
+ * up.
  */
 export interface Stalled {
   readonly kind: "stalled";
   readonly retryAfterMs: number;
-  /** The damage that has stopped the compactions until an operator decides; null when there is none. */
+  /** The damage that has halted compaction until an operator intervenes, or null if there is none. */
   readonly damage: CorruptLocation | null;
 }
 
-/** The store has reached its maximum size and takes only deletions. */
+/** The store has reached its maximum size and accepts only deletes. */
 export interface Full {
   readonly kind: "full";
 }

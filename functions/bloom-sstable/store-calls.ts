@@ -38,7 +38,7 @@ export type SstableStoreStub = Pick<
 /** An object is named `<instance>/<tenant>/<store>`. */
 const SSTABLE_STORE = objectBinding<SstableStoreStub>("SSTABLE_STORE");
 
-/** The stored data that the reply needs is damaged. */
+/** The stored data that the call needs is damaged. */
 export class CorruptStore extends Error {
   override readonly name = "CorruptStore";
   readonly place: CorruptLocation;
@@ -73,7 +73,7 @@ export async function askStore<Answer>(
 }
 
 /**
- * A page of the list of all stores (`store-registry.ts`), as `<tenant>/<store>`.
+ * Reads a page of the registry of all stores (see `store-registry.ts`). Each name is `<tenant>/<store>`.
  *
  * @throws CorruptStore, UpstreamError
  */

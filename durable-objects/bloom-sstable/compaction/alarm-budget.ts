@@ -1,13 +1,13 @@
 /**
  * @module
- * Limits how much background work one alarm does. Cloudflare terminates an invocation after 30 s of CPU, and its clock
- * stands still while an object computes or reads its own rows. So the steps are counted, and the time only bounds calls
- * to R2.
+ * Limits how much background work one alarm does. Cloudflare terminates an invocation after 30 s of CPU time, and its
+ * clock is frozen while a Durable Object computes or reads its own rows. The work is therefore limited by a step count,
+ * and the time limit only bounds calls to R2.
  */
 import type { Clock, Sleep } from "../../../shared/kernel/time.ts";
 import type { LsmStore } from "../lsm-store.ts";
 
-/** A compaction step writes one table at most. */
+/** Maximum number of steps per alarm. Each compaction step writes at most one table. */
 const STEPS_MAX = 16;
 const ALARM_MS = 10_000;
 

@@ -1,10 +1,11 @@
 /**
  * @module
- * Compacts in steps. Each step writes one table and a row with the progress, so that a restart continues there. The old
- * tables serve reads until the manifest lists the new ones in their place.
+ * Runs compactions in steps. Each step writes one table and saves its progress, so that the compaction resumes after a
+ * restart. The old tables serve reads until the manifest replaces them with the new tables.
  *
- * A compaction needs little free space, however large it is. Every few steps, its outputs replace the inputs of their own
- * level that they cover. The inputs of the level above stay until the end, and hide the copies of their entries.
+ * A compaction needs little free space, however large it is. Every few steps, its outputs replace the inputs that they
+ * cover in the target level. The inputs from the level above remain until the end, and shadow the copies of their
+ * entries.
  */
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import { Corrupt } from "../corruption.ts";
@@ -35,11 +36,17 @@ import {
 import { merge, type Run } from "./merge.ts";
 import { tableIterator } from "./table-iterator.ts";
 
-/** With how many tables of the next level one table may overlap: its next compaction must rewrite all of them. */
+/**
+ * Maximum number of tables in the next level that one table may overlap, because its next compaction must rewrite all
+ * of them.
+ */
 const BELOW_MAX = 10;
-/** How many blocks are merged before requests may run. */
+/** Number of blocks to merge before yielding to requests. */
 const BLOCKS_AT_ONCE = 16;
-/** Once its outputs are as large as this many tables, a compaction installs them at the end of the next input. */
+/**
+ * Once its pending outputs reach the size of this many tables, a compaction installs them at the end of the next input
+ * table.
+ */
 const PENDING_TABLES_MAX = 2;
 
 export interface CompactorParts {
@@ -55,7 +62,7 @@ export interface CompactorParts {
 
 export class Compactor {
   readonly #parts: CompactorParts;
-  /** The running garbage collection, and the range of the one after it. */
+  /** The running garbage collection pass. `#queued` is the key range of the next pass. */
   #pass: Collection | null = null;
   #queued: KeyRange | null = null;
 
@@ -73,22 +80,25 @@ export class Compactor {
   get isCollecting(): boolean {
     const { damage, compaction } = this.#parts.rows.facts;
     if (damage !== null) return false;
-    // What a pass does next depends on the outputs of its running compaction.
+    // The next step of a pass depends on the outputs of its running compaction.
     return (compaction !== null && this.#pass !== null) || this.#nextOfCollection() !== null;
   }
 
-  /** When expired values will next give it work. Null if they never will. */
+  /** When expiring values will next trigger a compaction, or null if they never will. */
   get nextExpiryMs(): number | null {
     const { rows, state } = this.#parts;
     return rows.facts.damage === null ? nextExpiryMs(state.levels) : null;
   }
 
-  /** Plans to merge all tables into one level. Also continues compactions that damage has stopped. */
+  /**
+   * Schedules a full compaction, which merges all tables into one level. Also resumes compactions that were halted by
+   * damage.
+   */
   planWhole(dropsDamage: boolean): void {
     this.#parts.rows.note({ whole: { level: 0, after: "", dropsDamage }, damage: null });
   }
 
-  /** Plans to remove the garbage in a range, and in those that were planned before. */
+  /** Schedules garbage collection for a range. The range is merged with any range that is already queued. */
   planCollection(range: KeyRange): void {
     const before = this.#queued ?? range;
     const [from = ""] = [range.from, before.from].sort();
@@ -99,7 +109,7 @@ export class Compactor {
     this.#queued = { from, end };
   }
 
-  /** Writes one table at most. Does nothing when nothing is due, or when damage has stopped the compactions. */
+  /** Writes at most one table. Does nothing if no compaction is due, or if damage has halted compaction. */
   async step(): Promise<void> {
     const { rows } = this.#parts;
     if (!this.hasWork) return;
@@ -114,8 +124,9 @@ export class Compactor {
   }
 
   /**
-   * Merging all of level 0 takes as much free space as that level. When space is short, only its oldest table is merged.
-   * The newer ones stay above it, so it does no harm that earlier steps have copied some of their entries.
+   * Shrinks a compaction to fit the free space. Merging all of level 0 needs as much free space as that level occupies,
+   * so when space is short, only its oldest table is merged. The newer tables stay above it, so it is harmless if
+   * earlier steps have already copied some of their entries.
    */
   #fitted(running: RunningCompaction): RunningCompaction {
     const { rows, state, headroom } = this.#parts;
@@ -135,7 +146,7 @@ export class Compactor {
     const inputs = inputsOf(state.levels, running);
     const below = state.levels[running.level + 1] ?? [];
     if (this.#isMove(running, inputs, below)) return this.#finish(running, inputs, inputs);
-    // The last of them is replaced when the compaction finishes.
+    // The last input is not replaced until the compaction finishes.
     const replaced = (state.levels[running.level] ?? [])
       .filter((table) => inputs.includes(table))
       .slice(0, -1);
@@ -176,8 +187,8 @@ export class Compactor {
   }
 
   /**
-   * Whether the only input can move to the next level unchanged: it overlaps with no other, and nothing must be left
-   * out.
+   * Whether the compaction is a trivial move: its only input can move to the next level unchanged, because it overlaps
+   * no table there and has no entries to drop.
    */
   #isMove(
     { after, from, level, isBottom }: RunningCompaction,
@@ -205,7 +216,10 @@ export class Compactor {
     );
   }
 
-  /** When a pass is over, this starts the next one: over the planned range, or over everything if that pays off. */
+  /**
+   * Returns the next compaction of the current pass. When that pass is over, starts a new one: over all keys if there
+   * is enough garbage, and otherwise over the queued range.
+   */
   #nextOfCollection(): ReturnType<typeof nextOfCollection> {
     const { state, expiry, shape } = this.#parts;
     const next = this.#pass && nextOfCollection(state.levels, this.#pass);
@@ -271,7 +285,7 @@ export class Compactor {
     });
   }
 
-  /** Replaces inputs by outputs, in the manifest and for readers. */
+  /** Replaces the inputs with the outputs, both in the manifest and for readers. */
   #install(
     { level, inputs }: Pick<Compaction, "level" | "inputs">,
     outputs: readonly TableMeta[],
@@ -297,7 +311,8 @@ function inputsOf(levels: Levels, { inputs }: RunningCompaction): readonly Table
 }
 
 /**
- * The inputs as sorted runs, the newest first: each table of level 0 is a run, and so are all inputs of a deeper level.
+ * Groups the inputs into sorted runs, newest first. Each level 0 table is its own run, and the inputs of each deeper
+ * level form one run.
  */
 function runsOf(levels: Levels, inputs: readonly TableMeta[]): readonly (readonly TableMeta[])[] {
   const chosen = new Set(inputs);

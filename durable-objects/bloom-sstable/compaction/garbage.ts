@@ -1,8 +1,8 @@
 /**
  * @module
  * Estimates how much space a compaction would free. A tombstone or a small value takes a few bytes but may hide a
- * megabyte in an older table, so the sizes of the levels do not tell. Values that were replaced by ones of a similar
- * size are not counted: they fill the levels, and ordinary compactions remove them.
+ * megabyte in an older table, so level sizes do not reveal the amount of garbage. Values that were replaced by values
+ * of a similar size are not counted: they fill the levels, and ordinary compactions remove them.
  */
 import type { Shape } from "../size-settings.ts";
 import type { TableReader } from "../storage/table-reader.ts";
@@ -11,7 +11,10 @@ import type { TableMeta } from "../table/table.ts";
 import { type Levels, sizeOfLevel, tablesFor } from "./levels.ts";
 import { tableIterator } from "./table-iterator.ts";
 
-/** For each new table, this many keys are compared with the manifest, and this many of those are looked up. */
+/**
+ * Sample sizes for each new table: `GUESSES_MAX` keys are checked against the manifest, and `LOOKUPS_MAX` of those are
+ * looked up in older tables.
+ */
 const GUESSES_MAX = 256;
 const LOOKUPS_MAX = 16;
 /** Roughly what a table stores for an entry besides its key and value. */
@@ -29,7 +32,10 @@ export function entrySize({ key, content }: KeyedEntry): EntrySize {
   return { key, sizeBytes: content && key.length + content.value.length + ENTRY_OVERHEAD_BYTES };
 }
 
-/** What an entry hides if each older table that spans its key has that key, with a value of average size. Reads nothing. */
+/**
+ * Estimates the bytes that an entry hides, without any reads. Assumes that each older table whose range includes the
+ * key has an average-sized value for it.
+ */
 export function guessHiddenBytes(older: Levels, entry: EntrySize): number {
   let bytes = 0;
   for (const table of tablesFor(older, entry.key)) bytes += shrinkage(averageBytes(table), entry);
@@ -53,7 +59,7 @@ export async function withHiddenBytes(
     }
   }
   const scale = (entries.length / guessed.length) * (candidates.length / lookedUp.length);
-  // Never 0: the sample may have missed something, which a collection must still find.
+  // At least 1, so that garbage collection still visits the table in case the sample missed some garbage.
   return { ...table, hiddenBytes: Math.max(1, Math.round(bytes * scale)) };
 }
 
@@ -63,7 +69,7 @@ export function hasMuchGarbage(levels: Levels, { tableBytes }: Shape): boolean {
   return garbageBytes >= Math.max(tableBytes, GARBAGE_SHARE_MAX * sizeOfLevel(tables));
 }
 
-/** How much smaller an entry is than an older one. 0 unless it is less than half the size. */
+/** Returns how many bytes smaller an entry is than an older entry, or 0 unless it is less than half the size. */
 export function shrinkage(olderBytes: number, { sizeBytes }: EntrySize): number {
   const newerBytes = sizeBytes ?? 0;
   return olderBytes > 2 * newerBytes ? olderBytes - newerBytes : 0;
@@ -73,17 +79,22 @@ function averageBytes({ sizeBytes, entries }: TableMeta): number {
   return sizeBytes / entries;
 }
 
-/** The space of a key's value in a table, or 0. Bypasses the block cache and the read statistics. */
+/**
+ * Returns the size of a key's value in a table, or 0 if it has none. Bypasses the block cache and the read statistics.
+ */
 async function storedBytes(reader: TableReader, table: TableMeta, key: string): Promise<number> {
   const run = tableIterator(reader, [table], { from: key, end: null }, { skipsDamage: true });
   const [found] = (await run.next()) ?? [];
   if (found?.key !== key || found.content === null) return 0;
-  // A table omits the prefixes that its keys share, so a small entry may take much less than its length.
+  // Tables compress key prefixes, so a small entry may take much less space than its length suggests.
   const bytes = Math.min(entrySize(found).sizeBytes ?? 0, averageBytes(table));
   return Math.max(bytes, found.content.value.length);
 }
 
-/** Picks items at irregular distances, because a fixed stride could miss every other key, such as all the large ones. */
+/**
+ * Samples items at irregular intervals, because a fixed stride could systematically miss some keys, such as all the
+ * large ones.
+ */
 function sample<Item>(items: readonly Item[], countMax: number): readonly Item[] {
   if (items.length <= countMax) return items;
   const goldenRatio = (1 + Math.sqrt(5)) / 2;

@@ -1,10 +1,11 @@
 /**
  * @module
- * The tables in their levels (as in LevelDB, "impl"). Decides which tables a read needs, and what to compact next.
+ * The levels of the LSM tree (as in LevelDB, "impl"). This module decides which tables a read needs, and what to
+ * compact next.
  *
- * 1. Level 0 has the flushed tables, the newest first. A key can be in several of them.
- * 2. In each deeper level the tables are in the order of their keys, and a key is in one table at most.
- * 3. The entry of a key in one level is newer than its entries in all deeper levels.
+ * 1. Level 0 holds the flushed tables, newest first. A key can be in several of them.
+ * 2. In each deeper level, the tables are sorted by key, and a key is in at most one table.
+ * 3. A key's entry in one level is newer than its entries in all deeper levels.
  */
 import type { KeyRange } from "../key-range.ts";
 import { lowerBound } from "../lower-bound.ts";
@@ -15,15 +16,15 @@ export type Levels = readonly (readonly TableMeta[])[];
 
 export interface Compaction {
   readonly from: number;
-  /** The level of the new tables. */
+  /** The target level, which receives the new tables. */
   readonly level: number;
-  /** The newest first. */
+  /** Ordered from newest to oldest. */
   readonly inputs: readonly TableMeta[];
-  /** No deeper level has these keys, so deletions need not be kept. */
+  /** Whether no deeper level overlaps the inputs, in which case tombstones can be dropped. */
   readonly isBottom: boolean;
 }
 
-/** The levels with a new flushed table. */
+/** Returns the levels with a newly flushed table added to level 0. */
 export function withFlushed(levels: Levels, table: TableMeta): Levels {
   const [flushed = [], ...deeper] = levels;
   return [[table, ...flushed], ...deeper];
@@ -43,7 +44,7 @@ export function withCompacted(
   });
 }
 
-/** The tables whose range includes the key, the newest first. */
+/** Yields the tables whose range includes the key, newest first. */
 export function* tablesFor(levels: Levels, key: string): Generator<TableMeta> {
   const [flushed = [], ...deeper] = levels;
   for (const table of flushed) if (holds(table, key)) yield table;
@@ -57,7 +58,7 @@ function holds({ firstKey, lastKey }: TableMeta, key: string): boolean {
   return firstKey <= key && key <= lastKey;
 }
 
-/** The position in a sorted level of the first table whose last key is `key` or greater. */
+/** Returns the index of the first table in a sorted level whose last key is at least `key`. */
 export function firstEndingFrom(level: readonly TableMeta[], key: string): number {
   return lowerBound(level.length, (place) => (level[place]?.lastKey ?? "") < key);
 }
@@ -66,7 +67,7 @@ export function sizeOfLevel(level: readonly TableMeta[]): number {
   return level.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
-/** The size of each level as a multiple of the size at which it is compacted. */
+/** Returns the size of each level as a multiple of its compaction threshold. */
 export function levelFill(levels: Levels, { flushedMax, level1Bytes, growth }: Shape): number[] {
   const [flushed = [], ...deeper] = levels;
   return [
@@ -76,8 +77,9 @@ export function levelFill(levels: Levels, { flushedMax, level1Bytes, growth }: S
 }
 
 /**
- * Chooses the next compaction, in the level that exceeds its size the most. Null when no level does. `after` returns
- * the key at which the last compaction of a level ended, so that all tables of a level get their turn.
+ * Chooses the next compaction, in the level that most exceeds its threshold. Returns null if no level has reached its
+ * threshold. `after` returns the key at which a level's last compaction ended, so that its tables are compacted
+ * round-robin.
  */
 export function nextCompaction(
   levels: Levels,
@@ -94,8 +96,8 @@ export function nextCompaction(
 }
 
 /**
- * Rewrites one table of which at least half has expired, so that this never writes more than it frees. Null when there
- * is none. The tables of level 0 are few, and are merged soon.
+ * Chooses a table to rewrite because at least half of it has expired, so that the rewrite never writes more than it
+ * frees. Returns null if there is no such table. Level 0 is skipped, because its few tables are merged soon anyway.
  */
 export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
   for (const [level, tables] of levels.entries()) {
@@ -105,7 +107,7 @@ export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
   return null;
 }
 
-/** When `nextExpired` first finds a table. Null if it never will. */
+/** Returns when `nextExpired` will first find a table, or null if it never will. */
 export function nextExpiryMs(levels: Levels): number | null {
   const tables = levels.slice(1).flat();
   const atMs = tables.reduce((firstMs, table) => Math.min(firstMs, halfExpiredMs(table)), Infinity);
@@ -116,7 +118,7 @@ function halfExpiredMs({ expiry }: TableMeta): number {
   return expiry?.halfMs ?? Number.POSITIVE_INFINITY;
 }
 
-/** A pass through the levels, from the top, that removes the garbage of a key range. */
+/** A garbage collection pass over a key range, from the top level down. */
 export interface Collection extends KeyRange {
   /** Values that expire later are left for another pass. */
   readonly atMs: number;
@@ -126,8 +128,8 @@ export interface Collection extends KeyRange {
 }
 
 /**
- * The next compaction of a pass, and the progress after it. Null when the pass is over. Tombstones, expired values and
- * values that hide larger ones move down until there is nothing left for them to hide.
+ * Returns the next compaction of a pass and the resulting progress, or null when the pass is over. Tombstones, expired
+ * values and values that hide larger values move down until there is nothing left for them to hide.
  */
 export function nextOfCollection(
   levels: Levels,
@@ -157,19 +159,19 @@ function rewriting(levels: Levels, level: number, table: TableMeta): Compaction 
   return { from: level, level, inputs: [table], isBottom: isBottom(levels, level, [table]) };
 }
 
-/** The progress of merging all tables into the deepest level, as an operator has asked for. */
+/** The progress of a full compaction, which an operator requests to merge all tables into the deepest level. */
 export interface Whole {
-  /** All levels above this one are done, */
+  /** All levels above this level are done. */
   readonly level: number;
-  /** and the tables of this level up to this key. */
+  /** In the current level, the tables up to this key are done. */
   readonly after: string;
-  /** Damaged data is left out, for which the deepest level is rewritten too. */
+  /** Whether to drop damaged data, which also requires rewriting the deepest level. */
   readonly dropsDamage: boolean;
 }
 
 /**
- * The next compaction towards one level, and the progress after it. Null when everything is done. Tables of the deepest
- * level are rewritten if a value has expired.
+ * Returns the next step of a full compaction and the resulting progress, or null when it is complete. Tables in the
+ * deepest level are rewritten if they contain an expired value.
  */
 export function nextOfWhole(
   levels: Levels,
@@ -208,7 +210,7 @@ function isBottom(levels: Levels, level: number, inputs: readonly TableMeta[]): 
   return levels.slice(level + 1).every((deep) => overlapping(deep, inputs).length === 0);
 }
 
-/** The tables of a level whose keys overlap with the range of other tables. */
+/** Returns the tables of `level` that overlap the combined key range of `tables`. */
 export function overlapping(
   level: readonly TableMeta[],
   tables: readonly TableMeta[],

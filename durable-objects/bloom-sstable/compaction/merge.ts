@@ -1,17 +1,17 @@
 /**
  * @module
- * Merges sorted runs of entries into one. Of each key only the newest entry is left.
+ * Merges sorted runs of entries, keeping only the newest entry of each key.
  */
 import type { KeyRange } from "../key-range.ts";
 import { type KeyedEntry, over } from "../table/entry.ts";
 
-/** Sorted entries that are read in parts. */
+/** A sorted sequence of entries that is read in chunks. */
 export interface Run {
-  /** Null at the end. */
+  /** Returns the next chunk, or null at the end. */
   next(): Promise<readonly KeyedEntry[] | null>;
 }
 
-/** A run of entries that are in memory. */
+/** Creates a run from entries that are already in memory. */
 export function runOf(entries: readonly KeyedEntry[]): Run {
   let rest: readonly KeyedEntry[] | null = entries;
   return {
@@ -23,7 +23,7 @@ export function runOf(entries: readonly KeyedEntry[]): Run {
   };
 }
 
-/** A run, and the position up to which it was read. */
+/** A read position in a run. */
 class Cursor {
   readonly #run: Run;
   #part: readonly KeyedEntry[] = [];
@@ -57,9 +57,9 @@ class Cursor {
 }
 
 /**
- * Calls `take` with the newest entry of each key, in the order of the runs, until `take` returns false or all runs end.
+ * Calls `take` with the newest entry of each key, in key order, until `take` returns false or all runs end.
  *
- * @param runs the newest first
+ * @param runs ordered from newest to oldest
  * @returns whether all entries were taken
  */
 export async function merge(
@@ -79,7 +79,9 @@ export async function merge(
   }
 }
 
-/** Returns the newest entry of the smallest key, if reversed of the greatest, and moves all cursors behind that key. */
+/**
+ * Returns the newest entry of the smallest key (or the largest, if reversed), and advances all cursors past that key.
+ */
 function takeNext(cursors: readonly Cursor[], isReversed: boolean): KeyedEntry {
   let found: KeyedEntry | undefined;
   for (const { entry } of cursors) {

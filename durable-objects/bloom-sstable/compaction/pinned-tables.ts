@@ -1,18 +1,18 @@
 /**
  * @module
- * Keeps tables that a compaction has replaced until all reads that started before are finished.
+ * Retains the tables that a compaction has replaced until all reads that started earlier have finished.
  */
 import type { TableMeta } from "../table/table.ts";
 
 interface Retired {
-  /** Reads that started in this age or earlier may use these tables. */
+  /** Reads that started in this epoch or earlier may still use these tables. */
   readonly age: number;
   readonly tables: readonly TableMeta[];
 }
 
 export class PinnedTables {
   #age = 0;
-  /** How many reads are running, by the age in which they started. */
+  /** The number of running reads, by the epoch in which they started. */
   readonly #readers = new Map<number, number>();
   #retired: readonly Retired[] = [];
 
@@ -33,7 +33,7 @@ export class PinnedTables {
     this.#age += 1;
   }
 
-  /** Replaced tables that are not released yet. */
+  /** Replaced tables that have not been released yet. */
   get retired(): readonly TableMeta[] {
     return this.#retired.flatMap(({ tables }) => tables);
   }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads the entries of tables in the order of their keys, or in the opposite order, a few blocks at a time.
+ * Iterates over the entries of tables in ascending or descending key order, reading a few blocks at a time.
  */
 import { Corrupt } from "../corruption.ts";
 import type { KeyRange } from "../key-range.ts";
@@ -14,17 +14,18 @@ import { firstEndingFrom } from "./levels.ts";
 import type { Run } from "./merge.ts";
 
 /**
- * How much of a table is read at once. It quadruples with each read, because many runs are read only at their beginning.
+ * Bounds of the read-ahead size. It starts small, because often only the start of a run is read, and quadruples with
+ * each read.
  */
 const AHEAD_BYTES_MIN = 4_096;
 const AHEAD_BYTES_MAX = 256 * 1_024;
 
 /**
- * A run of tables that have no key in common. Each part is a block. It begins where the range begins, and does not stop
- * where the range ends.
+ * Creates a run from tables whose key ranges do not overlap. Each chunk is one block. The run starts at the start of
+ * `range`, but the caller must stop at its end.
  *
- * @param options `skipsDamage` returns the previous value of a lost entry, and leaves out damaged blocks. Without it a
- * damaged block throws `Corrupt`.
+ * @param options with `skipsDamage`, damaged blocks are skipped and a lost entry is replaced by its previous value.
+ * Otherwise a damaged block throws `Corrupt`.
  */
 export function tableIterator(
   reader: TableReader,
@@ -45,7 +46,7 @@ export function tableIterator(
   let place: number | null = null;
   let aheadBytes = AHEAD_BYTES_MIN;
   let blocks: (Uint8Array<ArrayBuffer> | Corrupt)[] = [];
-  /** False at the end. */
+  /** Loads the next blocks. Returns false at the end. */
   const load = async (): Promise<boolean> => {
     for (let table = tables[at]; table !== undefined; table = tables[at]) {
       const index = await indexOf(table);
@@ -92,7 +93,7 @@ function firstBlock(index: TableIndex, { from, end, isReversed }: KeyRange): num
   return end === null ? last : Math.min(index.blockFor(end), last);
 }
 
-/** The blocks to read at once: the one at `place`, and those after it in the order of the run. */
+/** Returns the span of blocks to read at once: the block at `position`, and the following blocks in iteration order. */
 function spanAt(
   index: TableIndex,
   place: number,
@@ -114,7 +115,7 @@ function entriesFrom(
   return entries.filter(({ key }) => end === null || key < end).reverse();
 }
 
-/** Replaces a lost entry by the previous entry of its key, if that is known. */
+/** Replaces a lost entry with the previous entry of its key, if that is known. */
 function withoutDamage(entry: KeyedEntry): readonly KeyedEntry[] {
   const { key, content } = entry;
   if (!(content instanceof Lost)) return [entry];

@@ -15,24 +15,24 @@ export function checksummedText(value: object | string): string {
   return sealedOnce(value).repeat(2);
 }
 
-/** Only one copy, for a text that has its second copy in another row. */
+/** Encodes a single copy, for a value whose second copy is stored in another row. */
 export function sealedOnce(value: object | string): string {
   const json = JSON.stringify(value).replace(/[^\0-\x7f]/g, escaped);
   return checksum(json) + json;
 }
 
-/** Null when both copies are damaged. */
+/** Decodes the first intact copy, or returns null if both copies are damaged. */
 export function unsealedText<Value>(text: string): Value | null {
   const copy = [...copiesOf(text), text].find(isWhole);
   return copy === undefined ? null : (JSON.parse(copy.slice(CHECKSUM_SIZE)) as Value);
 }
 
-/** Reads a text with one copy. Null when it is damaged. */
+/** Decodes a text that has a single copy, or returns null if it is damaged. */
 export function unsealedOnce<Value>(text: string): Value | null {
   return isWhole(text) ? (JSON.parse(text.slice(CHECKSUM_SIZE)) as Value) : null;
 }
 
-/** Whether no copy is damaged. */
+/** Whether all copies are intact. */
 export function isIntact(text: string): boolean {
   return copiesOf(text).every(isWhole) || isWhole(text);
 }

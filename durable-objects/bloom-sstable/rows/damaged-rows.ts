@@ -1,6 +1,7 @@
 /**
  * @module
- * Finds damage in the SQLite rows beside the tables, says what it costs, and opens a store that damage keeps closed.
+ * Finds damage in the store's SQLite rows, describes its consequences, and recovers a store that damage prevents from
+ * opening.
  */
 import type { CorruptLocation } from "../corruption.ts";
 import { unsealed } from "../table/checksum.ts";
@@ -22,12 +23,15 @@ export function damagedRows(rows: StoreRows): readonly CorruptLocation[] {
   return [...inLog, ...inTexts, ...rows.ops.damaged()];
 }
 
-/** Stands between the name of a table and its last checked row. Ids of SSTables never contain it. */
+/** Separates the table name from the last checked row in a cursor. SSTable IDs never contain this character. */
 const SEPARATOR = " ";
 
 export const isAmongTwins = (after: string) => after === "" || after.includes(SEPARATOR);
 
-/** Checks the next page of fencing tokens and batches, of which there may be a million. `after` is null at the end. */
+/**
+ * Checks the next page of the mirrored rows (fencing tokens and batches), of which there may be a million. The returned
+ * `after` is null at the end.
+ */
 export function damagedTwins(
   rows: StoreRows,
   after: string,
@@ -60,11 +64,11 @@ function damageOf(row: LogRow): string | null {
 }
 
 /**
- * Deletes unreadable rows of the log and the manifest, and closes the gaps in the log. Older values of their keys may
- * then show up again. Unreadable metadata is reset: a running compaction restarts from scratch, and the log shows how
- * far it was flushed.
+ * Deletes unreadable rows from the log and the manifest, and fills the gaps in the log. Older values of the affected
+ * keys may then reappear. Unreadable metadata is reset: a running compaction restarts from scratch, and the flushed
+ * sequence is recovered from the log.
  *
- * @throws Corrupt, and keeps all data, when a later version wrote a row
+ * @throws Corrupt if a later version wrote a row. No data is deleted in that case
  */
 export function leaveOutDamagedRows(sql: Sql): void {
   forgetDamagedFacts(sql);
@@ -83,7 +87,7 @@ export function leaveOutDamagedRows(sql: Sql): void {
       previousSequence = read.lastSequence;
     }
   }
-  // The callers of the lost writes know their versions, so these sequences must not be used again.
+  // The lost writes' sequence numbers were returned to callers as versions, so they must not be reused.
   fillTo(lost.at(-1)?.lastSequence ?? 0);
   rows.leaveOutDamage(lost, fillers);
 }

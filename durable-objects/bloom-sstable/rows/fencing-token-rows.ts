@@ -1,7 +1,7 @@
 /**
  * @module
- * The highest fencing tokens under which each key was written (`write-conditions.ts`). They are stored beside the tables,
- * so that writes without a token usually cost nothing more.
+ * Stores the highest fencing tokens with which each key was written (see `write-conditions.ts`). They are stored
+ * separately from the SSTables, so that writes without a token usually cost nothing extra.
  */
 import {
   FENCES_KEPT_MS,
@@ -28,8 +28,8 @@ export class FencingTokenRows {
   readonly #sql: Sql;
   #areAny: boolean;
   /**
-   * Some tokens may belong to deleted or expired keys, and are forgotten later. If such a key is written again, its tokens
-   * must be kept.
+   * Whether any tokens belong to deleted or expiring keys, and are therefore scheduled for deletion. If such a key is
+   * written again, that deletion must be cancelled.
    */
   #mayEnd: boolean;
 
@@ -40,7 +40,7 @@ export class FencingTokenRows {
     this.#mayEnd = this.#doEnd();
   }
 
-  /** The tokens of a key. `Corrupt` when they are damaged, because then nobody knows whether a token is too low. */
+  /** Returns a key's tokens, or `Corrupt` if they are damaged, because a stale token could then not be detected. */
   of(key: string): readonly KnownOp[] | Corrupt {
     const known = this.rows.get(key);
     return known instanceof Corrupt ? known : parseOps(known ?? "");

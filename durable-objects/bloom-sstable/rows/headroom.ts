@@ -1,10 +1,10 @@
 /**
  * @module
- * Finds out how much more the SQLite database can hold, before it is full. A full LSM tree cannot recover: a delete
- * appends a tombstone, and a compaction writes new tables before it drops the old ones.
+ * Measures how much more the SQLite database can hold. A full LSM tree cannot recover: a delete appends a tombstone,
+ * and a compaction writes new tables before it drops the old ones.
  *
- * The limit depends on the account's plan, and no API reports it. So whenever the database is about to outgrow the
- * size that is known to fit, a probe inserts filler rows and rolls them back.
+ * The limit depends on the account's plan, and no API reports it. Whenever the database is about to outgrow the size
+ * that is known to fit, a probe therefore inserts filler rows and rolls them back.
  */
 import { isStorageFull } from "../../../shared/kernel/errors.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
@@ -12,16 +12,17 @@ import type { Shape } from "../size-settings.ts";
 import type { Sql } from "./sql.ts";
 import type { StoreRows } from "./store-rows.ts";
 
-/** A filler row takes this share of the reserve, which is how precisely the limit is found. */
+/** The size of a filler row as a fraction of the reserve. This is the precision of the probe. */
 const FILLER_SHARE = 1 / 16;
 /** This share of the reserve is assumed to fit, so that small stores never probe. */
 const ASSUMED_SHARE = 1 / 4;
-/** How long a limit is trusted. An upgrade of the plan raises it. */
+/** How long a measured limit is trusted, given that a plan upgrade raises it. */
 const LIMIT_TTL_MS = 60_000;
 
 /**
- * With `SELECT`, SQLite undoes only this statement when the database is full. With `VALUES` it would abort the whole
- * transaction, and Cloudflare would reset the Durable Object. The table exists even in a database with no room for another.
+ * Uses `SELECT` so that SQLite rolls back only this statement when the database is full. With `VALUES`, SQLite would
+ * abort the whole transaction, and Cloudflare would reset the Durable Object. The `ops` table is reused because a full
+ * database may have no room for a new table.
  */
 const INSERT_FILLER = "INSERT INTO ops (until_ms, known) SELECT 0, zeroblob(?)";
 
@@ -51,7 +52,10 @@ export class Headroom {
     return this.#isShort;
   }
 
-  /** The free space after `incomingBytes` more, as a multiple of the reserve. Below 1, the reserve is in use. */
+  /**
+   * Returns the free space that remains after `incomingBytes` are added, as a multiple of the reserve. Below 1, the
+   * reserve is in use.
+   */
   measure(incomingBytes = 0): number {
     const { sql, shape, clock } = this.#parts;
     const sizeBytes = sql.sizeBytes();

@@ -1,10 +1,11 @@
 /**
  * @module
- * Persists the operation ids and results of recent writes, so that retries are still recognised after a restart. Batches with
- * an Idempotency-Key are retained longer, and are looked up by that key.
+ * Persists the operation IDs and results of recent writes, so that retries are still recognized after a restart.
+ * Batches with an Idempotency-Key are retained longer, and are looked up by that key.
  *
- * The writes of one group share a text, in the group's row of the log. A row of its own costs as much as the write. The
- * table `ops` has the texts of groups without a row in the log, and those of a log that was flushed.
+ * The results of a write group are serialized together into the group's log row, because a separate row would cost as
+ * much as the write itself. The table `ops` holds the results of groups that have no log row, or whose log rows have
+ * been flushed.
  */
 import {
   type KnownOp,
@@ -20,37 +21,37 @@ import type { Sql } from "./sql.ts";
 /** How many batches with an Idempotency-Key are remembered. The oldest are deleted first. */
 const BATCHES_MAX = 1_000_000;
 const ROWS_OF_BATCH = 2;
-/** Some hundred bytes for each write. */
+/** Page size for reading. It is small because a row holds many writes, at a few hundred bytes each. */
 const ROWS_AT_ONCE = 10;
-/** Writes of a flushed log that share a row. */
+/** Number of writes per row when results are copied out of the log. */
 const COPIED_AT_ONCE = 500;
-/** No row is kept for so long. A row with a later time is damaged. */
+/** No row is retained this long, so a row with a later expiry must be damaged. */
 const KEPT_MS_MAX = 48 * 60 * 60_000;
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS ops (place INTEGER PRIMARY KEY, until_ms INTEGER NOT NULL, known TEXT NOT NULL);
 `;
 
-/** Earlier versions stored the plain text, which ends with a semicolon. A sealed text ends with a quotation mark. */
+/** Earlier versions stored plain text, which ends with a semicolon. Checksummed text ends with a quotation mark. */
 const isEarlier = (known: string) => known.endsWith(";");
 
-/** Remembers writes in the log; empty for none. */
+/** Serializes the results of writes. Returns an empty string if there are none. */
 export function knownText(ops: readonly KnownOp[]): string {
   return ops.length === 0 ? "" : checksummedText(opsText(ops));
 }
 
-/** The writes in a text of `knownText`; none if both of its copies are damaged. */
+/** Parses the output of `serializeOps`. Returns an empty list if both copies are damaged. */
 export function opsIn(known: string): readonly KnownOp[] {
   return parseOps(unsealedText<string>(known) ?? (isEarlier(known) ? known : ""));
 }
 
-/** The last of the rows that are no longer needed after a flush. */
+/** Identifies the last of the rows that a flush makes obsolete. */
 export interface Copied {
   readonly lastPlace: string;
 }
 
 export class OpRows {
-  /** Batches by their Idempotency-Key. */
+  /** Batch results, keyed by Idempotency-Key. */
   readonly batches: MirroredRows;
   readonly #sql: Sql;
 
@@ -72,16 +73,17 @@ export class OpRows {
   }
 
   /**
-   * Saves all remembered writes, before a flush deletes their rows in the log. `replace` then deletes the older rows of
-   * this table.
+   * Saves all remembered writes before a flush deletes their log rows. `replace` then deletes the older rows of this
+   * table.
    *
-   * @param pause lets requests run
+   * @param pause yields to requests
    */
   async copy(ops: readonly KnownOp[], pause: () => Promise<void>): Promise<Copied> {
     const [last] = this.#sql.all<{ place: string | null }>(
       "SELECT CAST(MAX(place) AS TEXT) AS place FROM ops",
     );
-    // The same for all rows: if `forget` emptied the table in a pause, the next row would get the place of an older one.
+    // All rows get the same expiry. Otherwise `forget` could empty the table during a pause, and the next row would
+    // reuse an older row's number.
     const untilMs = lastUntilMs(ops);
     for (let at = 0; at < ops.length; at += COPIED_AT_ONCE) {
       if (at > 0) await pause();
@@ -94,21 +96,24 @@ export class OpRows {
     this.#sql.run("DELETE FROM ops WHERE place <= CAST(? AS INTEGER)", lastPlace);
   }
 
-  /** The remembered writes of this table, the oldest first. */
+  /** Yields the unexpired writes in this table, oldest first. */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     for (const { known } of this.#all()) {
       yield opsIn(known).filter(({ untilMs }) => untilMs >= nowMs);
     }
   }
 
-  /** A remembered batch. Null when it is new; `Corrupt` when it came before but its result is damaged. */
+  /**
+   * Returns a batch's stored result: null for a new batch, or `Corrupt` if the batch was applied but its result is
+   * damaged.
+   */
   batch(id: string): KnownOp | Corrupt | null {
     const known = this.batches.get(id);
     return known instanceof Corrupt ? known : (parseOps(known ?? "")[0] ?? null);
   }
 
   /**
-   * Deletes expired rows. They expire roughly in their order, so it only searches for the first row that is still
+   * Deletes expired rows. Rows expire roughly in insertion order, so this only searches for the first row that is still
    * needed.
    */
   forget(nowMs: number): void {
@@ -122,7 +127,7 @@ export class OpRows {
     this.#sql.run(`DELETE FROM batches WHERE rowid <= (${newest}) - ?`, rowsMax);
   }
 
-  /** Damaged rows, except those of batches with an Idempotency-Key. */
+  /** Lists the damaged rows of `ops`. The `batches` table is checked separately. */
   damaged(): readonly CorruptLocation[] {
     const damaged: CorruptLocation[] = [];
     for (const { place, known } of this.#all()) {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Stores texts by name. Each text is in two rows, which also contain the name inside their checksum. So a
- * changed byte can neither hide a text nor give it to another name.
+ * Stores strings by name, each in two rows. The name is covered by each row's checksum, so a corrupted byte can neither
+ * hide a string nor assign it to another name.
  */
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import { textOfKey } from "../table/byte-key.ts";
@@ -22,7 +22,7 @@ interface TwinTable {
   readonly table: string;
   /** The statement that creates the table, with `TWIN_COLUMNS`. */
   readonly schema: string;
-  /** The message when both rows of a name are damaged. */
+  /** The error message for a name whose rows are both damaged. */
   readonly lost: string;
 }
 
@@ -40,7 +40,7 @@ export class MirroredRows {
     for (const { name, until_ms, text } of earlier) this.put({ name, text }, until_ms);
   }
 
-  /** Null when the name has no text; `Corrupt` when it has one but both rows are damaged. */
+  /** Returns the stored string: null if there is none, or `Corrupt` if both of its rows are damaged. */
   get(name: string): string | Corrupt | null {
     const rows = this.#sql.all<{ known: string }>(
       `SELECT known FROM ${this.table} WHERE name = ?`,
@@ -60,7 +60,9 @@ export class MirroredRows {
     this.#sql.run(statement, named.name, untilMs, sealedOnce(named));
   }
 
-  /** Lists damaged rows, starting after the name `after`. `last` is the last name that was checked; null at the end. */
+  /**
+   * Lists damaged rows, starting after the name `after`. `last` is the last name that was checked, or null at the end.
+   */
   check(after: string): {
     readonly corrupt: readonly CorruptLocation[];
     readonly last: string | null;

@@ -1,6 +1,6 @@
 import type { Sql, SqlValue } from "./sql.ts";
 
-/** The SQLite database of a Durable Object. */
+/** Adapts a Durable Object's SQLite database to `Sql`. */
 export function objectSql(storage: DurableObjectStorage): Sql {
   const { sql } = storage;
   return {

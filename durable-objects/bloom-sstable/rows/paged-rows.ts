@@ -1,16 +1,15 @@
 import type { Sql } from "./sql.ts";
 
-/** The lowest number that a row of SQLite can have. */
+/** The lowest possible SQLite rowid. */
 const FIRST_PLACE = "-9223372036854775808";
 
 /**
- * Reads rows in the order of an integer column, `place`, a few at a time: all of them may not fit into the memory of an
- * isolate.
+ * Reads rows in pages, ordered by the integer column `place`, because they may not all fit into an isolate's memory.
  *
- * `place` is read as text. A damaged number may be too large for a JavaScript number, and the same page would then be
- * read again and again.
+ * `place` is read as text. A damaged number may be too large for a JavaScript number, which would cause the same page
+ * to be read forever.
  *
- * @param query reads the next page; it ends with `WHERE … > CAST(? AS INTEGER) ORDER BY … LIMIT ?`
+ * @param query reads the next page, and must end with `WHERE … > CAST(? AS INTEGER) ORDER BY … LIMIT ?`
  */
 export function* pagedRows<Row extends { readonly place: string }>(
   sql: Sql,

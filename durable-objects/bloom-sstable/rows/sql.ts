@@ -1,7 +1,7 @@
 /**
  * @module
- * The SQLite functions that the store needs. Statements between two awaits are saved together or not at all.
- * `atomically` also undoes its statements when one of them fails.
+ * The SQLite operations that the store needs. Statements between two awaits are committed together or not at all.
+ * `atomically` also rolls back its statements if one of them fails.
  */
 export type SqlValue = string | number | Uint8Array<ArrayBuffer>;
 

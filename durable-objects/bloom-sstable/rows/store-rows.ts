@@ -1,7 +1,7 @@
 /**
  * @module
- * The SQLite rows of a store, beside its tables: the write-ahead log, the manifest with the list of tables, and
- * the progress of the background work. Each method changes all of its rows or none.
+ * The store's SQLite rows, as opposed to its SSTables: the write-ahead log, the manifest that lists the SSTables, and
+ * the progress of the background work. Each method is atomic.
  *
  * | SQLite table | content | copies |
  * |---|---|---|
@@ -25,14 +25,14 @@ import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
 import { type LogRow, readLogRow, sizeOfLogRow } from "./wal-row.ts";
 
-/** A compaction that has started but is not finished. */
+/** A compaction in progress. */
 export interface RunningCompaction {
   readonly from: number;
   readonly level: number;
   readonly inputs: readonly string[];
   readonly isBottom: boolean;
   readonly outputs: readonly TableMeta[];
-  /** The outputs have all keys up to this one; null before the first output. */
+  /** The outputs cover all keys up to this key. Null before the first output. */
   readonly after: string | null;
 }
 
@@ -40,19 +40,25 @@ export interface StoreMetadata {
   /** All writes up to this sequence are in tables. */
   readonly flushedSequence: number;
   readonly compaction: RunningCompaction | null;
-  /** An operator wants all tables in one level. */
+  /** The progress of a full compaction, if an operator has requested one. */
   readonly whole: Whole | null;
-  /** The damage that has stopped all compactions, until an operator decides to leave it out. */
+  /** The damage that has halted compaction, until an operator chooses to drop it. */
   readonly damage: CorruptLocation | null;
   /** The key at which the last compaction of each level ended. */
   readonly compactedTo: Readonly<Record<number, string>>;
-  /** How many bytes callers have written, and how many the store wrote for them, since the store exists. */
+  /**
+   * Lifetime totals: `userBytes` is what callers have written, and `storedBytes` is what the store has written as a
+   * result.
+   */
   readonly userBytes: number;
   readonly storedBytes: number;
   readonly compactions: number;
-  /** The store has said until this time that values have expired (`expiry.ts`). Missing if it never has. */
+  /** The latest time at which the store reported a value as expired (see `expiry.ts`). Omitted if it never has. */
   readonly expiredMs?: number;
-  /** The database is known to be able to grow to this size (`headroom.ts`). Missing while it is small. */
+  /**
+   * The size to which the database is known to be able to grow (see `headroom.ts`). Omitted while the database is
+   * small.
+   */
   readonly capacityBytes?: number;
 }
 
@@ -125,8 +131,8 @@ export class StoreRows {
   }
 
   /**
-   * Corrects rows of the log whose number is damaged: each row also contains its own number. Returns whether there were
-   * any.
+   * Repairs log rows whose row number is damaged, using the copy of that number inside the row. Returns whether any
+   * were repaired.
    */
   #repairPlaces(): boolean {
     const isMisplaced = "last_sequence <> last_again";
@@ -153,7 +159,7 @@ export class StoreRows {
     try {
       return this.#append(group, nowMs);
     } catch (error) {
-      // A row with a damaged number may have the number of a new one.
+      // The insert may have collided with a row whose number is damaged.
       if (!this.#repairPlaces()) throw error;
       return this.#append(group, nowMs);
     }
@@ -170,7 +176,7 @@ export class StoreRows {
     return logged.reduce((sum, row) => sum + sizeOfLogRow(row), 0);
   }
 
-  /** All remembered writes except batches with an Idempotency-Key, group by group, roughly the oldest first. */
+  /** Yields all remembered writes except batches with an Idempotency-Key, one group at a time, roughly oldest first. */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     yield* this.ops.known(nowMs);
     for (const { known } of storedKnown(this.#sql)) {
@@ -203,7 +209,10 @@ export class StoreRows {
     return levels;
   }
 
-  /** Adds a flushed table, and deletes the log up to the sequence `through`, whose remembered writes were copied. */
+  /**
+   * Adds a flushed table, and truncates the log up to the sequence `through`. The remembered writes in those log rows
+   * must already have been copied.
+   */
   flushed(
     table: TableMeta,
     through: number,
@@ -242,7 +251,7 @@ export class StoreRows {
     return [this.fences.rows, this.ops.batches];
   }
 
-  /** The rows of `facts` and `manifest` that have a damaged copy. */
+  /** Describes the rows of `facts` and `manifest` that have a damaged copy. */
   damagedTexts(): readonly string[] {
     const facts = this.#factsText();
     const tables = this.#manifest().filter(({ meta }) => !isIntact(meta));
@@ -275,10 +284,7 @@ export class StoreRows {
     return this.#sql.all("SELECT table_id, level, meta FROM manifest");
   }
 
-  /**
-   * Deletes a table's row of the manifest. If the column with its id is damaged, it finds the row by the id in the
-   * text.
-   */
+  /** Deletes a table's manifest row. If the row's ID column is damaged, the row is found by the ID in its metadata. */
   #forget(table: string): void {
     const statement = "DELETE FROM manifest WHERE table_id = ? RETURNING table_id";
     if (this.#sql.all(statement, table).length > 0) return;
@@ -302,7 +308,7 @@ export class StoreRows {
   }
 }
 
-/** Deletes the row of facts if neither of its copies is intact. */
+/** Deletes the metadata row if both of its copies are damaged. */
 export function forgetDamagedFacts(sql: Sql): void {
   const [row] = sql.all<{ facts: string }>("SELECT facts FROM facts");
   if (row !== undefined && unsealedText(row.facts) === null) sql.run("DELETE FROM facts");
@@ -313,11 +319,11 @@ function damagedText(what: string): Corrupt {
   return new Corrupt({ table: "manifest", block: null, detail });
 }
 
-/** A row can have 2 MB, but usually has much less. */
+/** Page size for reading the log. A row can hold 2 MB, but is usually much smaller. */
 const ROWS_AT_ONCE = 16;
 const KNOWN_AT_ONCE = 1_000;
 
-/** Reads the rows of the log in their order, where `condition` is true. */
+/** Reads the log rows that match `condition`, in order. */
 function* storedLog(sql: Sql, condition = "TRUE"): Generator<LogRow> {
   const query = `SELECT CAST(last_sequence AS TEXT) AS place, bytes, keys, known FROM wal
     WHERE last_sequence > CAST(? AS INTEGER) AND ${condition} ORDER BY last_sequence LIMIT ?`;
@@ -331,7 +337,7 @@ function* storedLog(sql: Sql, condition = "TRUE"): Generator<LogRow> {
   }
 }
 
-/** Reads only the remembered writes of the log. */
+/** Reads only the remembered writes from the log. */
 function storedKnown(sql: Sql): Iterable<{ readonly known: string }> {
   const query = `SELECT CAST(last_sequence AS TEXT) AS place, known FROM wal
     WHERE last_sequence > CAST(? AS INTEGER) AND known <> '' ORDER BY last_sequence LIMIT ?`;

@@ -1,13 +1,13 @@
 /**
  * @module
- * The format of a row in the write-ahead log. A row has writes in their order, and their keys a second time.
+ * The format of a row in the write-ahead log. A row holds writes in order, plus a second copy of their keys.
  *
- *     bytes    begin | for each write: key size varint | key | entry | seal
- *     keys     begin | for each write: key size varint | key | seal
+ *     bytes    begin | for each write: key size varint | key | entry | seal keys     begin | for each write: key size
+ *     varint | key | seal
  *     begin    version | last sequence of the row before varint | last sequence varint
  *
- * Each row contains the last sequence of the row before it, so a missing row is noticed: its writes were acknowledged.
- * If the writes are damaged, the second copy of the keys tells which keys are lost.
+ * Each row contains the last sequence of the row before it, so a missing row is detected, which matters because its
+ * writes were acknowledged. If the writes are damaged, the second copy of the keys identifies which keys are lost.
  *
  * The version is 3 if a value expires, otherwise 2. Version 1 has no last sequence.
  */
@@ -25,7 +25,9 @@ export interface LogRow {
   readonly bytes: Uint8Array<ArrayBuffer>;
   /** Empty in rows that earlier versions wrote. */
   readonly keys: Uint8Array<ArrayBuffer>;
-  /** Remembers the writes of the group with their results (`idempotency-rows.ts`). The group's last row has it. */
+  /**
+   * The serialized results of the group's writes (see `idempotency-rows.ts`). Only the group's last row has this field.
+   */
   readonly known?: string;
 }
 
@@ -42,7 +44,7 @@ export function logRow(previousSequence: number, entries: readonly KeyedEntry[])
   return rowOf({ previousSequence, lastSequence, entries });
 }
 
-/** Takes the place of damaged rows that are left out. */
+/** Creates a placeholder for damaged rows that are dropped. */
 export function emptyLogRow(sequences: Omit<LoggedWrites, "entries">): LogRow {
   return rowOf({ ...sequences, entries: [] });
 }
@@ -75,7 +77,11 @@ export function sizeOfLogRow({ bytes, keys, known = "" }: LogRow): number {
   return bytes.length + keys.length + known.length;
 }
 
-/** Null when both the writes and the keys are damaged. @throws Corrupt when a later version wrote the row */
+/**
+ * Decodes a log row, or returns null if both its writes and its keys are damaged.
+ *
+ * @throws Corrupt when a later version wrote the row
+ */
 export function readLogRow({ lastSequence: place, bytes, keys }: LogRow): LoggedWrites | null {
   const writes = unsealed(bytes);
   const content = writes ?? unsealed(keys);

@@ -1,6 +1,6 @@
 /**
  * @module
- * A cache with a maximum size in bytes. The least recently used entry is removed first.
+ * An LRU cache with a maximum size in bytes.
  */
 import type { Account, Holder } from "../write/isolate-memory.ts";
 

@@ -1,10 +1,10 @@
 /**
  * @module
- * A second cache, in Redis, for tables in R2, which is slower than Redis. After a restart, when the memory of
- * the store is empty, it finds recently read blocks here. A block that is in neither cache costs one request to R2.
+ * A second-level cache in Redis for tables in R2, which is slower than Redis. After a restart, when its memory cache is
+ * empty, the store finds recently read blocks here. A block that is in neither cache costs one request to R2.
  *
  * 1. If Redis does not have a part, has a corrupt copy, or does not respond in time, the part is read from the table.
- * 2. Ids of tables are random and never reused, so a cached part is never outdated.
+ * 2. Table IDs are random and never reused, so a cached part is never stale.
  * 3. Scans, compactions and `verify` do not use this cache.
  */
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";

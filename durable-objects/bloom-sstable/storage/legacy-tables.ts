@@ -9,7 +9,7 @@ import type { TableStorage } from "./table-storage.ts";
 
 const PART_BYTES = 65_536;
 
-/** Jumps from id to id through the primary key, because a table has many parts. */
+/** Skips from one table ID to the next through the primary key, because each table has many parts. */
 const TABLE_IDS = `
   WITH RECURSIVE names (name) AS (
     SELECT MIN(table_id) FROM table_parts
@@ -25,7 +25,7 @@ export function withLegacyTables(sql: Sql, current: TableStorage): TableStorage 
   return {
     write: (table, bytes) => current.write(table, bytes),
     async read(table, at, sizeBytes) {
-      // In this order, because even a miss in `table_parts` is expensive.
+      // Try the current storage first, because even a miss in `table_parts` is expensive.
       const bytes = await current.read(table, at, sizeBytes);
       if (bytes.length > 0) return bytes;
       const parts = sql.all<{ bytes: ArrayBuffer | Uint8Array<ArrayBuffer> }>(

@@ -6,18 +6,18 @@
 import { after, within } from "../../../shared/kernel/time.ts";
 import type { TableStorage } from "./table-storage.ts";
 
-/** How many objects one call can delete (Cloudflare docs, "Workers API reference"). */
+/** Maximum number of objects that one call can delete (Cloudflare docs, "Workers API reference"). */
 const REMOVED_AT_ONCE = 1_000;
 /** The error code of R2 for a range that begins after the end of the object. */
 const BEHIND_THE_END = "(10039)";
 
 /**
- * R2's binding has no timeout and takes no signal, so one hanging call would block flushes and compaction for good. A call that
- * finishes after it was given up is harmless, because table names are never reused.
+ * R2's binding has no timeout and takes no signal, so one hanging call would block flushes and compaction forever. A
+ * call that finishes after its timeout is harmless, because table names are never reused.
  */
 const TIMEOUT_MS = 30_000;
 
-/** @param place the prefix of all objects of this store; no other store may have the same */
+/** @param prefix the key prefix of this store's objects, which must be unique to the store */
 export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
   const inTime = <Result>(call: Promise<Result>) => within(after, TIMEOUT_MS, call);
   return {

@@ -1,13 +1,13 @@
 /**
  * @module
- * Stores tables in the SQLite database of the object, in chunks of one row each.
+ * Stores tables in the Durable Object's SQLite database, in chunks of one row each.
  *
- * A chunk is found by its rowid, which is a hash of the table's id followed by the chunk's number. Any other primary key
- * would be expensive: an index doubles the rows that Cloudflare bills, and in a `WITHOUT ROWID` table SQLite reads each
- * row that it compares with in full.
+ * A chunk is found by its rowid, which consists of a hash of the table's ID followed by the chunk's number. Any other
+ * primary key would be expensive: an index doubles the rows that Cloudflare bills, and in a `WITHOUT ROWID` table,
+ * SQLite reads the whole of each row that it compares.
  *
- * Every statement also checks the table's id. So if two hashes ever collide, the write of the second table fails and is
- * retried under a new id, and the first table is unharmed.
+ * Every statement also checks the table's ID. If two hashes ever collide, the write of the second table fails and is
+ * retried under a new ID, and the first table is unharmed.
  */
 import { concatBytes } from "../../../shared/kernel/encoding/concat-bytes.ts";
 import type { Sql } from "../rows/sql.ts";
@@ -19,14 +19,14 @@ import type { TableStorage } from "./table-storage.ts";
 const CHUNK_BYTES = 65_536;
 /** Enough for a table of 256 MiB, which is more than fits in memory. */
 const CHUNKS_MAX = 2 ** 12;
-/** With the chunk's number, a hash of 41 bits fills a safe integer. */
+/** The hash has 32 low bits and this many high bits. With the chunk's number, its 41 bits fill a safe integer. */
 const HASH_HIGH_BITS = 9;
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS table_chunks (id INTEGER PRIMARY KEY, table_id TEXT NOT NULL, bytes BLOB NOT NULL);
 `;
 
-/** Jumps from one table's first chunk to the next one's. */
+/** Skips from the first chunk of one table to the first chunk of the next. */
 const TABLE_IDS = `
   WITH RECURSIVE firsts (first) AS (
     SELECT MIN(id) FROM table_chunks

@@ -18,10 +18,10 @@ import type { TableStorage } from "./table-storage.ts";
 
 const BLOCKS_BYTES_MAX = 16 * 1_024 * 1_024;
 const GUIDES_BYTES_MAX = 8 * 1_024 * 1_024;
-/** An estimate of the memory that the objects of one guide need, beside their content. */
+/** Estimated memory overhead of a cached index and filter, in addition to their bytes. */
 const GUIDE_OVERHEAD_BYTES = 1_000;
 
-/** The parts of a table that are read before any block. */
+/** A table's index and bloom filter, which are read before any of its blocks. */
 interface Guide {
   readonly index: TableIndex;
   /** Null when the filter is damaged. */
@@ -53,7 +53,7 @@ export class TableReader {
     readonly blocks: CacheCounts;
     /** Blocks that `find` has read, from storage or from a cache. */
     readonly blocksRead: number;
-    /** Calls of `find` that needed a table. */
+    /** The number of `find` calls that had to consult a table. */
     readonly finds: number;
   } {
     return {
@@ -65,16 +65,16 @@ export class TableReader {
   }
 
   /**
-   * Finds the newest entry of a key. Null when no table has the key.
+   * Finds the newest entry of a key, or returns null if no table has the key.
    *
-   * @param tables the newest first
+   * @param tables ordered from newest to oldest
    */
   async find(tables: Iterable<TableMeta>, key: string): Promise<Entry | null> {
     let looked = 0;
     for (const table of tables) {
       if (looked === 0) this.#finds += 1;
       looked += 1;
-      // Most tables are ruled out by a cached filter, which costs less than an `await`.
+      // Avoids an `await` on a cache hit, because it would cost more than the filter check that rules out most tables.
       const { index, filter } = this.#guides.get(table.id) ?? (await this.#readGuide(table));
       if (filter !== null && !this.#probe(filter, key)) continue;
       const place = index.blockFor(key);
@@ -98,9 +98,9 @@ export class TableReader {
   }
 
   /**
-   * Reads several blocks at once, starting with block `first`: all that begin within `bytesMax` bytes. Does not use the
-   * cache, where they would replace blocks that are needed more often. A damaged block is returned as an error, not
-   * thrown, because the caller may stop before it.
+   * Reads all blocks that start within `bytesMax` bytes of the start of block `first`. Bypasses the cache, so as not to
+   * evict more frequently used blocks. A damaged block is returned as an error rather than thrown, because the caller
+   * may stop before reaching it.
    */
   async span(
     table: TableMeta,
@@ -145,9 +145,7 @@ export class TableReader {
     return { index, hasFilter: filter !== null };
   }
 
-  /**
-   * Removes the index and the filter of a table from the cache. Its blocks leave the cache when others need the space.
-   */
+  /** Removes a table's index and filter from the cache. Its blocks are evicted eventually by the LRU policy. */
   forget(table: TableMeta): void {
     this.#guides.delete(table.id);
   }

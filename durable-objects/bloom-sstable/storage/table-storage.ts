@@ -1,14 +1,14 @@
 /**
  * @module
- * The interface of the places that store tables. A table is written once, as a whole. A deleted id is never used again.
+ * The interface of a table storage backend. A table is written once, as a whole. IDs are never reused.
  */
 export interface TableStorage {
   write(table: string, bytes: Uint8Array<ArrayBuffer>): Promise<void>;
   /**
-   * Returns fewer bytes if the table ends earlier, and none if it does not exist. The result is never a view of a larger
-   * buffer, so a cache may keep it.
+   * Returns fewer bytes if the table ends earlier, and none if it does not exist. The result is never a view of a
+   * larger buffer, so a cache may keep it.
    *
-   * @param isFresh reads the table itself, not a cache
+   * @param isFresh bypasses any cache
    */
   read(
     table: string,

@@ -1,11 +1,11 @@
 /**
  * @module
- * The format of a block: entries in the order of their keys. Each entry omits the prefix that its key shares with the
- * previous key. Every sixteenth entry is a restart point, which has its whole key, so that a search can begin there
- * (LevelDB, "table_format").
+ * The format of a block: entries sorted by key. Each entry omits the prefix that its key shares with the previous key.
+ * Every sixteenth entry is a restart point, which has its whole key, so that a search can begin there (LevelDB,
+ * "table_format").
  *
- *     entry    common varint | rest varint | rest of the key | entry (`entry.ts`)
- *     block    entry ... | place of each restart uint32 ... | restarts uint32 | seal (`checksum.ts`)
+ *     entry    common varint | rest varint | rest of the key | entry (`entry.ts`) block    entry ... | offset of each
+ *     restart uint32 ... | restarts uint32 | seal (`checksum.ts`)
  */
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
@@ -32,7 +32,7 @@ export class BlockWriter {
     return this.#writer.sizeBytes - this.#from;
   }
 
-  /** Requires keys in ascending order, each once. */
+  /** Keys must be added in strictly ascending order. */
   add(key: string, entry: Entry): void {
     const isRestart = this.#entries % RESTART_EVERY === 0;
     if (isRestart) this.#restarts.push(this.sizeBytes);
@@ -59,7 +59,7 @@ function commonOf(a: string, b: string): number {
   return common;
 }
 
-/** Finds a key in an unsealed block. Null when it is not there. */
+/** Finds a key in a block whose checksum has been verified and stripped. Returns null if the key is absent. */
 export function findInBlock(block: Uint8Array<ArrayBuffer>, wanted: string): Entry | null {
   const { restarts, entriesEnd } = layoutOf(block);
   const restartAt = (place: number) =>
@@ -80,7 +80,7 @@ export function findInBlock(block: Uint8Array<ArrayBuffer>, wanted: string): Ent
   return null;
 }
 
-/** Reads all entries of an unsealed block, in order. */
+/** Reads all entries of a block whose checksum has been verified and stripped, in order. */
 export function entriesOfBlock(block: Uint8Array<ArrayBuffer>): readonly KeyedEntry[] {
   const { entriesEnd } = layoutOf(block);
   const entries: KeyedEntry[] = [];

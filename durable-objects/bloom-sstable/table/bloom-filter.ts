@@ -1,20 +1,20 @@
 /**
  * @module
- * A bloom filter recognises most keys that are not in a table, and never excludes a key that is (Bloom,
- * "Space/Time Trade-offs in Hash Coding with Allowable Errors", 1970).
+ * A bloom filter rules out most keys that are not in a table, and never excludes a key that is (Bloom, "Space/Time
+ * Trade-offs in Hash Coding with Allowable Errors", 1970).
  *
  * The bits of a key are computed from two hashes (Dillinger and Manolios, "Bloom Filters in Probabilistic
  * Verification", 2004: double hashing with a cubic term). The result is measurably as good as with independent hashes.
  *
- *     bits, the lowest of each byte first
+ *     format: a bit array, with the lowest bit of each byte first
  */
 import { hash64 } from "./hash64.ts";
 
 const BITS_A_KEY = 10;
-/** The best number of probes for 10 bits a key: 10 ln 2. */
+/** The optimal number of probes for 10 bits per key: 10 ln 2. */
 const PROBES = 7;
 
-/** The share of absent keys that the filter does not recognise: 0.8 %. */
+/** The expected false positive rate, about 0.8%. */
 export const FALSE_POSITIVES = (1 - Math.exp(-PROBES / BITS_A_KEY)) ** PROBES;
 
 export function bloomFilter(keys: readonly string[]): Uint8Array<ArrayBuffer> {
@@ -33,7 +33,7 @@ export function mayContain(filter: Uint8Array, key: string): boolean {
   return visit(filter, key, (byte, bit) => ((filter[byte] ?? 0) & bit) !== 0);
 }
 
-/** Calls `look` for each bit of a key until it returns false. */
+/** Calls `visitor` for each of a key's bits, until it returns false. */
 function visit(
   filter: Uint8Array,
   key: string,

@@ -6,7 +6,7 @@
  */
 const ASCII = /^[\0-\x7f]*$/;
 const ENCODER = new TextEncoder();
-/** `ignoreBOM` keeps a byte order mark at the beginning, which belongs to the text. */
+/** `ignoreBOM` preserves a leading byte-order mark, which is part of the text. */
 const DECODER = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
 export function byteKey(text: string): string {

@@ -1,9 +1,12 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 
-/** `ignoreBOM` keeps a byte order mark at the beginning, which belongs to the text. */
+/** `ignoreBOM` preserves a leading byte-order mark, which is part of the text. */
 const DECODER = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 
-/** Most entries have the same content type, and a call of the decoder costs more than the rest of an entry. */
+/**
+ * Caches the last decoded text. Most entries have the same content type, and decoding it costs more than the rest of an
+ * entry.
+ */
 let lastText = { text: "", bytes: new Uint8Array() };
 
 /** Reads what a `ByteWriter` wrote. The checksum was already verified, so a malformed format is a bug. */

@@ -5,7 +5,10 @@
  */
 const ENCODER = new TextEncoder();
 
-/** Most entries have the same content type, and a call of the encoder costs more than the rest of an entry. */
+/**
+ * Caches the last encoded text. Most entries have the same content type, and encoding it costs more than the rest of an
+ * entry.
+ */
 let lastText: { readonly text: string; readonly bytes: Uint8Array } = {
   text: "",
   bytes: new Uint8Array(),
@@ -63,7 +66,7 @@ export class ByteWriter {
     this.bytes(lastText.bytes);
   }
 
-  /** What was written so far, from position `from` on. Not a copy. */
+  /** Returns a view, not a copy, of the bytes written since position `from`. */
   view(from = 0): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(from, this.#size);
   }

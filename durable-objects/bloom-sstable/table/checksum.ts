@@ -1,6 +1,6 @@
 /**
  * @module
- * Adds a checksum to stored bytes, so that damage is noticed:
+ * Adds a checksum to stored bytes, so that damage is detected:
  *
  *     content | CRC-32C of it, 4 bytes
  */

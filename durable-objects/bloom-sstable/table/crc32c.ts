@@ -3,7 +3,7 @@ const POLYNOMIAL = 0x82f63b78;
 /** Bytes per step (Kounavis and Berry, "A Systematic Approach to Building High Performance Software-Based CRC Generators", 2005). */
 const SLICES = 8;
 
-/** At `256 * n + byte`, the effect on the checksum of a byte that is followed by `n` more. */
+/** `TABLE[256 * n + byte]` is the contribution to the checksum of a byte that is followed by `n` more bytes. */
 const TABLE = new Int32Array(256 * SLICES).map((_, at) => {
   let crc = at % 256;
   for (let bits = 8 * (1 + (at >>> 8)); bits > 0; bits -= 1) {
@@ -12,7 +12,7 @@ const TABLE = new Int32Array(256 * SLICES).map((_, at) => {
   return crc;
 });
 
-/** CRC-32C. It notices every change within 32 consecutive bits, and misses one in four billion other changes. */
+/** CRC-32C. It detects every change within 32 consecutive bits, and misses one in four billion other changes. */
 export function crc32c(bytes: Uint8Array): number {
   const { length } = bytes;
   const words = new DataView(bytes.buffer, bytes.byteOffset, length);

@@ -5,18 +5,18 @@
  *     sequence varint | 0                                        deleted
  *     sequence varint | 1 | type text | size varint | value      exists
  *     sequence varint | 2                                        lost
- *     sequence varint | 3 | entry                                lost, with the previous entry of the key
- *     sequence varint | 4 | end varint | type text | size varint | value
+ *     sequence varint | 3 | entry                                lost, with the previous entry of the key sequence
+ *     varint | 4 | end varint | type text | size varint | value
  *                                                                exists until that time, in milliseconds since 1970
  *
- * Earlier versions do not know 4 and would misread it. So whatever contains such an entry has a version that they
+ * Earlier versions would misread kind 4, so a table or log row with such an entry has a format version that they
  * reject.
  */
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 
 export interface Entry {
-  /** The sequence of the write. A higher one is newer. */
+  /** The write's sequence number. Higher numbers are newer. */
   readonly sequence: number;
   /** Null when the write deleted the key. */
   readonly content: EntryContent | null;
@@ -25,7 +25,7 @@ export interface Entry {
 export interface EntryContent {
   readonly type: string;
   readonly value: Uint8Array<ArrayBuffer>;
-  /** From this time on the key does not exist. Default: it exists until it is deleted. */
+  /** The time at which the value expires. Default: never. */
   readonly untilMs?: number;
 }
 
@@ -34,11 +34,14 @@ export interface KeyedEntry extends Entry {
   readonly key: string;
 }
 
-/** Takes the place of damaged content: the key was written, but nobody knows with which value. */
+/** A placeholder for damaged content: the key was written, but its value is unknown. */
 export class Lost implements EntryContent {
   readonly type = "";
   readonly value: Uint8Array<ArrayBuffer> = new Uint8Array();
-  /** The previous entry of the key, for when an operator drops the damage. Null if only older tables can have one. */
+  /**
+   * The key's previous entry, which is restored if an operator drops the damage. Null if only older tables can have a
+   * previous entry.
+   */
   readonly before: Entry | null;
 
   constructor(before: Entry | null) {
@@ -48,24 +51,26 @@ export class Lost implements EntryContent {
 
 export const LOST: Lost = new Lost(null);
 
-/** Returns the entry that replaces an older one. A lost entry remembers the older one. */
+/** Returns the entry to store when `entry` replaces `older`. A lost entry retains the older entry as its fallback. */
 export function over(older: Entry, entry: Entry): Entry {
   if (!(entry.content instanceof Lost) || entry.content.before !== null) return entry;
   const before = older.content instanceof Lost ? older.content.before : older;
   return { sequence: entry.sequence, content: new Lost(before) };
 }
 
-/** Whether the key exists at that time. */
+/** Whether the entry holds a value that has not expired at `nowMs`. */
 export function isLive({ content }: Entry, nowMs: number): boolean {
   return content !== null && (content.untilMs === undefined || content.untilMs > nowMs);
 }
 
-/** An expired entry becomes a deletion, which needs no space for a value. It still hides the older entries of its key. */
+/**
+ * Turns an expired entry into a tombstone, which needs no space for a value but still hides the key's older entries.
+ */
 export function withoutExpired<Kind extends Entry>(entry: Kind, nowMs: number): Kind {
   return isLive(entry, nowMs) ? entry : { ...entry, content: null };
 }
 
-/** Whether the entry, or the one that it remembers, is one that expires. */
+/** Whether the entry has an expiry. For a lost entry, this checks its fallback. */
 export function canExpire({ content }: Entry): boolean {
   if (content instanceof Lost) return content.before !== null && canExpire(content.before);
   return content?.untilMs !== undefined;
@@ -80,7 +85,7 @@ export function ownEntry<Kind extends Entry>(entry: Kind): Kind {
 
 const NO_VALUE = new Uint8Array();
 
-/** The entry with an empty value, unless it is a deletion. */
+/** Returns the entry with an empty value. A tombstone is returned unchanged. */
 export function withoutValue<Kind extends Entry>(entry: Kind): Kind {
   const { content } = entry;
   return content === null ? entry : { ...entry, content: { ...content, value: NO_VALUE } };

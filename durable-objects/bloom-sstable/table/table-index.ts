@@ -2,15 +2,15 @@ import { lowerBound } from "../lower-bound.ts";
 import type { ByteReader } from "./byte-reader.ts";
 
 /**
- * Where the blocks of a table are, and the last key of each. It has no object per block, which would take several times the
- * memory: a read is only fast while the indexes of all tables fit in the cache.
+ * The offset and last key of each block in a table. It uses flat arrays, because an object per block would take several
+ * times the memory, and reads are fast only while the indexes of all tables fit in the cache.
  */
 export class TableIndex {
   readonly blockCount: number;
   readonly filter: { readonly at: number; readonly sizeBytes: number };
-  /** The last keys, joined. */
+  /** The last keys of all blocks, concatenated. */
   readonly #keys: string;
-  /** Where each key and each block begins. Both have one more element, for the end. */
+  /** The start offset of each key and of each block. Both arrays have an extra element for the end. */
   readonly #keyOffsets: Uint32Array;
   readonly #blockOffsets: Uint32Array;
 
@@ -37,7 +37,7 @@ export class TableIndex {
     return this.#keys.length + this.#keyOffsets.byteLength + this.#blockOffsets.byteLength;
   }
 
-  /** Where a block begins, which is where the previous one ends. */
+  /** Returns a block's start offset, which is also the end of the previous block. */
   offset(block: number): number {
     return this.#blockOffsets[block] ?? 0;
   }
@@ -46,7 +46,7 @@ export class TableIndex {
     return this.#keys.slice(this.#keyOffsets[block], this.#keyOffsets[block + 1]);
   }
 
-  /** The only block that can have the key. `blockCount` when the key is after all blocks. */
+  /** Returns the only block that can contain the key, or `blockCount` if the key sorts after all blocks. */
   blockFor(key: string): number {
     return lowerBound(this.blockCount, (block) => this.lastKey(block) < key);
   }

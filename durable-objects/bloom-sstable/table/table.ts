@@ -6,7 +6,7 @@
  *
  *     index    version | filter size uint32 | for each block: last key size varint | last key | block size varint
  *
- * The version is 4 if a value of the table expires, 3 if the table has lost entries, otherwise 1. The manifest says
+ * The version is 4 if a value of the table expires, 3 if the table has lost entries, otherwise 1. The manifest records
  * where the index begins. Each part has its own checksum, so damage affects only the keys of one block, and a damaged
  * filter only makes reads slower.
  */
@@ -22,7 +22,7 @@ import { TableIndex } from "./table-index.ts";
 const VERSION = 1;
 const VERSION_WITH_LOST = 3;
 const VERSION_WITH_EXPIRY = 4;
-/** A full table still gets its last entry, its filter and its index. */
+/** Extra buffer capacity for the last entry, the filter and the index of a full table. */
 const SPARE_ROOM = 1.25;
 
 /** The description of a table in the manifest. */
@@ -32,13 +32,13 @@ export interface TableMeta {
   readonly sizeBytes: number;
   readonly indexAt: number;
   readonly entries: number;
-  /** How many of the entries are deletions. */
+  /** The number of tombstones. */
   readonly deletions: number;
   readonly firstKey: string;
   readonly lastKey: string;
   /** The sequence of the newest entry. */
   readonly lastSequence: number;
-  /** Missing if no value of the table expires. */
+  /** Omitted if no value in the table expires. */
   readonly expiry?: TableExpiry;
   /** An estimate of the space in older tables that its tombstones and small values hide (`garbage.ts`). Default: 0. */
   readonly hiddenBytes?: number;
@@ -70,7 +70,7 @@ export class TableWriter {
     return this.#keys.length === 0;
   }
 
-  /** Requires keys in ascending order, each once. */
+  /** Keys must be added in strictly ascending order. */
   add(key: string, entry: Entry): void {
     const previousBytes = this.#block.sizeBytes;
     this.#block.add(key, entry);
@@ -127,7 +127,7 @@ export class TableWriter {
   }
 }
 
-/** Reads an unsealed index. Null when a later version wrote it. */
+/** Parses an index whose checksum has been verified and stripped. Returns null if a later version wrote it. */
 export function readIndex(index: Uint8Array<ArrayBuffer>, indexAt: number): TableIndex | null {
   const reader = new ByteReader(index);
   if (reader.byte() > VERSION_WITH_EXPIRY) return null;
@@ -138,7 +138,7 @@ export function readIndex(index: Uint8Array<ArrayBuffer>, indexAt: number): Tabl
 /** When the values of a table expire. Compactions then free their space. */
 interface TableExpiry {
   readonly firstMs: number;
-  /** From this time on at least half of the table has expired. Null if that never happens. */
+  /** The time by which at least half of the table has expired, or null if that never happens. */
   readonly halfMs: number | null;
 }
 
@@ -147,7 +147,7 @@ interface ExpiringValue {
   readonly sizeBytes: number;
 }
 
-/** Null when no value expires. */
+/** Returns null if no value expires. */
 function expiryOf(values: readonly ExpiringValue[], tableBytes: number): TableExpiry | null {
   const inOrder = values.toSorted((a, b) => a.untilMs - b.untilMs);
   const [first] = inOrder;

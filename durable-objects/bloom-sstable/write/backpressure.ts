@@ -2,13 +2,13 @@
  * @module
  * Backpressure: keeps writers from outrunning flushes and compactions.
  *
- * While a level is far too large, each write incurs a debt of compaction steps, in proportion to its size and to the backlog.
- * The next write waits until those steps are done. So writers settle at the pace of the compactions, whatever the speed
- * of the machine, long before level 0 reaches its limit. A waiting write runs the steps itself, in turn with the alarm,
+ * While a level is far too large, each write incurs a debt of compaction steps, in proportion to its size and to the
+ * backlog. The next write waits until those steps are done. Writers thus settle at the pace of compaction on any
+ * machine, long before level 0 reaches its limit. A waiting write runs the steps itself, taking turns with the alarm,
  * which may be late.
  *
- * A write waits here only briefly, and not at all when memory is used up. Then it is `stalled`: nothing of it was
- * applied, and the Worker sends it again until its deadline.
+ * A write waits here only briefly, and not at all when memory is exhausted. It is then rejected as `stalled` without
+ * being applied, and the Worker retries it until its deadline.
  */
 import type { After, Sleep } from "../../../shared/kernel/time.ts";
 import { TimedOut, within } from "../../../shared/kernel/time.ts";
@@ -21,25 +21,31 @@ import type { Account } from "./isolate-memory.ts";
 import { sizeOfEntry } from "./memtable.ts";
 import type { SpaceGuard } from "./space-guard.ts";
 
-/** With so many tables in level 0 writes are slowed down, and with so many they are rejected. */
+/** Writes are throttled when level 0 has `FLUSHED_SLOW` tables, and rejected when it has `FLUSHED_STOP`. */
 const FLUSHED_SLOW = 10;
 const FLUSHED_STOP = 20;
-/** The same for data that is in no table yet. The unit is one full memtable, or the log that one memtable may fill. */
+/**
+ * The corresponding thresholds for unflushed data, in multiples of a full memtable or of a memtable's maximum log size.
+ */
 const UNSORTED_SLOW = 2;
 const UNSORTED_STOP = 4;
 /**
- * Writes are also slowed down while a deeper level is between these multiples of its size. Level 0 alone would make the pace
- * swing: each of its compactions empties it, and leaves the work to the levels below.
+ * Writes are also throttled, increasingly, as a deeper level grows between these multiples of its target size.
+ * Throttling by level 0 alone would oscillate, because each of its compactions empties it and pushes the work to the
+ * levels below.
  */
 const FILL_SLOW = 2;
 const FILL_SLOWEST = 12;
 /** The debt per written byte, in compacted bytes, at the largest backlog. Well above the write amplification of any store. */
 const DEBT_PER_BYTE_MAX = 64;
-/** Half the time after which a Worker takes a write for lost, and sends a copy. */
+/**
+ * Maximum time that a write waits. It is half the timeout after which a Worker assumes that the write was lost and
+ * resends it.
+ */
 const WAIT_MS_MAX = 250;
-/** Cloudflare's clock stands still while an object computes, so steps bound the wait too. */
+/** The wait is also limited by a step count, because Cloudflare's clock is frozen while a Durable Object computes. */
 const WAIT_STEPS_MAX = 8;
-/** The pause of a write when memory is nearly used up. */
+/** The delay of a write when memory is almost exhausted. */
 const DELAY_MS_MAX = 20;
 const STALLED_MS = 1_000;
 
@@ -52,7 +58,7 @@ export interface BackpressureParts {
   readonly sleep: Sleep;
   readonly after: After;
   readonly background: { readonly hasWork: boolean; work(): Promise<unknown> };
-  /** Starts the background work: an alarm that was lost would otherwise never be set again. */
+  /** Starts the background work. Without this, a lost alarm would never be set again. */
   readonly onBehind: () => void;
   readonly space: SpaceGuard;
 }
@@ -62,28 +68,28 @@ export class Backpressure {
   #arrivingBytes = 0;
   #stalls = 0;
   #owedSteps = 0;
-  /** Cached, because every write needs it and it takes a pass over all tables. */
+  /** Cached, because every write needs this value and computing it takes a pass over all tables. */
   #deepFill: { readonly levels: Levels; readonly highest: number } = { levels: [], highest: 0 };
-  /** The step that the waiting writes share. */
+  /** The running background step, which all waiting writes share. */
   #step: Promise<unknown> | null = null;
 
   constructor(parts: BackpressureParts) {
     this.#parts = parts;
   }
 
-  /** How many writes were slowed down or rejected. */
+  /** The number of writes that were throttled or rejected. */
   get stalls(): number {
     return this.#stalls;
   }
 
-  /** Call it after each step of the background work. */
+  /** Call this after each step of background work. */
   stepped(): void {
     this.#owedSteps = Math.max(0, this.#owedSteps - 1);
   }
 
   /**
-   * Runs `work`, which applies the operations, unless the store is full or cannot keep up. The operations count as
-   * memory from now on; otherwise a burst of writes would be noticed only after it was over.
+   * Runs `work`, which applies the operations, unless the store is full or cannot keep up. The operations are charged
+   * to the memory account immediately, or a burst of writes would be detected only after it was over.
    */
   async during(
     { operations, expiresAtMs }: Pick<StoreBatch, "operations" | "expiresAtMs">,
@@ -106,7 +112,7 @@ export class Backpressure {
     this.#parts.account.add(bytes);
   }
 
-  /** Null when the write may proceed. */
+  /** Delays the write if necessary. Returns null if it may proceed. */
   async #throttle(bytes: number, expiresAtMs: number): Promise<Stalled | null> {
     const { account, shape, clock, sleep, background, onBehind } = this.#parts;
     if (account.pressure() > 0) account.reclaim(clock());
@@ -115,7 +121,7 @@ export class Backpressure {
     onBehind();
     const hasMemory = this.#arrivingBytes < UNSORTED_STOP * shape.memtableBytes;
     if (!hasMemory || account.pressure() >= 1) return this.#stalled();
-    // The reply needs time too.
+    // Use at most half of the remaining time, to leave time for the response.
     const untilMs = clock() + Math.min(WAIT_MS_MAX, (expiresAtMs - clock()) / 2);
     for (let steps = 0; this.#isBehind() && background.hasWork; steps += 1) {
       const step = steps < WAIT_STEPS_MAX ? await this.#awaitStep(untilMs) : "late";
@@ -125,7 +131,7 @@ export class Backpressure {
     }
     if (this.#pressure() >= 1) return this.#stalled();
     const debtBytes = bytes * DEBT_PER_BYTE_MAX * this.#backlog();
-    // Without a limit, writes during an outage would run up a debt that the backlog cannot account for.
+    // The existing debt is capped, or writes during an outage would run up more debt than the backlog justifies.
     this.#owedSteps = Math.min(this.#owedSteps, 1) + debtBytes / shape.tableBytes;
     if (account.pressure() > 0) await sleep(account.pressure() * DELAY_MS_MAX);
     return null;
@@ -153,13 +159,16 @@ export class Backpressure {
     return this.#owedSteps >= 1 || this.#compactionLag() >= 1 || this.#flushLag(0) > 0;
   }
 
-  /** Like both lags, it is 0 or less while the store keeps up, and 1 or more when writes must be rejected. */
+  /**
+   * Returns 0 or less while the store keeps up, and 1 or more when writes must be rejected. `#compactionLag` and
+   * `#flushLag` use the same scale.
+   */
   #pressure(): number {
     const flushLag = this.#flushLag(this.#arrivingBytes);
     return Math.max(this.#parts.account.pressure(), this.#compactionLag(), flushLag);
   }
 
-  /** From 0 while compactions keep up, to 1. */
+  /** Returns the compaction backlog, from 0 (keeping up) to 1 (furthest behind). */
   #backlog(): number {
     const { state, shape } = this.#parts;
     const { levels } = state;

@@ -30,7 +30,9 @@ import type { IdempotencyCache } from "./idempotency-cache.ts";
 import { incremented } from "./increment.ts";
 import { sizeOfEntry } from "./memtable.ts";
 
-/** A new row of the log begins after so many bytes. A row of a Durable Object can have 2 MB, and one batch 1.5 MB. */
+/**
+ * A new log row starts after this many bytes. A Durable Object's row can hold 2 MB, and a single batch may take 1.5 MB.
+ */
 const ROW_BYTES = 500_000;
 /** How often expired rows of remembered writes are deleted. */
 const TIDY_MS = 10_000;
@@ -59,7 +61,7 @@ class Staged {
   readonly ops: KnownOp[] = [];
   readonly batches: KnownOp[] = [];
   readonly fences = new Map<string, readonly KnownOp[]>();
-  /** When the group is committed, in the time by which values expire. */
+  /** The commit time of the group, by the store's expiry clock. */
   readonly nowMs: number;
   sequence: number;
 
@@ -99,7 +101,7 @@ export class Committer {
     readonly expiry: Expiry;
     readonly clock: () => number;
     readonly gatherTime: GroupCommitWindow;
-    /** New writes get higher sequences than this one. */
+    /** New writes get sequence numbers above this value. */
     readonly firstSequence: number;
   }) {
     this.#firstSequence = parts.firstSequence;
@@ -120,7 +122,8 @@ export class Committer {
   }
 
   /**
-   * The result of a write that came before, whatever has happened to its key since then. Null when the write is new.
+   * Returns the stored result of a retried write, regardless of what has happened to its key since. Returns null for a
+   * new write.
    */
   replayOf(write: StoreWrite | StoreIncrement): RecordWritten | null {
     const known = this.#recent.get(write.op);
@@ -129,7 +132,10 @@ export class Committer {
     return verdict.kind === "answered" ? this.#withDoubt(verdict.written) : null;
   }
 
-  /** A rejection says whether an earlier attempt may have been applied and forgotten. */
+  /**
+   * Adds `mayHaveForgotten` to a rejection: an earlier attempt may have been applied and then evicted from the
+   * idempotency cache.
+   */
   #withDoubt<Answer extends Committed>(answer: Answer): Answer {
     if (answer instanceof Corrupt || answer.kind !== "refused") return answer;
     return { ...answer, mayHaveForgotten: this.#recent.mayHaveForgotten() };
@@ -140,17 +146,17 @@ export class Committer {
   }
 
   #knownBatch(op: Op): KnownOp | Corrupt | null {
-    // The applied batch comes first: a refusal under the same Idempotency-Key must not hide it.
+    // Check the applied batches first, so that a rejection under the same Idempotency-Key cannot hide an applied batch.
     return (op.body === "" ? null : this.#rows.ops.batch(op.id)) ?? this.#recent.get(op) ?? null;
   }
 
-  /** All writes that may arrive again, except batches that are remembered for a day. */
+  /** Returns all writes that may still be retried, except batches that are retained for a day. */
   remembered(): readonly KnownOp[] {
     this.#recent.release(this.#clock());
     return this.#recent.all();
   }
 
-  /** Throws when no write of the group was applied. */
+  /** Commits a group of writes. If this throws, none of them was applied. */
   commit(group: readonly PendingWrite[]): readonly Committed[] {
     const nowMs = this.#clock();
     this.#recent.release(nowMs);
@@ -216,7 +222,7 @@ export class Committer {
     const current = this.#expiry.existing(entry, staged.nowMs)?.content ?? null;
     const result = incremented(current, write, staged.nowMs);
     if (result === null) {
-      // Remembered, so that a late copy cannot take effect after the caller was told that it failed.
+      // The rejection is recorded, so that a late copy cannot take effect after the caller has seen the failure.
       staged.ops.push(knownOp(write, "refused", null));
       return { kind: "refused", version: null, isReplayed: false };
     }
@@ -247,7 +253,7 @@ export class Committer {
     return { kind: "written", version, isCreated: false, isReplayed: false } as RecordWritten;
   }
 
-  /** Null when all conditions of a batch hold. Only then are its fencing tokens staged. */
+  /** Returns null if all conditions of a batch hold. Only then are its fencing tokens staged. */
   #judgeConditions(
     { batch, lookup }: PendingBatch,
     staged: Staged,
@@ -278,7 +284,10 @@ export class Committer {
     return null;
   }
 
-  /** The entry of a key after the writes before this one. Null when the key must be looked up again. */
+  /**
+   * Returns a key's entry, including the effects of earlier writes in the group, or null if the key must be looked up
+   * again.
+   */
   #entryOf(
     key: string,
     lookup: KeyLookup | undefined,
@@ -294,10 +303,10 @@ export class Committer {
   }
 }
 
-/** How long a batch with an Idempotency-Key is remembered, unless it is brief. */
+/** How long the result of a batch with an Idempotency-Key is retained, unless `isBrief` is set. */
 const BATCHES_KEPT_MS = 24 * 60 * 60 * 1_000;
 
-/** @param version of the key before the write; null if it does not exist */
+/** @param version the key's version before the write, or null if the key does not exist */
 function stageWrite(write: StoreWrite, version: string | null, staged: Staged): RecordWritten {
   const { key, content } = write;
   const written = staged.add([{ key, content }]);

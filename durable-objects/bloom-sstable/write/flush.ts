@@ -11,7 +11,7 @@ import { withoutExpired } from "../table/entry.ts";
 import { TableWriter } from "../table/table.ts";
 import type { Committer } from "./committer.ts";
 
-/** How many entries a flush writes before it lets requests run. */
+/** Number of entries that a flush writes before yielding to requests. */
 const ENTRIES_AT_ONCE = 1_000;
 
 export interface FlushParts {
@@ -25,7 +25,7 @@ export interface FlushParts {
   readonly newId: () => string;
 }
 
-/** Writes a memtable into a table of level 0, and deletes its rows of the log. */
+/** Writes a memtable to a level 0 table, and deletes the memtable's log rows. */
 export async function flush({ memtable, through }: Frozen, parts: FlushParts): Promise<void> {
   const { state, rows, committer, expiry, storage, shape, sleep, newId } = parts;
   const writer = new TableWriter({ ...shape, tableBytes: memtable.bytes });

@@ -11,17 +11,17 @@ import {
 import type { Op } from "../../../shared/protocols/records/write-types.ts";
 import type { Account, Holder } from "./isolate-memory.ts";
 
-/** With so many remembered writes a store rejects new ones. */
+/** The store rejects new writes while it remembers this many. */
 export const OPS_MAX = 60_000;
-/** With so many writes that only their callers could send again, the oldest of them are forgotten. */
+/** Limit on the writes that are retained only for callers' own retries. Beyond it, the oldest are evicted. */
 export const REPEATS_MAX = 20_000;
 const OP_BYTES = 320;
 
 export class IdempotencyCache implements Holder {
   readonly #account: Account;
   /**
-   * Writes with an id of the Worker, and those with an Idempotency-Key, which are remembered for longer. The oldest
-   * come first.
+   * Writes with a Worker-generated ID, and writes with a caller's Idempotency-Key, which are retained longer. Both maps
+   * are ordered from oldest to newest.
    */
   readonly #ofWorkers = new Map<string, KnownOp>();
   readonly #ofCallers = new Map<string, KnownOp>();
@@ -35,12 +35,12 @@ export class IdempotencyCache implements Holder {
     return this.#ofWorkers.size + this.#ofCallers.size >= OPS_MAX;
   }
 
-  /** Whether a write of the last minute may have been forgotten to make room. */
+  /** Whether a write from the last minute may have been evicted to make room. */
   mayHaveForgotten(): boolean {
     return this.#ofCallers.size >= REPEATS_MAX;
   }
 
-  /** The remembered write with the answer to this one. */
+  /** Returns the remembered write whose result applies to `op`, if any. */
   get(op: Op): KnownOp | undefined {
     const byId = this.#ofWorkers.get(op.id) ?? this.#ofCallers.get(op.id);
     if (byId !== undefined && isReplay(byId, op)) return byId;
@@ -58,7 +58,7 @@ export class IdempotencyCache implements Holder {
     return [...this.#ofWorkers.values(), ...this.#ofCallers.values()];
   }
 
-  /** Forgets writes that cannot arrive any more. */
+  /** Evicts writes that can no longer be retried. */
   release(nowMs: number): void {
     this.#forget(this.#ofWorkers, ({ untilMs }) => untilMs < nowMs);
     this.#forget(this.#ofCallers, (op) => {
@@ -67,7 +67,8 @@ export class IdempotencyCache implements Holder {
   }
 
   #forget(ops: Map<string, KnownOp>, isPast: (op: KnownOp) => boolean): void {
-    // A write from a Worker whose clock is ahead expires late, and many expired ones may come after it.
+    // When full, scan all entries: a write from a Worker whose clock is ahead expires late, and may be followed by many
+    // expired writes.
     const looksAtAll = this.isFull();
     for (const [name, op] of ops) {
       if (isPast(op)) {
@@ -78,7 +79,7 @@ export class IdempotencyCache implements Holder {
   }
 }
 
-/** A caller may have one refusal for each condition. */
+/** Rejections are keyed by ID and condition, because a caller may reuse an ID with a different condition. */
 function nameOfRefusal({ id, nonce }: Op): string {
   return `${id}${conditionIn(nonce)}`;
 }

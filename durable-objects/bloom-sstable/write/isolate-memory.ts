@@ -1,17 +1,22 @@
 /**
  * @module
- * Counts the memory of all stores in an isolate together. The platform may run several objects in one isolate,
- * and stops all of them when the isolate needs more than 128 MB.
+ * Tracks the combined memory of all stores in an isolate. The platform may run several Durable Objects in one isolate,
+ * and terminates all of them if the isolate exceeds 128 MB.
  *
- * An object that the platform has evicted no longer counts once its memory was garbage-collected. Workers with a
- * compatibility date before 2025-05-05 have no `WeakRef`. There, a store stops counting while it is idle.
+ * An evicted object stops counting once it has been garbage-collected. Workers with a compatibility date before
+ * 2025-05-05 have no `WeakRef`, so there a store stops counting while it is idle.
  */
 export const LEDGER_BYTES_MAX: number = 48 * 1_024 * 1_024;
 
-/** At this part of the maximum caches shrink; at `SLOW` writes are slowed down, and at 1 they are rejected. */
+/**
+ * Fractions of the maximum: caches shrink at `SCARCE`, writes are throttled at `SLOW`, and writes are rejected at 1.
+ */
 const SCARCE = 0.7;
 const SLOW = 0.8;
-/** The part of the maximum for memtables. When memory is scarce, a store with more than its share of it is flushed. */
+/**
+ * The fraction of the maximum that is allotted to memtables. When memory is scarce, a store that exceeds its share of
+ * this is flushed.
+ */
 const UNSORTED = 0.25;
 /** How long to wait for a flush before another store is flushed. */
 const FLUSH_MS = 1_000;
@@ -20,23 +25,26 @@ const IDLE_MS = 10_000;
 
 export class IsolateMemory {
   readonly #accounts = new Set<WeakRef<Account>>();
-  /** Replaces `#accounts` where there is no `WeakRef`: when each account last changed. */
+  /** When each account last changed. Used instead of `#accounts` if `WeakRef` is unavailable. */
   readonly #changedAtMs = typeof WeakRef === "undefined" ? new Map<Account, number>() : null;
   /** Includes accounts that were garbage-collected since the last call of `#open`. */
   #bytes = 0;
   #flushes = 0;
   #flushUntilMs = 0;
 
-  /** @param flush writes the memtable of this store into a table; called when any store of the isolate needs memory */
+  /** @param flush flushes this store's memtable. Called when any store in the isolate needs memory */
   open(flush: () => Promise<unknown>): Account {
     const account = new Account(this, flush);
     if (this.#changedAtMs === null) this.#accounts.add(new WeakRef(account));
-    // Lets go of evicted stores, even if memory never becomes scarce.
+    // Drops references to evicted stores, even if memory never becomes scarce.
     else this.#open();
     return account;
   }
 
-  /** Every write reads this, so it looks at the single stores only when memory seems to be scarce. */
+  /**
+   * Every write reads this, so the total is recomputed from the individual stores only when memory appears to be
+   * scarce.
+   */
   get bytes(): number {
     if (this.#bytes > SCARCE * LEDGER_BYTES_MAX) this.#open();
     return this.#bytes;
@@ -49,7 +57,7 @@ export class IsolateMemory {
     this.#changedAtMs?.set(account, Date.now());
   }
 
-  /** Frees memory in all stores. Idle stores would never free any by themselves. */
+  /** Frees memory in all stores, because idle stores never free any on their own. */
   reclaim(nowMs: number): void {
     const open = this.#open();
     for (const account of open) account.release(nowMs);
@@ -57,7 +65,8 @@ export class IsolateMemory {
   }
 
   /**
-   * Flushes one store at a time, because a flush needs memory itself. Takes turns, because a flush may free nothing.
+   * Flushes one store at a time, because a flush itself needs memory. Stores are chosen round-robin, because a flush
+   * may free nothing.
    */
   #flushNext(open: readonly Account[], nowMs: number): void {
     const shareBytes = (UNSORTED * LEDGER_BYTES_MAX) / open.length;
@@ -88,12 +97,12 @@ export class IsolateMemory {
   }
 }
 
-/** Holds memory that it can give back: cached data, or data that has expired. */
+/** An owner of memory that can be reclaimed, such as cached or expired data. */
 export interface Holder {
   release(nowMs: number): void;
 }
 
-/** Counts the memory of one store. */
+/** Tracks the memory of one store. */
 export class Account {
   readonly flush: () => Promise<unknown>;
   readonly #ledger: IsolateMemory;
@@ -124,7 +133,7 @@ export class Account {
     this.#ledger.add(this, bytes);
   }
 
-  /** Like `add`, for memtables: a flush frees this memory. */
+  /** Like `add`, for memtable memory, which a flush frees. */
   addUnsorted(bytes: number): void {
     this.#unsortedBytes += bytes;
     this.add(bytes);
@@ -147,7 +156,7 @@ export class Account {
     return this.ledgerBytes > SCARCE * LEDGER_BYTES_MAX;
   }
 
-  /** 0 while there is enough memory, 1 when nothing is left. */
+  /** Returns the memory pressure: 0 while there is enough memory, rising to 1 when it is exhausted. */
   pressure(): number {
     const part = this.ledgerBytes / LEDGER_BYTES_MAX;
     return Math.min(1, Math.max(0, (part - SLOW) / (1 - SLOW)));

@@ -1,6 +1,6 @@
 /**
  * @module
- * The newest writes in memory, by key and in order. All of them are in the write-ahead log as well.
+ * The memtable: the newest writes, held in memory and sorted by key. All of them are also in the write-ahead log.
  */
 import type { KeyRange } from "../key-range.ts";
 import { lowerBound } from "../lower-bound.ts";
@@ -13,10 +13,10 @@ import {
   over,
 } from "../table/entry.ts";
 
-/** An estimate of the memory that an entry needs beside its key and value: objects and references. */
+/** Estimated memory overhead of an entry's objects and references, in addition to its key and value. */
 const ENTRY_OVERHEAD_BYTES = 160;
 
-/** How many keys that exist at that time are listed at most. */
+/** Limits a listing to `liveMax` keys that are live at `nowMs`. */
 export interface LiveMax {
   readonly liveMax: number;
   readonly nowMs: number;
@@ -24,12 +24,12 @@ export interface LiveMax {
 
 export class Memtable {
   readonly #entries = new Map<string, Entry>();
-  /** The sorted keys, and the keys that were added since they were sorted. */
+  /** `#ordered` holds the sorted keys, and `#fresh` holds the keys added since the last sort. */
   #ordered: string[] = [];
   #fresh: string[] = [];
   #bytes = 0;
 
-  /** An estimate of its memory. */
+  /** The memtable's estimated memory use. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -51,7 +51,7 @@ export class Memtable {
     this.#entries.set(key, kept);
   }
 
-  /** Lists the entries of a range in its order. Stops after so many keys that exist. */
+  /** Lists the entries of a range in order, stopping after `liveMax` live keys. */
   list({ from, end, isReversed }: KeyRange, { liveMax, nowMs }: LiveMax): readonly KeyedEntry[] {
     const keys = this.#order();
     const placeOf = (wanted: string) =>

@@ -1,10 +1,10 @@
 /**
  * @module
- * Decides whether the store has space for a write. It is out of space when its tables have reached `storeBytes`, or when
- * only the reserve of its database is left (`headroom.ts`).
+ * Decides whether the store has space for a write. It is out of space when its tables have reached `storeBytes`, or
+ * when only the reserve of its database is left (see `headroom.ts`).
  *
- * A write that finds no space starts a garbage collection, and is stalled while that runs. So `full` means that there is
- * no garbage left to collect. Deletes may use the reserve.
+ * A write that finds no space starts a garbage collection, and is stalled while that runs. `full` therefore means that
+ * there is no garbage left to collect. Deletes may use the reserve.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { Compactor } from "../compaction/compactor.ts";
@@ -16,7 +16,7 @@ import type { Full, Stalled } from "../write-types.ts";
 
 /** With less than this share of the reserve left, deletes wait for the compactions that need the rest. */
 const RESERVE_FOR_COMPACTION = 1 / 2;
-/** With less than this share, not even a flush fits. */
+/** With less than this share of the reserve left, not even a flush fits. */
 const RESERVE_FOR_FLUSH = 1 / 8;
 
 const COLLECTING: Stalled = { kind: "stalled", retryAfterMs: 250, damage: null };
@@ -29,7 +29,7 @@ export interface SpaceGuardParts {
   readonly compactor: Compactor;
   readonly shape: Shape;
   readonly clock: Clock;
-  /** Flushes, and plans the removal of all garbage. Never rejects. */
+  /** Flushes, and schedules garbage collection for all keys. Never rejects. */
   readonly collect: () => Promise<void>;
   /** Starts the background work. */
   readonly onWork: () => void;
@@ -49,11 +49,11 @@ export class SpaceGuard {
     this.#parts = parts;
   }
 
-  /** Null if the write may proceed. */
+  /** Returns why the write must be rejected, or null if it may proceed. */
   async rejection(incoming: Incoming): Promise<Stalled | Full | null> {
     const { rows, headroom, compactor, clock, collect, onWork } = this.#parts;
     if (this.#fits(incoming)) return null;
-    // Otherwise only accepted writes do this, and the results of a day's batches can fill a database.
+    // Normally only accepted writes prune expired results, but a day's batch results can fill the database.
     rows.forgetOps(clock());
     const canCollect = headroom.measure() >= RESERVE_FOR_FLUSH;
     if (canCollect && !compactor.isCollecting) await collect();

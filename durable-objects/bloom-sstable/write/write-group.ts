@@ -2,7 +2,7 @@
 import type { Sleep } from "../../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../../group-commit-window.ts";
 
-/** How many writes are committed together at most. A larger group would save little and wait longer. */
+/** Maximum number of writes in a group. A larger group would save little and wait longer. */
 const GROUP_MAX = 32;
 
 interface Waiting<Item, Answer> {
@@ -16,10 +16,10 @@ export class WriteGroup<Item, Answer> {
   readonly #sleep: Sleep;
   readonly #gatherTime: GroupCommitWindow;
   #waiting: Waiting<Item, Answer>[] = [];
-  /** How many other writes the last group had. */
+  /** The size of the previous group, minus one. */
   #others = 0;
 
-  /** @param commit returns the reply to each item; it throws if no item was committed */
+  /** @param commit returns the result of each item. If it throws, no item was committed */
   constructor(
     commit: (items: readonly Item[]) => readonly Answer[],
     sleep: Sleep,

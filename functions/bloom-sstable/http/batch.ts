@@ -1,4 +1,7 @@
-/** @module Writes and deletes several keys, all or none of them. */
+/**
+ * @module
+ * Writes and deletes several keys atomically.
+ */
 import { bytesToHex } from "@noble/hashes/utils.js";
 import type { BatchOperation } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
@@ -24,7 +27,10 @@ interface Batch {
   readonly operations: readonly Operation[];
 }
 
-/** A refusal is the answer to the same batch only. So `idempotency_mismatch` always means that a batch was applied. */
+/**
+ * A stored rejection is replayed only for an identical batch, so `idempotency_mismatch` always means that a batch was
+ * applied.
+ */
 export async function writeBatch(call: StoreCall, sent: Batch) {
   const asked = withExactNumbers(sent, call.bodyText).map(operationOf);
   const tooLarge = asked.findIndex(({ content }) => (content?.value.length ?? 0) > VALUE_BYTES_MAX);
@@ -72,7 +78,7 @@ async function fingerprint(batch: Batch): Promise<string> {
   return bytesToHex(new Uint8Array(digest, 0, HASH_BYTES));
 }
 
-/** The parsed body has rounded numbers, such as ids above 2^53. This takes the JSON values from its text instead. */
+/** Parsing the body rounded its numbers, such as IDs above 2^53. This restores the JSON values from the body's text. */
 function withExactNumbers({ operations }: Batch, bodyText: string): readonly Operation[] {
   const hasJson = operations.some(({ put }) => put?.value !== undefined);
   if (!hasJson || !mayChangeNumbers(bodyText)) return operations;

@@ -11,12 +11,16 @@ import { refuse, stalled } from "./problems.ts";
 
 export type StoreCall = Call<{ readonly store: string }>;
 
-/** The store in the path of a request. */
+/** Returns the store that the request's path names. */
 export function storeOf(call: StoreCall): StoreRef {
   return { tenant: call.principal.tenant, store: call.params.store };
 }
 
-/** Makes one call to that store. @throws CorruptStore, UpstreamError */
+/**
+ * Calls the request's store, without retrying.
+ *
+ * @throws CorruptStore, UpstreamError
+ */
 export function ask<Answer>(
   call: StoreCall,
   send: (stub: SstableStoreStub) => Promise<OrDamaged<Answer>>,
@@ -29,20 +33,25 @@ export function ask<Answer>(
   return askStore(call.deps, of, { outcome, ...bound }, send);
 }
 
-/** Replies that say that this attempt of a write was not applied. */
+/** The results which mean that this attempt of a write was not applied. */
 const TURNED_AWAY: ReadonlySet<string> = new Set(["stalled", "full", "too_many_ops", "outdated"]);
 
-/** `outdated`: the object runs an earlier version, which does not have the method. */
+/** `outdated` means that the Durable Object runs an earlier version that lacks the method. */
 type WriteResult = StoreWritten | { readonly kind: "outdated" };
 
 type SendWrite = (stub: SstableStoreStub, expiresAtMs: number) => Promise<OrDamaged<WriteResult>>;
 
-/** The pauses before a stalled write is sent again. */
+/** Backoff before a stalled write is retried. */
 const STALL_BACKOFF = { firstMs: 10, maxMs: 250 };
-/** With less time left, a stalled write is not sent again: a timeout would turn `not_applied` into `unknown`. */
+/**
+ * A stalled write is not retried with less than this time left, because a timeout would turn `not_applied` into
+ * `unknown`.
+ */
 const RESEND_MS_MIN = 500;
 
-/** Sends a write until the store says whether it was applied. It waits out a stall for as long as the deadline allows. */
+/**
+ * Retries a write until the store reports whether it was applied. Waits out a stall for as long as the deadline allows.
+ */
 export async function writeUntilKnown(
   call: StoreCall,
   send: SendWrite,
@@ -54,12 +63,12 @@ export async function writeUntilKnown(
     if (reply.kind === "full") return refuse("store_full");
     if (reply.kind === "too_many_ops") return refuse("too_many_ops");
     if (reply.kind === "refused") {
-      // An object of an earlier version does not say whether it may have forgotten a write.
+      // Earlier versions of the Durable Object omit `mayHaveForgotten`, so assume the worst.
       return wasAmbiguous ? { kind: "ambiguous" } : { mayHaveForgotten: true, ...reply };
     }
     if (reply.kind !== "stalled") return reply;
     const pauseMs = exponentialDelayMs(stalls, STALL_BACKOFF) * (0.5 + random() / 2);
-    // Damage stops the compactions until an operator steps in.
+    // A stall caused by damage lasts until an operator intervenes, so it is not retried.
     const canEnd = reply.damage === null && deadline.remainingMs() >= pauseMs + RESEND_MS_MIN;
     if (!canEnd) return stalled(reply);
     await sleep(pauseMs);
@@ -67,8 +76,8 @@ export async function writeUntilKnown(
 }
 
 /**
- * Returns a rejection only if it concerns the first attempt. When the store rejects a later one, an earlier attempt may
- * still have been applied, so the write is sent again.
+ * Returns a rejection only if it is for the first attempt. If the store rejects a later attempt, an earlier one may
+ * still have been applied, so the write is retried.
  */
 function sendUntilAnswered(call: StoreCall, send: SendWrite) {
   const dependency = "durable-object";

@@ -1,7 +1,7 @@
 /**
  * @module
- * Where the next page of a list begins (`key-cursor.ts`). The cursors of earlier versions are the key alone. The store
- * checks those: it must know the key.
+ * The position at which the next page of a listing starts (see `key-cursor.ts`). A legacy cursor is just the key, and
+ * is valid only if the store has an entry for that key.
  */
 import { keyCursor, keyIn, type Order } from "../../http/key-value/key-cursor.ts";
 import type { StoreRef } from "../store-calls.ts";
@@ -12,7 +12,7 @@ export interface Cursor {
   readonly isEarlier: boolean;
 }
 
-/** A list in a store. */
+/** Identifies a listing: its store and its direction. */
 export interface ListRef extends StoreRef {
   readonly isReversed: boolean;
 }
@@ -21,7 +21,10 @@ export function encodeCursor(list: ListRef, key: string): string {
   return keyCursor(nameOf(list), key, orderOf(list));
 }
 
-/** A cursor of a list in the other direction counts as one of an earlier version, and no store knows such a key. */
+/**
+ * A cursor for the opposite direction is treated as a legacy cursor, and is then rejected because no store has such a
+ * key.
+ */
 export function decodeCursor(list: ListRef, text: string): Cursor {
   const key = keyIn(nameOf(list), text, orderOf(list));
   return { key: key ?? text, isEarlier: key === null };

@@ -1,4 +1,7 @@
-/** @module Adds to a counter with one call to the store's Durable Object. */
+/**
+ * @module
+ * Increments a counter with one call to the store's Durable Object.
+ */
 import type * as z from "zod";
 import type { StoreIncrement } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
@@ -23,9 +26,10 @@ export async function incrementKey(
 ) {
   const { key } = call.params;
   const idempotencyKey = call.header("Idempotency-Key");
-  // Without `ttlMs`: a caller who computes it from the end of a window sends a smaller one in a retry.
+  // The fingerprint omits `ttlMs`, because a caller that computes it from the end of a window sends a smaller value on
+  // retry.
   const op = opOf({ method: "POST", idempotencyKey, body: String(by) }, call.deps.newId);
-  // An Idempotency-Key counts per key, and the store has one list for all its keys.
+  // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
   const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
   const fence = fenceOf(call);
   const condition = { kind: "none", ...(fence !== null && { fence }) } as const;
@@ -37,7 +41,7 @@ export async function incrementKey(
   switch (written.kind) {
     case "written":
       return json({ value: Number(written.version) }, 200);
-    // The store remembers applied increments, so no earlier attempt of a rejected one has taken effect.
+    // The store remembers applied increments, so a rejection means that no earlier attempt took effect either.
     case "refused":
     case "ambiguous":
     case "deleted":

@@ -1,7 +1,7 @@
 import type { StoredValue } from "../../../durable-objects/bloom-sstable/stored-value.ts";
 import { toBase64 } from "../../../shared/kernel/encoding/base64.ts";
 
-/** A value inside a JSON reply. */
+/** Converts a stored value to its form in a JSON response. */
 export function inJson({ version, type, value, expiresInMs }: StoredValue) {
   const expiry = expiresInMs === undefined ? {} : { expiresInMs };
   return { version, contentType: type, valueBase64: toBase64(value), ...expiry };

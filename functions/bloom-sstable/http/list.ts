@@ -10,10 +10,10 @@ import { inJson } from "./json-value.ts";
 import { refuse } from "./problems.ts";
 import type { LIST } from "./schema.ts";
 
-/** The store does not know the key in the cursor. */
+/** A sentinel page, which means that the store has no entry for a legacy cursor's key. */
 const BAD_CURSOR: Listed = { items: [], next: null };
 
-/** Answers one page of the keys of a store. */
+/** Responds with one page of a store's keys. */
 export async function listKeys(call: StoreCall, asked: z.output<typeof LIST.query>) {
   const { cursor, start, end = null, prefix, limit } = asked;
   const isReversed = asked.reverse === "true";
@@ -49,17 +49,17 @@ export async function listKeys(call: StoreCall, asked: z.output<typeof LIST.quer
   });
 }
 
-/** What is left of a list behind the last key of the previous page. */
+/** Returns the part of the range that follows the last key of the previous page. */
 function restOf(
   { start, end, isReversed }: Pick<ListQuery, "start" | "end" | "isReversed">,
   { key, isEarlier }: Cursor,
 ): Pick<ListQuery, "start" | "end" | "known"> {
-  // The first possible key after another one has a zero byte more.
+  // Appending a zero byte yields the smallest key after `key`.
   const rest = isReversed ? { start, end: key } : { start: `${key}\0`, end };
   return isEarlier ? { ...rest, known: key } : rest;
 }
 
-/** The values, their base64, and the text and bytes of the reply. */
+/** Memory for a response: the values, their base64, and the response as text and as bytes. */
 const PAGE_SIZE: ReplySize<Listed | null> = {
   copies: 5,
   sizeOf: (page) => (page?.items ?? []).reduce((sum, { value }) => sum + value.length, 0),

@@ -24,7 +24,7 @@ function itemOf(key: string, read: ReadValue | null): ReadItem {
   return { key, status: 200, ...inJson(read) };
 }
 
-/** The values, their base64, and the text and bytes of the reply. */
+/** Memory for a response: the values, their base64, and the response as text and as bytes. */
 const READ_SIZE: ReplySize<readonly (ReadValue | null)[]> = {
   copies: 5,
   sizeOf: (read) => read.reduce((sum, one) => sum + (one?.value.length ?? 0), 0),

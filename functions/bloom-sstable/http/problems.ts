@@ -72,7 +72,7 @@ export function explainCorruptStore(error: unknown): Refusal | null {
   const whatToDo = isClosed
     ? 'The store serves no key until POST …/compact with {"dropDamage":true} discards the damaged data.'
     : "Other keys are still served. POST …/verify lists all damage.";
-  // The reply to a batch is stored only once the batch was applied.
+  // A batch's result is stored only after the batch was applied, so the outcome cannot be `not_applied`.
   const isOfBatch = table === "batches";
   return refuse("corrupt", {
     detail: `Damage in ${where}: ${detail}. ${whatToDo}`,

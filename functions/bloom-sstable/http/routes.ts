@@ -37,7 +37,7 @@ const keyRoutes = keyValueRoutes(KEYS, {
     return { ...stored, contentType: type };
   },
   write(call, { content, ttlMs, op, ...asked }) {
-    // A store has one list of known writes for all its keys, but a caller may use an Idempotency-Key once for each key.
+    // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
     const id = op.body === "" ? op.id : shortHash(`${op.id} ${asked.key}`);
     const value = call.bodyBytes;
     const inStore = content === null ? null : { type: content.contentType, value, ttlMs };
@@ -84,5 +84,5 @@ export const bloomSstableRoutes = explaining(explainCorruptStore, [
   ),
 ]);
 
-/** Nothing, the id of a table, or the place of a fencing token or batch (`damaged-rows.ts`). */
+/** A cursor is empty, a table ID, or a position among the fencing tokens or batches (see `damaged-rows.ts`). */
 const VERIFY_CURSOR = /^(?:|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?:fences|batches) .*)$/su;

@@ -27,7 +27,7 @@ import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { IDEMPOTENCY_KEY, KV_FENCE } from "../../http/request/headers.ts";
 import { Name, NextNames, namesPage } from "../../http/request/names.ts";
 
-/** A batch must fit into one row of the log. Its values are never longer when stored than they were sent. */
+/** A batch must fit into one log row. Its stored values are never larger than they were in the request. */
 const BATCH_BYTES_MAX = 1_024 * 1_024;
 const BATCH_MAX = 1_000;
 const VERSION_CHARACTERS_MAX = 128;
@@ -110,7 +110,7 @@ const JsonValue = z.unknown().meta({
     "Any JSON value, in place of valueBase64. It is stored with the type `application/json`, and its numbers keep all their digits",
 });
 
-/** A repeat is recognised by a hash of the parsed body, also after an upgrade: keep the order of the fields. */
+/** Keep the order of these fields: retries are recognized by a hash of the parsed body, even across an upgrade. */
 const Put = z
   .strictObject({
     ...TARGET,
@@ -136,7 +136,10 @@ const PutOrDelete = z
   )
   .meta(implicitConstraint({ minProperties: 1, maxProperties: 1 }));
 
-/** The first form includes it. It is in released documents, and tools that compare documents would miss it. */
+/**
+ * Redundant with `PutOrDelete`, but released OpenAPI documents contain it, and tools that diff them would report its
+ * removal as a breaking change.
+ */
 const PlainDelete = z.strictObject({ delete: z.strictObject({ key: PlainKey }) });
 
 export type Operation = z.output<typeof PutOrDelete>;
@@ -178,7 +181,7 @@ export const BATCH = {
   },
 } as const satisfies EndpointSpec;
 
-/** Callers of earlier versions rely on `valueBase64`. */
+/** Always includes `valueBase64`, because callers of earlier versions rely on it. */
 const ListedItem = ListReply.shape.items.element.extend({
   valueBase64: z.string().meta({ description: "Empty with `values=false`" }),
 });
