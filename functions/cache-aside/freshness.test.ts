@@ -33,7 +33,7 @@ describe("freshness of an item", () => {
   });
 
   it("is renewed earlier, the slower its load", ({ expect }) => {
-    // -ln(1 - 0.9) is about 2.3: a load of 10 ms is begun at most 23 ms ahead.
+    // -ln(1 - 0.9) is about 2.3, so a 10 ms load starts at most 23 ms early.
     expect(classifyFreshness(item, 976, () => 0.9)).toBe("fresh");
     expect(classifyFreshness(item, 977, () => 0.9)).toBe("early");
     expect(classifyFreshness({ ...item, loadMs: 100 }, 770, () => 0.9)).toBe("early");

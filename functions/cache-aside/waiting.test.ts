@@ -6,7 +6,7 @@ it("a read that waits 10 s for another one asks less often than the Workers Free
 }) => {
   let nowMs = 0;
   const deadline = { expiresAtMs: 10_000, remainingMs: () => 10_000 - nowMs };
-  /** Each time Redis takes 5 ms to answer. */
+  /** Each Redis call takes 5 ms. */
   const sleep = async (ms: number) => {
     nowMs += ms + 5;
   };

@@ -8,7 +8,7 @@ const TIMEOUT_MS = 10_000;
 
 interface Copy {
   readonly value?: string | null;
-  /** The idempotency key; null for none. */
+  /** The idempotency key, or null if there is none. */
   readonly key?: string | null;
   /** Copies with the same nonce belong to the same request. */
   readonly nonce?: string;
@@ -16,7 +16,7 @@ interface Copy {
   readonly expiresInMs?: number;
 }
 
-/** Sends writes directly to Postgres, as copies that arrive there at any time, and reads what Postgres stores. */
+/** Sends copies of writes directly to Postgres, in any order, and reads what Postgres stores. */
 export function createArrivals(addresses: Addresses) {
   const stores = createService(addresses).stores(120_000);
   const { postgres } = stores;
@@ -50,7 +50,7 @@ export function createArrivals(addresses: Addresses) {
   const storedValue = async (item: ItemRef) =>
     (await loadItem(postgres, item, TIMEOUT_MS))?.value ?? null;
 
-  /** Makes every remembered write of the item `ms` older. */
+  /** Ages each of the item's write records by `ms`. */
   async function setBack(item: ItemRef, ms: number): Promise<void> {
     await postgres.query(
       `UPDATE edge_kv_items SET ops = (
@@ -61,7 +61,7 @@ export function createArrivals(addresses: Addresses) {
     );
   }
 
-  /** How many writes the item remembers. */
+  /** Counts the item's write records. */
   async function opsOf(item: ItemRef): Promise<number> {
     const [row] = await postgres.query(
       "SELECT (SELECT count(*) FROM jsonb_object_keys(ops)) AS ops FROM edge_kv_items WHERE instance = $1 AND id = $2",
@@ -70,7 +70,7 @@ export function createArrivals(addresses: Addresses) {
     return Number(row?.["ops"]);
   }
 
-  /** Waits, by the store's clock, until a write that was sent just before with this expiry has expired. */
+  /** Waits until a write that was just sent with this expiry has expired by the store's clock. */
   async function expiryOf(item: ItemRef, expiresInMs: number): Promise<void> {
     await postgres.query("SELECT pg_sleep($1::float8 / 1000), $2::text", [
       expiresInMs + 50,

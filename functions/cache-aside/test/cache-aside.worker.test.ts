@@ -42,7 +42,7 @@ const del = (id: string, headers: Record<string, string> = {}) =>
 const codeOf = ({ status, text }: { readonly status: number; readonly text: string }) =>
   `${status} ${JSON.parse(text).code}`;
 
-/** Asks until the fill that follows a miss has arrived. */
+/** Polls until the cache fill that follows a miss has completed. */
 async function untilHit(id: string) {
   for (let attempt = 0; attempt < 50; attempt += 1) {
     const reply = await get(id);
@@ -256,7 +256,7 @@ describe("stats over HTTP", () => {
     const { text, headers } = await call("GET", "stats");
     const before = JSON.parse(text);
     expect(headers.get("Server-Timing")).toMatch(/^redis;dur=0,/);
-    // Postgres counts the outbox; the object that has the sums is no store.
+    // Postgres counts the outbox. The Durable Object that holds the totals does not count as a store.
     expect(headers.get("Kv-Cost")).toBe("trips=1, requests=1");
     const id = newId();
     await put(id, "1");

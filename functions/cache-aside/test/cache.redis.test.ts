@@ -40,7 +40,7 @@ const fill = (item: ItemRef, grant: Grant, filled = entry) =>
 
 const GRANTED = { kind: "granted", grant: expect.stringMatching(/^\d{16}$/) };
 
-/** Asks for a grant, and fails if there is none. */
+/** Requests a grant, and fails if none is given. */
 async function granted(item: ItemRef, token: string, mode?: "refresh"): Promise<Grant> {
   const leased = await lease(item, token, mode);
   if (leased.kind !== "granted") throw new Error(leased.kind);

@@ -1,6 +1,7 @@
 /**
  * @module
- * What `kv.cached` costs, and its copies in memory. Each `env` object is a new isolate, except that they all share those copies.
+ * Tests the cost of `kv.cached` and its in-memory copies. Each `env` object acts as a new isolate, except that all of
+ * them share those copies.
  */
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
 import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
@@ -132,7 +133,7 @@ describe("maxStaleMs", () => {
     return () => clock.mockRestore();
   });
 
-  /** As another isolate would. */
+  /** Invalidates as another isolate would. */
   const forgetElsewhere = () => direct.del(...allKeys({ instance: "main", tenant: "acme", id }));
 
   it("serves a private copy without a request, only to calls that allow it", async ({ expect }) => {

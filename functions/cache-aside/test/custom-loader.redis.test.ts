@@ -8,7 +8,7 @@ const { redis, direct } = useTestStores("redis");
 let call: ReturnType<typeof createWholeWorker>["call"];
 
 beforeAll(async () => {
-  // There is no Postgres.
+  // No Postgres is configured.
   ({ call } = createWholeWorker({ redis }));
 });
 

@@ -22,11 +22,14 @@ interface CountingStores {
 
 export interface Prepared {
   readonly item: ItemRef;
-  /** The isolate that prepared it. */
+  /** The isolate that prepared the item. */
   readonly service: Service;
 }
 
-/** Prepares items in known states, and counts requests to the stores. `stores` is first called when they run. */
+/**
+ * Prepares items in known states, and counts requests to the stores. `stores` is called lazily, once the stores are
+ * running.
+ */
 export function createFixture(name: string, stores: () => CountingStores) {
   const named = itemsOf(name);
 
@@ -59,7 +62,7 @@ export function createFixture(name: string, stores: () => CountingStores) {
     };
   };
 
-  /** Counts the requests to the stores during `work`, and including the work after its reply. */
+  /** Counts the requests to the stores during `work`, both without and with the work after its response. */
   const asked = async (service: Service, work: () => Promise<unknown>) => {
     const before = requests();
     await work();
@@ -77,8 +80,8 @@ export function createFixture(name: string, stores: () => CountingStores) {
 }
 
 /**
- * Redis for many reads at once. They do not time out while this process sends the others, and a grant keeps them waiting
- * however long the machine takes.
+ * A Redis port for many concurrent reads. Reads do not time out while this process sends the others, and a grant keeps
+ * them waiting however slow the machine is.
  */
 export function patient(direct: RedisPort): RedisPort {
   return {
@@ -92,7 +95,7 @@ export function patient(direct: RedisPort): RedisPort {
   };
 }
 
-/** Fills the list of unexpired writes that the item remembers. */
+/** Fills the item's list of unexpired write records. */
 export async function crowdWithOps(postgres: PostgresPort, item: ItemRef): Promise<void> {
   const op = "jsonb_build_object('u', $4::bigint, 'b', '', 'k', 'written', 'v', 1, 'c', false)";
   await postgres.query(

@@ -1,7 +1,7 @@
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { type ItemRef, leaseKey } from "../redis/keys.ts";
 
-/** Makes the newest grant of the item `ms` older, as the wait for it sees it. Grants stay valid. */
+/** Ages the item's newest lease by `ms`, as seen by waiting reads. Grants stay valid. */
 export async function ageLease(redis: RedisPort, item: ItemRef, ms: number): Promise<void> {
   const key = leaseKey(item);
   const lease = await redis.command(["GET", key]);

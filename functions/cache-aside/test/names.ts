@@ -1,6 +1,6 @@
 import type { ItemRef } from "../redis/keys.ts";
 
-/** Names items that no other test uses, because tests share the stores. */
+/** Generates unique item names, because tests share the stores. */
 export function itemsOf(instance: string): (id: string) => ItemRef {
   const own = `${instance}-${crypto.randomUUID()}`;
   return (id) => ({ instance: own, tenant: "test", id });

@@ -12,7 +12,7 @@ const direct = useDirectRedis(stores.redis);
 
 const { named, isolate, asked } = createFixture("read-many", () => stores);
 
-/** Items with the value of their place. */
+/** Creates items whose value is their index. */
 async function prepared(name: string, count: number) {
   const items = Array.from({ length: count }, (_, n) => named(`${name}-${n}`));
   const service = isolate();
@@ -90,7 +90,7 @@ describe("a read of many items", () => {
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_200, count: 1 });
     const slow = service.read(first);
     await new Promise((resolve) => setTimeout(resolve, 100));
-    // Without work after the reply: what was loaded is cached before the read begins to wait.
+    // No background work is needed, because loaded items are cached before the read starts waiting.
     const context = { ...service, ...service.stores(700), afterReply: () => {}, count: () => {} };
     const found = await readItems(context, items);
     const waited = items.map(({ id }) => seen(found.get(id)));

@@ -12,7 +12,7 @@ const stores = useTestStores("redis", "postgres");
 
 const isolate = () => createWholeWorker(stores);
 
-/** Postgres without the Worker. */
+/** A direct connection to Postgres, bypassing the Worker. */
 const directly = () =>
   createService({
     redis: stores.redis,
@@ -64,7 +64,7 @@ describe("many misses at once through the whole Worker", () => {
     await put("herd", '"v"');
     stores.postgres.http.resetCounters();
     const startedMs = performance.now();
-    // Not more: this process must read the answers of Redis in time, or the reads go to Postgres.
+    // With more reads, this process could not handle the Redis replies in time, and reads would go to Postgres.
     const replies = await Promise.all(Array.from({ length: 50 }, () => get("herd", PATIENT)));
     // On a busy machine the first read may take longer than its lease. Then the next one loads the item too.
     const leases = 1 + Math.floor((performance.now() - startedMs) / LEASE_MS);
@@ -132,7 +132,7 @@ describe("while Redis is down", () => {
     );
     expect(JSON.parse(keyless.text).detail).toContain("send writes with an Idempotency-Key");
     stores.redis.faults.clear();
-    // The write has expired while its work after the reply waited for Redis.
+    // The write expired while its background work was waiting for Redis.
     const repeated = await isolate().put("repeated", '"v"', headers);
     expect(repeated.status).toBe(201);
     expect(repeated.headers.get("Idempotency-Replayed")).toBe("true");

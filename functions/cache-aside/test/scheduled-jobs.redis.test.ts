@@ -9,7 +9,7 @@ const stores = useTestStores("redis", "postgres");
 
 const { isolate, written } = createFixture("upkeep", () => stores);
 
-/** Runs the jobs as a schedule does. */
+/** Runs the jobs as a cron trigger would. */
 async function run({ instance }: ItemRef, deadlineMs = 20_000): Promise<void> {
   for (const job of cacheAsideJobs) await job.run(isolate().stores(deadlineMs), { instance });
 }

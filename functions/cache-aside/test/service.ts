@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs cache-aside without HTTP on real stores. Each call is a request with its own deadline. A test can set the clock
- * ahead, and wait for work after the reply.
+ * Runs cache-aside on real stores without HTTP. Each call is a request with its own deadline. A test can advance the
+ * clock, and wait for background work.
  */
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -40,13 +40,13 @@ export interface ServiceOptions {
   readonly clock?: Clock;
   readonly random?: () => number;
   readonly readLimit?: ReadLimit;
-  /** In place of the adapter. */
+  /** Replaces the adapter. */
   readonly redis?: RedisPort;
 }
 
 export type Service = ReturnType<typeof createService>;
 
-/** Starts an isolate with its own circuit breakers and counts. */
+/** Starts an isolate with its own circuit breakers and counters. */
 export function createService(addresses: Addresses, options: ServiceOptions = {}) {
   const isolate = createIsolate(addresses, options);
   const { clock, random, newId, stores, afterReply, readLimit, outboxScheduler, counts } = isolate;
@@ -126,16 +126,16 @@ function createIsolate(addresses: Addresses, options: ServiceOptions) {
     readLimit: options.readLimit ?? createReadLimit(DIRECT_READS_MAX),
     outboxScheduler: createOutboxScheduler(),
     counts: { hits: 0, misses: 0, stale: 0, fills: 0, coalesced: 0, databaseQueries: 0 },
-    /** What work after a reply failed with. */
+    /** Errors thrown by background work. */
     failures,
-    /** Sets the clock that judges freshness ahead; deadlines keep the real one. */
+    /** Advances the clock that determines freshness. Deadlines still use the real clock. */
     setAhead(ms: number) {
       aheadMs = ms;
     },
     afterReply(work: (stores: CacheStores) => Promise<unknown>) {
       after.push(work(stores()).catch((error) => failures.push(error)));
     },
-    /** Resolves when no work after a reply is left. */
+    /** Resolves when all background work has finished. */
     async settled() {
       while (after.length > 0) {
         const running = after;

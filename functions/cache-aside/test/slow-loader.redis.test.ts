@@ -34,7 +34,10 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-/** A caller with an isolate of its own. `faultOf` gets the method of each request, and its number among those. */
+/**
+ * A caller with its own isolate. `faultOf` receives each request's method, and its number among the requests with that
+ * method.
+ */
 function caller(faultOf: (method: string, nth: number) => Fault = () => undefined) {
   const env = envOf({ redis });
   const sent: string[] = [];
@@ -61,7 +64,7 @@ function caller(faultOf: (method: string, nth: number) => Fault = () => undefine
     return response;
   };
   const kv = createClient({ url: "http://service", key: KEY, fetch });
-  /** Resolves to the number of the load whose value it got. */
+  /** Resolves to the number of the load whose value the caller received. */
   const read = (loadMs: number, options?: CachedOptions) => {
     const load = () => new Promise<number>((resolve) => setTimeout(resolve, loadMs, ++loads));
     return kv.cached(id, load, options);
@@ -69,7 +72,7 @@ function caller(faultOf: (method: string, nth: number) => Fault = () => undefine
   return { kv, sent, read };
 }
 
-/** Fires one timer after the other, each when no request is in flight, until `work` has settled. */
+/** Fires the timers one by one, whenever no request is in flight, until `work` has settled. */
 async function run<Result>(work: Promise<Result>): Promise<Result> {
   let isSettled = false;
   void Promise.allSettled([work]).then(() => {
@@ -136,7 +139,7 @@ describe("a slow loader", () => {
   it("that keeps failing makes nobody wait for more than two failures", async ({ expect }) => {
     const fail = () => new Promise((_, reject) => setTimeout(reject, 10_000, new Error("down")));
     const waitsMs = Array.from({ length: 8 }, async (_, at) => {
-      // Some arrive late, and compete with those that are waiting.
+      // Some callers arrive late, and compete with the waiting ones.
       await new Promise((resolve) => setTimeout(resolve, Math.max(0, at - 5) * 10_100));
       const startedAtMs = performance.now();
       await expect(caller().kv.cached(id, fail)).rejects.toThrow("down");

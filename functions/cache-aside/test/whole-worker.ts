@@ -15,10 +15,10 @@ interface StoreAddresses {
 }
 
 /**
- * Starts an isolate of its own. A call resolves when the work that follows its reply is done too, so that this work cannot
- * run into the next step of a test.
+ * Starts a separate isolate. A call resolves only when its background work has finished too, so that this work cannot
+ * overlap the next step of a test.
  *
- * @param onAfter called each time that a request hands work to the platform, which lets it outlive the reply
+ * @param onAfter called whenever a request passes work to `waitUntil`
  */
 export function createWholeWorker(stores: StoreAddresses, onAfter: () => void = () => {}) {
   const app = createApp(createDepsFor());
@@ -37,7 +37,7 @@ export function createWholeWorker(stores: StoreAddresses, onAfter: () => void = 
     };
     const reply = await app.request(`/cache-aside/${path}`, init, env, { waitUntil } as never);
     const text = await reply.text();
-    // The loop also sees what is added while it waits.
+    // The loop also picks up work that is added while it waits.
     for (const work of after) await work;
     return { status: reply.status, text, headers: reply.headers };
   };

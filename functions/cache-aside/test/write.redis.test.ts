@@ -86,7 +86,7 @@ describe("a write in a network that fails", () => {
     for (const put of [{}, { idempotencyKey: "k" }]) {
       stores.postgres.faults.add({ target: "postgres", kind: "drop-response", count: 1 });
       const outcome = await service.put(item, '"w"', put);
-      // Its own answer, not that of an earlier request.
+      // The result is this request's own, not a replay of an earlier request.
       expect(outcome).toMatchObject({ kind: "written", isReplayed: false });
     }
     expect(await countVersions(service)).toBe(before + 3);
@@ -126,7 +126,7 @@ describe("a write in a network that fails", () => {
     const { item } = await written("never-left");
     const service = isolate();
     stores.postgres.faults.add({ target: "postgres", kind: "drop-request" });
-    // Until the breaker has seen the database silent for long enough.
+    // Continue until the database has been silent long enough to open the breaker.
     const put = () => service.put(item, '"w"', { deadlineMs: 400 }).catch((error) => error);
     while ((await put()).fault !== "circuit_open");
     await expect(service.put(item, '"w"')).rejects.toMatchObject({
@@ -157,7 +157,7 @@ describe("a write in a network that fails", () => {
   });
 });
 
-/** How often anything was written. */
+/** Counts all writes that were applied. */
 async function countVersions(service: Service): Promise<number> {
   const { postgres: port } = service.stores();
   const [row] = await port.query("SELECT nextval('edge_kv_items_version') AS version", []);

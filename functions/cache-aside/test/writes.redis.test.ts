@@ -10,7 +10,7 @@ import { itemsOf } from "./names.ts";
 const postgres = useStarted(directPostgres, (started) => started.close());
 const named = itemsOf("writes");
 
-/** Postgres cannot be told that its disk is full, so this trigger raises the same error. */
+/** A full disk cannot be simulated in Postgres, so this trigger raises the same error. */
 const DISK_FULL = `CREATE FUNCTION disk_full() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$`;
 const FILL = "CREATE TRIGGER is_full BEFORE INSERT ON edge_kv_items EXECUTE FUNCTION disk_full()";
 const FREE = "DROP TRIGGER IF EXISTS is_full ON edge_kv_items";

@@ -16,7 +16,7 @@ const { redis, postgres } = useTestStores("redis", "postgres");
 
 const { named, isolate } = createFixture("histories", () => ({ redis, postgres }));
 
-/** A write as its client knows it. Without a version if it failed. */
+/** A write as its client saw it. It has no version if it failed. */
 type Attempted = Omit<Write, "version"> & { readonly version: number | null };
 
 class Recorder {
@@ -29,7 +29,7 @@ class Recorder {
     return this.#time;
   }
 
-  /** The writes that may have taken effect. A failed write gets the version with which a read has returned it. */
+  /** The writes that may have taken effect. A failed write takes its version from a read that returned it. */
   applied(): Write[] {
     const seen = new Map(this.reads.map(({ value, version }) => [value, version]));
     return this.writes.flatMap((write) => {

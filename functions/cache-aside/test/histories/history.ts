@@ -1,29 +1,29 @@
 /**
  * @module
- * Checks whether a history of reads and writes of one item keeps the promise of the pattern.
+ * Checks a history of reads and writes of one item against the pattern's guarantee.
  *
- * Times are positions in one order of events. A read that starts after a write was acknowledged must return that write or
- * a newer one. A write that is not acknowledged may be visible or not, from its start on.
+ * Times are positions in a total order of events. A read that starts after a write was acknowledged must return that
+ * write or a newer one. An unacknowledged write may or may not be visible at any time after its start.
  */
 export interface Write {
-  /** Grows in the order in which Postgres applied the writes. */
+  /** Increases in the order in which Postgres applied the writes. */
   readonly version: number;
-  /** JSON text; null deletes. */
+  /** JSON text, or null for a delete. */
   readonly value: string | null;
   readonly startedAt: number;
-  /** When the 2xx left, of a write without `invalidate=async`; null when none did. */
+  /** When the write returned a 2xx. Null if it did not, or if it used `invalidate=async`. */
   readonly acknowledgedAt: number | null;
 }
 
 export interface Read {
   readonly startedAt: number;
   readonly endedAt: number;
-  /** Null when it found no item. */
+  /** Null if the read found no item. */
   readonly version: number | null;
   readonly value: string | null;
 }
 
-/** Returns one sentence for each wrong read. */
+/** Returns a description of each invalid read. */
 export function violations(writes: readonly Write[], reads: readonly Read[]): string[] {
   return reads.flatMap((read) => {
     const wrong = violationOf(writes, read);

@@ -15,7 +15,7 @@ const scheduleOf = (options: Partial<ScheduleOptions> = {}) =>
     ...options,
   });
 
-/** Two actors that each add one to a cell by reading it and writing what they make of it. */
+/** Two actors that each increment a cell with a non-atomic read and write. */
 async function twoAdders(atRest: (value: number) => void, isAtomic = false): Promise<Run> {
   const schedule = scheduleOf();
   const cell: Cell = { value: 0 };
@@ -57,7 +57,7 @@ describe("exploration", () => {
 
   it("makes each choice in each state once", async ({ expect }) => {
     const { runs, states } = await explore(() => twoAdders(() => {}), { statesMax: 100 });
-    // Start; a or b has read; both have, or one has finished; and so on: no state twice.
+    // The states are: start, a or b has read, both have read or one has finished, and so on. None is visited twice.
     expect(states).toBeLessThanOrEqual(12);
     expect(runs).toBeLessThanOrEqual(2 * states);
   });

@@ -6,7 +6,7 @@ export interface Run {
   take(choice: Choice): Promise<void>;
   /** Two runs in the same state can continue in the same ways. */
   state(): Promise<string>;
-  /** Called when no choice is left. Throws when the run broke a promise. */
+  /** Called when no choice is left. Throws if the run violated a guarantee. */
   finish(): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs readers, writers and other events as actors of a schedule on real stores, and checks the promise of the pattern
+ * Runs readers, writers and other events as actors of a schedule on real stores, and checks the pattern's guarantee
  * after every step.
  */
 
@@ -36,16 +36,16 @@ import {
 /** The time at which everything is cached and read. */
 const NOW_MS = 1_700_000_000_000;
 
-/** Other events: the job settles the outbox, grants get old, the cached entry expires, the grants expire. */
+/** Other events: the outbox is drained, leases age, the cached entry expires, or the grants expire. */
 export type Event = "drain" | "age" | "expire" | "ungrant";
 
 export interface Scenario {
-  /** The item at the start, as JSON; null for none. */
+  /** The initial item as JSON, or null if there is none. */
   readonly before: string | null;
   /** What is cached at the start. */
   readonly cached: "nothing" | "fresh" | "stale";
   readonly readers: number;
-  /** What each writer writes, as JSON; null deletes. */
+  /** The value that each writer writes, as JSON, or null for a delete. */
   readonly writers: readonly (string | null)[];
   readonly events?: readonly Event[];
   readonly faultsOf?: (actor: string, label: string) => readonly Fate[];
@@ -55,12 +55,12 @@ interface World {
   readonly real: RealStores;
   readonly item: ItemRef;
   readonly schedule: Schedule;
-  /** By the name of the actor that wrote. */
+  /** Keyed by the name of the writing actor. */
   readonly writes: Map<string, Write>;
-  /** The lowest version that each read under way may return. */
+  /** The lowest version that each read in progress may return. */
   readonly oldestAllowed: Map<string, number>;
   broken: string | null;
-  /** The rows in Postgres; null after a call that may have changed them. */
+  /** The cached rows from Postgres. Reset to null after a call that may have changed them. */
   rows: ReturnType<typeof storedRows> | null;
   isGranted: boolean;
   /** The last grant that each reader got, by its token. */
@@ -112,8 +112,8 @@ export async function beginRun(real: RealStores, scenario: Scenario): Promise<Ru
 }
 
 /**
- * The choices that can make a difference. An event is left out while it would change nothing. A confirmation of the
- * outbox is taken at once: when it comes matters only in scenarios with the event `drain`.
+ * Lists the choices that can make a difference. An event is omitted while it would change nothing. An outbox
+ * confirmation is taken immediately, because its timing matters only in scenarios with a `drain` event.
  */
 function choicesOf(
   { schedule, isGranted, writes }: World,
@@ -143,7 +143,7 @@ const PREPARE = `WITH next AS (SELECT nextval('edge_kv_items_version') AS versio
   RETURNING version
 ) SELECT coalesce((SELECT version FROM made), version) AS version FROM next`;
 
-/** Puts the item into the stores as the scenario wants it. Returns its version. */
+/** Seeds the stores with the scenario's item, and returns its version. */
 async function prepare(
   { redis, postgres }: RealStores,
   item: ItemRef,
@@ -215,7 +215,10 @@ function noteCall(world: World, label: string): void {
   if (label === "lease") world.isGranted = true;
 }
 
-/** A read counts from its first call on. That is the latest possible start, and so the strictest check. */
+/**
+ * A read is considered to start at its first store call. That is the latest possible start, and therefore the strictest
+ * check.
+ */
 function spawnReader(world: World, actor: string): void {
   const { schedule, item, oldestAllowed, writes } = world;
   const begin = () => {

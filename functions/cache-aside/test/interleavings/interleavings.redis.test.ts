@@ -157,7 +157,7 @@ const OLD_VALUE = /after \d+ was acknowledged|at rest \d+ is cached and \d+ is s
 describe("the search finds an error", () => {
   const CHECK = "string.find(lease .. ' ', ' ' .. token .. ' ' .. grant .. ' ', 1, true)";
 
-  /** Redis, with another check in `fill.lua`. */
+  /** A Redis port that replaces the grant check in `fill.lua`. */
   const checking = (check: string): RealStores["redis"] => ({
     ...redis,
     script: (script, keys, args) =>

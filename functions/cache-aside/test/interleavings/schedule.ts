@@ -1,9 +1,10 @@
 /**
  * @module
- * Runs several actors whose calls to the stores happen one at a time, in an order that the test chooses.
+ * Runs several actors whose store calls happen one at a time, in an order that the test chooses.
  *
- * An actor is an async function that awaits nothing but `step`. At each step it waits until the test chooses it. Then its
- * call runs to the end, and the actor continues to its next step. So the list of choices determines the whole run.
+ * An actor is an async function that awaits nothing but `step`. At each step it waits until the test chooses it. Its
+ * call then runs to completion, and the actor continues to its next step. The list of choices therefore determines the
+ * whole run.
  */
 import { assert } from "../../../../shared/kernel/assert.ts";
 
@@ -31,9 +32,9 @@ interface Parked {
 }
 
 export interface ScheduleOptions {
-  /** What can happen to a call besides `applied`. */
+  /** The possible faults of a call. */
   readonly faultsOf: (actor: string, label: string) => readonly Fate[];
-  /** How many calls of a run may fail in one of these ways. */
+  /** Maximum number of faults per run. */
   readonly faultsMax: number;
   /** The error that an actor gets when its call fails. */
   readonly errorOf: (label: string, fate: Fate) => Error;
@@ -41,7 +42,7 @@ export interface ScheduleOptions {
   readonly digest: (result: unknown) => string;
 }
 
-/** A late copy arrives as an actor of its own. */
+/** A late copy arrives as a separate actor. */
 const COPY = "~";
 
 const COPIED: ReadonlySet<Fate> = new Set<Fate>(["late", "duplicate"]);
@@ -60,7 +61,7 @@ export function createSchedule({ faultsOf, faultsMax, errorOf, digest }: Schedul
   const note = (actor: string, what: string) => {
     const trace = traces.get(actor) ?? [];
     traces.set(actor, trace);
-    // After two equal polls a third one changes only the length of the next pause.
+    // After two identical polls, a third only changes the length of the next pause.
     if (trace.at(-1) === what && trace.at(-2) === what) return;
     trace.push(what);
   };
@@ -99,9 +100,9 @@ export function createSchedule({ faultsOf, faultsMax, errorOf, digest }: Schedul
   return {
     step,
     /**
-     * Starts an actor, which runs to its first step at once. An error that it throws ends it.
+     * Starts an actor, which immediately runs to its first step. An actor ends if it throws.
      *
-     * @param parent the actor whose results it uses; by default none
+     * @param parent the actor whose results this actor uses, if any
      */
     spawn(actor: string, run: () => Promise<unknown>, parent = actor) {
       running += 1;
@@ -133,7 +134,7 @@ export function createSchedule({ faultsOf, faultsMax, errorOf, digest }: Schedul
       await chosen.proceed(fate);
       await idle;
     },
-    /** The state of all actors. With equal stores, two runs in the same position continue in the same ways. */
+    /** The state of all actors. Given equal stores, two runs with the same position have the same continuations. */
     position: () => JSON.stringify([faults, [...parked.keys()].sort(), [...traces].sort()]),
   };
 }

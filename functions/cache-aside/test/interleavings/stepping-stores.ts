@@ -16,7 +16,7 @@ export interface RealStores {
   readonly postgres: PostgresPort;
 }
 
-/** Grants do not run out by the clock of Redis during a run. The event `age` makes them old. */
+/** Grants never expire by the Redis clock during a run. Only the `age` event ages them. */
 export const YOUNG_MS = 3_600_000;
 
 /** The deadline of writes, by the real clock. A run takes milliseconds. */
@@ -27,7 +27,7 @@ export interface Stepping {
   readonly schedule: Schedule;
   /** Called for every call to a store. */
   readonly onCall: (label: string) => void;
-  /** Called for every write that Postgres has answered, also if its sender never gets the answer. */
+  /** Called for every write that Postgres has processed, even if its sender never gets the reply. */
   readonly onWrite: (row: PostgresRow | undefined) => void;
   /** Called for every grant that a reader gets. */
   readonly onGrant: (token: string, grant: string) => void;
@@ -57,7 +57,7 @@ export function steppingStores(
       deadline: { expiresAtMs: startedMs + DEADLINE_MS, remainingMs: () => DEADLINE_MS },
       clock: () => startedMs,
       random: () => 0.5,
-      // No pause is needed: the schedule can delay the next step for as long as it wants.
+      // No pause is needed, because the schedule can delay the next step arbitrarily.
       sleep: async () => {},
     },
     redis: {
@@ -85,12 +85,15 @@ function labelOf(statement: string): string {
   return statement.startsWith("WITH") ? "settle" : "load";
 }
 
-/** Replaces the times in the arguments of `lease.lua`, so that a grant gets old only through the event `age`. */
+/** Replaces the times in the arguments of `lease.lua`, so that a grant ages only through the `age` event. */
 function withoutTime([token = "", , , mode = ""]: readonly RedisArgument[]): RedisArgument[] {
   return [token, YOUNG_MS, YOUNG_MS, mode];
 }
 
-/** The error that an actor gets. It makes the actor repeat a write or a lease, and give up any other call to Redis. */
+/**
+ * The error that an actor receives. It makes the actor retry a write or a lease request, and abandon any other Redis
+ * call.
+ */
 export function errorOf(label: string, fate: Fate): UpstreamError {
   if (label === "write") {
     return new UpstreamError({ dependency: "postgres", fault: "timeout", outcome: "unknown" });

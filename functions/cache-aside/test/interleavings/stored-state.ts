@@ -2,12 +2,12 @@ import { decodeEntry } from "../../entry.ts";
 import { dataKey, type ItemRef, leaseKey } from "../../redis/keys.ts";
 import { type RealStores, YOUNG_MS } from "./stepping-stores.ts";
 
-/** A run makes fewer versions. */
+/** Upper bound on the number of versions that a run creates. */
 const VERSIONS_MAX = 100;
 
 /**
- * Returns a text that is equal for results with the same meaning. Versions become their position in the run. Other
- * numbers are removed: they differ between runs, but do not change how a run continues.
+ * Normalizes a result, so that equivalent results have the same text. Versions become their position in the run. Other
+ * numbers are removed, because they differ between runs without affecting how a run continues.
  */
 export function digestFrom(firstVersion: number): (result: unknown) => string {
   return (result) =>
@@ -21,14 +21,14 @@ const STORED = `SELECT i.value, i.version, o.version AS pending,
   (SELECT array_agg(op ORDER BY op) FROM jsonb_object_keys(i.ops) op) AS ops
 FROM edge_kv_items i LEFT JOIN edge_kv_items_outbox o USING (instance, tenant, id) WHERE i.instance = $1`;
 
-/** All that Postgres holds of an item. */
+/** An item's complete state in Postgres. */
 export function storedRows({ postgres }: RealStores, { instance }: ItemRef) {
   return postgres.query(STORED, [instance]);
 }
 
 /**
- * All that Redis holds of an item. Grants are times, which differ between runs. So the newest grant is replaced by
- * whether it is young, and each other one by whether a reader has it (`held`, by token).
+ * An item's complete state in Redis. Grants are timestamps, which differ between runs. The newest grant is therefore
+ * replaced by whether it is recent, and every other grant by whether a reader holds it (`held`, by token).
  */
 export async function cachedKeys(
   { redis }: RealStores,
@@ -53,14 +53,14 @@ export async function cachedKeys(
   ];
 }
 
-/** `absent` when there is no such item. */
+/** `absent` if the item does not exist. */
 export async function storedVersion({ postgres }: RealStores, item: ItemRef): Promise<string> {
   const select = "SELECT version FROM edge_kv_items WHERE instance = $1 AND deleted_at IS NULL";
   const [row] = await postgres.query(select, [item.instance]);
   return row?.["version"] ?? "absent";
 }
 
-/** `absent` when the cache says that there is no such item, `none` when it says nothing. */
+/** `absent` if the item is cached as missing, and `none` if nothing is cached. */
 export async function cachedVersion({ redis }: RealStores, item: ItemRef): Promise<string> {
   const text = await redis.command(["GET", dataKey(item)]);
   if (typeof text !== "string") return "none";

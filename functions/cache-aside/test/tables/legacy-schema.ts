@@ -1,12 +1,12 @@
 import { replaceOrThrow } from "../../../../shared/testing/program-edits.ts";
 import schema from "../../postgres/schema.sql";
 
-/** What versions before format 5 have applied: the same, with names of their own. */
+/** The schema that versions before format 5 applied: the same tables, with unprefixed names. */
 export const EARLIER_SCHEMA = `DO $schema$ BEGIN
   ${replaceOrThrow(schema.split("$tables$")[1] ?? "", /edge_kv_/g, "")}
 END $schema$`;
 
-/** As if the role had no right to change tables. */
+/** Simulates a role that may not alter tables. */
 export const REFUSE_CHANGES = `DO $do$ BEGIN
   CREATE OR REPLACE FUNCTION refuse_changes() RETURNS event_trigger LANGUAGE plpgsql AS
     $refuse$ BEGIN RAISE EXCEPTION 'no right' USING ERRCODE = '42501'; END $refuse$;

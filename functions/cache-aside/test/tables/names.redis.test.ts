@@ -11,7 +11,7 @@ const UPGRADES = new URL("../../../../docs/upgrades.md", import.meta.url);
 
 const stores = useTestStores("redis", "postgres");
 
-/** As a program that has nothing to do with the service. */
+/** Acts as an unrelated application. */
 function sql(text: string) {
   const { redis, postgres } = stores;
   const { traffic, attempts } = createService({ redis, ...postgres }).stores();
@@ -83,7 +83,7 @@ describe("the tables of a new database", () => {
 describe("the tables that an earlier version has made", () => {
   beforeEach(() => sql(EARLIER_SCHEMA));
 
-  /** As a Worker of that version does it, or somebody with SQL. */
+  /** Writes as a Worker of that version, or a user with SQL, would. */
   const write = (id: string, value: string) =>
     sql(`INSERT INTO items (instance, tenant, id, value, version, updated_at)
       VALUES ('routes', 'test', '${id}', '${value}', 0, now())`);
@@ -93,7 +93,7 @@ describe("the tables that an earlier version has made", () => {
     await sql(REFUSE_CHANGES);
     const { get, put, call } = worker();
     expect((await get("a")).text).toBe("1");
-    // The isolate knows the names now.
+    // The isolate has now cached the table names.
     const before = stores.postgres.http.counters().requests;
     expect((await get("b")).status).toBe(404);
     expect(stores.postgres.http.counters().requests - before).toBe(1);

@@ -16,7 +16,7 @@ beforeAll(async () => {
   await isolate().postgres.query(EARLIER_SCHEMA, []);
 });
 
-/** A new isolate: one that has just made the tables does not try again for a while. */
+/** Uses a new isolate, because an isolate that has just created the tables does not migrate again for a while. */
 const isolate = () => createArrivals({ redis: inject("redis"), databaseUrl: stores.databaseUrl });
 const worker = () => createWholeWorker({ redis: inject("redis"), postgres: stores });
 
@@ -24,8 +24,8 @@ const versionOf = async (item: ItemRef) =>
   (await loadItem(isolate().postgres, item, 10_000))?.version;
 
 /**
- * Makes the database what format 1 was: without the triggers, and with functions of other names. The port leaves out
- * `edge_kv_` here and below, as for every statement to tables of an earlier version.
+ * Reverts the database to format 1, which had no triggers and different function names. The port strips `edge_kv_` here
+ * and below, as it does for every statement on legacy tables.
  */
 const FORMAT_1 = `DO $do$ BEGIN
   DROP TRIGGER edge_kv_items_changed ON edge_kv_items;
