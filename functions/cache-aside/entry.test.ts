@@ -13,7 +13,7 @@ const entries: fc.Arbitrary<CacheEntry> = fc.record({
 });
 
 describe("entry", () => {
-  it("is decoded to what was encoded, character by character", ({ expect }) => {
+  it("survives encoding and decoding unchanged", ({ expect }) => {
     fc.assert(
       fc.property(entries, (entry) => {
         expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
@@ -32,7 +32,7 @@ describe("entry", () => {
     expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
   });
 
-  it("is null for anything that is not an entry of this format", ({ expect }) => {
+  it("decodes to null for any other format", ({ expect }) => {
     const foreign = [
       "",
       "1",

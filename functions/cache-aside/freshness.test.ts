@@ -32,7 +32,7 @@ describe("freshness of an item", () => {
     expect(at(1_000 + STALE_IF_ERROR_MS)).toBe("gone");
   });
 
-  it("is renewed earlier, the slower its load", ({ expect }) => {
+  it("is refreshed earlier the slower its load was", ({ expect }) => {
     // -ln(1 - 0.9) is about 2.3, so a 10 ms load starts at most 23 ms early.
     expect(classifyFreshness(item, 976, () => 0.9)).toBe("fresh");
     expect(classifyFreshness(item, 977, () => 0.9)).toBe("early");
@@ -40,7 +40,7 @@ describe("freshness of an item", () => {
     expect(classifyFreshness({ ...item, loadMs: 0 }, 999, () => 0.999_999)).toBe("fresh");
   });
 
-  it("is renewed early more often near its end", ({ expect }) => {
+  it("is refreshed early more often as it nears expiry", ({ expect }) => {
     fc.assert(
       fc.property(
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
@@ -57,7 +57,7 @@ describe("freshness of an item", () => {
 });
 
 describe("freshness of a missing item", () => {
-  it("ends at once: it is never served stale, nor renewed early", ({ expect }) => {
+  it("ends abruptly: it is never served stale or refreshed early", ({ expect }) => {
     expect(classifyFreshness(absence, 999, () => 0.999_999)).toBe("fresh");
     expect(classifyFreshness(absence, 1_000, never)).toBe("gone");
   });

@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { createReadLimit } from "./postgres-read-limit.ts";
 
-describe("gate", () => {
-  it("admits as many requests as there are places, and one more when one leaves", ({ expect }) => {
+describe("the Postgres read limit", () => {
+  it("admits requests up to its limit, and one more when one leaves", ({ expect }) => {
     const readLimit = createReadLimit(2);
     const first = readLimit.enter(0, 100);
     expect([first, readLimit.enter(0, 100), readLimit.enter(0, 100)]).toEqual([1, 2, null]);
@@ -11,14 +11,14 @@ describe("gate", () => {
     expect(readLimit.enter(0, 100)).toBe(3);
   });
 
-  it("frees the place of a cancelled request when its ticket expires", ({ expect }) => {
+  it("frees the slot of a cancelled request when its ticket expires", ({ expect }) => {
     const readLimit = createReadLimit(1);
     readLimit.enter(0, 100);
     expect(readLimit.enter(99, 200)).toBeNull();
     expect(readLimit.enter(100, 200)).not.toBeNull();
   });
 
-  it("never admits more requests than there are places", ({ expect }) => {
+  it("never admits more requests than its limit", ({ expect }) => {
     const moves = fc.array(fc.oneof(fc.constant("enter"), fc.nat(20)), { maxLength: 60 });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), moves, (places, steps) => {

@@ -1,7 +1,7 @@
 import { it } from "vitest";
 import { waitForLoader } from "./read.ts";
 
-it("a read that waits 10 s for another one asks less often than the Workers Free plan allows", async ({
+it("a read that waits 10 s for another read stays within the subrequests of the Workers Free plan", async ({
   expect,
 }) => {
   let nowMs = 0;

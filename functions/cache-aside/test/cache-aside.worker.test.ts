@@ -89,7 +89,7 @@ describe("an item over HTTP", () => {
     throw new Error("the absence is never cached");
   });
 
-  it("answers HEAD as GET without a body, and 304 to the version that is current", async ({
+  it("responds to HEAD like GET without a body, and with 304 for the current version", async ({
     expect,
   }) => {
     const id = newId();
@@ -105,7 +105,7 @@ describe("an item over HTTP", () => {
     expect((await get(id, { "If-None-Match": '"0"' })).status).toBe(200);
   });
 
-  it("can be written under a condition, and a refusal returns the current version", async ({
+  it("can be written conditionally, and a rejection returns the current version", async ({
     expect,
   }) => {
     const id = newId();
@@ -123,7 +123,7 @@ describe("an item over HTTP", () => {
     expect((await del(id, { "If-Match": `W/${next.headers.get("ETag")}` })).status).toBe(204);
   });
 
-  it("gives a repeated write its first answer", async ({ expect }) => {
+  it("returns the first response to a retried write", async ({ expect }) => {
     const id = newId();
     const key = { "Idempotency-Key": "a-key" };
     const first = await put(id, "1", key);
@@ -140,7 +140,7 @@ describe("an item over HTTP", () => {
     expect((await del(id, key)).headers.get("Idempotency-Replayed")).toBe("true");
   });
 
-  it("is invalidated after the reply with invalidate=async", async ({ expect }) => {
+  it("is invalidated after the response with invalidate=async", async ({ expect }) => {
     const id = newId();
     const created = await call("PUT", `items/${id}?invalidate=async`, { body: "1" });
     expect(created.status).toBe(201);
@@ -174,7 +174,7 @@ describe("the limits of an item", () => {
     expect(codeOf(await put(id, nested(100_000)))).toBe("400 malformed_json");
   });
 
-  it("are 128 characters of its id", async ({ expect }) => {
+  it("are 128 characters for its id", async ({ expect }) => {
     expect((await put("i".repeat(128), "1")).status).toBeLessThan(300);
     expect(codeOf(await put("i".repeat(129), "1"))).toBe("400 bad_name");
     for (const id of ["a%2Fb", "a%20b", "%ff", "caf%C3%A9"]) {
@@ -184,7 +184,7 @@ describe("the limits of an item", () => {
 });
 
 describe("bad input", () => {
-  it("is refused precisely, and changes nothing", async ({ expect }) => {
+  it("is rejected with a precise error, and changes nothing", async ({ expect }) => {
     const id = newId();
     const etag = (await put(id, '"v"')).headers.get("ETag") ?? "";
     const malformed = [
@@ -216,7 +216,7 @@ describe("bad input", () => {
     expect((await get(id)).headers.get("ETag")).toBe(etag);
   });
 
-  it("needs a key with the scope", async ({ expect }) => {
+  it("needs an API key with the right scope", async ({ expect }) => {
     for (const method of ["GET", "PUT", "DELETE"]) {
       const reply = await exports.default.fetch("http://worker/cache-aside/items/a", { method });
       expect(reply.status).toBe(401);

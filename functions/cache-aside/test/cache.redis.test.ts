@@ -50,7 +50,7 @@ async function granted(item: ItemRef, token: string, mode?: "refresh"): Promise<
 const age = (item: ItemRef, ms: number) => ageLease(redis, item, ms);
 
 describe("lease", () => {
-  it("grants the load to one reader, however often that asks, and holds the others", async ({
+  it("grants the load to one reader, however often it retries, and makes the others wait", async ({
     expect,
   }) => {
     const item = named("one-reader");
@@ -60,7 +60,7 @@ describe("lease", () => {
     expect(await lease(item, "a")).toEqual(first);
   });
 
-  it("grants the load to the next reader once the first has had its time", async ({ expect }) => {
+  it("grants the load to the next reader once the first lease has expired", async ({ expect }) => {
     const item = named("next-reader");
     await granted(item, "a");
     await age(item, LEASE_MS - 500);
@@ -79,14 +79,14 @@ describe("lease", () => {
     expect((await lease(item, "b")).kind).toBe("granted");
   });
 
-  it("answers with the entry that is there, unless that is to be replaced", async ({ expect }) => {
+  it("returns the cached entry, unless it is being refreshed", async ({ expect }) => {
     const item = named("entry-there");
     await fill(item, await granted(item, "a"));
     expect(await lease(item, "b")).toEqual({ kind: "entry", entry });
     expect(await lease(item, "b", "refresh")).toEqual(GRANTED);
   });
 
-  it("is given up by its holder, and goes by itself", async ({ expect }) => {
+  it("can be released by its holder, and otherwise expires", async ({ expect }) => {
     const item = named("given-up");
     const grant = await granted(item, "a");
     const ttlMs = Number(await redis.command(["PTTL", leaseKey(item)]));
@@ -97,7 +97,7 @@ describe("lease", () => {
     expect(await lease(item, "b")).toEqual(GRANTED);
   });
 
-  it("is given up for its holder only: a newer grant goes on holding the others", async ({
+  it("is released only for its holder, so a newer grant still makes others wait", async ({
     expect,
   }) => {
     const item = named("given-up-late");
@@ -109,16 +109,14 @@ describe("lease", () => {
     expect(await fill(item, slow)).toBe(false);
   });
 
-  it("is granted also while there are grants of the earlier format, which is a hash", async ({
-    expect,
-  }) => {
+  it("is granted even if grants in the legacy hash format exist", async ({ expect }) => {
     const item = named("earlier-format");
     const nowUs = Date.now() * 1_000;
     await redis.command(["HSET", leaseKey(item), "z", nowUs, "newest", nowUs]);
     expect(await fill(item, await granted(item, "a"))).toBe(true);
   });
 
-  it("that was made anew is not given up by a late release", async ({ expect }) => {
+  it("that was granted again is not released by a late release", async ({ expect }) => {
     const item = named("release-late");
     const first = await granted(item, "a");
     await invalidateItems(redis, [item]);
@@ -129,7 +127,7 @@ describe("lease", () => {
 });
 
 describe("fill", () => {
-  it("caches what was loaded under a grant, once, for its time", async ({ expect }) => {
+  it("caches a value loaded under a grant, once, with its TTL", async ({ expect }) => {
     const item = named("filled");
     const grant = await granted(item, "a");
     expect(await fill(item, grant)).toBe(true);
@@ -142,7 +140,7 @@ describe("fill", () => {
     expect(await get(item)).toEqual(entry);
   });
 
-  it("is refused without a grant, and after an invalidation even though nothing is cached", async ({
+  it("is rejected without a grant, and after an invalidation even though nothing is cached", async ({
     expect,
   }) => {
     const item = named("refused");
@@ -155,7 +153,7 @@ describe("fill", () => {
     expect(await get(item)).toBe("none");
   });
 
-  it("is refused after an invalidation though a late copy of its lease came after that", async ({
+  it("is rejected after an invalidation, even if a late copy of its lease request arrived since", async ({
     expect,
   }) => {
     const item = named("late-lease");
@@ -167,7 +165,7 @@ describe("fill", () => {
     expect(await fill(item, after)).toBe(true);
   });
 
-  it("is allowed to a slow loader after another one was granted the load too", async ({
+  it("succeeds for a slow loader after another loader has also received a grant", async ({
     expect,
   }) => {
     const item = named("slow-loader");
@@ -180,7 +178,7 @@ describe("fill", () => {
 });
 
 describe("entry in the cache", () => {
-  it("is unusable when it is not of this format, and can be dropped without ending a grant", async ({
+  it("is unusable in any other format, and can be dropped without revoking a grant", async ({
     expect,
   }) => {
     const item = named("foreign");
@@ -193,7 +191,7 @@ describe("entry in the cache", () => {
     expect(await fill(item, grant)).toBe(true);
   });
 
-  it("is forgotten together with the grants, and the items that had either are counted", async ({
+  it("is invalidated together with the grants, and items that had either are counted", async ({
     expect,
   }) => {
     const [cached, loading, neither] = [named("cached"), named("loading"), named("neither")];

@@ -160,7 +160,7 @@ describe("maxStaleMs", () => {
     expect(await cold().cached(id, () => "new", STALE)).toBe("new");
   });
 
-  it.for([0, 600_000])("ends with the TTL of a load with %i", async (maxStaleMs, { expect }) => {
+  it.for([0, 600_000])("expires with the TTL of its load: %i", async (maxStaleMs, { expect }) => {
     const long = { maxStaleMs: 600_000, ttlMs: 600_000 };
     await cold().cached(id, () => undefined, { ttlMs: 60_000, maxStaleMs });
     await cold().cached(id, () => "new", long);
@@ -250,7 +250,7 @@ describe("maxStaleMs", () => {
     expect(await cold().cached(id, () => "new", STALE)).toBe("new");
   });
 
-  it("keeps no more than its bytes", async ({ expect }) => {
+  it("stays within its memory limit", async ({ expect }) => {
     const large = "x".repeat(250_000);
     for (let n = 0; n < 17; n += 1) await cold().cached(`${id}-${n}`, () => large, STALE);
     const requestsFor = (n: number) =>

@@ -10,7 +10,7 @@ const { cached, named } = createFixture("cost", () => stores);
 const { direct } = stores;
 
 describe("the number of commands that Redis runs", () => {
-  it("is what docs/costs.md says", async ({ expect }) => {
+  it("matches docs/costs.md", async ({ expect }) => {
     // The first call of a script takes one more round trip, to send its source.
     const { item, service } = await cached("all");
     const spent: Record<string, [requests: number, commands: number]> = {};
@@ -30,7 +30,7 @@ describe("the number of commands that Redis runs", () => {
     expect(spent).toEqual({ hit: [1, 1], write: [1, 1], miss: [2, 7], deletion: [1, 1] });
   });
 
-  it("is what docs/costs.md says for ten items at once", async ({ expect }) => {
+  it("matches docs/costs.md for ten items at once", async ({ expect }) => {
     const { service } = await cached("many");
     const items = Array.from({ length: 10 }, (_, n) => named(`many-${n}`));
     // The first call of a script sends its source.

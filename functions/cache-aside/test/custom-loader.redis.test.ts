@@ -34,20 +34,20 @@ describe("a value that callers load", () => {
     expect({ miss, hit, requests }).toEqual({ miss: 7, hit: 1, requests: 1 });
   });
 
-  it("expires so long after its load began", async ({ expect }) => {
+  it("expires its TTL after its load began", async ({ expect }) => {
     const grant = await grantOf("b");
     await put("b", `grant=${grant}&ttlMs=50000`, "{}");
     const beganAtMs = Math.floor(Number(grant.split(".")[1]) / 1_000);
     expect(await direct.pexpiretime(keyOf("b"))).toBe(beganAtMs + 50_000);
   });
 
-  it("is not stored when its load took longer than that", async ({ expect }) => {
+  it("is not stored when its load took longer than its TTL", async ({ expect }) => {
     const grant = await grantOf("c");
     await put("c", `grant=${grant}&ttlMs=1`, '{"value":"old"}');
     expect(JSON.parse((await get("c")).text)).toEqual({ grant: expect.any(String) });
   });
 
-  it("is loaded by the next caller at once when a load has failed", async ({ expect }) => {
+  it("is loaded by the next caller immediately after a load has failed", async ({ expect }) => {
     const first = await grantOf("d");
     const waiting = grantOf("d");
     await put("d", `grant=${first}&ttlMs=0`, "{}");
@@ -61,7 +61,7 @@ describe("a value that callers load", () => {
     expect((await get("e", READER)).text).toBe('{"value":1}');
   });
 
-  it("is loaded anew at once after it was forgotten, though an earlier load goes on", async ({
+  it("is reloaded immediately after an invalidation, even while an earlier load is running", async ({
     expect,
   }) => {
     const earlier = await grantOf("g");
@@ -75,7 +75,7 @@ describe("a value that callers load", () => {
     expect((await put("g", `grant=${grant}`, '{"value":"new"}')).text).toBe('{"stored":true}');
   });
 
-  it("may have the id that another system gave it", async ({ expect }) => {
+  it("may have an id from another system", async ({ expect }) => {
     const ids = ["ann+shop@example.com", "/de/Preise?a=1&b=%2F", "größe 38"];
     for (const id of ids) {
       const path = encodeURIComponent(id);
@@ -86,7 +86,7 @@ describe("a value that callers load", () => {
     expect(text).toBe('{"invalidated":3}');
   });
 
-  it("is forgotten without Postgres", async ({ expect }) => {
+  it("is invalidated without Postgres", async ({ expect }) => {
     await put("f", `grant=${await grantOf("f")}`, '{"value":1}');
     const { text } = await call("POST", "invalidate", '{"ids":["f"]}');
     expect([text, await direct.exists(keyOf("f"))]).toEqual(['{"invalidated":1}', 0]);

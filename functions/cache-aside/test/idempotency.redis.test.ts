@@ -11,8 +11,8 @@ const named = itemsOf("ops");
 /** Long enough for a slow machine, and short enough to wait for. */
 const SHORT_MS = 1_000;
 
-describe("the op id of a write", () => {
-  it("is remembered until the latest expiry of its copies", async ({ expect }) => {
+describe("the operation ID of a write", () => {
+  it("is retained until the latest expiry of its copies", async ({ expect }) => {
     const item = named("stays-known");
     await written(item, { value: "1", key: "k", expiresInMs: SHORT_MS });
     await arrive(item, { value: "1", key: "k", expiresInMs: 10_000 });
@@ -25,7 +25,7 @@ describe("the op id of a write", () => {
     expect(await storedValue(item)).toBe("2");
   });
 
-  it("is remembered for a minute after its expiry, so that a repeat does not write again", async ({
+  it("is retained for a minute after its expiry, so that a retry does not write again", async ({
     expect,
   }) => {
     const item = named("known-on");
@@ -38,14 +38,14 @@ describe("the op id of a write", () => {
     expect(await storedValue(item)).toBe("2");
   });
 
-  it("is forgotten then, so that the key can be used again", async ({ expect }) => {
+  it("is dropped after that minute, so that the key can be reused", async ({ expect }) => {
     const item = named("forgotten");
     await written(item, { value: "1", key: "k" });
     await setBack(item, 5_000 + IDEMPOTENCY_TTL_MS);
     expect(await written(item, { value: "2", key: "k" })).toMatchObject({ isReplayed: false });
   });
 
-  it("is forgotten at its expiry if the write had no idempotency key", async ({ expect }) => {
+  it("is dropped at its expiry if the write had no idempotency key", async ({ expect }) => {
     const item = named("forgotten-at-once");
     await written(item, { key: null, nonce: "n" });
     await setBack(item, 5_000);
@@ -54,8 +54,8 @@ describe("the op id of a write", () => {
   });
 });
 
-describe("the op ids of an item", () => {
-  it(`are at most ${OPS_MAX} unexpired ones, and one more is refused and not remembered`, async ({
+describe("the operation IDs of an item", () => {
+  it(`are limited to ${OPS_MAX} unexpired ones, and a further write is rejected and not recorded`, async ({
     expect,
   }) => {
     const item = named("ops");
@@ -72,7 +72,7 @@ describe("the op ids of an item", () => {
     expect(await storedValue(item)).toBe(String(OPS_MAX - 1));
   });
 
-  it("are remembered after their expiry only while there is space", async ({ expect }) => {
+  it("are retained after their expiry only while there is space", async ({ expect }) => {
     const item = named("ops-expire");
     for (let round = 0; round < 3; round += 1) {
       for (let n = 0; n < OPS_MAX; n += 1)

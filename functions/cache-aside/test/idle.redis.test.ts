@@ -29,8 +29,8 @@ describe("after the last request", () => {
   });
 });
 
-describe("a write whose client goes", () => {
-  it("is handed to the platform before it begins, so that it is finished all the same", async ({
+describe("a write whose client disconnects", () => {
+  it("is registered with the platform before it starts, so that it still completes", async ({
     expect,
   }) => {
     const seen: unknown[] = [];

@@ -48,7 +48,7 @@ describe("a write", () => {
     }
   });
 
-  it("keeps items of other tenants and instances apart", async ({ expect }) => {
+  it("isolates the items of different tenants and instances", async ({ expect }) => {
     const item = named("apart");
     await written(item);
     expect(await storedValue({ ...item, tenant: "other" })).toBeNull();
@@ -64,7 +64,7 @@ describe("a write", () => {
 });
 
 describe("a condition", () => {
-  it("is checked against the current item, and a refusal returns its version", async ({
+  it("is checked against the current item, and a rejection returns its version", async ({
     expect,
   }) => {
     const item = named("conditions");
@@ -93,8 +93,8 @@ describe("a condition", () => {
   });
 });
 
-describe("a write that arrives again", () => {
-  it("gets the first answer, and does not undo a newer write", async ({ expect }) => {
+describe("a duplicate write", () => {
+  it("gets the first result, and does not undo a newer write", async ({ expect }) => {
     const item = named("again");
     const first = await written(item, { value: "1", key: "k" });
     await written(item, { value: "2" });
@@ -102,7 +102,9 @@ describe("a write that arrives again", () => {
     expect(await storedValue(item)).toBe("2");
   });
 
-  it("is refused again if it was refused, also if there is no item", async ({ expect }) => {
+  it("is rejected again if the original was rejected, even if there is no item", async ({
+    expect,
+  }) => {
     const item = named("refused-again");
     const condition = { kind: "exists" } as const;
     const refused = { kind: "refused", version: null };
@@ -137,7 +139,7 @@ describe("a write that arrives again", () => {
     expect(await storedValue(item)).toBe("1");
   });
 
-  it("is refused past its expiry, with the time of the store", async ({ expect }) => {
+  it("is rejected after its expiry, with the store's time", async ({ expect }) => {
     const item = named("late");
     await written(item, { value: "2" });
     const before = Date.now();
@@ -147,7 +149,7 @@ describe("a write that arrives again", () => {
     expect(await storedValue(item)).toBe("2");
   });
 
-  it("is refused if its expiry is too far ahead", async ({ expect }) => {
+  it("is rejected if its expiry is too far ahead", async ({ expect }) => {
     const item = named("ahead");
     expect((await arrive(item, { expiresInMs: 14_500 })).kind).toBe("expired");
     expect((await arrive(item, { expiresInMs: 13_500 })).kind).toBe("written");
@@ -155,7 +157,7 @@ describe("a write that arrives again", () => {
 });
 
 describe("tombstones", () => {
-  it("are deleted when no copy of a write can arrive any more; items never are", async ({
+  it("are deleted once no copy of a write can still arrive, but items never are", async ({
     expect,
   }) => {
     const item = itemsOf("collect");
@@ -184,7 +186,7 @@ describe("a value that another program writes with SQL", () => {
   const place = "instance = $1 AND tenant = $2 AND id = $3";
   const at = ({ instance, tenant, id }: ItemRef) => [instance, tenant, id];
 
-  it("gets a version of its own", async ({ expect }) => {
+  it("gets a new version", async ({ expect }) => {
     const item = named("by-sql");
     const { version } = await written(item, { value: '{"price":100}' });
     await postgres.query(
@@ -201,7 +203,7 @@ describe("a value that another program writes with SQL", () => {
     expect(await storedValue(item)).toBe('{"price":80}');
   });
 
-  it("gets one also when its row is deleted and inserted again", async ({ expect }) => {
+  it("gets a new version when its row is deleted and reinserted", async ({ expect }) => {
     const item = named("inserted-by-sql");
     const { version } = await written(item, { value: "1" });
     await postgres.query(`DELETE FROM edge_kv_items WHERE ${place}`, at(item));
@@ -213,7 +215,9 @@ describe("a value that another program writes with SQL", () => {
     expect(await versionOf(item)).not.toBe(version);
   });
 
-  it("gets one whatever the search path and rights of that program are", async ({ expect }) => {
+  it("gets a new version regardless of that program's search path and privileges", async ({
+    expect,
+  }) => {
     const item = named("by-a-stranger");
     const { version } = await written(item, { value: "1" });
     await postgres.query(
@@ -229,7 +233,7 @@ describe("a value that another program writes with SQL", () => {
     expect(await versionOf(item)).not.toBe(version);
   });
 
-  it("keeps its version when only remembered writes change", async ({ expect }) => {
+  it("keeps its version when only the write records change", async ({ expect }) => {
     const item = named("ops-only");
     const { version } = await written(item, { value: "1" });
     await arrive(item, { value: "2", condition: { kind: "absent" } });
@@ -244,9 +248,7 @@ describe("a list of items", () => {
     SELECT $1, $2, id, to_json(value), 1, now() FROM unnest($3::text[]) AS id,
       (SELECT string_agg(md5(n::text), '') AS value FROM generate_series(1, $4::int) AS n) AS one`;
 
-  it("has no rows that another program has given an id which no request can have", async ({
-    expect,
-  }) => {
+  it("omits rows with invalid ids that another program has written", async ({ expect }) => {
     const { instance, tenant } = itemsOf("foreign")("");
     const ids = ["..", 'a"b', "a b", "b", "c.d~e:f@g-", "x".repeat(129), "é"];
     await postgres.query(insert, [instance, tenant, ids, 1], options);

@@ -32,7 +32,7 @@ describe("many items over HTTP", () => {
     expect(body.items[1]).toEqual({ id: none, status: 404 });
   });
 
-  it(`are 1 to ${MGET_IDS_MAX}`, async ({ expect }) => {
+  it(`are limited to between 1 and ${MGET_IDS_MAX}`, async ({ expect }) => {
     const ids = Array.from({ length: MGET_IDS_MAX }, (_, n) => `none-${n}`);
     expect((await mget(ids)).status).toBe(200);
     for (const bad of [[], [...ids, "one-more"], ["a b"], "a"]) {
@@ -40,7 +40,7 @@ describe("many items over HTTP", () => {
     }
   });
 
-  it("say which values do not fit into the reply", async ({ expect }) => {
+  it("report which values do not fit into the response", async ({ expect }) => {
     const ids = Array.from({ length: 17 }, newId);
     const value = JSON.stringify("x".repeat(VALUE_BYTES_MAX - 2));
     for (const id of ids) await put(id, value);

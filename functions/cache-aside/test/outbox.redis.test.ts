@@ -27,7 +27,7 @@ describe("a write whose invalidation Redis does not confirm", () => {
     expect(seen(await isolate().read(item))).toBe('miss "w"');
   });
 
-  it("is invalidated by a repeat before the repeat gets its 2xx", async ({ expect }) => {
+  it("is invalidated by a retry before the retry gets its 2xx", async ({ expect }) => {
     const { item } = await cached("repeated");
     const service = isolate();
     stores.redis.faults.add({ target: "main", kind: "drop-request" });
@@ -62,7 +62,9 @@ describe("a write whose invalidation Redis does not confirm", () => {
     expect(seen(await service.read(item))).toBe('miss "w"');
   });
 
-  it("is invalidated by the next read of another item that asks Postgres", async ({ expect }) => {
+  it("is invalidated by the next read of another item that queries Postgres", async ({
+    expect,
+  }) => {
     const { item } = await cached("by-a-read");
     const service = isolate();
     await service.put({ ...item, id: "another" }, "1");
@@ -75,7 +77,9 @@ describe("a write whose invalidation Redis does not confirm", () => {
     expect(seen(await service.read(item))).toBe('miss "w"');
   });
 
-  it("stays for later requests if Redis is still down, and few of them try", async ({ expect }) => {
+  it("is left for later requests if Redis is still down, and few of them retry it", async ({
+    expect,
+  }) => {
     const { item } = await cached("redis-still-down");
     await leaveInOutbox(item);
     const nowMs = Date.now();

@@ -29,7 +29,9 @@ async function seenBy(service: Service, items: readonly ItemRef[], deadlineMs?: 
 const old = FRESH_MS + REVALIDATE_MS + 1_000;
 
 describe("a read of many items", () => {
-  it("asks Redis once for what is cached, and Postgres once for the rest", async ({ expect }) => {
+  it("calls Redis once for the cached items, and Postgres once for the rest", async ({
+    expect,
+  }) => {
     const { items, service } = await prepared("mixed", 4);
     const all = [...items, named("mixed-none")];
     // The first call of a script sends its source.
@@ -49,7 +51,7 @@ describe("a read of many items", () => {
     expect(service.counts).toMatchObject({ hits: 6, misses: 5, fills: 5, databaseQueries: 2 });
   });
 
-  it("sees each write that was acknowledged before, also one during its query", async ({
+  it("sees every write that was acknowledged before it, and a write during its query", async ({
     expect,
   }) => {
     const { items, service } = await prepared("written", 3);
@@ -68,7 +70,7 @@ describe("a read of many items", () => {
     expect(await seenBy(service, items)).toEqual(['miss "new"', "hit 1", "hit 2"]);
   });
 
-  it("loads each item once, however many reads want it at once", async ({ expect }) => {
+  it("loads each item once, however many concurrent reads need it", async ({ expect }) => {
     const { items } = await prepared("herd", 12);
     const service = isolate({ redis: patient(direct) });
     const reads = Array.from({ length: 60 }, (_, n) => {
@@ -84,7 +86,7 @@ describe("a read of many items", () => {
     expect(service.counts).toMatchObject({ misses: 12, fills: 12 });
   });
 
-  it("is not kept back by an item that another read is loading", async ({ expect }) => {
+  it("is not held up by an item that another read is loading", async ({ expect }) => {
     const { items, service } = await prepared("held", 3);
     const [first = named("-"), ...rest] = items;
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_200, count: 1 });
@@ -100,7 +102,7 @@ describe("a read of many items", () => {
     expect(seen(await slow)).toBe("miss 0");
   });
 
-  it("renews what is no longer fresh after the reply, with one query", async ({ expect }) => {
+  it("refreshes stale items in the background, with one query", async ({ expect }) => {
     const { items, service } = await prepared("renewed", 3);
     await seenBy(service, items);
     await service.settled();
@@ -112,7 +114,7 @@ describe("a read of many items", () => {
     expect(await seenBy(service, items)).toEqual(["hit 0", "hit 1", "hit 2"]);
   });
 
-  it("loads old items again before the reply", async ({ expect }) => {
+  it("reloads old items before responding", async ({ expect }) => {
     const { items, service } = await prepared("old", 2);
     await seenBy(service, items);
     await service.settled();
@@ -120,7 +122,7 @@ describe("a read of many items", () => {
     expect(await seenBy(service, items)).toEqual(["miss 0", "miss 1"]);
   });
 
-  it("replaces what is not an entry", async ({ expect }) => {
+  it("replaces an invalid entry", async ({ expect }) => {
     const { items, service } = await prepared("foreign", 2);
     await seenBy(service, items);
     await service.settled();
@@ -130,8 +132,8 @@ describe("a read of many items", () => {
   });
 });
 
-describe("a read of many items while a store does not answer", () => {
-  it("gets what is cached, also if it is old, and fails only for the others", async ({
+describe("a read of many items while a store is unavailable", () => {
+  it("returns cached items even if they are old, and fails only for the others", async ({
     expect,
   }) => {
     const { items, service } = await prepared("no-postgres", 3);
@@ -157,7 +159,7 @@ describe("a read of many items while a store does not answer", () => {
     expect(direct.inAll.postgres).toBe(1);
   });
 
-  it("answers before its deadline when Postgres is slow", async ({ expect }) => {
+  it("responds before its deadline when Postgres is slow", async ({ expect }) => {
     const { items, service } = await prepared("slow", 2);
     const [first = named("-")] = items;
     await service.read(first);

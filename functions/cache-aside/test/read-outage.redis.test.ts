@@ -17,14 +17,14 @@ describe("without Redis", () => {
     });
   }
 
-  it("reads answer before their deadline if Redis is slow", async ({ expect }) => {
+  it("reads respond before their deadline if Redis is slow", async ({ expect }) => {
     const { item } = await cached("redis-slow");
     const service = isolate();
     stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 5_000 });
     expect(seen(await service.read(item, 1_000))).toBe('bypass "v"');
   });
 
-  it("reads stop asking Redis after a few failures", async ({ expect }) => {
+  it("reads stop calling Redis after a few failures", async ({ expect }) => {
     const { item } = await cached("redis-breaker");
     const service = isolate();
     stores.redis.faults.add({ target: "main", kind: "drop-request" });
@@ -35,7 +35,7 @@ describe("without Redis", () => {
     expect(open.inAll).toEqual({ redis: 0, postgres: 1 });
   });
 
-  it("only a limited number of reads go to Postgres at once, and the others are refused", async ({
+  it("only a limited number of reads go to Postgres at once, and the others are rejected", async ({
     expect,
   }) => {
     const { item } = await cached("overloaded");

@@ -20,7 +20,7 @@ describe("a read", () => {
     expect(service.counts).toMatchObject({ misses: 1, hits: 1, fills: 1, databaseQueries: 1 });
   });
 
-  it("costs one round trip to Redis for a hit; for a miss one, one to Postgres, and one after the reply", async ({
+  it("costs one Redis round trip for a hit; a miss adds one to Postgres and one after the response", async ({
     expect,
   }) => {
     const { item, service } = await cached("trips");
@@ -49,7 +49,7 @@ describe("a read", () => {
     expect(seen(await service.read(item))).toBe("miss 1");
   });
 
-  it("replaces what is not an entry of this format", async ({ expect }) => {
+  it("replaces an entry in an unknown format", async ({ expect }) => {
     const { item, service } = await cached("foreign");
     const data = dataKey(item);
     await service.stores().redis.command(["SET", data, "9 something", "PX", 60_000]);
@@ -106,7 +106,7 @@ describe("many reads at once", () => {
     expect(seen(found)).toBe('miss "v"');
   });
 
-  it("are refused if the load takes longer than they can wait", async ({ expect }) => {
+  it("are rejected if the load takes longer than they can wait", async ({ expect }) => {
     const { item, service } = await written("waits-too-long");
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 3_000, count: 1 });
     const first = service.read(item, 10_000);
@@ -125,8 +125,8 @@ describe("many reads at once", () => {
   });
 });
 
-describe("an entry past its freshness", () => {
-  it("is served stale, and one read renews it after the reply", async ({ expect }) => {
+describe("a stale entry", () => {
+  it("is served, and one read refreshes it in the background", async ({ expect }) => {
     const { item, service } = await cached("revalidate");
     service.setAhead(FRESH_MS + 1_000);
     const first = await asked(service, async () => {
@@ -139,7 +139,7 @@ describe("an entry past its freshness", () => {
     expect(service.counts).toMatchObject({ stale: 3, fills: 2 });
   });
 
-  it("can be renewed shortly before", async ({ expect }) => {
+  it("can be refreshed shortly before it becomes stale", async ({ expect }) => {
     const { item } = await written("early");
     const service = isolate({ random: () => 0.999 });
     const nowMs = Date.now();
@@ -152,7 +152,7 @@ describe("an entry past its freshness", () => {
     expect(early.inAll.postgres).toBe(1);
   });
 
-  it("is renewed before the reply if it is older", async ({ expect }) => {
+  it("is refreshed before responding if it is older", async ({ expect }) => {
     const { item, service } = await cached("renew-now");
     service.setAhead(FRESH_MS + REVALIDATE_MS + 1_000);
     expect(seen(await service.read(item))).toBe('miss "v"');

@@ -89,7 +89,7 @@ describe("while Redis is down", () => {
     expect((await get("nothing-here")).status).toBe(404);
   });
 
-  it("writes are applied, and answer that reads can still return the old value", async ({
+  it("writes are applied, and report that reads can still return the old value", async ({
     expect,
   }) => {
     const { put, get, call } = isolate();
@@ -118,7 +118,7 @@ describe("while Redis is down", () => {
     expect((await isolate().get("pending")).status).toBe(404);
   });
 
-  it("a repeat with the same Idempotency-Key does not write again", async ({ expect }) => {
+  it("a retry with the same Idempotency-Key does not write again", async ({ expect }) => {
     const { put } = isolate();
     stores.redis.faults.add({ target: "main", kind: "delay", delayMs: 1_500 });
     const headers = { "Idempotency-Key": "create", "If-None-Match": "*", "Kv-Deadline-Ms": "600" };
@@ -183,7 +183,9 @@ describe("while Postgres is down", () => {
 });
 
 describe("a slow database", () => {
-  it("gives 504 to reads that wait for another one to load the item", async ({ expect }) => {
+  it("returns 504 to reads that are waiting for another read to load the item", async ({
+    expect,
+  }) => {
     const { put, get } = isolate();
     await put("slow", '"v"');
     stores.postgres.faults.add({ target: "postgres", kind: "delay", delayMs: 1_000, count: 1 });
@@ -198,7 +200,7 @@ describe("a slow database", () => {
 });
 
 describe("an item with too many writes", () => {
-  it("answers 503 with the reason after the deadline", async ({ expect }) => {
+  it("responds with 503 and the reason after the deadline", async ({ expect }) => {
     const { put } = isolate();
     await put("hot", "1");
     await crowdWithOps(directly(), { instance: "routes", tenant: "test", id: "hot" });

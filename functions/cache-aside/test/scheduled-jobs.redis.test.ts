@@ -47,14 +47,14 @@ describe("a scheduled job", () => {
     expect(await left(item)).toEqual({ tombstones: 0, pending: 3 });
   });
 
-  it("goes on until nothing is left", async ({ expect }) => {
+  it("continues until nothing is left", async ({ expect }) => {
     const { item } = await written("backlog");
     await leave(item, 450);
     await run(item);
     expect(await left(item)).toEqual({ tombstones: 0, pending: 0 });
   });
 
-  it("leaves the rest to its next run if the time is short", async ({ expect }) => {
+  it("leaves the rest to its next run when it runs out of time", async ({ expect }) => {
     const { item } = await written("no-time");
     await leave(item, 3);
     await run(item, 1_900);
@@ -63,7 +63,7 @@ describe("a scheduled job", () => {
 });
 
 describe("requests", () => {
-  it("settle what others have left, portion by portion", async ({ expect }) => {
+  it("settle abandoned outbox rows in batches", async ({ expect }) => {
     const { item, service } = await written("by-requests");
     await leave(item, 450);
     await service.put(item, "1");

@@ -91,7 +91,7 @@ async function run<Result>(work: Promise<Result>): Promise<Result> {
 const pass = (ms: number) => run(new Promise((resolve) => setTimeout(resolve, ms)));
 
 describe("a slow loader", () => {
-  it("runs once for five minutes, in fewer than 40 requests of each caller", async ({ expect }) => {
+  it("runs once for five minutes, with fewer than 40 requests per caller", async ({ expect }) => {
     const callers = [caller(), caller(), caller()];
     const values = await run(Promise.all(callers.map(({ read }) => read(299_000))));
     expect([values, loads]).toEqual([[1, 1, 1], 1]);
@@ -136,7 +136,7 @@ describe("a slow loader", () => {
     expect(next.sent).toEqual(["GET", "PUT"]);
   });
 
-  it("that keeps failing makes nobody wait for more than two failures", async ({ expect }) => {
+  it("that keeps failing makes no caller wait for more than two failures", async ({ expect }) => {
     const fail = () => new Promise((_, reject) => setTimeout(reject, 10_000, new Error("down")));
     const waitsMs = Array.from({ length: 8 }, async (_, at) => {
       // Some callers arrive late, and compete with the waiting ones.

@@ -26,7 +26,7 @@ describe("a write", () => {
     expect(await service.read(item)).toMatchObject({ entry: { version: null } });
   });
 
-  it("costs one round trip to Postgres and one to Redis, and one to Postgres after the reply", async ({
+  it("costs one round trip to Postgres and one to Redis, and one to Postgres after the response", async ({
     expect,
   }) => {
     const { item, service } = await cached("trips");
@@ -45,7 +45,7 @@ describe("a write", () => {
     expect(service.failures).toEqual([]);
   });
 
-  it("that is refused costs one round trip and changes nothing", async ({ expect }) => {
+  it("that is rejected costs one round trip and changes nothing", async ({ expect }) => {
     const { item, service } = await cached("refused");
     const refused = await asked(service, async () => {
       const condition = { kind: "absent" } as const;
@@ -55,9 +55,7 @@ describe("a write", () => {
     expect(seen(await service.read(item))).toBe('hit "v"');
   });
 
-  it("shares the round trip after its reply with other writes of that moment", async ({
-    expect,
-  }) => {
+  it("shares its background round trip with concurrent writes", async ({ expect }) => {
     const { item, service } = await cached("together");
     const puts = await asked(service, async () => {
       const ids = [1, 2, 3, 4, 5].map((n) => `together-${n}`);
@@ -68,7 +66,7 @@ describe("a write", () => {
     expect(await pending(service, item)).toBe(0);
   });
 
-  it("with invalidate=async replies first, and invalidates after its reply", async ({ expect }) => {
+  it("with invalidate=async responds first, and invalidates afterwards", async ({ expect }) => {
     const { item, service } = await cached("async");
     const put = await asked(service, async () => {
       const outcome = await service.put(item, '"w"', { invalidation: "async" });
@@ -79,7 +77,7 @@ describe("a write", () => {
   });
 });
 
-describe("a write in a network that fails", () => {
+describe("a write over a faulty network", () => {
   it("is applied once and succeeds if its response is lost", async ({ expect }) => {
     const { item, service } = await written("answer-lost");
     const before = await countVersions(service);
@@ -92,7 +90,7 @@ describe("a write in a network that fails", () => {
     expect(await countVersions(service)).toBe(before + 3);
   });
 
-  it("is not refused by its own condition if its response is lost", async ({ expect }) => {
+  it("is not rejected by its own condition if its response is lost", async ({ expect }) => {
     const item = named("condition");
     const service = isolate();
     await service.read(item);

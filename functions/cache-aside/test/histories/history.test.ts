@@ -15,13 +15,13 @@ const read = (version: number | null, startedAt: number, endedAt: number): Read 
 });
 
 describe("history of an item", () => {
-  it("is right if every read returns the last acknowledged write or a newer one", ({ expect }) => {
+  it("is valid if every read returns the last acknowledged write or a newer one", ({ expect }) => {
     const writes = [wrote(1, 1, 2), wrote(2, 3, 6)];
     const reads = [read(1, 3, 4), read(2, 4, 5), read(1, 5, 7), read(2, 7, 8)];
     expect(violations(writes, reads)).toEqual([]);
   });
 
-  it("is wrong if a read returns a value older than a write acknowledged before it", ({
+  it("is invalid if a read returns a value older than a write acknowledged before it", ({
     expect,
   }) => {
     const writes = [wrote(1, 1, 2), wrote(2, 3, 4)];
@@ -30,14 +30,14 @@ describe("history of an item", () => {
     ]);
   });
 
-  it("is right whether or not a read returns a write that is not acknowledged yet", ({
+  it("is valid whether or not a read returns a write that is not acknowledged yet", ({
     expect,
   }) => {
     const writes = [wrote(1, 1, 2), wrote(2, 3, null)];
     expect(violations(writes, [read(1, 4, 5), read(2, 5, 6), read(1, 6, 7)])).toEqual([]);
   });
 
-  it("is wrong if a read returns a value that nobody had written, or with another version", ({
+  it("is invalid if a read returns a value that was never written, or with the wrong version", ({
     expect,
   }) => {
     const writes = [wrote(1, 1, 2), wrote(2, 5, 6)];

@@ -37,7 +37,7 @@ async function twoAdders(atRest: (value: number) => void, isAtomic = false): Pro
 }
 
 describe("exploration", () => {
-  it("reaches every end that some order leads to", async ({ expect }) => {
+  it("reaches every final state that some order leads to", async ({ expect }) => {
     const ends = new Set<number>();
     await explore(() => twoAdders((value) => ends.add(value)), { statesMax: 100 });
     expect([...ends].sort()).toEqual([1, 2]);
@@ -86,7 +86,7 @@ describe("the fate of a call", () => {
     return seen;
   };
 
-  it("is what its name says", async ({ expect }) => {
+  it("matches its name", async ({ expect }) => {
     expect(await outcomes("applied")).toEqual(["applied", "answered 1"]);
     expect(await outcomes("duplicate")).toEqual(["applied", "answered 1", "applied"]);
     expect(await outcomes("lost")).toEqual(["failed"]);

@@ -41,7 +41,7 @@ describe("the tables of a new database", () => {
     "that look like ours": `${LIKE_OURS}, '2'::json AS value, NULL::timestamptz AS deleted_at`,
   };
   it.each(Object.entries(looksLike))(
-    "have names of their own, beside `items` and `items_outbox` %s",
+    "have their own names, next to `items` and `items_outbox` %s",
     async (_, row) => {
       await sql(`CREATE TABLE items AS SELECT ${row}`);
       await sql(`CREATE TABLE items_outbox AS SELECT ${LIKE_OURS}`);
@@ -59,7 +59,7 @@ describe("the tables of a new database", () => {
     },
   );
 
-  it("count as emptied only when they were there before", async () => {
+  it("count as lost only if they existed before", async () => {
     const onEmptied = vi.fn();
     const service = createService({ redis: stores.redis, ...stores.postgres }, { onEmptied });
     const read = () => service.stores().postgres.query("SELECT FROM edge_kv_items", []);
@@ -73,14 +73,14 @@ describe("the tables of a new database", () => {
     expect(onEmptied).toHaveBeenCalledOnce();
   });
 
-  it("are not joined by others when a Worker of an earlier version comes later", async () => {
+  it("are not duplicated when a Worker of an earlier version runs later", async () => {
     expect((await worker().put("a", "1")).status).toBe(201);
     await expect(sql(EARLIER_SCHEMA)).rejects.toMatchObject({ storeCode: "42P13" });
     expect(await tables()).toEqual(["edge_kv_items", "edge_kv_items_outbox"]);
   });
 });
 
-describe("the tables that an earlier version has made", () => {
+describe("the tables created by an earlier version", () => {
   beforeEach(() => sql(EARLIER_SCHEMA));
 
   /** Writes as a Worker of that version, or a user with SQL, would. */
@@ -103,7 +103,7 @@ describe("the tables that an earlier version has made", () => {
     expect(await tables()).toEqual(["items", "items_outbox"]);
   });
 
-  it("are not given up when another table `items` hides them", async () => {
+  it("are not abandoned when another `items` table shadows them", async () => {
     await write("a", "1");
     await sql("DO $$ BEGIN CREATE SCHEMA shop; CREATE TABLE shop.items (id int); END $$");
     const hidden = sql(`DO $do$ BEGIN
@@ -115,7 +115,7 @@ describe("the tables that an earlier version has made", () => {
     expect(await tables()).toEqual(["items", "items_outbox"]);
   });
 
-  it("can be renamed as the page says, and back", async () => {
+  it("can be renamed as documented, and renamed back", async () => {
     await write("a", "1");
     const page = await readFile(UPGRADES, "utf8");
     const [rename = "", back = ""] = [...page.matchAll(/```sql\n([\s\S]*?)```/g)].map(

@@ -41,14 +41,14 @@ END $do$`;
 const LOCKING =
   "FROM pg_locks WHERE relation = 'edge_kv_items'::regclass AND mode = 'RowExclusiveLock'";
 
-describe("tables that an earlier version has made", () => {
+describe("tables created by an earlier version", () => {
   const upgrades = {
     "the first write": () => isolate().written(named("other")),
     "the first read": () => versionOf(named("other")),
   };
 
   it.each(Object.entries(upgrades))(
-    "keep their items and versions when %s adds what is missing",
+    "keep their items and versions when %s migrates them",
     async (_, upgrade) => {
       const { postgres, written, storedValue } = isolate();
       const item = named("earlier");
@@ -61,7 +61,7 @@ describe("tables that an earlier version has made", () => {
     },
   );
 
-  it("serve reads while nothing can be added, and writes say what to do", async () => {
+  it("serve reads while they cannot be migrated, and writes explain what to do", async () => {
     await worker().put("refused", "1");
     const { postgres } = isolate();
     await postgres.query(FORMAT_1, []);
@@ -97,7 +97,7 @@ describe("tables that an earlier version has made", () => {
     expect([status, text]).toEqual([200, "1"]);
   });
 
-  it("get what is missing also from a read that renews a cached item after its reply", async () => {
+  it("are also migrated by a read that refreshes a cached item in the background", async () => {
     await worker().put("renewed", "1");
     const { postgres, stores: direct } = isolate();
     const loadedAtMs = Date.now() - 70_000;
