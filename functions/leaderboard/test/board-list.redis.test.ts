@@ -76,7 +76,7 @@ describe("the list of boards", () => {
     await fixture.request().redis.command(["FLUSHALL"]);
   });
 
-  // The last of the file: it fills the store.
+  // Must be the last test in the file, because it fills the store.
   it("has every board while keys come and go, in a store that has many", async ({ expect }) => {
     const names = Array.from({ length: 60 }, (_, i) => `board-${100 + i}`);
     const fixture = await fixtureWith(names);

@@ -204,7 +204,7 @@ describe("removing a member", () => {
   });
 });
 
-/** The keys whose content has the name of the member, by a search through all of them. */
+/** Searches all keys for those whose content mentions the member. */
 async function mentions(fixture: ReturnType<typeof createFixture>, board: string, member: string) {
   const { redis } = fixture.request();
   const found: string[] = [];

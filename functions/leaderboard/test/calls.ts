@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls of the pattern, shortened for tests.
+ * Shorthands for calling the pattern in tests.
  */
 import type { CallerOperation } from "../../../shared/kernel/idempotency.ts";
 import type { BoardDefinition } from "../board-config.ts";
@@ -23,13 +23,13 @@ export function windowed(
 export interface SubmitOptions {
   readonly caller?: CallerOperation;
   readonly deadlineMs?: number;
-  /** JSON text, for each of the scores. */
+  /** JSON text, applied to every score. */
   readonly metadata?: string;
 }
 
 export function createCalls(fixture: Fixture) {
   return {
-    /** A board that no other test has. */
+    /** Creates a board with a unique name. */
     async newBoard(definition: Partial<BoardDefinition> = {}): Promise<string> {
       const name = `board-${crypto.randomUUID()}`;
       const { kind } = await createBoard(fixture.request(), name, definitionOf(definition));
@@ -50,7 +50,7 @@ export function createCalls(fixture: Fixture) {
       return submitScores(fixture.request({ deadlineMs }), board, submissions, caller ?? null);
     },
 
-    /** `member score` of the first hundred, best first. */
+    /** The top hundred entries as `member score`, best first. */
     async standings(board: string, choice: RankingChoice = ALL_TIME): Promise<string[]> {
       const page = await readRange(fixture.request(), board, choice, { from: 1, to: 100 });
       if (page.kind !== "page") throw new Error(`cannot read: ${page.kind}`);

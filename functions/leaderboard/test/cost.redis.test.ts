@@ -213,7 +213,7 @@ describe("what is kept in the store", () => {
   });
 });
 
-/** Null for a key that has no stored answer. */
+/** Null for a key that holds no stored result. */
 function operationTtlMs(key: string): number | null {
   if (key.includes(":operation:caller-")) return 86_400_000;
   return key.includes(":operation:worker-") ? 2_000 : null;

@@ -2,7 +2,7 @@ import { exports } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import { TIES } from "../board-config.ts";
 
-/** In the order of their bytes in UTF-8. Some look like something else in a path, a record or a sorted set. */
+/** Sorted by UTF-8 bytes. Some contain characters that are special in a path, a record or a sorted set. */
 const MEMBERS = [
   " ",
   "%2F",

@@ -16,7 +16,7 @@ import { type BoardKeys, boardKeys } from "../redis/keys.ts";
 
 export interface Fixture extends Isolate<LeaderboardContext> {
   keys(board: string): BoardKeys;
-  /** Another isolate of the same deployment: it has cached nothing yet. */
+  /** Another isolate of the same deployment, with an empty cache. */
   another(): Fixture;
 }
 

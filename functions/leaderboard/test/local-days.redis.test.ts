@@ -13,7 +13,7 @@ import { storedKeys } from "./stored-keys.ts";
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** A board, and the clock of its store. That of the Worker stays where it is: the store corrects it. */
+/** A board, and its store's clock. The Worker's clock is left unchanged, because the store corrects it. */
 async function boardIn(timeZone: string, definition: Partial<BoardDefinition> = {}) {
   let aheadMs = 0;
   const fixture = createFixture(inject("redis"), {

@@ -40,7 +40,7 @@ const CHOICES: readonly RankingChoice[] = [
   ...WINDOWS.flatMap((window) => PERIODS.map((period) => ({ window, period }))),
 ];
 
-/** Noon in two days: so no run passes midnight, and none of its keys expires. */
+/** Noon two days from now, so that no run crosses midnight and none of its keys expires. */
 const startMs = (Math.floor(Date.now() / DAY_MS) + 2.5) * DAY_MS;
 
 const { redis } = useTestStores("redis");
@@ -115,7 +115,7 @@ function randomSubmissions(random: () => number, most: number): Submission[] {
   );
 }
 
-/** The answer that the submit must get. The oracle applies all scores or none. */
+/** The expected result of the submit. The oracle applies all scores or none. */
 function judge(
   definition: BoardDefinition,
   oracle: Oracle,

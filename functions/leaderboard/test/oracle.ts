@@ -1,6 +1,6 @@
 /**
  * @module
- * The simplest correct board: every ranking is a list that is sorted when it is read. Tests compare the real one with it.
+ * A reference implementation to compare the real board with. Every ranking is a list that is sorted when it is read.
  */
 
 import type { BoardDefinition } from "../board-config.ts";

@@ -11,15 +11,15 @@ local place = string.format('%016.0f', redis.call('INCR', KEYS[1]))
 redis.call('ZADD', KEYS[2], -ARGV[2], place .. ':' .. ARGV[1])
 return redis.call('HSET', KEYS[3], ARGV[1], -ARGV[2] .. ' ' .. place .. ' all;')`;
 
-/** What its reset does. */
+/** What the reset of that version does. */
 const RELEASED_RESET = `
 local board = redis.call('GET', KEYS[1])
 redis.call('UNLINK', unpack(KEYS, 2))
 return redis.call('SET', KEYS[1], 'another-1' .. string.match(board, ' .*$'))`;
 
 /**
- * What commit d3e4d707 (format 5) stored for a board with a daily window and three scores. The year of the window is moved,
- * because the clock of a store can only be set ahead. It is a script because one field's name is not UTF-8.
+ * What commit d3e4d707 (format 5) stored for a board with a daily window and three scores. The window's year is
+ * shifted, because a store's clock can only be moved forward. It is a script because one field's name is not UTF-8.
  */
 const BOARD_OF_FORMAT_5 = `
 redis.call('SET', KEYS[1], 'aa94bda767334089a0a7ee08592f25a2-1798263865152 1798263865152 1 desc set earliest daily competition')
@@ -40,14 +40,14 @@ redis.call('ZADD', KEYS[6],
   '-3', '0000000000000003:ann')
 return redis.call('PEXPIRE', KEYS[6], 152134413)`;
 
-/** A Worker of version 543c6cd, which still runs beside the new one. */
+/** A Worker of version 543c6cd that is still running alongside the current version. */
 function releasedWorker(fixture: Fixture, name: string) {
   const { redis } = fixture.request({ deadlineMs: 60_000 });
   const { board, sequence, ranking, members, metadata } = fixture.keys(name);
   return {
     submit: (member: string, score: number) =>
       redis.command(["EVAL", RELEASED_SUBMIT, 3, sequence, ranking("all"), members, member, score]),
-    /** Writes the board as it was stored there: without anything that is newer. */
+    /** Writes the board as that version stored it, without any newer fields. */
     create: () => redis.command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]),
     reset: () =>
       redis.command([

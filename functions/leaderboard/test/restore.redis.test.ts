@@ -12,7 +12,7 @@ import { createFixture } from "./fixture.ts";
 import { storedKeys } from "./stored-keys.ts";
 
 const DAY_MS = 86_400_000;
-/** Noon of a day in the middle of a week and a month, so that the day before is in the same ones. */
+/** Noon of a day in the middle of a week and a month, so that the previous day is in the same week and month. */
 const WEDNESDAY_MS = Date.UTC(2027, 0, 13, 12);
 
 let aheadMs = 0;
@@ -71,7 +71,7 @@ describe("a restored board", () => {
           setTime(WEDNESDAY_MS);
           await play([board], 10);
           await copy(expect, board, restored, tie);
-          // A repeat changes nothing.
+          // Restoring again changes nothing.
           await copy(expect, board, restored, tie);
           const compare = async () => {
             for (const choice of CHOICES) {
@@ -102,7 +102,7 @@ describe("a restored board", () => {
     expect(await restore(midnight + DAY_MS)).toBe("no_such_period");
     expect(await restore(midnight - 2 * DAY_MS)).toBe("no_such_period");
     expect(await restore(midnight, "weekly")).toBe("no_such_window");
-    // The Worker believes that it is two days later.
+    // The Worker's clock is two days ahead.
     fixture.setAhead(aheadMs + 2 * DAY_MS);
     expect(await restore(midnight)).toBe("done");
     expect(await restore(midnight + 2 * DAY_MS)).toBe("no_such_period");

@@ -9,7 +9,7 @@ import type { Submission } from "../submission/submission.ts";
 
 export interface LatenessOptions {
   readonly random: Random;
-  /** Chance that a script arrives again, up to `lateMax` calls later. */
+  /** Probability that a script is delivered again, up to `lateMax` calls later. */
   readonly repeated: number;
   readonly lateMax: number;
 }
@@ -21,7 +21,7 @@ export interface Lateness {
   readonly repeats: number;
 }
 
-/** Late copies arrive just before a later call, not by time. So a run with one caller can be repeated exactly. */
+/** Late copies arrive just before a later call rather than on a timer, so a run with one caller is reproducible. */
 export function createDelayedNetwork({ random, repeated, lateMax }: LatenessOptions): Lateness {
   let copies: { readonly due: number; readonly send: () => Promise<unknown> }[] = [];
   let [calls, repeats] = [0, 0];

@@ -15,7 +15,7 @@ for (const hasKey of [false, true]) {
       const next = async () => {
         const total = ++members;
         const member = `m${total}`;
-        // Each member is better than those before.
+        // Each member has a better score than the previous ones.
         const previous = 10 * total;
         await submit(board, [[member, previous]]);
         return {

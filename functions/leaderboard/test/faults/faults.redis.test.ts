@@ -22,7 +22,7 @@ async function warmBoard(): Promise<string> {
   return board;
 }
 
-/** The fault and the outcome that a failed call reports; null when it succeeds. */
+/** The fault and outcome that a failed call reports, or null if it succeeds. */
 async function failureOf(call: Promise<unknown>) {
   const error = await call.then(
     () => null,

@@ -19,15 +19,15 @@ import { type Limit, withLimit } from "./full-store.ts";
 const QUOTA = "ERR DB capacity quota exceeded";
 const RECORD = "ERR max single record size exceeded";
 
-/** Its own, because the tests look through all keys again and again. */
+/** A dedicated server, because these tests repeatedly scan all keys. */
 const { redis } = useTestStores("redis");
 const bare = useDirectRedis(redis);
 
-/** A board with ann and bob, in an otherwise empty deployment, and a submit that is sent once and not again. */
+/** A board with ann and bob in an otherwise empty deployment, and a submit that is never retried. */
 async function createFullFixture(definition: Partial<BoardDefinition>) {
   let limit: Limit | null = null;
   const fixture = createFixture(redis, { wrap: (port) => withLimit(port, () => limit) });
-  // What does not meet the limit needs no HTTP.
+  // Calls that do not hit the limit can bypass HTTP.
   const beside = createFixture(bare, { instance: fixture.instance });
   const calls = createCalls(beside);
   const name = await calls.newBoard({ mode: "increment", windows: ["daily"], ...definition });
@@ -159,7 +159,7 @@ describe("a full store", () => {
     const { fixture, name, setLimit, shown } = await createFullFixture({ tie: "latest" });
     const before = await shown();
     const change = { member: "ann", metadata: '"a longer one"' };
-    // Enough for the answer, but not for the metadata too.
+    // Enough room for the result, but not for the metadata as well.
     setLimit({ ...nothingLeft, bytesLeft: 10 });
     const refused = setMetadata(fixture.request(), name, change);
     await expect(refused).rejects.toMatchObject({ storeCode: "OOM", outcome: "not_applied" });
@@ -173,7 +173,7 @@ describe("a full store", () => {
   it("does not call a board created that it has not stored", async ({ expect }) => {
     const { fixture, setLimit } = await createFullFixture({});
     const keys = fixture.keys("second");
-    // Enough for the answer, but not for the board too.
+    // Enough room for the result, but not for the board as well.
     setLimit({ ...nothingLeft, bytesLeft: 120 });
     const expiresAtMs = Date.now() + 60_000;
     const sent = runCreateBoard(

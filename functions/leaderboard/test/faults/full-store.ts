@@ -1,10 +1,10 @@
 /**
  * @module
- * A store that runs full in the middle of a script, as one with a limit on its data does (Upstash docs, "ERR DB capacity
- * quota exceeded", "ERR max single record size exceeded"). Redis itself refuses such a script before it starts.
+ * Simulates a store that fills up in the middle of a script, as a store with a data limit does (Upstash docs, "ERR DB
+ * capacity quota exceeded", "ERR max single record size exceeded"). Plain Redis rejects such a script before it starts.
  *
- * With `bytesLeft`, writes that need no further room succeed. With `writes`, the store refuses every later write that is no
- * deletion.
+ * With `bytesLeft`, writes that need no additional room succeed. With `writes`, the store rejects every later write
+ * except deletions.
  */
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
@@ -13,7 +13,7 @@ import type { RedisPort } from "../../../../shared/redis/port.ts";
 export type Limit = { readonly error: string } & (
   | {
       readonly bytesLeft: number;
-      /** Which of the script's keys has the limit, counted from 1; null for all of them together. */
+      /** The 1-based index of the script key that the limit applies to, or null for all keys together. */
       readonly key: number | null;
     }
   | { readonly writes: number }
@@ -51,7 +51,7 @@ function redis.call(...)
 end
 `;
 
-/** @param limit null while there is room for everything */
+/** @param limit null for no limit */
 export function withLimit(port: RedisPort, limit: () => Limit | null): RedisPort {
   return {
     command: (args, options) => port.command(args, options),
