@@ -32,9 +32,7 @@ describe("board configuration", () => {
     );
   });
 
-  it("has the first format unless it needs the second, and the same for UTC as for no zone", ({
-    expect,
-  }) => {
+  it("uses format 1 unless it needs format 2, and treats UTC like no time zone", ({ expect }) => {
     const wanted = [
       {},
       { timeZone: "UTC" },
@@ -49,7 +47,7 @@ describe("board configuration", () => {
     ]);
   });
 
-  it("refuses a text that is not its format", ({ expect }) => {
+  it("rejects text in any other format", ({ expect }) => {
     const wrong = [
       "",
       "r",

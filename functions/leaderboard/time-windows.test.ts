@@ -13,7 +13,7 @@ describe("periods of windows", () => {
     expect(ids).toEqual(["2026-10-23", "2026-W43", "2026-10"]);
   });
 
-  it("counts a week to the year that holds its Thursday", ({ expect }) => {
+  it("assigns a week to the year that contains its Thursday", ({ expect }) => {
     const weeks = ["2020-12-31", "2021-01-03", "2021-01-04", "2024-12-30", "2027-01-01"];
     const ids = weeks.map((day) => getPeriod("weekly", at(day)).id);
     expect(ids).toEqual(["2020-W53", "2020-W53", "2021-W01", "2025-W01", "2026-W53"]);

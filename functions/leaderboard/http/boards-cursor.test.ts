@@ -4,7 +4,7 @@ import { decodePosition, encodePosition } from "./boards-cursor.ts";
 const BIGGEST = "18446744073709551615";
 
 describe("a cursor of the list of boards", () => {
-  it("is decoded to what was encoded", ({ expect }) => {
+  it("survives encoding and decoding", ({ expect }) => {
     for (const place of [
       { from: "17", rest: null },
       { from: "0", rest: { after: "a.1:b@c", next: BIGGEST } },
@@ -15,7 +15,7 @@ describe("a cursor of the list of boards", () => {
     }
   });
 
-  it("is refused when no page has ended with it", ({ expect }) => {
+  it("is rejected if no page could have produced it", ({ expect }) => {
     const tooBig = "18446744073709551616";
     for (const text of [
       "x",

@@ -17,7 +17,7 @@ const someCursor: fc.Arbitrary<Cursor> = fc.record({
 const opaque = (text: string) => Buffer.from(text).toString("base64url");
 
 describe("cursors", () => {
-  it("are decoded to what was encoded, and need no escaping in a URL", ({ expect }) => {
+  it("survive encoding and decoding, and need no escaping in a URL", ({ expect }) => {
     fc.assert(
       fc.property(someCursor, (cursor) => {
         const text = encodeCursor(cursor);
@@ -28,7 +28,7 @@ describe("cursors", () => {
     );
   });
 
-  it("are refused when any field is malformed", ({ expect }) => {
+  it("are rejected when any field is malformed", ({ expect }) => {
     const wrong = [
       "",
       "!",
@@ -52,7 +52,7 @@ describe("cursors", () => {
     for (const text of wrong) expect(decodeCursor(text), text).toBeNull();
   });
 
-  it("are refused when they are random text", ({ expect }) => {
+  it("are rejected when they are random text", ({ expect }) => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         expect(decodeCursor(text)).toBeNull();

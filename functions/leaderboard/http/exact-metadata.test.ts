@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { withExactMetadata } from "./exact-metadata.ts";
 
 describe("metadata with long integers", () => {
-  it("is taken from the place of its submission", ({ expect }) => {
+  it("is matched to its submission by position", ({ expect }) => {
     const scores = ["9007199254740993", "2"].map(
       (id) => `{"member":"m","score":1,"metadata":${id}}`,
     );

@@ -10,7 +10,7 @@ describe("scores as they were sent", () => {
     expect(broken.filter(isWhole)).toEqual([]);
   });
 
-  it("count as integers exactly when arithmetic says so", ({ expect }) => {
+  it("count as integers exactly when their value is an integer", ({ expect }) => {
     const [part, shift] = [fc.integer({ min: 0, max: 9_999 }), fc.integer({ min: -6, max: 6 })];
     fc.assert(
       fc.property(part, part, shift, (whole, fraction, exponent) => {

@@ -28,7 +28,7 @@ describe("fingerprints", () => {
     expect(prints.join("")).not.toContain(" ");
   });
 
-  it("are what version 543c6cd has stored, for the members that it took", ({ expect }) => {
+  it("match those that version 543c6cd stored, for the members that it accepted", ({ expect }) => {
     const ann = { member: "ann:1@x", score: -5, metadata: null };
     expect(fingerprint([ann])).toBe("ann:1@x=-5");
     expect(fingerprint([{ ...ann, metadata: '{"a":"b c"}' }])).toBe(

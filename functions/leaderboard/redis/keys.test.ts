@@ -33,7 +33,7 @@ describe("keys of a board", () => {
     );
   });
 
-  it("tell the board's name, and only one of them does", ({ expect }) => {
+  it("include exactly one from which the board's name is parsed", ({ expect }) => {
     fc.assert(
       fc.property(someName, someName, fc.nat(12), (tenant, board, length) => {
         const { parseName } = boardKeyMatcher({ ...space, tenant }, board.slice(0, length));
@@ -42,7 +42,7 @@ describe("keys of a board", () => {
     );
   });
 
-  it("tell no name of another tenant, whose glob may match them", ({ expect }) => {
+  it("yield no name for another tenant whose glob matches them", ({ expect }) => {
     const { parseName } = boardKeyMatcher({ ...space, tenant: "a*" }, "");
     expect(all("acme", "arena").map(parseName)).toEqual(Array(6).fill(null));
     const key = boardKeys(space, "arena").operation("board");

@@ -2,8 +2,8 @@ import { describe, it } from "vitest";
 import { MalformedReply } from "../../../shared/redis/reply.ts";
 import { parseStoredResult } from "./submit-result.ts";
 
-describe("stored answers to submits", () => {
-  it("give the results of all scores, as they were sent", ({ expect }) => {
+describe("stored submit results", () => {
+  it("contain the result of every score, in request order", ({ expect }) => {
     const answer = parseStoredResult("done desc 1 n -5 1 1;0 -5 -5 2 9007199254740991");
     expect(answer).toEqual({
       kind: "done",
@@ -17,12 +17,12 @@ describe("stored answers to submits", () => {
     });
   });
 
-  it("give the reason when there are no results", ({ expect }) => {
+  it("contain the reason for a rejection", ({ expect }) => {
     expect(parseStoredResult("score_range 12")).toEqual({ kind: "score_range", which: 12 });
     expect(parseStoredResult("board_full")).toEqual({ kind: "board_full" });
   });
 
-  it("are refused in any other form", ({ expect }) => {
+  it("are rejected in any other format", ({ expect }) => {
     for (const text of [
       "",
       "done",

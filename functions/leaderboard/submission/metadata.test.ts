@@ -24,11 +24,11 @@ describe("metadata", () => {
     expect(encodeMetadata(`${"é".repeat((METADATA_BYTES_MAX - 2) / 2)}x`).kind).toBe("too_large");
   });
 
-  it("refuses a number that is too large for a double", ({ expect }) => {
+  it("rejects a number that is too large for a double", ({ expect }) => {
     expect(encodeMetadata(JSON.parse('{"a":[1,{"b":1e400}]}'))).toEqual({ kind: "not_finite" });
   });
 
-  it("refuses a value with a million levels or a million items without reading all of it", ({
+  it("rejects a value with a million levels or a million items without reading all of it", ({
     expect,
   }) => {
     const deep: unknown = JSON.parse("[".repeat(1_000_000) + "]".repeat(1_000_000));

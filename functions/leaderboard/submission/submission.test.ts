@@ -15,7 +15,7 @@ describe("submissions", () => {
     });
   });
 
-  it("are refused with the name of the wrong field", ({ expect }) => {
+  it("are rejected with the name of the invalid field", ({ expect }) => {
     const refused = [
       { member: "a", score: SCORE_MAX + 1 },
       { member: "a", score: 0.5 },

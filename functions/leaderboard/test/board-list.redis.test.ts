@@ -33,7 +33,7 @@ async function pages(fixture: Fixture, { prefix = "", limit = 100 } = {}): Promi
 }
 
 describe("the list of boards", () => {
-  it("has every board once and sorted while the store has few keys", async ({ expect }) => {
+  it("contains every board once, sorted, while the store has few keys", async ({ expect }) => {
     const fixture = await fixtureWith(["b", "a:1", "c", "a", "level@7"]);
     await createCalls(fixture).submit("a", [["board", 1]]);
     expect(await pages(fixture, { limit: 2 })).toEqual([["a", "a:1"], ["b", "c"], ["level@7"]]);
@@ -42,23 +42,21 @@ describe("the list of boards", () => {
     expect(await tripsOf(redis, () => pages(fixture))).toBe(1);
   });
 
-  it("has no deleted board, and none of another deployment", async ({ expect }) => {
+  it("omits deleted boards and those of other deployments", async ({ expect }) => {
     await fixtureWith(["other"]);
     const fixture = await fixtureWith(["a", "b"]);
     await deleteBoard(fixture.request(), "a");
     expect(await pages(fixture)).toEqual([["b"]]);
   });
 
-  it("has a board as version 543c6cd stored it", async ({ expect }) => {
+  it("includes a board stored by version 543c6cd", async ({ expect }) => {
     const fixture = await fixtureWith([]);
     const { board } = fixture.keys("old");
     await fixture.request().redis.command(["SET", board, "r-1 1 1 desc set earliest - ordinal"]);
     expect(await pages(fixture)).toEqual([["old"]]);
   });
 
-  it("has thousands of boards about once each, in a store that has many keys", async ({
-    expect,
-  }) => {
+  it("lists thousands of boards about once each, in a store with many keys", async ({ expect }) => {
     const fixture = await fixtureWith([]);
     const make = `for i = 1, 3000 do
       local base = ARGV[1] .. (10000 + i) .. ':'
@@ -77,7 +75,9 @@ describe("the list of boards", () => {
   });
 
   // Must be the last test in the file, because it fills the store.
-  it("has every board while keys come and go, in a store that has many", async ({ expect }) => {
+  it("contains every board while keys are added and removed, in a store with many keys", async ({
+    expect,
+  }) => {
     const names = Array.from({ length: 60 }, (_, i) => `board-${100 + i}`);
     const fixture = await fixtureWith(names);
     const fill = `for i = 1, tonumber(ARGV[2]) do redis.call('SET', ARGV[1] .. i, 1) end`;

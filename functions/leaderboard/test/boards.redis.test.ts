@@ -29,7 +29,7 @@ function createDeployment() {
 const everyWindow = { windows: [...WINDOWS] };
 
 describe("creating a board", () => {
-  it("happens once; later calls are told whether their definition is the same", async ({
+  it("happens once, and later calls report whether their definition matches", async ({
     expect,
   }) => {
     const { fixture } = createDeployment();
@@ -42,7 +42,7 @@ describe("creating a board", () => {
     expect(other).toEqual({ kind: "differs", board: created.board });
   });
 
-  it("still answers `created` when the first answer was lost", async ({ expect }) => {
+  it("still returns `created` when the first reply was lost", async ({ expect }) => {
     const { fixture, tap } = createDeployment();
     await createBoard(fixture.request(), "board", definitionOf());
     expect(await tap.again()).toEqual(["created", expect.any(String)]);
@@ -135,14 +135,14 @@ describe("resetting a board", () => {
     expect(await standings(board)).toEqual(["bob 2"]);
   });
 
-  it("says when there is no board", async ({ expect }) => {
+  it("reports a missing board", async ({ expect }) => {
     const { fixture } = createDeployment();
     expect(await resetBoard(fixture.request(), "none")).toEqual({ kind: "no_such_board" });
   });
 });
 
 describe("removing a member", () => {
-  it("leaves nothing about it in the store, also in windows that have ended", async ({
+  it("leaves no trace of it in the store, including windows that have ended", async ({
     expect,
   }) => {
     for (const tie of ["member", "earliest", "latest"] as const) {
@@ -185,7 +185,7 @@ describe("removing a member", () => {
     expect(await standings(board)).toEqual(["ann 2"]);
   });
 
-  it("lets the member start again as a new one", async ({ expect }) => {
+  it("lets the member start again from scratch", async ({ expect }) => {
     const { fixture, newBoard, submit } = createDeployment();
     const board = await newBoard({ mode: "best", tie: "earliest" });
     await submit(board, [["ann", 9]], { metadata: "1" });

@@ -12,7 +12,7 @@ const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { newBoard, submit, standings } = createCalls(fixture);
 
 describe("a cached board", () => {
-  it("costs one more round trip when it is outdated, and never gives a wrong answer", async ({
+  it("costs one more round trip when it is outdated, and never gives a wrong result", async ({
     expect,
   }) => {
     const board = await newBoard({ order: "desc", mode: "set", tie: "member" });
@@ -31,7 +31,7 @@ describe("a cached board", () => {
     expect(await standings(board)).toEqual(["bob 1", "ann 10"]);
   });
 
-  it("is corrected by every kind of read, also when there is no board any more", async ({
+  it("is corrected by every kind of read, even if the board no longer exists", async ({
     expect,
   }) => {
     const around = { member: "ann", radius: 0 };

@@ -100,7 +100,7 @@ describe("a submit with three windows", () => {
 });
 
 describe("the number of commands that Redis runs", () => {
-  it("is what docs/costs.md says", async ({ expect }) => {
+  it("matches docs/costs.md", async ({ expect }) => {
     const all = {
       submit: (board: string) => calls().submit(board, [["ann", 5]], caller("k")),
       "submit of the same score": (board: string) => calls().submit(board, [["ann", 1]]),
@@ -180,8 +180,8 @@ describe("the number of commands that Redis runs", () => {
   });
 });
 
-describe("what is kept in the store", () => {
-  it("is the board without a TTL, windows until the next period ends, and answers until they expire", async ({
+describe("the store retains", () => {
+  it("the board without a TTL, windows until the next period ends, and results until they expire", async ({
     expect,
   }) => {
     for (const tie of TIES) {

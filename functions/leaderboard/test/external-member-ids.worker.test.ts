@@ -35,7 +35,7 @@ async function call(method: string, path: string, body?: unknown) {
   return { status: reply.status, body: text === "" ? null : JSON.parse(text) };
 }
 
-describe("members with the ids of other systems", () => {
+describe("members with ids from other systems", () => {
   for (const tie of TIES) {
     it(`are ranked, read and removed like any other, with tie ${tie}`, async ({ expect }) => {
       const board = `foreign-${tie}-${Date.now()}`;
@@ -76,7 +76,7 @@ describe("members with the ids of other systems", () => {
     });
   }
 
-  it("are told apart by an idempotency key", async ({ expect }) => {
+  it("are distinguished under the same idempotency key", async ({ expect }) => {
     const board = `foreign-key-${Date.now()}`;
     await call("PUT", board, { order: "desc", mode: "set", tie: "member" });
     const submit = async (member: string) => {

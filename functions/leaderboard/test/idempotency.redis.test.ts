@@ -10,7 +10,7 @@ const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
 const { newBoard, submit, standings } = createCalls(fixture);
 
 describe("an idempotency key", () => {
-  it("returns the first answer again, and nothing counts twice", async ({ expect }) => {
+  it("returns the first result again, and nothing counts twice", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     const first = await submit(board, [["ann", 5]], caller("k"));
     await submit(board, [["bob", 9]]);
@@ -18,7 +18,7 @@ describe("an idempotency key", () => {
     expect(await standings(board)).toEqual(["bob 9", "ann 5"]);
   });
 
-  it("is refused with another body, and is valid for one path", async ({ expect }) => {
+  it("is rejected with a different body, and is scoped to one path", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     await submit(board, [["ann", 5]], caller("k"));
     for (const other of [[["ann", 6]], [["bob", 5]]] as const) {
@@ -30,7 +30,7 @@ describe("an idempotency key", () => {
     expect(await standings(board)).toEqual(["ann 10"]);
   });
 
-  it("does not call the answer a replay when the same request is sent twice", async ({
+  it("does not mark the result as a replay when the same request is delivered twice", async ({
     expect,
   }) => {
     const board = await newBoard();
@@ -39,7 +39,7 @@ describe("an idempotency key", () => {
   });
 });
 
-describe("an idempotency key of a board that was emptied since", () => {
+describe("an idempotency key of a board that has since been cleared", () => {
   const everyWindow = definitionOf({ mode: "increment", tie: "earliest", windows: [...WINDOWS] });
   const ways = {
     "by a reset": (board: string) => resetBoard(fixture.another().request(), board),
@@ -54,7 +54,7 @@ describe("an idempotency key of a board that was emptied since", () => {
   };
 
   for (const [way, empty] of Object.entries(ways)) {
-    it(`is forgotten ${way}: the submit counts once more, and then no more`, async ({ expect }) => {
+    it(`is forgotten ${way}: the submit counts exactly once more`, async ({ expect }) => {
       const board = await newBoard(everyWindow);
       await submit(board, [["bob", 9]]);
       await submit(board, [["ann", 5]], caller("k"));
@@ -74,7 +74,7 @@ describe("an idempotency key of a board that was emptied since", () => {
     });
   }
 
-  it("may come with other scores", async ({ expect }) => {
+  it("may be reused with different scores", async ({ expect }) => {
     const board = await newBoard();
     await submit(board, [["ann", 5]], caller("k"));
     await resetBoard(fixture.request(), board);
@@ -83,9 +83,7 @@ describe("an idempotency key of a board that was emptied since", () => {
     expect(await standings(board)).toEqual(["bob 7"]);
   });
 
-  it("still protects the request that was answered before: its late copy changes nothing", async ({
-    expect,
-  }) => {
+  it("still protects the original request, whose late copy changes nothing", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     await submit(board, [["ann", 5]], caller("k"));
     await resetBoard(fixture.request(), board);
@@ -96,7 +94,7 @@ describe("an idempotency key of a board that was emptied since", () => {
   });
 });
 
-describe("an answer that version 543c6cd has stored", () => {
+describe("a result stored by version 543c6cd", () => {
   const HOUR_MS = 3_600_000;
   const DAY_MS = 24 * HOUR_MS;
 
@@ -114,7 +112,7 @@ describe("an answer that version 543c6cd has stored", () => {
   const stored = { score: 5, rank: 3, total: 7 };
   const fresh = { score: 5, rank: 1, total: 1 };
 
-  it("is given again, until the board is reset", async ({ expect }) => {
+  it("is replayed until the board is reset", async ({ expect }) => {
     const board = `old-${crypto.randomUUID()}`;
     const text = `yUTO1FmfmCuGRnZsylNu-7 ${Date.now() - DAY_MS} 1 desc increment member - ordinal`;
     await fixture.request().redis.command(["SET", fixture.keys(board).board, text]);
@@ -126,9 +124,7 @@ describe("an answer that version 543c6cd has stored", () => {
     expect(await send()).toMatchObject({ isReplay: false, results: [fresh] });
   });
 
-  it("is given again when a Worker of that version has stored it after the reset", async ({
-    expect,
-  }) => {
+  it("is replayed if a Worker of that version stored it after the reset", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     await resetBoard(fixture.request(), board);
     await storeAnswer(board, 0);
@@ -136,7 +132,9 @@ describe("an answer that version 543c6cd has stored", () => {
     expect(replay).toMatchObject({ isReplay: true, results: [stored] });
   });
 
-  it("has the form in which that version reads the answers of this one", async ({ expect }) => {
+  it("has the same format as current results, so that version can read them", async ({
+    expect,
+  }) => {
     const board = await newBoard();
     await submit(board, [["ann", 5]], caller("k"));
     const key = fixture.keys(board).operation("caller-scores-k");

@@ -35,7 +35,7 @@ describe("boards over HTTP", () => {
     });
   });
 
-  it("with dense ranks have a rankMode that earlier programs know", async ({ expect }) => {
+  it("with dense ranks have a rankMode that older clients recognize", async ({ expect }) => {
     const body = { ...DEFINITION, rankMode: "competition", dense: true };
     const board = newName();
     expect(await call("PUT", board, { body })).toMatchObject({ status: 201, body });
@@ -49,7 +49,7 @@ describe("boards over HTTP", () => {
     });
   });
 
-  it("take a revision, which replaces nothing", async ({ expect }) => {
+  it("accept a revision, which has no effect", async ({ expect }) => {
     const board = newName();
     const put = (revision: number, body: object) =>
       call("PUT", `${board}?revision=${revision}`, { body });
@@ -62,7 +62,7 @@ describe("boards over HTTP", () => {
     });
   });
 
-  it("are listed by the beginning of their names, page by page", async ({ expect }) => {
+  it("are listed by name prefix, page by page", async ({ expect }) => {
     const prefix = `${newName()}:`;
     const names = ["a", "b", "c"].map((name) => `${prefix}${name}`);
     for (const name of names) await call("PUT", name, { body: DEFINITION });
@@ -118,7 +118,7 @@ describe("scores over HTTP", () => {
     });
   });
 
-  it("get the same answer again with the same idempotency key", async ({ expect }) => {
+  it("get the same response again with the same idempotency key", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     const post = (score: number, key: string) =>
       call("POST", `${board}/scores`, {
@@ -145,7 +145,7 @@ describe("scores over HTTP", () => {
     });
   });
 
-  it("are refused with the exact reason, and then nothing changes", async ({ expect }) => {
+  it("are rejected with the exact reason, and then nothing changes", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     await call("POST", `${board}/scores`, { body: { member: "ann", score: 1 } });
     const refusals: [unknown, number, string, string?][] = [
@@ -237,7 +237,7 @@ describe("rankings over HTTP", () => {
     });
   });
 
-  it("check the query and name the wrong field", async ({ expect }) => {
+  it("validate the query and name the invalid field", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily"] });
     const query: [string, number, string?][] = [
       ["top?limit=1", 200],
@@ -277,7 +277,7 @@ describe("rankings over HTTP", () => {
     expect((await ranks(101)).status).toBe(400);
   });
 
-  it("say whether the board, the member or the window is missing", async ({ expect }) => {
+  it("report whether the board, the member or the window is missing", async ({ expect }) => {
     const board = await newBoard();
     const codeOf = async (path: string) => (await call("GET", path)).body.code;
     expect(await codeOf(`${board}/members/nobody`)).toBe("no_such_member");

@@ -73,7 +73,7 @@ describe("a board with a time zone", () => {
     { timeZone: "Pacific/Honolulu", now: "2040-10-01T06:00Z", tie: "member" },
     { timeZone: "Pacific/Honolulu", now: "2040-10-01T06:00Z", tie: "earliest" },
   ] as const)(
-    "keeps nothing of a removed member or after a reset, on another date than UTC: $timeZone, $tie",
+    "keeps no data after a removal or reset when its date differs from UTC: $timeZone, $tie",
     async ({ timeZone, now, tie }, { expect }) => {
       const { fixture, board, at, submit } = await boardIn(timeZone, { tie, rankMode: "dense" });
       const rankings = async () =>

@@ -20,7 +20,7 @@ describe("a new nickname", () => {
     expect(text).toContain('"steamId":76561198012345679');
   });
 
-  it("is refused with the exact reason", async ({ expect }) => {
+  it("is rejected with the exact reason", async ({ expect }) => {
     const board = await newBoard();
     await call("POST", `${board}/scores`, { body: { member: "ann", score: 5 } });
     const refusals: [string, unknown, number, string, string?][] = [
@@ -45,7 +45,7 @@ describe("a new nickname", () => {
 });
 
 describe("a ranking of friends", () => {
-  it("counts only them, and names who has no score", async ({ expect }) => {
+  it("ranks only them, and lists those without a score", async ({ expect }) => {
     const board = await newBoard({ rankMode: "competition", windows: ["daily"] });
     const scores = [..."abcdefg"].map((member, i) => ({ member, score: 100 - (i >> 1) }));
     await call("POST", `${board}/scores/batch`, { body: { scores } });
@@ -84,8 +84,8 @@ describe("a ranking of friends", () => {
   });
 });
 
-describe("entries of a copy", () => {
-  it("are written into one ranking, with ids of 17 digits in their metadata", async ({
+describe("entries restored from a backup", () => {
+  it("are written into one ranking, preserving 17-digit ids in their metadata", async ({
     expect,
   }) => {
     const board = await newBoard({ windows: ["daily"], mode: "increment" });
@@ -102,7 +102,7 @@ describe("entries of a copy", () => {
     expect(daily.body.entries).toMatchObject([{ member: "ann", score: 2 }]);
   });
 
-  it("are refused with the exact reason", async ({ expect }) => {
+  it("are rejected with the exact reason", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily"] });
     const scores = [{ member: "ann", score: 5 }];
     const refusals: [object | string, number, string, string?][] = [

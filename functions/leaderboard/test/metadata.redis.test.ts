@@ -43,7 +43,7 @@ describe("the metadata of a member", () => {
     }
   });
 
-  it("is refused for a member without a score, and then nothing is stored", async ({ expect }) => {
+  it("is rejected for a member without a score, and then nothing is stored", async ({ expect }) => {
     for (const tie of TIES) {
       const board = await newBoard({ tie });
       expect(await rename(board, "ann", "Ann")).toEqual({ kind: "no_such_member" });

@@ -52,7 +52,9 @@ beforeAll(async () => {
 });
 
 describe(`a board under ${UPDATES} random updates`, () => {
-  it("equals a sorted list, whatever messages are lost, repeated or late", async ({ expect }) => {
+  it("equals a sorted list, whichever messages are lost, duplicated or late", async ({
+    expect,
+  }) => {
     const runs = await Promise.all(
       DEFINITIONS.map((definition, i) => runBoard(expect, definition, SEED + i)),
     );

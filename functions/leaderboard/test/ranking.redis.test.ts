@@ -85,7 +85,7 @@ describe("reading the next page", () => {
     }
   });
 
-  it("compares members by bytes, not by the rules of a language", async ({ expect }) => {
+  it("compares members by bytes, not by locale", async ({ expect }) => {
     const board = await newBoard({ tie: "member" });
     const members = ["-", ".", "0", "A", "Z", "_", "a", "aA", "aa", "z", "~"];
     await submit(
@@ -102,7 +102,7 @@ describe("reading the next page", () => {
     }
   });
 
-  it("continues shared ranks from the page before with competition ranks", async ({ expect }) => {
+  it("continues tied competition ranks from the previous page", async ({ expect }) => {
     const board = await newBoard({ rankMode: "competition" });
     await submit(board, [
       ["a", 9],
@@ -116,7 +116,7 @@ describe("reading the next page", () => {
     expect((await top(board, 3, first.cursor)).entries).toEqual(["2 c", "2 d", "5 e"]);
   });
 
-  it("is refused after a reset, on another board and in another ranking", async ({ expect }) => {
+  it("is rejected after a reset, on another board and in another ranking", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily", "weekly"] });
     const other = await newBoard({ windows: ["daily"] });
     await submit(board, descending("ab"));
@@ -128,7 +128,7 @@ describe("reading the next page", () => {
     expect((await top(board, 1, cursor)).kind).toBe("stale_cursor");
   });
 
-  it("is refused when the period of the window has ended", async ({ expect }) => {
+  it("is rejected when the period of the window has ended", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily"] });
     await submit(board, descending("ab"));
     const { cursor } = await top(board, 1, null, windowed("daily"));
@@ -139,7 +139,7 @@ describe("reading the next page", () => {
     setAhead(0);
   });
 
-  it("starts at the top or at the end when the cursor is made up", async ({ expect }) => {
+  it("starts at the top or at the end when the cursor is forged", async ({ expect }) => {
     const board = await newBoard();
     await submit(board, descending("ab"));
     const real = decodeCursor((await top(board, 1)).cursor ?? "");
@@ -154,7 +154,7 @@ describe("reading the next page", () => {
 });
 
 describe("reading around a member", () => {
-  it("gives the requested number of entries, also at the top and at the end", async ({
+  it("returns the requested number of entries, even at the top and at the end", async ({
     expect,
   }) => {
     const board = await newBoard();
@@ -185,7 +185,7 @@ describe("reading a range", () => {
 });
 
 describe("windows", () => {
-  it("start empty with each period, and keep the one before", async ({ expect }) => {
+  it("start empty with each period, and retain the previous period", async ({ expect }) => {
     const board = await newBoard({ mode: "increment", windows: ["daily"], tie: "earliest" });
     await submit(board, [["ann", 1]]);
     setAhead(DAY_MS);

@@ -64,7 +64,7 @@ function releasedWorker(fixture: Fixture, name: string) {
 }
 
 describe("a board of a released version", () => {
-  it("opens whole, and keeps equal scores in order while old and new Workers submit", async ({
+  it("is read intact, and keeps ties in order while old and new Workers submit", async ({
     expect,
   }) => {
     const fixture = createFixture(inject("redis"));

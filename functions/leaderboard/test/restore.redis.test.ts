@@ -91,7 +91,7 @@ describe("a restored board", () => {
     }
   });
 
-  it("keeps no period that is over, whatever the clock of the Worker says", async ({ expect }) => {
+  it("rejects an expired period, regardless of the Worker's clock", async ({ expect }) => {
     const board = await newBoard({ windows: ["daily"] });
     const entry = [{ member: "ann", score: 1, metadata: null }];
     const restore = async (endsAtMs: number, window: "daily" | "weekly" = "daily") =>

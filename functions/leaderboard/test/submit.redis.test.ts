@@ -38,7 +38,7 @@ describe("a submit", () => {
     }
   });
 
-  it("answers a batch as if its scores had been submitted one after another", async ({
+  it("returns batch results as if the scores had been submitted one after another", async ({
     expect,
   }) => {
     const board = await newBoard({ mode: "increment" });
@@ -108,7 +108,7 @@ describe("a submit", () => {
 });
 
 describe("the range of scores", () => {
-  it("ends where doubles stop holding every integer", async ({ expect }) => {
+  it("ends where doubles can no longer represent every integer", async ({ expect }) => {
     for (const order of ["desc", "asc"] as const) {
       const board = await newBoard({ order, tie: "earliest" });
       const ends: [string, number][] = [
@@ -123,7 +123,7 @@ describe("the range of scores", () => {
     }
   });
 
-  it("cannot be left by an increment: then nothing of the batch changes", async ({ expect }) => {
+  it("cannot be exceeded by an increment, which rejects the whole batch", async ({ expect }) => {
     const board = await newBoard({ mode: "increment", windows: ["daily"], tie: "latest" });
     await submit(board, [["ann", SCORE_MAX - 1]]);
     expect(await submit(board, [["ann", 1]])).toMatchObject({ results: [{ score: SCORE_MAX }] });
@@ -163,7 +163,7 @@ describe("metadata", () => {
     expect(await metadataOf(board)).toBe('{"a":"é"}');
   });
 
-  it("is replaced unless a better score stands", async ({ expect }) => {
+  it("is replaced unless the member already has a better score", async ({ expect }) => {
     for (const [order, worse, better] of [
       ["desc", 4, 6],
       ["asc", 6, 4],
@@ -181,7 +181,7 @@ describe("metadata", () => {
     }
   });
 
-  it("is always replaced where the last score counts, also by a score that changes nothing", async ({
+  it("is always replaced in modes where the last score counts, even by an unchanged score", async ({
     expect,
   }) => {
     for (const tie of TIES) {
@@ -198,7 +198,7 @@ describe("metadata", () => {
     }
   });
 
-  it("is not brought back by an old submit that arrives again", async ({ expect }) => {
+  it("is not restored by a late copy of an old submit", async ({ expect }) => {
     const board = await newBoard({ mode: "best" });
     await submit(board, [["ann", 5]], { metadata: '"Speedy"' });
     await submit(board, [["ann", 5]], { metadata: '"Turbo"' });
@@ -238,7 +238,7 @@ describe("a submit that arrives late or twice", () => {
     expect(tap.sent - before).toBe(2);
   });
 
-  it("stays refused, even if the reason is gone", async ({ expect }) => {
+  it("stays rejected, even if the reason no longer applies", async ({ expect }) => {
     const board = await newBoard({ mode: "increment" });
     await submit(board, [["ann", SCORE_MAX]]);
     await submit(board, [["ann", 1]]);

@@ -5,7 +5,7 @@ import { createHttpCalls } from "./http-calls.ts";
 const { call, newBoard } = createHttpCalls(exports.default, inject("apiKey"));
 
 describe("boards with windows", () => {
-  it("say when the day, the week and the month end, so that a game can count down", async ({
+  it("report when the day, the week and the month end, so that a game can count down", async ({
     expect,
   }) => {
     const board = await newBoard({ windows: ["daily", "weekly", "monthly"] });

@@ -71,7 +71,7 @@ async function createFullFixture(definition: Partial<BoardDefinition>) {
   };
 }
 
-describe("a submit to a store that runs full", () => {
+describe("a submit to a store that fills up", () => {
   it("applies everything or nothing, wherever it stops, and counts once when sent again", async ({
     expect,
   }) => {
@@ -107,7 +107,7 @@ describe("a submit to a store that runs full", () => {
     }
   }, 60_000);
 
-  it("has each member once, also when the store refuses to take the old entries back", async ({
+  it("has each member once, even if the store rejects restoring the old entries", async ({
     expect,
   }) => {
     for (const tie of TIES) {
@@ -128,7 +128,7 @@ describe("a submit to a store that runs full", () => {
     }
   }, 60_000);
 
-  it("says which record is full, and changes nothing", async ({ expect }) => {
+  it("reports which record is full, and changes nothing", async ({ expect }) => {
     for (const [key, kind] of [
       [3, "metadata_full"],
       [4, "board_full"],
@@ -148,7 +148,7 @@ describe("a submit to a store that runs full", () => {
 describe("a full store", () => {
   const nothingLeft = { bytesLeft: 0, key: null, error: QUOTA };
 
-  it("still removes members and entries, and tells how many", async ({ expect }) => {
+  it("still removes members and entries, and reports how many", async ({ expect }) => {
     const { fixture, name, setLimit } = await createFullFixture({ tie: "latest" });
     setLimit(nothingLeft);
     expect(await removeMember(fixture.request(), name, "bob")).toEqual({ kind: "removed" });
@@ -170,7 +170,7 @@ describe("a full store", () => {
     expect(await setMetadata(fixture.request(), name, change)).toEqual({ kind: "replaced" });
   });
 
-  it("does not call a board created that it has not stored", async ({ expect }) => {
+  it("does not report a board as created if it could not be stored", async ({ expect }) => {
     const { fixture, setLimit } = await createFullFixture({});
     const keys = fixture.keys("second");
     // Enough room for the result, but not for the board as well.
