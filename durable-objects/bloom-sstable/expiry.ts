@@ -8,7 +8,7 @@
  * first reported.
  */
 import type { StoreRows } from "./rows/store-rows.ts";
-import { type Entry, isLive } from "./table/entry.ts";
+import { isLive, type StoreEntry } from "./table/entry.ts";
 
 export class Expiry {
   readonly #rows: StoreRows;
@@ -28,15 +28,16 @@ export class Expiry {
   }
 
   /** Returns the entry if it is live at `nowMs`. Otherwise records any expiry and returns null. */
-  existing(entry: Entry | null, nowMs: number): Entry | null {
+  existing(entry: StoreEntry | null, nowMs: number): StoreEntry | null {
     if (entry === null || isLive(entry, nowMs)) return entry;
-    this.tellGone(entry);
+    this.recordExpiry(entry);
     return null;
   }
 
   /** Persists the entry's expiry. Call this before reporting to a caller that the key does not exist. */
-  tellGone(entry: Entry | null): void {
+  recordExpiry(entry: StoreEntry | null): void {
     const untilMs = entry?.content?.untilMs ?? 0;
-    if (untilMs > (this.#rows.facts.expiredMs ?? 0)) this.#rows.note({ expiredMs: this.#latestMs });
+    if (untilMs > (this.#rows.facts.expiredMs ?? 0))
+      this.#rows.updateMetadata({ expiredMs: this.#latestMs });
   }
 }

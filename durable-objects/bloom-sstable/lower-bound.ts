@@ -1,5 +1,5 @@
 /** Binary search: the first position of a sorted list for which `isBefore` is false, or `length` if there is none. */
-export function lowerBound(length: number, isBefore: (place: number) => boolean): number {
+export function lowerBound(length: number, isBefore: (index: number) => boolean): number {
   let [low, high] = [0, length];
   while (low < high) {
     const middle = (low + high) >>> 1;

@@ -36,11 +36,11 @@ import { Headroom } from "./rows/headroom.ts";
 import type { Sql } from "./rows/sql.ts";
 import { StoreRows } from "./rows/store-rows.ts";
 import { type Page, type Range, scan } from "./scan.ts";
-import type { Shape } from "./size-settings.ts";
+import type { SizeSettings } from "./size-settings.ts";
 import { TableReader } from "./storage/table-reader.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
 import { type KeyLookup, StoreState } from "./store-state.ts";
-import { type Entry, LOST, withoutValue } from "./table/entry.ts";
+import { LOST, type StoreEntry, withoutValue } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 import { VERIFY_BYTES, type Verified, type VerifiedParts, verify } from "./verify.ts";
 import { Backpressure } from "./write/backpressure.ts";
@@ -59,7 +59,7 @@ import type {
 } from "./write-types.ts";
 
 /** Minimum interval between the `onWork` calls that throttled writes trigger. */
-const CALL_MS = 1_000;
+const WAKE_INTERVAL_MS = 1_000;
 /**
  * Number of tables to delete before yielding to requests. Deleting is slow, because SQLite reads every page that it
  * frees.
@@ -73,11 +73,11 @@ export interface LsmParts {
   readonly sql: Sql;
   readonly storage: TableStorage;
   readonly account: Account;
-  readonly shape: Shape;
+  readonly settings: SizeSettings;
   readonly clock: () => number;
   readonly sleep: Sleep;
   readonly after: After;
-  readonly gatherTime: GroupCommitWindow;
+  readonly commitWindow: GroupCommitWindow;
   readonly newId: () => string;
   /** New writes get sequence numbers above this value. Default: 0. */
   readonly firstSequence?: number;
@@ -97,11 +97,11 @@ export class LsmStore {
   #background: Promise<unknown> = Promise.resolve();
   #isFlushing = false;
   #hasNoOrphans = false;
-  #calledAtMs = 0;
+  #wokenAtMs = 0;
 
   /** @throws Corrupt when the log or the manifest is damaged so badly that no key can be served */
   constructor(parts: LsmParts) {
-    const { sql, storage, account, shape, clock, sleep, firstSequence = 0 } = parts;
+    const { sql, storage, account, settings, clock, sleep, firstSequence = 0 } = parts;
     this.#parts = parts;
     this.#rows = new StoreRows(sql);
     const reader = new TableReader(storage, account);
@@ -115,19 +115,19 @@ export class LsmStore {
     const expiry = new Expiry(rows, clock);
     this.#expiry = expiry;
     this.#committer = new Committer({ ...parts, state, rows, recent, expiry, firstSequence });
-    const headroom = new Headroom({ sql, rows, shape, clock });
+    const headroom = new Headroom({ sql, rows, settings, clock });
     const compactor = new Compactor({ ...parts, state, rows, expiry, headroom });
     this.#compactor = compactor;
     this.#group = new WriteGroup(
       (pending) => this.#committer.commit(pending),
       sleep,
-      parts.gatherTime,
+      parts.commitWindow,
     );
-    const onBehind = () => this.#callBackground();
+    const onBehind = () => this.#wakeBackground();
     const collect = () => this.#collect(ALL_KEYS);
     const space = new SpaceGuard({ ...parts, state, rows, headroom, compactor, collect });
-    const pressed = { state, rows, account, shape, clock, sleep, onBehind, space };
-    this.#backpressure = new Backpressure({ ...pressed, after: parts.after, background: this });
+    const shared = { state, rows, account, settings, clock, sleep, onBehind, space };
+    this.#backpressure = new Backpressure({ ...shared, after: parts.after, background: this });
     // An earlier alarm may have been lost, because the platform drops an alarm that fails repeatedly.
     if (this.hasWork) onBehind();
   }
@@ -143,9 +143,9 @@ export class LsmStore {
    *
    * @throws Corrupt
    */
-  async get(key: string): Promise<Entry | null> {
+  async get(key: string): Promise<StoreEntry | null> {
     const nowMs = this.#expiry.nowMs();
-    const { entry } = await this.#state.look(key);
+    const { entry } = await this.#state.lookUp(key);
     return this.#expiry.existing(entry, nowMs);
   }
 
@@ -169,8 +169,8 @@ export class LsmStore {
    *
    * @throws Corrupt
    */
-  async knows(key: string): Promise<boolean> {
-    return (await this.#state.look(key)).entry !== null;
+  async hasEntry(key: string): Promise<boolean> {
+    return (await this.#state.lookUp(key)).entry !== null;
   }
 
   /**
@@ -179,15 +179,15 @@ export class LsmStore {
    * @throws Corrupt when a condition or an increment depends on damaged data
    */
   async write(write: StoreWrite | StoreIncrement): Promise<StoreWritten> {
-    const replayed = this.#committer.replayOf(write);
+    const replayed = this.#committer.findReplay(write);
     if (replayed !== null) return replayed;
     const content = "by" in write ? COUNTER : write.content;
     const asBatch = { operations: [{ key: write.key, content }], expiresAtMs: write.expiresAtMs };
     return await this.#backpressure.during(asBatch, async () => {
       for (;;) {
-        const lookup = await this.#lookFor(write);
-        const answer = await this.#commit({ kind: "write", write, lookup });
-        if (answer.kind !== "look_again") return answer;
+        const lookup = await this.#lookUp(write);
+        const result = await this.#commit({ kind: "write", write, lookup });
+        if (result.kind !== "look_again") return result;
       }
     });
   }
@@ -195,30 +195,30 @@ export class LsmStore {
   /** @throws Corrupt when a condition depends on damaged data */
   async writeBatch(batch: StoreBatch): Promise<StoreWritten> {
     // A replay reads and writes nothing, so neither damage nor backpressure blocks it.
-    if (this.#committer.knowsBatch(batch.op)) {
-      const answer = await this.#commit({ kind: "batch", batch, lookup: new Map() });
-      if (answer.kind !== "look_again") return answer;
+    if (this.#committer.hasSeenBatch(batch.op)) {
+      const result = await this.#commit({ kind: "batch", batch, lookup: new Map() });
+      if (result.kind !== "look_again") return result;
     }
     return await this.#backpressure.during(batch, async () => {
       for (;;) {
-        const lookup = await this.#lookForAll(batch.operations);
-        const answer = await this.#commit({ kind: "batch", batch, lookup });
-        if (answer.kind !== "look_again") return answer;
+        const lookup = await this.#lookUpAll(batch.operations);
+        const result = await this.#commit({ kind: "batch", batch, lookup });
+        if (result.kind !== "look_again") return result;
       }
     });
   }
 
   /** @throws Corrupt */
   scan(range: Range): Promise<Page> {
-    const onGone = (passed: KeyRange) => {
+    const onGarbage = (passed: KeyRange) => {
       void this.#collect(passed).then(() => this.hasWork && this.#parts.onWork());
     };
-    return scan(this.#state, range, { ...this.#parts, expiry: this.#expiry, onGone });
+    return scan(this.#state, range, { ...this.#parts, expiry: this.#expiry, onGarbage });
   }
 
   /** Flushes all memtables into tables. */
   flush(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       // If an earlier flush failed, its memtable is flushed first, and the current memtable needs a second flush.
       const isLeftOver = this.#state.frozen !== null;
       await this.#flushFrozen();
@@ -232,15 +232,15 @@ export class LsmStore {
    * @param dropsDamage drops damaged blocks, after which older values of their keys may reappear
    */
   compactAll({ dropsDamage }: { readonly dropsDamage: boolean }): void {
-    this.#compactor.planWhole(dropsDamage);
+    this.#compactor.planFullCompaction(dropsDamage);
     if (this.#compactor.hasWork) this.#parts.onWork();
   }
 
   /** Does one step of the background work. Returns whether there is more to do. */
   async work(): Promise<boolean> {
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       await this.#flushDue();
-      await this.#holding(2 * this.#parts.shape.tableBytes, () => this.#compactor.step());
+      await this.#withMemory(2 * this.#parts.settings.tableBytes, () => this.#compactor.step());
       this.#backpressure.stepped();
       const retired = this.#state.pins.release();
       for (const table of retired) this.#state.reader.forget(table);
@@ -260,7 +260,7 @@ export class LsmStore {
   }
 
   /** Whether any replaced tables still await deletion because reads were using them. */
-  get isRead(): boolean {
+  get hasPinnedTables(): boolean {
     return this.#state.pins.retired.length > 0;
   }
 
@@ -281,46 +281,46 @@ export class LsmStore {
 
   /** Deletes tables that a crash or a failed task left behind. The check runs once after each start or failure. */
   removeOrphans(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (this.#hasNoOrphans) return;
       this.#hasNoOrphans = true;
-      await this.#remove(await this.#orphans());
+      await this.#remove(await this.#findOrphans());
     });
   }
 
   /** Returns the stored tables that are not in the manifest, and can therefore be deleted. */
-  async #orphans(): Promise<readonly string[]> {
+  async #findOrphans(): Promise<readonly string[]> {
     const outputs = this.#rows.facts.compaction?.outputs ?? [];
     const { levels, pins } = this.#state;
-    const known = new Set([...levels.flat(), ...pins.retired, ...outputs].map(({ id }) => id));
+    const inUse = new Set([...levels.flat(), ...pins.retired, ...outputs].map(({ id }) => id));
     const tables = await this.#parts.storage.list();
-    const orphans = tables.filter((id) => !known.has(id));
+    const orphans = tables.filter((id) => !inUse.has(id));
     // The platform may have replaced this instance while it is still running, in which case the orphans may be its
     // successor's tables. This write guards against that: a replaced instance cannot save the row, and the platform
     // holds back the R2 deletion until the row is saved.
-    if (orphans.length > 0) this.#rows.note({});
+    if (orphans.length > 0) this.#rows.updateMetadata({});
     return orphans;
   }
 
   /** Looks up the keys that have a condition. Their values are dropped, because they could exhaust memory. */
-  async #lookForAll(
-    operations: readonly BatchOperation[],
-  ): Promise<ReadonlyMap<string, KeyLookup>> {
+  async #lookUpAll(operations: readonly BatchOperation[]): Promise<ReadonlyMap<string, KeyLookup>> {
     const lookup = new Map<string, KeyLookup>();
-    const look = async ({ key }: BatchOperation) => {
-      const { entry, generation } = await this.#state.look(key);
+    const lookUpKey = async ({ key }: BatchOperation) => {
+      const { entry, generation } = await this.#state.lookUp(key);
       lookup.set(key, { entry: entry && withoutValue(entry), generation });
     };
-    const asked = operations.filter(({ condition }) => condition && condition.kind !== "none");
-    for (let at = 0; at < asked.length; at += KEYS_AT_ONCE) {
-      await Promise.all(asked.slice(at, at + KEYS_AT_ONCE).map(look));
+    const conditional = operations.filter(
+      ({ condition }) => condition && condition.kind !== "none",
+    );
+    for (let at = 0; at < conditional.length; at += KEYS_AT_ONCE) {
+      await Promise.all(conditional.slice(at, at + KEYS_AT_ONCE).map(lookUpKey));
     }
     return lookup;
   }
 
-  async #lookFor(write: StoreWrite | StoreIncrement): Promise<KeyLookup> {
+  async #lookUp(write: StoreWrite | StoreIncrement): Promise<KeyLookup> {
     try {
-      return await this.#state.look(write.key);
+      return await this.#state.lookUp(write.key);
     } catch (error) {
       const needsEntry = "by" in write || write.condition.kind !== "none";
       if (!(error instanceof Corrupt) || needsEntry) throw error;
@@ -329,35 +329,35 @@ export class LsmStore {
   }
 
   async #commit(pending: PendingWrite): Promise<Exclude<Committed, Corrupt>> {
-    const answer = await this.#group.add(pending);
-    if (answer instanceof Corrupt) throw answer;
-    if (this.#state.isFull(this.#parts.shape) && !this.#isFlushing) {
+    const result = await this.#group.add(pending);
+    if (result instanceof Corrupt) throw result;
+    if (this.#state.isFull(this.#parts.settings) && !this.#isFlushing) {
       this.#isFlushing = true;
       const done = () => {
         this.#isFlushing = false;
       };
       // If this flush fails, `work()` retries it and reports the error.
-      this.#inTurn(() => this.#flushDue()).then(done, () => {
+      this.#enqueue(() => this.#flushDue()).then(done, () => {
         done();
-        this.#callBackground();
+        this.#wakeBackground();
       });
     }
-    return answer;
+    return result;
   }
 
   get #isFlushDue(): boolean {
-    return this.#state.frozen !== null || this.#state.isFull(this.#parts.shape);
+    return this.#state.frozen !== null || this.#state.isFull(this.#parts.settings);
   }
 
-  #callBackground(): void {
+  #wakeBackground(): void {
     const { clock, onWork } = this.#parts;
-    if (clock() < this.#calledAtMs + CALL_MS) return;
-    this.#calledAtMs = clock();
+    if (clock() < this.#wokenAtMs + WAKE_INTERVAL_MS) return;
+    this.#wokenAtMs = clock();
     onWork();
   }
 
   /** Charges `bytes` to the store's memory account while `work` runs. */
-  async #holding(bytes: number, work: () => Promise<void>): Promise<void> {
+  async #withMemory(bytes: number, work: () => Promise<void>): Promise<void> {
     const { account } = this.#parts;
     account.add(bytes);
     try {
@@ -376,7 +376,7 @@ export class LsmStore {
     const frozen = this.#state.freeze();
     if (frozen === null) return;
     // Twice the memtable's size: the new table, plus a copy while it is being stored.
-    await this.#holding(2 * frozen.memtable.bytes, () => {
+    await this.#withMemory(2 * frozen.memtable.bytes, () => {
       const [state, rows, committer] = [this.#state, this.#rows, this.#committer];
       return flush(frozen, { ...this.#parts, state, rows, committer, expiry: this.#expiry });
     });
@@ -397,7 +397,7 @@ export class LsmStore {
     }
   }
 
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
     const turn = this.#background.then(work);
     this.#background = turn.catch(() => {
       // The failed task may have left a table that is not in the manifest.

@@ -2,14 +2,14 @@ import { tablesFor } from "./compaction/levels.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { StoreState } from "./store-state.ts";
-import { type Entry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
+import { Lost, ownEntry, type StoreEntry, withoutValue } from "./table/entry.ts";
 import type { Account } from "./write/isolate-memory.ts";
 
 /** Number of keys to look up in tables concurrently. Each lookup loads a block, which may be as large as its value. */
 export const KEYS_AT_ONCE = 10;
 
 export interface ReadEntry {
-  readonly entry: Entry;
+  readonly entry: StoreEntry;
   /** Whether the value was replaced with an empty one because it did not fit into the response. */
   readonly isCut: boolean;
 }
@@ -34,7 +34,7 @@ export async function readMany(
   const found: (ReadEntry | null)[] = [];
   let heldBytes = 0;
   const nowMs = expiry.nowMs();
-  const kept = (newest: Entry | null): ReadEntry | null => {
+  const toReadEntry = (newest: StoreEntry | null): ReadEntry | null => {
     const entry = expiry.existing(newest, nowMs);
     if (entry === null || entry.content === null) return null;
     if (entry.content instanceof Lost) throw new Corrupt(lostInLog(entry.sequence));
@@ -47,12 +47,12 @@ export async function readMany(
   // Do not await between the next two lines, or some keys could reflect a write that others do not.
   const recent = keys.map((key) => state.inMemory(key));
   const { levels, reader } = state;
-  const find = async (key: string, place: number) =>
-    recent[place] ?? (await reader.find(tablesFor(levels, key), key));
+  const find = async (key: string, index: number) =>
+    recent[index] ?? (await reader.find(tablesFor(levels, key), key));
   const read = async () => {
     for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
       const next = keys.slice(at, at + KEYS_AT_ONCE).map((key, offset) => find(key, at + offset));
-      found.push(...(await Promise.all(next)).map(kept));
+      found.push(...(await Promise.all(next)).map(toReadEntry));
     }
   };
   try {

@@ -1,9 +1,9 @@
-import { merge, type Run, runOf } from "./compaction/merge.ts";
+import { createRun, merge, type Run } from "./compaction/merge.ts";
 import { tableIterator } from "./compaction/table-iterator.ts";
 import { Corrupt, lostInLog } from "./corruption.ts";
 import type { Expiry } from "./expiry.ts";
 import type { KeyRange } from "./key-range.ts";
-import type { Shape } from "./size-settings.ts";
+import type { SizeSettings } from "./size-settings.ts";
 import type { StoreState } from "./store-state.ts";
 import { byteKey } from "./table/byte-key.ts";
 import { type KeyedEntry, Lost, ownEntry, withoutValue } from "./table/entry.ts";
@@ -12,9 +12,9 @@ import type { Account } from "./write/isolate-memory.ts";
 /** The size of an entry in a response, excluding its key, type and value. */
 const ENTRY_OVERHEAD_BYTES = 100;
 /** A page ends after it has skipped this many bytes of values, whether they are garbage or were not requested. */
-const LEFT_OUT_BYTES_MAX = 8 * 1_024 * 1_024;
+const SKIPPED_BYTES_MAX = 8 * 1_024 * 1_024;
 /** A page that reads this many bytes of deleted, expired and replaced values triggers garbage collection. */
-const GARBAGE_BYTES_MAX = LEFT_OUT_BYTES_MAX / 2;
+const GARBAGE_BYTES_MAX = SKIPPED_BYTES_MAX / 2;
 /** The maximum size of a page while memory is scarce. */
 const SHORT_PAGE_BYTES = 256 * 1_024;
 
@@ -39,9 +39,9 @@ const sizeInJson = (key: string, type: string) => JSON.stringify([key, byteKey(t
 export interface ScanParts {
   readonly account: Pick<Account, "add" | "pressure">;
   readonly expiry: Expiry;
-  readonly shape: Pick<Shape, "goneMax">;
+  readonly settings: Pick<SizeSettings, "goneMax">;
   /** Called when a page has skipped a lot of garbage in this range. */
-  readonly onGone: (range: KeyRange) => void;
+  readonly onGarbage: (range: KeyRange) => void;
 }
 
 /**
@@ -52,14 +52,14 @@ export interface ScanParts {
  */
 export async function scan(state: StoreState, range: Range, parts: ScanParts): Promise<Page> {
   const nowMs = parts.expiry.nowMs();
-  const page = new OpenPage(range, { ...parts, nowMs });
+  const page = new PageBuilder(range, { ...parts, nowMs });
   const read = async () => {
     const { levels, reader } = state;
     const [flushed = [], ...deeper] = levels;
     const runs = [...flushed.map((table) => [table]), ...deeper];
     const recent = state.recent(range, { liveMax: range.entriesMax + 1, nowMs });
     const all = [
-      ...recent.map(runOf),
+      ...recent.map(createRun),
       ...runs.map((tables) => page.metered(tableIterator(reader, tables, range))),
     ];
     await merge(all, (entry) => page.take(entry), range);
@@ -72,20 +72,20 @@ export async function scan(state: StoreState, range: Range, parts: ScanParts): P
   const { entries, after } = page;
   if (page.hasSkippedMuch) {
     const { from, end, isReversed } = range;
-    if (after === null) parts.onGone({ from, end });
-    else parts.onGone(isReversed ? { from: after, end } : { from, end: `${after}\0` });
+    if (after === null) parts.onGarbage({ from, end });
+    else parts.onGarbage(isReversed ? { from: after, end } : { from, end: `${after}\0` });
   }
   return { entries, after };
 }
 
 /** Accumulates entries until the page is full. */
-class OpenPage {
+class PageBuilder {
   readonly entries: KeyedEntry[] = [];
   readonly #range: Range;
   readonly #parts: ScanParts & { readonly nowMs: number };
   #heldBytes = 0;
   #bytes = 0;
-  #gone = 0;
+  #deadKeys = 0;
   /**
    * Total sizes of values: all values in the fully merged blocks, the values of live keys, and the live values that
    * were not requested.
@@ -106,7 +106,7 @@ class OpenPage {
   }
 
   get hasSkippedMuch(): boolean {
-    return this.#gone > this.#parts.shape.goneMax || this.#garbageBytes > GARBAGE_BYTES_MAX;
+    return this.#deadKeys > this.#parts.settings.goneMax || this.#garbageBytes > GARBAGE_BYTES_MAX;
   }
 
   get #garbageBytes(): number {
@@ -135,26 +135,26 @@ class OpenPage {
 
   /** Returns false when the page ends before this entry. */
   take(entry: KeyedEntry): boolean {
-    if (this.#isBehind(entry.key)) return false;
+    if (this.#isPastRange(entry.key)) return false;
     const { expiry, nowMs } = this.#parts;
-    const isThere = expiry.existing(entry, nowMs) !== null;
-    const shown = isThere && this.#range.hasValues !== false ? entry : withoutValue(entry);
-    if (isThere) {
+    const isLive = expiry.existing(entry, nowMs) !== null;
+    const shown = isLive && this.#range.hasValues !== false ? entry : withoutValue(entry);
+    if (isLive) {
       this.#liveBytes += sizeOfValue(entry);
       this.#unwantedBytes += sizeOfValue(entry) - sizeOfValue(shown);
-    } else this.#gone += 1;
+    } else this.#deadKeys += 1;
     this.#isOver =
-      this.#gone <= this.#parts.shape.goneMax &&
-      this.#garbageBytes + this.#unwantedBytes <= LEFT_OUT_BYTES_MAX &&
-      (!isThere || this.#hasRoomFor(shown));
+      this.#deadKeys <= this.#parts.settings.goneMax &&
+      this.#garbageBytes + this.#unwantedBytes <= SKIPPED_BYTES_MAX &&
+      (!isLive || this.#hasRoomFor(shown));
     if (!this.#isOver) return false;
     if (entry.content instanceof Lost) throw new Corrupt(lostInLog(entry.sequence));
-    if (isThere) this.#add(shown);
+    if (isLive) this.#add(shown);
     this.#last = entry.key;
     return true;
   }
 
-  #isBehind(key: string): boolean {
+  #isPastRange(key: string): boolean {
     const { from, end, isReversed } = this.#range;
     return isReversed ? key < from : end !== null && key >= end;
   }

@@ -2,7 +2,7 @@
  * The sizes of memtables, tables and levels. They do not affect the results of calls. Tests use small sizes, so that a
  * few writes reach every level.
  */
-export interface Shape {
+export interface SizeSettings {
   /** A memtable is flushed when it reaches this size. */
   readonly memtableBytes: number;
   /**
@@ -32,7 +32,7 @@ export interface Shape {
 
 const MIB = 1_024 * 1_024;
 
-export const SHAPE: Shape = {
+export const DEFAULT_SIZES: SizeSettings = {
   memtableBytes: 2 * MIB,
   logBytes: 8 * MIB,
   blockBytes: 8_192,
@@ -47,4 +47,8 @@ export const SHAPE: Shape = {
 };
 
 /** With R2, a store's size is limited by its list of tables, which is held in memory. Only the log needs a reserve. */
-export const SHAPE_IN_R2: Shape = { ...SHAPE, storeBytes: 65_536 * MIB, reserveBytes: 4 * MIB };
+export const R2_SIZES: SizeSettings = {
+  ...DEFAULT_SIZES,
+  storeBytes: 65_536 * MIB,
+  reserveBytes: 4 * MIB,
+};

@@ -17,12 +17,12 @@ import { GroupCommitWindow } from "../group-commit-window.ts";
 import { workForOneAlarm } from "./compaction/alarm-budget.ts";
 import { Corrupt, type CorruptLocation } from "./corruption.ts";
 import { LsmStore } from "./lsm-store.ts";
-import { leaveOutDamagedRows } from "./rows/damaged-rows.ts";
+import { dropDamagedRows } from "./rows/damaged-rows.ts";
 import { objectSql } from "./rows/object-sql.ts";
-import { SHAPE, SHAPE_IN_R2 } from "./size-settings.ts";
-import { type StoreStats, statsOf } from "./stats.ts";
+import { DEFAULT_SIZES, R2_SIZES } from "./size-settings.ts";
+import { collectStats, type StoreStats } from "./stats.ts";
 import { cachedTables, type PartCounts } from "./storage/cached-tables.ts";
-import { movedTables, r2Tables } from "./storage/r2-tables.ts";
+import { migratingTables, r2Tables } from "./storage/r2-tables.ts";
 import { sqliteTables } from "./storage/sqlite-tables.ts";
 import type { TableStorage } from "./storage/table-storage.ts";
 import { StoreRegistry } from "./store-registry.ts";
@@ -51,8 +51,8 @@ const clock = () => Date.now();
  * other store has reached. A version from one store is therefore never valid for another, even if a store is deleted
  * and recreated under the same name.
  */
-const SEQUENCES_A_MS = 1_024;
-const firstSequence = () => Math.floor((clock() + Math.random()) * SEQUENCES_A_MS);
+const SEQUENCES_PER_MS = 1_024;
+const firstSequence = () => Math.floor((clock() + Math.random()) * SEQUENCES_PER_MS);
 
 export interface ListQuery {
   readonly prefix: string;
@@ -82,7 +82,7 @@ export interface Damaged {
   readonly isClosed: boolean;
 }
 
-export type OrDamaged<Answer> = { readonly kind: "answered"; readonly answer: Answer } | Damaged;
+export type OrDamaged<Result> = { readonly kind: "answered"; readonly answer: Result } | Damaged;
 
 interface StoreBindings {
   readonly SSTABLE_STORE?: DurableObjectNamespace<SstableStore>;
@@ -95,17 +95,17 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   /** The storage engine, or the location of the damage if a damaged log or manifest prevents the store from opening. */
   #store: LsmStore | CorruptLocation;
   readonly #partsInRedis: PartCounts = { hits: 0, misses: 0 };
-  #isAtWork = false;
-  readonly #listing: StoreRegistry;
+  #isAlarmRunning = false;
+  readonly #registry: StoreRegistry;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
-    this.#store = this.#opened();
-    this.#listing = new StoreRegistry(ctx, () => this.#stores());
+    this.#store = this.#open();
+    this.#registry = new StoreRegistry(ctx, () => this.#stores());
   }
 
   get(key: string): Promise<OrDamaged<StoredValue | null>> {
-    return this.#answer(async (store) => {
+    return this.#run(async (store) => {
       const entry = await store.get(byteKey(key));
       // Copied, because a view would be sent together with its whole block.
       return entry && storedValue(ownEntry(entry), store.nowMs);
@@ -114,7 +114,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   /** Reads several keys from one snapshot, in the given order. The result is null for a key that does not exist. */
   mget(keys: readonly string[]): Promise<OrDamaged<readonly (ReadValue | null)[]>> {
-    return this.#answer(async (store) => {
+    return this.#run(async (store) => {
       const found = await store.getMany(keys.map(byteKey), PAGE_BYTES_MAX);
       return found.map((read) => readValue(read, store.nowMs));
     });
@@ -122,11 +122,11 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   /** Atomically increments the number stored under a key. Earlier versions of the object do not have this method. */
   increment(write: StoreIncrement): Promise<OrDamaged<StoreWritten>> {
-    return this.#answer((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
+    return this.#run((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
   }
 
   write(write: StoreWrite): Promise<OrDamaged<StoreWritten>> {
-    return this.#answer((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
+    return this.#run((store) => store.write({ ...write, key: byteKey(write.key) }), "write");
   }
 
   /**
@@ -155,13 +155,13 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   writeBatch({ operations, ...batch }: StoreBatch): Promise<OrDamaged<StoreWritten>> {
     const inBytes = operations.map((operation) => ({ ...operation, key: byteKey(operation.key) }));
-    return this.#answer((store) => store.writeBatch({ ...batch, operations: inBytes }), "write");
+    return this.#run((store) => store.writeBatch({ ...batch, operations: inBytes }), "write");
   }
 
   list(query: ListQuery): Promise<OrDamaged<Listed | null>> {
     const { prefix, start, end, limit, known, ...options } = query;
-    return this.#answer(async (store) => {
-      if (known !== undefined && !(await store.knows(byteKey(known)))) return null;
+    return this.#run(async (store) => {
+      if (known !== undefined && !(await store.hasEntry(byteKey(known)))) return null;
       const [first, last] = [byteKey(prefix), endOfPrefix(byteKey(prefix))];
       const [from, until] = [byteKey(start), end === null ? null : byteKey(end)];
       const page = await store.scan({
@@ -188,7 +188,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   flush(): Promise<OrDamaged<void>> {
-    return this.#answer((store) => store.flush());
+    return this.#run((store) => store.flush());
   }
 
   /**
@@ -197,9 +197,9 @@ export class SstableStore extends DurableObject<WorkerEnv> {
    */
   compact(options: { readonly dropsDamage: boolean }): Promise<OrDamaged<void>> {
     if (options.dropsDamage && !(this.#store instanceof LsmStore)) {
-      this.#store = this.#opened(options);
+      this.#store = this.#open(options);
     }
-    return this.#answer(async (store) => {
+    return this.#run(async (store) => {
       await store.flush();
       store.compactAll(options);
     });
@@ -207,11 +207,11 @@ export class SstableStore extends DurableObject<WorkerEnv> {
 
   /** Checks the next part of the stored data. `after` is where the previous call stopped. */
   verify(after: string): Promise<OrDamaged<Verified>> {
-    return this.#answer((store) => store.verify(after));
+    return this.#run((store) => store.verify(after));
   }
 
   stats(): Promise<OrDamaged<StoreStats>> {
-    return this.#answer(async (store) => statsOf(store, this.#partsInRedis));
+    return this.#run(async (store) => collectStats(store, this.#partsInRedis));
   }
 
   /**
@@ -220,43 +220,43 @@ export class SstableStore extends DurableObject<WorkerEnv> {
    */
   override async alarm(): Promise<void> {
     if (!(this.#store instanceof LsmStore)) return;
-    this.#isAtWork = true;
+    this.#isAlarmRunning = true;
     try {
       await workForOneAlarm(this.#store, { clock, sleep });
     } finally {
-      this.#isAtWork = false;
+      this.#isAlarmRunning = false;
     }
-    // Do not await between `#isAtWork = false` and these reads, or work that arises in between would set no alarm.
-    const { hasWork, isRead, nextExpiryMs } = this.#store;
+    // Do not await between `#isAlarmRunning = false` and these reads, or work that arises in between would set no alarm.
+    const { hasWork, hasPinnedTables, nextExpiryMs } = this.#store;
     if (hasWork) await this.ctx.storage.setAlarm(clock());
-    else if (isRead) await this.ctx.storage.setAlarm(clock() + READ_MS);
+    else if (hasPinnedTables) await this.ctx.storage.setAlarm(clock() + READ_MS);
     else if (nextExpiryMs !== null) await this.ctx.storage.setAlarm(nextExpiryMs);
   }
 
   /** Sets an alarm, unless one is running: a running alarm picks up new work itself. */
   #wake(): void {
-    if (!this.#isAtWork) this.ctx.waitUntil(this.ctx.storage.setAlarm(clock()));
+    if (!this.#isAlarmRunning) this.ctx.waitUntil(this.ctx.storage.setAlarm(clock()));
   }
 
-  #opened({ dropsDamage } = { dropsDamage: false }): LsmStore | CorruptLocation {
+  #open({ dropsDamage } = { dropsDamage: false }): LsmStore | CorruptLocation {
     const sql = objectSql(this.ctx.storage);
     const inRows = sqliteTables(sql);
     const { SSTABLES: bucket } = this.env as StoreBindings;
     const { id } = this.ctx;
-    const storage = bucket ? movedTables(inRows, this.#inR2(bucket)) : inRows;
+    const storage = bucket ? migratingTables(inRows, this.#inR2(bucket)) : inRows;
     try {
-      if (dropsDamage) leaveOutDamagedRows(sql);
+      if (dropsDamage) dropDamagedRows(sql);
       return new LsmStore({
         sql,
         storage,
         // Flush through the stub, because the caller may be another Durable Object, which cannot access this object's
         // storage.
         account: LEDGER.open(async () => await this.#stores()?.get(id).flush()),
-        shape: bucket ? SHAPE_IN_R2 : SHAPE,
+        settings: bucket ? R2_SIZES : DEFAULT_SIZES,
         clock,
         sleep,
         after,
-        gatherTime: new GroupCommitWindow(() => this.ctx.storage.sync()),
+        commitWindow: new GroupCommitWindow(() => this.ctx.storage.sync()),
         newId: () => crypto.randomUUID(),
         firstSequence: firstSequence(),
         onWork: () => this.#wake(),
@@ -282,20 +282,20 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       tables,
       redis: () =>
         database.port({ traffic: storeTraffic(clock), deadline: deadlineAfter(clock, CACHE_MS) }),
-      keyOf: (table, part) => storeKey(space, "part", table, part),
+      cacheKey: (table, part) => storeKey(space, "part", table, part),
       counts: this.#partsInRedis,
     });
   }
 
-  async #answer<Answer>(
-    ask: (store: LsmStore) => Promise<Answer>,
+  async #run<Result>(
+    ask: (store: LsmStore) => Promise<Result>,
     kind?: "write",
-  ): Promise<OrDamaged<Answer>> {
-    if (!this.#listing.isDone) {
+  ): Promise<OrDamaged<Result>> {
+    if (!this.#registry.isDone) {
       const hasData = !(this.#store instanceof LsmStore && this.#store.isUnused);
       // A store that an earlier version created keeps serving even if registration fails. The next call retries.
-      if (hasData) await this.#listing.add().catch(() => {});
-      else if (kind === "write") await this.#listing.add();
+      if (hasData) await this.#registry.add().catch(() => {});
+      else if (kind === "write") await this.#registry.add();
     }
     if (!(this.#store instanceof LsmStore)) {
       return { kind: "corrupt", place: this.#store, isClosed: true };

@@ -45,7 +45,7 @@ const ratio = (a: number, b: number): number | null => (b === 0 ? null : a / b);
  * Counters reset when the Durable Object restarts, except for write amplification and `compactions`, which cover the
  * store's lifetime.
  */
-export function statsOf(store: LsmStore, l2: StoreStats["cache"]["l2"]): StoreStats {
+export function collectStats(store: LsmStore, l2: StoreStats["cache"]["l2"]): StoreStats {
   const { state, rows, account, stalls } = store.parts;
   const { filter, blocks, blocksRead, finds } = state.reader.counts;
   const { userBytes, storedBytes, compactions, damage } = rows.facts;

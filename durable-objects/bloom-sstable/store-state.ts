@@ -13,9 +13,9 @@ import { Corrupt, lostInLog } from "./corruption.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import { entriesOfLogRow, sizeOfLogRow } from "./rows/wal-row.ts";
-import type { Shape } from "./size-settings.ts";
+import type { SizeSettings } from "./size-settings.ts";
 import type { TableReader } from "./storage/table-reader.ts";
-import { type Entry, isLive, type KeyedEntry, Lost, ownEntry } from "./table/entry.ts";
+import { isLive, type KeyedEntry, Lost, ownEntry, type StoreEntry } from "./table/entry.ts";
 import type { TableMeta } from "./table/table.ts";
 import type { Account } from "./write/isolate-memory.ts";
 import { type LiveMax, Memtable } from "./write/memtable.ts";
@@ -35,7 +35,7 @@ export interface Frozen {
 }
 
 export interface KeyLookup {
-  readonly entry: Entry | null;
+  readonly entry: StoreEntry | null;
   /** The value of `StoreState.generation` when the read began. */
   readonly generation: number;
 }
@@ -43,7 +43,7 @@ export interface KeyLookup {
 interface LoggedGroup {
   readonly entries: readonly KeyedEntry[];
   /** The previous entries of the written keys, for those keys that were looked up. */
-  readonly replaced: ReadonlyMap<string, Entry | null>;
+  readonly replaced: ReadonlyMap<string, StoreEntry | null>;
 }
 
 export class StoreState {
@@ -115,7 +115,7 @@ export class StoreState {
   }
 
   /** Whether the memtable should be flushed. Until it is, compactions cannot remove the data that it hides. */
-  isFull({ memtableBytes, logBytes, tableBytes }: Shape): boolean {
+  isFull({ memtableBytes, logBytes, tableBytes }: SizeSettings): boolean {
     const hiddenBytesMax = Math.max(
       HIDDEN_TABLES_MIN * tableBytes,
       HIDDEN_SHARE_MAX * this.#tableBytes,
@@ -132,7 +132,7 @@ export class StoreState {
   }
 
   /** Returns the newest entry of a key in the memtables, or undefined if the tables must be consulted. */
-  inMemory(key: string): Entry | undefined {
+  inMemory(key: string): StoreEntry | undefined {
     return this.#memtable.get(key) ?? this.#frozen?.memtable.get(key);
   }
 
@@ -141,7 +141,7 @@ export class StoreState {
    *
    * @throws Corrupt when that entry is damaged, because returning an older entry would be wrong
    */
-  async look(key: string): Promise<KeyLookup> {
+  async lookUp(key: string): Promise<KeyLookup> {
     const generation = this.#generation;
     const entry =
       this.inMemory(key) ??
@@ -154,10 +154,10 @@ export class StoreState {
    * Brings the result of an earlier `lookUp` up to date, synchronously. Returns null if a flush has happened since, so
    * that the key must be looked up again.
    */
-  now(key: string, looked: KeyLookup): { readonly entry: Entry | null } | null {
+  revalidate(key: string, lookup: KeyLookup): { readonly entry: StoreEntry | null } | null {
     const recent = this.inMemory(key);
     if (recent !== undefined) return { entry: recent };
-    return looked.generation === this.#generation ? looked : null;
+    return lookup.generation === this.#generation ? lookup : null;
   }
 
   /** Makes entries visible after they were appended to the log. */
@@ -179,8 +179,8 @@ export class StoreState {
     if (this.#frozen === null) return [newest];
     // Each deleted or expired key may hide an entry of the older memtable, which must therefore list that many more
     // entries.
-    const gone = newest.filter((entry) => !isLive(entry, live.nowMs)).length;
-    const liveMax = live.liveMax + gone;
+    const deadKeys = newest.filter((entry) => !isLive(entry, live.nowMs)).length;
+    const liveMax = live.liveMax + deadKeys;
     return [newest, this.#frozen.memtable.list(range, { ...live, liveMax })];
   }
 
@@ -217,7 +217,8 @@ export class StoreState {
   }
 
   #put({ key, sequence, content }: KeyedEntry): void {
-    const hiddenBy = (entry: Entry) => guessHiddenBytes(this.#levels, entrySize({ ...entry, key }));
+    const hiddenBy = (entry: StoreEntry) =>
+      guessHiddenBytes(this.#levels, entrySize({ ...entry, key }));
     const previous = this.#memtable.get(key);
     if (previous === undefined || hiddenBy(previous) === 0)
       this.#hiddenBytes.guessed += hiddenBy({ sequence, content });

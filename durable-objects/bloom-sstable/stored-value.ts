@@ -1,5 +1,5 @@
 import type { ReadEntry } from "./read-many.ts";
-import type { Entry, EntryContent } from "./table/entry.ts";
+import type { EntryContent, StoreEntry } from "./table/entry.ts";
 
 /** A key's value, as the Durable Object returns it. */
 export interface StoredValue extends Omit<EntryContent, "untilMs"> {
@@ -15,7 +15,7 @@ export interface ReadValue extends StoredValue {
 }
 
 /** Returns null for a tombstone. */
-export function storedValue({ sequence, content }: Entry, nowMs: number): StoredValue | null {
+export function storedValue({ sequence, content }: StoreEntry, nowMs: number): StoredValue | null {
   if (content === null) return null;
   const { type, value, untilMs } = content;
   const version = String(sequence);

@@ -1,5 +1,5 @@
 import { Corrupt, type CorruptLocation, lostInLog } from "./corruption.ts";
-import { damagedRows, damagedTwins, isAmongTwins } from "./rows/damaged-rows.ts";
+import { checkMirroredRows, damagedRows, isMirroredRowsCursor } from "./rows/damaged-rows.ts";
 import type { StoreRows } from "./rows/store-rows.ts";
 import type { StoreState } from "./store-state.ts";
 import { entriesOfBlock } from "./table/block.ts";
@@ -51,7 +51,7 @@ export async function verify(
   const corrupt = after === "" ? [...damagedRows(rows)] : [];
   const lost = new Set<number>();
   let blocks = 0;
-  const noting = async (work: () => Promise<void>) => {
+  const catchDamage = async (work: () => Promise<void>) => {
     try {
       await work();
     } catch (error) {
@@ -66,15 +66,15 @@ export async function verify(
       const detail = "the bloom filter is damaged; nothing is lost, but reads are slower";
       corrupt.push({ table: table.id, block: null, detail });
     }
-    for (let place = 0; place < index.blockCount; ) {
+    for (let position = 0; position < index.blockCount; ) {
       await pause();
-      for (const block of await reader.span(table, index, place, SPAN_BYTES)) {
+      for (const block of await reader.span(table, index, position, SPAN_BYTES)) {
         if (block instanceof Corrupt) corrupt.push(block.place);
         else {
           const entries = entriesOfBlock(block);
-          if (entries.at(-1)?.key !== index.lastKey(place)) {
+          if (entries.at(-1)?.key !== index.lastKey(position)) {
             const detail = "the block's last key is not the one in the index";
-            corrupt.push({ table: table.id, block: place, detail });
+            corrupt.push({ table: table.id, block: position, detail });
           }
           for (const { sequence, content } of entries) {
             if (!(content instanceof Lost) || lost.has(sequence)) continue;
@@ -83,12 +83,12 @@ export async function verify(
           }
         }
         blocks += 1;
-        place += 1;
+        position += 1;
       }
     }
   };
-  for (let next = isAmongTwins(after) ? after : null; next !== null; await pause()) {
-    const page = damagedTwins(rows, next);
+  for (let next = isMirroredRowsCursor(after) ? after : null; next !== null; await pause()) {
+    const page = checkMirroredRows(rows, next);
     corrupt.push(...page.corrupt);
     next = page.after;
     bytes += SPAN_BYTES;
@@ -97,12 +97,12 @@ export async function verify(
   return await state.pins.during(async () => {
     const tables = state.levels
       .flat()
-      .filter(({ id }) => isAmongTwins(after) || id > after)
+      .filter(({ id }) => isMirroredRowsCursor(after) || id > after)
       .sort((a, b) => (a.id < b.id ? -1 : 1));
-    for (const [place, table] of tables.entries()) {
-      await noting(() => verifyTable(table));
+    for (const [position, table] of tables.entries()) {
+      await catchDamage(() => verifyTable(table));
       bytes += table.sizeBytes;
-      if (place < tables.length - 1 && isSpent()) return { blocks, corrupt, after: table.id };
+      if (position < tables.length - 1 && isSpent()) return { blocks, corrupt, after: table.id };
     }
     return { blocks, corrupt, after: null };
   });

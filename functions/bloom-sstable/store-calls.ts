@@ -57,19 +57,19 @@ export interface StoreRef {
 }
 
 /** @throws CorruptStore, UpstreamError */
-export async function askStore<Answer>(
+export async function callStore<Result>(
   deps: Pick<Deps, "config" | "isolate" | "traffic" | "attempts">,
   { tenant, store }: StoreRef,
   options: ObjectCallOptions,
-  ask: (stub: SstableStoreStub) => Promise<OrDamaged<Answer>>,
-): Promise<Answer> {
+  send: (stub: SstableStoreStub) => Promise<OrDamaged<Result>>,
+): Promise<Result> {
   const { config, isolate, traffic, attempts } = deps;
   const scope = { traffic, deadline: attempts.deadline, after };
   const name = `${config.instance}/${tenant}/${store}`;
   const object = { of: SSTABLE_STORE, objects: isolate.objects, name };
-  const answer = await askObject(scope, object, options, ask);
-  if (answer.kind === "corrupt") throw new CorruptStore(answer);
-  return answer.answer;
+  const result = await askObject(scope, object, options, send);
+  if (result.kind === "corrupt") throw new CorruptStore(result);
+  return result.answer;
 }
 
 /**

@@ -10,7 +10,7 @@ import type {
   Report,
   StatsRequest,
 } from "../../shared/protocols/metrics/health-signals.ts";
-import { askStore, CorruptStore } from "../bloom-sstable/store-calls.ts";
+import { CorruptStore, callStore } from "../bloom-sstable/store-calls.ts";
 import type { GaugeName } from "../http/metrics/prometheus.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { readGroup } from "../line-streams/groups.ts";
@@ -111,7 +111,7 @@ async function collectDamage(
 ): Promise<Gauge[]> {
   const [tenant = "", store = ""] = path.split("/");
   const scope = { config, isolate, traffic: stores.traffic, attempts: stores.attempts };
-  const isDamaged = await askStore(scope, { tenant, store }, READ, (stub) => stub.stats()).then(
+  const isDamaged = await callStore(scope, { tenant, store }, READ, (stub) => stub.stats()).then(
     (stats) => stats.damage !== null,
     (error: unknown) => error instanceof CorruptStore || Promise.reject(error),
   );

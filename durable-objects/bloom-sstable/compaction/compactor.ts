@@ -13,7 +13,7 @@ import type { Expiry } from "../expiry.ts";
 import { ALL_KEYS, type KeyRange } from "../key-range.ts";
 import type { Headroom } from "../rows/headroom.ts";
 import type { RunningCompaction, StoreMetadata, StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { StoreState } from "../store-state.ts";
 import { withoutExpired } from "../table/entry.ts";
@@ -24,11 +24,11 @@ import {
   type Compaction,
   firstEndingFrom,
   type Levels,
+  nextCollectionStep,
   nextCompaction,
   nextExpired,
   nextExpiryMs,
-  nextOfCollection,
-  nextOfWhole,
+  nextFullCompactionStep,
   overlapping,
   sizeOfLevel,
   withCompacted,
@@ -40,7 +40,7 @@ import { tableIterator } from "./table-iterator.ts";
  * Maximum number of tables in the next level that one table may overlap, because its next compaction must rewrite all
  * of them.
  */
-const BELOW_MAX = 10;
+const OVERLAP_MAX = 10;
 /** Number of blocks to merge before yielding to requests. */
 const BLOCKS_AT_ONCE = 16;
 /**
@@ -50,7 +50,7 @@ const BLOCKS_AT_ONCE = 16;
 const PENDING_TABLES_MAX = 2;
 
 export interface CompactorParts {
-  readonly shape: Shape;
+  readonly settings: SizeSettings;
   readonly state: StoreState;
   readonly rows: StoreRows;
   readonly expiry: Expiry;
@@ -73,7 +73,7 @@ export class Compactor {
   get hasWork(): boolean {
     const { compaction, damage, whole } = this.#parts.rows.facts;
     return (
-      damage === null && (compaction ?? whole ?? this.#due() ?? this.#nextOfCollection()) !== null
+      damage === null && (compaction ?? whole ?? this.#due() ?? this.#nextCollectionStep()) !== null
     );
   }
 
@@ -81,7 +81,7 @@ export class Compactor {
     const { damage, compaction } = this.#parts.rows.facts;
     if (damage !== null) return false;
     // The next step of a pass depends on the outputs of its running compaction.
-    return (compaction !== null && this.#pass !== null) || this.#nextOfCollection() !== null;
+    return (compaction !== null && this.#pass !== null) || this.#nextCollectionStep() !== null;
   }
 
   /** When expiring values will next trigger a compaction, or null if they never will. */
@@ -94,8 +94,8 @@ export class Compactor {
    * Schedules a full compaction, which merges all tables into one level. Also resumes compactions that were halted by
    * damage.
    */
-  planWhole(dropsDamage: boolean): void {
-    this.#parts.rows.note({ whole: { level: 0, after: "", dropsDamage }, damage: null });
+  planFullCompaction(dropsDamage: boolean): void {
+    this.#parts.rows.updateMetadata({ whole: { level: 0, after: "", dropsDamage }, damage: null });
   }
 
   /** Schedules garbage collection for a range. The range is merged with any range that is already queued. */
@@ -116,10 +116,10 @@ export class Compactor {
     const running = rows.facts.compaction ?? this.#begin();
     if (running === null) return;
     try {
-      await this.#advance(this.#fitted(running));
+      await this.#advance(this.#fitToFreeSpace(running));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      rows.note({ damage: error.place });
+      rows.updateMetadata({ damage: error.place });
     }
   }
 
@@ -128,7 +128,7 @@ export class Compactor {
    * so when space is short, only its oldest table is merged. The newer tables stay above it, so it is harmless if
    * earlier steps have already copied some of their entries.
    */
-  #fitted(running: RunningCompaction): RunningCompaction {
+  #fitToFreeSpace(running: RunningCompaction): RunningCompaction {
     const { rows, state, headroom } = this.#parts;
     if (headroom.measure() >= 1) return running;
     const flushed = (state.levels[0] ?? []).map(({ id }) => id);
@@ -136,22 +136,22 @@ export class Compactor {
     if (newer.length === 0) return running;
     const compaction = { ...running, inputs: running.inputs.filter((id) => !newer.includes(id)) };
     const { whole } = rows.facts;
-    rows.note({ compaction, whole: whole && { ...whole, level: 0, after: "" } });
+    rows.updateMetadata({ compaction, whole: whole && { ...whole, level: 0, after: "" } });
     this.#pass &&= { ...this.#pass, level: 0, after: "" };
     return compaction;
   }
 
   async #advance(running: RunningCompaction): Promise<void> {
-    const { rows, state, expiry, storage, newId, shape } = this.#parts;
-    const inputs = inputsOf(state.levels, running);
+    const { rows, state, expiry, storage, newId, settings } = this.#parts;
+    const inputs = resolveInputs(state.levels, running);
     const below = state.levels[running.level + 1] ?? [];
-    if (this.#isMove(running, inputs, below)) return this.#finish(running, inputs, inputs);
+    if (this.#isTrivialMove(running, inputs, below)) return this.#finish(running, inputs, inputs);
     // The last input is not replaced until the compaction finishes.
     const replaced = (state.levels[running.level] ?? [])
       .filter((table) => inputs.includes(table))
       .slice(0, -1);
-    const installAtBytes = PENDING_TABLES_MAX * shape.tableBytes - sizeOfLevel(running.outputs);
-    const writer = new TableWriter(shape);
+    const installAtBytes = PENDING_TABLES_MAX * settings.tableBytes - sizeOfLevel(running.outputs);
+    const writer = new TableWriter(settings);
     const canInstall = (key: string) =>
       writer.sizeBytes >= installAtBytes && replaced.some(({ lastKey }) => lastKey === key);
     const mayHideGarbage = !running.isBottom && inputs.some(hasGarbage);
@@ -164,9 +164,10 @@ export class Compactor {
       if (!(running.isBottom && entry.content === null)) writer.add(entry.key, entry);
       if (mayHideGarbage) sizes.push(entrySize(entry));
       after = entry.key;
-      const placeBelow = firstEndingFrom(below, entry.key);
-      firstBelow ??= placeBelow;
-      const hasRoom = writer.sizeBytes < shape.tableBytes && placeBelow - firstBelow < BELOW_MAX;
+      const indexBelow = firstEndingFrom(below, entry.key);
+      firstBelow ??= indexBelow;
+      const hasRoom =
+        writer.sizeBytes < settings.tableBytes && indexBelow - firstBelow < OVERLAP_MAX;
       return hasRoom && !canInstall(after);
     });
     const covered = canInstall(after) ? replaced.filter(({ lastKey }) => lastKey <= after) : [];
@@ -178,7 +179,8 @@ export class Compactor {
       outputs.push(await withHiddenBytes(meta, sizes, { older, reader: state.reader }));
     }
     if (isOver) this.#finish(running, inputs, outputs);
-    else if (covered.length === 0) rows.note({ compaction: { ...running, outputs, after } });
+    else if (covered.length === 0)
+      rows.updateMetadata({ compaction: { ...running, outputs, after } });
     else {
       const rest = inputs.filter((table) => !covered.includes(table)).map(({ id }) => id);
       const compaction = { ...running, inputs: rest, outputs: [], after };
@@ -190,7 +192,7 @@ export class Compactor {
    * Whether the compaction is a trivial move: its only input can move to the next level unchanged, because it overlaps
    * no table there and has no entries to drop.
    */
-  #isMove(
+  #isTrivialMove(
     { after, from, level, isBottom }: RunningCompaction,
     inputs: readonly TableMeta[],
     below: readonly TableMeta[],
@@ -198,7 +200,7 @@ export class Compactor {
     const [only] = inputs;
     if (only === undefined || inputs.length > 1 || after !== null) return false;
     if (from === level || this.#dropsDamage) return false;
-    return !(isBottom && only.deletions > 0) && overlapping(below, inputs).length <= BELOW_MAX;
+    return !(isBottom && only.deletions > 0) && overlapping(below, inputs).length <= OVERLAP_MAX;
   }
 
   get #dropsDamage(): boolean {
@@ -206,10 +208,10 @@ export class Compactor {
   }
 
   #due(): Compaction | null {
-    const { state, rows, expiry, headroom, shape } = this.#parts;
+    const { state, rows, expiry, headroom, settings } = this.#parts;
     const { compactedTo } = rows.facts;
     // Level 0 may hold several copies of a key, which a store that is short of space cannot afford.
-    const sizes = headroom.isShort ? { ...shape, flushedMax: 1 } : shape;
+    const sizes = headroom.isShort ? { ...settings, flushedMax: 1 } : settings;
     return (
       nextCompaction(state.levels, sizes, (level) => compactedTo[level] ?? "") ??
       nextExpired(state.levels, expiry.nowMs())
@@ -220,14 +222,14 @@ export class Compactor {
    * Returns the next compaction of the current pass. When that pass is over, starts a new one: over all keys if there
    * is enough garbage, and otherwise over the queued range.
    */
-  #nextOfCollection(): ReturnType<typeof nextOfCollection> {
-    const { state, expiry, shape } = this.#parts;
-    const next = this.#pass && nextOfCollection(state.levels, this.#pass);
+  #nextCollectionStep(): ReturnType<typeof nextCollectionStep> {
+    const { state, expiry, settings } = this.#parts;
+    const next = this.#pass && nextCollectionStep(state.levels, this.#pass);
     if (next !== null) return next;
-    const range = hasMuchGarbage(state.levels, shape) ? ALL_KEYS : this.#queued;
+    const range = hasMuchGarbage(state.levels, settings) ? ALL_KEYS : this.#queued;
     this.#pass = range && { ...range, atMs: expiry.nowMs(), level: 0, after: "" };
     this.#queued = null;
-    const first = this.#pass && nextOfCollection(state.levels, this.#pass);
+    const first = this.#pass && nextCollectionStep(state.levels, this.#pass);
     if (first === null) this.#pass = null;
     return first;
   }
@@ -237,20 +239,22 @@ export class Compactor {
     const due = this.#due() ?? this.#advancePass();
     const { whole } = rows.facts;
     const planned =
-      due === null && whole !== null ? nextOfWhole(state.levels, whole, expiry.nowMs()) : null;
+      due === null && whole !== null
+        ? nextFullCompactionStep(state.levels, whole, expiry.nowMs())
+        : null;
     const next = due ?? planned?.compaction;
     if (next === undefined) {
-      rows.note({ whole: null });
+      rows.updateMetadata({ whole: null });
       return null;
     }
     const inputs = next.inputs.map(({ id }) => id);
     const compaction = { ...next, inputs, outputs: [], after: null };
-    rows.note({ compaction, whole: planned?.whole ?? whole });
+    rows.updateMetadata({ compaction, whole: planned?.whole ?? whole });
     return compaction;
   }
 
   #advancePass(): Compaction | null {
-    const next = this.#nextOfCollection();
+    const next = this.#nextCollectionStep();
     this.#pass = next?.pass ?? null;
     return next?.compaction ?? null;
   }
@@ -260,7 +264,7 @@ export class Compactor {
     const range = after === null ? ALL_KEYS : { ...ALL_KEYS, from: `${after}\0` };
     const options = { skipsDamage: this.#dropsDamage };
     let blocks = 0;
-    return runsOf(state.levels, inputs).map((tables) => {
+    return groupIntoRuns(state.levels, inputs).map((tables) => {
       const run = tableIterator(state.reader, tables, range, options);
       return {
         async next() {
@@ -305,7 +309,7 @@ function hasGarbage({ deletions, hiddenBytes, expiry }: TableMeta): boolean {
   return deletions > 0 || hiddenBytes !== undefined || expiry !== undefined;
 }
 
-function inputsOf(levels: Levels, { inputs }: RunningCompaction): readonly TableMeta[] {
+function resolveInputs(levels: Levels, { inputs }: RunningCompaction): readonly TableMeta[] {
   const tables = new Map(levels.flat().map((table) => [table.id, table]));
   return inputs.flatMap((id) => tables.get(id) ?? []);
 }
@@ -314,7 +318,10 @@ function inputsOf(levels: Levels, { inputs }: RunningCompaction): readonly Table
  * Groups the inputs into sorted runs, newest first. Each level 0 table is its own run, and the inputs of each deeper
  * level form one run.
  */
-function runsOf(levels: Levels, inputs: readonly TableMeta[]): readonly (readonly TableMeta[])[] {
+function groupIntoRuns(
+  levels: Levels,
+  inputs: readonly TableMeta[],
+): readonly (readonly TableMeta[])[] {
   const chosen = new Set(inputs);
   const [flushed = [], ...deeper] = levels.map((level) =>
     level.filter((table) => chosen.has(table)),

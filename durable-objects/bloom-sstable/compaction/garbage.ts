@@ -4,7 +4,7 @@
  * megabyte in an older table, so level sizes do not reveal the amount of garbage. Values that were replaced by values
  * of a similar size are not counted: they fill the levels, and ordinary compactions remove them.
  */
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { TableReader } from "../storage/table-reader.ts";
 import type { KeyedEntry } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
@@ -63,7 +63,7 @@ export async function withHiddenBytes(
   return { ...table, hiddenBytes: Math.max(1, Math.round(bytes * scale)) };
 }
 
-export function hasMuchGarbage(levels: Levels, { tableBytes }: Shape): boolean {
+export function hasMuchGarbage(levels: Levels, { tableBytes }: SizeSettings): boolean {
   const tables = levels.flat();
   const garbageBytes = tables.reduce((sum, { hiddenBytes = 0 }) => sum + hiddenBytes, 0);
   return garbageBytes >= Math.max(tableBytes, GARBAGE_SHARE_MAX * sizeOfLevel(tables));

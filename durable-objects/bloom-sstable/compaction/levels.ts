@@ -9,7 +9,7 @@
  */
 import type { KeyRange } from "../key-range.ts";
 import { lowerBound } from "../lower-bound.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { TableMeta } from "../table/table.ts";
 
 export type Levels = readonly (readonly TableMeta[])[];
@@ -35,32 +35,32 @@ export function withCompacted(
   { level, inputs }: Pick<Compaction, "level" | "inputs">,
   outputs: readonly TableMeta[],
 ): Levels {
-  const gone = new Set(inputs.map(({ id }) => id));
+  const removed = new Set(inputs.map(({ id }) => id));
   const depth = Math.max(levels.length, level + 1);
   return Array.from({ length: depth }, (_, at) => {
-    const kept = (levels[at] ?? []).filter(({ id }) => !gone.has(id));
-    if (at !== level) return kept;
-    return [...kept, ...outputs].sort((a, b) => (a.firstKey < b.firstKey ? -1 : 1));
+    const remaining = (levels[at] ?? []).filter(({ id }) => !removed.has(id));
+    if (at !== level) return remaining;
+    return [...remaining, ...outputs].sort((a, b) => (a.firstKey < b.firstKey ? -1 : 1));
   });
 }
 
 /** Yields the tables whose range includes the key, newest first. */
 export function* tablesFor(levels: Levels, key: string): Generator<TableMeta> {
   const [flushed = [], ...deeper] = levels;
-  for (const table of flushed) if (holds(table, key)) yield table;
+  for (const table of flushed) if (covers(table, key)) yield table;
   for (const level of deeper) {
     const table = level[firstEndingFrom(level, key)];
-    if (table !== undefined && holds(table, key)) yield table;
+    if (table !== undefined && covers(table, key)) yield table;
   }
 }
 
-function holds({ firstKey, lastKey }: TableMeta, key: string): boolean {
+function covers({ firstKey, lastKey }: TableMeta, key: string): boolean {
   return firstKey <= key && key <= lastKey;
 }
 
 /** Returns the index of the first table in a sorted level whose last key is at least `key`. */
 export function firstEndingFrom(level: readonly TableMeta[], key: string): number {
-  return lowerBound(level.length, (place) => (level[place]?.lastKey ?? "") < key);
+  return lowerBound(level.length, (index) => (level[index]?.lastKey ?? "") < key);
 }
 
 export function sizeOfLevel(level: readonly TableMeta[]): number {
@@ -68,11 +68,14 @@ export function sizeOfLevel(level: readonly TableMeta[]): number {
 }
 
 /** Returns the size of each level as a multiple of its compaction threshold. */
-export function levelFill(levels: Levels, { flushedMax, level1Bytes, growth }: Shape): number[] {
+export function levelFill(
+  levels: Levels,
+  { flushedMax, level1Bytes, growth }: SizeSettings,
+): number[] {
   const [flushed = [], ...deeper] = levels;
   return [
     flushed.length / flushedMax,
-    ...deeper.map((tables, place) => sizeOfLevel(tables) / (level1Bytes * growth ** place)),
+    ...deeper.map((tables, index) => sizeOfLevel(tables) / (level1Bytes * growth ** index)),
   ];
 }
 
@@ -83,16 +86,16 @@ export function levelFill(levels: Levels, { flushedMax, level1Bytes, growth }: S
  */
 export function nextCompaction(
   levels: Levels,
-  shape: Shape,
+  settings: SizeSettings,
   after: (level: number) => string,
 ): Compaction | null {
-  const fill = levelFill(levels, shape);
+  const fill = levelFill(levels, settings);
   const fullest = Math.max(...fill);
   if (fullest < 1) return null;
   const from = fill.indexOf(fullest);
   const tables = levels[from] ?? [];
   const next = tables.find(({ firstKey }) => firstKey > after(from)) ?? tables[0];
-  return next === undefined ? null : compactionOf(levels, from, from === 0 ? tables : [next]);
+  return next === undefined ? null : planMerge(levels, from, from === 0 ? tables : [next]);
 }
 
 /**
@@ -102,7 +105,7 @@ export function nextCompaction(
 export function nextExpired(levels: Levels, nowMs: number): Compaction | null {
   for (const [level, tables] of levels.entries()) {
     const next = level === 0 ? undefined : tables.find((table) => halfExpiredMs(table) <= nowMs);
-    if (next !== undefined) return rewriting(levels, level, next);
+    if (next !== undefined) return planRewrite(levels, level, next);
   }
   return null;
 }
@@ -131,7 +134,7 @@ export interface Collection extends KeyRange {
  * Returns the next compaction of a pass and the resulting progress, or null when the pass is over. Tombstones, expired
  * values and values that hide larger values move down until there is nothing left for them to hide.
  */
-export function nextOfCollection(
+export function nextCollectionStep(
   levels: Levels,
   pass: Collection,
 ): { readonly compaction: Compaction; readonly pass: Collection } | null {
@@ -145,22 +148,22 @@ export function nextOfCollection(
     });
     if (next === undefined) continue;
     if (level === 0) {
-      return { compaction: compactionOf(levels, 0, tables), pass: { ...pass, level: 1 } };
+      return { compaction: planMerge(levels, 0, tables), pass: { ...pass, level: 1 } };
     }
     const compaction = isBottom(levels, level, [next])
-      ? rewriting(levels, level, next)
-      : compactionOf(levels, level, [next]);
+      ? planRewrite(levels, level, next)
+      : planMerge(levels, level, [next]);
     return { compaction, pass: { ...pass, level, after: next.lastKey } };
   }
   return null;
 }
 
-function rewriting(levels: Levels, level: number, table: TableMeta): Compaction {
+function planRewrite(levels: Levels, level: number, table: TableMeta): Compaction {
   return { from: level, level, inputs: [table], isBottom: isBottom(levels, level, [table]) };
 }
 
 /** The progress of a full compaction, which an operator requests to merge all tables into the deepest level. */
-export interface Whole {
+export interface FullCompaction {
   /** All levels above this level are done. */
   readonly level: number;
   /** In the current level, the tables up to this key are done. */
@@ -173,11 +176,11 @@ export interface Whole {
  * Returns the next step of a full compaction and the resulting progress, or null when it is complete. Tables in the
  * deepest level are rewritten if they contain an expired value.
  */
-export function nextOfWhole(
+export function nextFullCompactionStep(
   levels: Levels,
-  whole: Whole,
+  whole: FullCompaction,
   nowMs: number,
-): { readonly compaction: Compaction; readonly whole: Whole } | null {
+): { readonly compaction: Compaction; readonly whole: FullCompaction } | null {
   const deepest = Math.max(
     1,
     levels.findLastIndex((tables) => tables.length > 0),
@@ -191,16 +194,16 @@ export function nextOfWhole(
     });
     if (next === undefined) continue;
     if (level === 0) {
-      return { compaction: compactionOf(levels, 0, tables), whole: { ...whole, level: 1, after } };
+      return { compaction: planMerge(levels, 0, tables), whole: { ...whole, level: 1, after } };
     }
     const compaction =
-      level < deepest ? compactionOf(levels, level, [next]) : rewriting(levels, level, next);
+      level < deepest ? planMerge(levels, level, [next]) : planRewrite(levels, level, next);
     return { compaction, whole: { ...whole, level, after: next.lastKey } };
   }
   return null;
 }
 
-function compactionOf(levels: Levels, from: number, chosen: readonly TableMeta[]): Compaction {
+function planMerge(levels: Levels, from: number, chosen: readonly TableMeta[]): Compaction {
   const level = from + 1;
   const inputs = [...chosen, ...overlapping(levels[level] ?? [], chosen)];
   return { from, level, inputs, isBottom: isBottom(levels, level, inputs) };
@@ -216,9 +219,9 @@ export function overlapping(
   tables: readonly TableMeta[],
 ): readonly TableMeta[] {
   const first = tables.reduce(
-    (least, { firstKey }) => (firstKey < least ? firstKey : least),
+    (min, { firstKey }) => (firstKey < min ? firstKey : min),
     "\xff".repeat(513),
   );
-  const last = tables.reduce((most, { lastKey }) => (lastKey > most ? lastKey : most), "");
+  const last = tables.reduce((max, { lastKey }) => (lastKey > max ? lastKey : max), "");
   return level.filter(({ firstKey, lastKey }) => firstKey <= last && lastKey >= first);
 }

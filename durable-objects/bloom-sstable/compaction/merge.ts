@@ -3,7 +3,7 @@
  * Merges sorted runs of entries, keeping only the newest entry of each key.
  */
 import type { KeyRange } from "../key-range.ts";
-import { type KeyedEntry, over } from "../table/entry.ts";
+import { type KeyedEntry, supersede } from "../table/entry.ts";
 
 /** A sorted sequence of entries that is read in chunks. */
 export interface Run {
@@ -12,13 +12,13 @@ export interface Run {
 }
 
 /** Creates a run from entries that are already in memory. */
-export function runOf(entries: readonly KeyedEntry[]): Run {
+export function createRun(entries: readonly KeyedEntry[]): Run {
   let rest: readonly KeyedEntry[] | null = entries;
   return {
     async next() {
-      const part = rest;
+      const chunk = rest;
       rest = null;
-      return part;
+      return chunk;
     },
   };
 }
@@ -26,7 +26,7 @@ export function runOf(entries: readonly KeyedEntry[]): Run {
 /** A read position in a run. */
 class Cursor {
   readonly #run: Run;
-  #part: readonly KeyedEntry[] = [];
+  #chunk: readonly KeyedEntry[] = [];
   #at = 0;
   #isOver = false;
 
@@ -35,11 +35,11 @@ class Cursor {
   }
 
   get entry(): KeyedEntry | undefined {
-    return this.#part[this.#at];
+    return this.#chunk[this.#at];
   }
 
   get needsPart(): boolean {
-    return this.#at >= this.#part.length && !this.#isOver;
+    return this.#at >= this.#chunk.length && !this.#isOver;
   }
 
   advance(): void {
@@ -48,9 +48,9 @@ class Cursor {
 
   async load(): Promise<void> {
     while (this.needsPart) {
-      const part = await this.#run.next();
-      this.#isOver = part === null;
-      this.#part = part ?? [];
+      const chunk = await this.#run.next();
+      this.#isOver = chunk === null;
+      this.#chunk = chunk ?? [];
       this.#at = 0;
     }
   }
@@ -94,7 +94,7 @@ function takeNext(cursors: readonly Cursor[], isReversed: boolean): KeyedEntry {
   for (const cursor of cursors) {
     const { entry } = cursor;
     if (entry?.key !== newest.key) continue;
-    if (entry !== found) newest = { key: newest.key, ...over(entry, newest) };
+    if (entry !== found) newest = { key: newest.key, ...supersede(entry, newest) };
     cursor.advance();
   }
   return newest;

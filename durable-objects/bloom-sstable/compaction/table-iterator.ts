@@ -33,7 +33,7 @@ export function tableIterator(
   range: KeyRange,
   { skipsDamage = false }: { readonly skipsDamage?: boolean } = {},
 ): Run {
-  const indexOf = async (table: TableMeta): Promise<TableIndex | null> => {
+  const loadIndex = async (table: TableMeta): Promise<TableIndex | null> => {
     try {
       return await reader.index(table);
     } catch (error) {
@@ -43,24 +43,24 @@ export function tableIterator(
   };
   const step = range.isReversed ? -1 : 1;
   let at = firstTable(tables, range);
-  let place: number | null = null;
+  let position: number | null = null;
   let aheadBytes = AHEAD_BYTES_MIN;
   let blocks: (Uint8Array<ArrayBuffer> | Corrupt)[] = [];
   /** Loads the next blocks. Returns false at the end. */
   const load = async (): Promise<boolean> => {
     for (let table = tables[at]; table !== undefined; table = tables[at]) {
-      const index = await indexOf(table);
-      const next = place ?? (index === null ? 0 : firstBlock(index, range));
+      const index = await loadIndex(table);
+      const next = position ?? (index === null ? 0 : firstBlock(index, range));
       if (index !== null && next >= 0 && next < index.blockCount) {
         const { first, sizeBytes } = spanAt(index, next, aheadBytes, range);
         blocks = [...(await reader.span(table, index, first, sizeBytes))];
         if (range.isReversed) blocks.reverse();
-        place = next + step * blocks.length;
+        position = next + step * blocks.length;
         aheadBytes = Math.min(4 * aheadBytes, AHEAD_BYTES_MAX);
         return true;
       }
       at += step;
-      place = null;
+      position = null;
     }
     return false;
   };
@@ -80,11 +80,11 @@ export function tableIterator(
 
 function firstTable(tables: readonly TableMeta[], { from, end, isReversed }: KeyRange): number {
   if (!isReversed) return firstEndingFrom(tables, from);
-  const behind =
+  const endIndex =
     end === null
       ? tables.length
-      : lowerBound(tables.length, (place) => (tables[place]?.firstKey ?? "") < end);
-  return behind - 1;
+      : lowerBound(tables.length, (position) => (tables[position]?.firstKey ?? "") < end);
+  return endIndex - 1;
 }
 
 function firstBlock(index: TableIndex, { from, end, isReversed }: KeyRange): number {
@@ -96,13 +96,13 @@ function firstBlock(index: TableIndex, { from, end, isReversed }: KeyRange): num
 /** Returns the span of blocks to read at once: the block at `position`, and the following blocks in iteration order. */
 function spanAt(
   index: TableIndex,
-  place: number,
+  position: number,
   aheadBytes: number,
   { isReversed }: KeyRange,
 ): { readonly first: number; readonly sizeBytes: number } {
-  if (!isReversed) return { first: place, sizeBytes: aheadBytes };
-  const at = index.offset(place);
-  const first = lowerBound(place, (block) => index.offset(block) <= at - aheadBytes);
+  if (!isReversed) return { first: position, sizeBytes: aheadBytes };
+  const at = index.offset(position);
+  const first = lowerBound(position, (block) => index.offset(block) <= at - aheadBytes);
   return { first, sizeBytes: at - index.offset(first) + 1 };
 }
 

@@ -12,37 +12,37 @@ const ENCODER = new TextEncoder();
 const CHECKSUM_SIZE = 8;
 
 export function checksummedText(value: object | string): string {
-  return sealedOnce(value).repeat(2);
+  return encodeSingleCopy(value).repeat(2);
 }
 
 /** Encodes a single copy, for a value whose second copy is stored in another row. */
-export function sealedOnce(value: object | string): string {
+export function encodeSingleCopy(value: object | string): string {
   const json = JSON.stringify(value).replace(/[^\0-\x7f]/g, escaped);
   return checksum(json) + json;
 }
 
 /** Decodes the first intact copy, or returns null if both copies are damaged. */
-export function unsealedText<Value>(text: string): Value | null {
-  const copy = [...copiesOf(text), text].find(isWhole);
+export function parseChecksummedText<Value>(text: string): Value | null {
+  const copy = [...splitCopies(text), text].find(hasValidChecksum);
   return copy === undefined ? null : (JSON.parse(copy.slice(CHECKSUM_SIZE)) as Value);
 }
 
 /** Decodes a text that has a single copy, or returns null if it is damaged. */
-export function unsealedOnce<Value>(text: string): Value | null {
-  return isWhole(text) ? (JSON.parse(text.slice(CHECKSUM_SIZE)) as Value) : null;
+export function decodeSingleCopy<Value>(text: string): Value | null {
+  return hasValidChecksum(text) ? (JSON.parse(text.slice(CHECKSUM_SIZE)) as Value) : null;
 }
 
 /** Whether all copies are intact. */
 export function isIntact(text: string): boolean {
-  return copiesOf(text).every(isWhole) || isWhole(text);
+  return splitCopies(text).every(hasValidChecksum) || hasValidChecksum(text);
 }
 
-function copiesOf(text: string): readonly string[] {
+function splitCopies(text: string): readonly string[] {
   const middle = text.length / 2;
   return [text.slice(0, middle), text.slice(middle)];
 }
 
-function isWhole(copy: string): boolean {
+function hasValidChecksum(copy: string): boolean {
   return copy.slice(0, CHECKSUM_SIZE) === checksum(copy.slice(CHECKSUM_SIZE));
 }
 

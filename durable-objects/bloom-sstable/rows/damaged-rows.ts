@@ -7,17 +7,17 @@ import type { CorruptLocation } from "../corruption.ts";
 import { unsealed } from "../table/checksum.ts";
 import { isIntact } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
-import { forgetDamagedFacts, StoreRows } from "./store-rows.ts";
+import { deleteDamagedMetadata, StoreRows } from "./store-rows.ts";
 import { emptyLogRow, type LogRow, readLogRow } from "./wal-row.ts";
 
 export function damagedRows(rows: StoreRows): readonly CorruptLocation[] {
   const inLog: CorruptLocation[] = [];
   for (const row of rows.log()) {
-    const detail = damageOf(row);
+    const detail = describeDamage(row);
     if (detail !== null) inLog.push({ table: "wal", block: row.lastSequence, detail });
   }
-  const inTexts = rows.damagedTexts().map((what) => {
-    const detail = `one copy of ${what} is damaged; nothing is lost as long as the other copy is intact`;
+  const inTexts = rows.damagedTexts().map((rowName) => {
+    const detail = `one copy of ${rowName} is damaged; nothing is lost as long as the other copy is intact`;
     return { table: "manifest", block: null, detail };
   });
   return [...inLog, ...inTexts, ...rows.ops.damaged()];
@@ -26,25 +26,25 @@ export function damagedRows(rows: StoreRows): readonly CorruptLocation[] {
 /** Separates the table name from the last checked row in a cursor. SSTable IDs never contain this character. */
 const SEPARATOR = " ";
 
-export const isAmongTwins = (after: string) => after === "" || after.includes(SEPARATOR);
+export const isMirroredRowsCursor = (after: string) => after === "" || after.includes(SEPARATOR);
 
 /**
  * Checks the next page of the mirrored rows (fencing tokens and batches), of which there may be a million. The returned
  * `after` is null at the end.
  */
-export function damagedTwins(
+export function checkMirroredRows(
   rows: StoreRows,
   after: string,
 ): { readonly corrupt: readonly CorruptLocation[]; readonly after: string | null } {
   const [first, second] = rows.twins;
   const begin = `${second.table}${SEPARATOR}`;
-  const twins = after.startsWith(begin) ? second : first;
-  const { corrupt, last } = twins.check(after.slice(twins.table.length + 1));
-  if (last !== null) return { corrupt, after: `${twins.table}${SEPARATOR}${last}` };
-  return { corrupt, after: twins === first ? begin : null };
+  const mirrored = after.startsWith(begin) ? second : first;
+  const { corrupt, last } = mirrored.check(after.slice(mirrored.table.length + 1));
+  if (last !== null) return { corrupt, after: `${mirrored.table}${SEPARATOR}${last}` };
+  return { corrupt, after: mirrored === first ? begin : null };
 }
 
-function damageOf(row: LogRow): string | null {
+function describeDamage(row: LogRow): string | null {
   const { lastSequence, bytes, keys, known = "" } = row;
   if ((readLogRow(row)?.lastSequence ?? lastSequence) !== lastSequence) {
     return "the number of the row is damaged; nothing is lost, and the next flush or restart corrects it";
@@ -70,8 +70,8 @@ function damageOf(row: LogRow): string | null {
  *
  * @throws Corrupt if a later version wrote a row. No data is deleted in that case
  */
-export function leaveOutDamagedRows(sql: Sql): void {
-  forgetDamagedFacts(sql);
+export function dropDamagedRows(sql: Sql): void {
+  deleteDamagedMetadata(sql);
   const rows = new StoreRows(sql);
   const [lost, fillers]: [LogRow[], LogRow[]] = [[], []];
   let previousSequence = rows.facts.flushedSequence;

@@ -11,12 +11,12 @@ import {
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
-import { MirroredRows, TWIN_COLUMNS } from "./mirrored-rows.ts";
+import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
 import type { Sql } from "./sql.ts";
 
 /** `until_ms` is 0 while the key exists and its value does not expire. */
 const SCHEMA = `
-  CREATE TABLE IF NOT EXISTS fences (${TWIN_COLUMNS}) WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS fences (${MIRRORED_COLUMNS}) WITHOUT ROWID;
   CREATE INDEX IF NOT EXISTS fences_that_end ON fences (until_ms) WHERE until_ms > 0;
 `;
 
@@ -26,24 +26,24 @@ const LOST =
 export class FencingTokenRows {
   readonly rows: MirroredRows;
   readonly #sql: Sql;
-  #areAny: boolean;
+  #hasTokens: boolean;
   /**
    * Whether any tokens belong to deleted or expiring keys, and are therefore scheduled for deletion. If such a key is
    * written again, that deletion must be cancelled.
    */
-  #mayEnd: boolean;
+  #hasExpiringTokens: boolean;
 
   constructor(sql: Sql) {
     this.#sql = sql;
     this.rows = new MirroredRows(sql, { table: "fences", schema: SCHEMA, lost: LOST });
-    this.#areAny = sql.all("SELECT 1 FROM fences LIMIT 1").length > 0;
-    this.#mayEnd = this.#doEnd();
+    this.#hasTokens = sql.all("SELECT 1 FROM fences LIMIT 1").length > 0;
+    this.#hasExpiringTokens = this.#queryHasExpiringTokens();
   }
 
   /** Returns a key's tokens, or `Corrupt` if they are damaged, because a stale token could then not be detected. */
   of(key: string): readonly KnownOp[] | Corrupt {
-    const known = this.rows.get(key);
-    return known instanceof Corrupt ? known : parseOps(known ?? "");
+    const text = this.rows.get(key);
+    return text instanceof Corrupt ? text : parseOps(text ?? "");
   }
 
   /** Saves changed tokens. Call it in the transaction that saves the entries. */
@@ -54,25 +54,25 @@ export class FencingTokenRows {
   ): void {
     for (const [key, ops] of fences) {
       this.rows.put({ name: key, text: opsText(ops) }, 0);
-      this.#areAny = true;
+      this.#hasTokens = true;
     }
-    if (!this.#areAny) return;
+    if (!this.#hasTokens) return;
     for (const { key, content } of entries) {
       const goneMs = content === null ? nowMs : content.untilMs;
-      if (goneMs !== undefined) this.#mayEnd = true;
-      if (!this.#mayEnd) continue;
+      if (goneMs !== undefined) this.#hasExpiringTokens = true;
+      if (!this.#hasExpiringTokens) continue;
       const untilMs = goneMs === undefined ? 0 : goneMs + FENCES_KEPT_MS;
       this.#sql.run("UPDATE fences SET until_ms = ? WHERE name = ?", untilMs, key);
     }
   }
 
   forget(nowMs: number): void {
-    if (!this.#mayEnd) return;
+    if (!this.#hasExpiringTokens) return;
     this.#sql.run("DELETE FROM fences WHERE until_ms > 0 AND until_ms < ?", nowMs);
-    this.#mayEnd = this.#doEnd();
+    this.#hasExpiringTokens = this.#queryHasExpiringTokens();
   }
 
-  #doEnd(): boolean {
+  #queryHasExpiringTokens(): boolean {
     return this.#sql.all("SELECT 1 FROM fences WHERE until_ms > 0 LIMIT 1").length > 0;
   }
 }

@@ -8,7 +8,7 @@
  */
 import { isStorageFull } from "../../../shared/kernel/errors.ts";
 import type { Clock } from "../../../shared/kernel/time.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { Sql } from "./sql.ts";
 import type { StoreRows } from "./store-rows.ts";
 
@@ -31,7 +31,7 @@ class Rollback extends Error {}
 interface HeadroomParts {
   readonly sql: Sql;
   readonly rows: StoreRows;
-  readonly shape: Pick<Shape, "reserveBytes">;
+  readonly settings: Pick<SizeSettings, "reserveBytes">;
   readonly clock: Clock;
 }
 
@@ -44,7 +44,7 @@ export class Headroom {
   constructor(parts: HeadroomParts) {
     this.#parts = parts;
     this.#capacityBytes =
-      parts.rows.facts.capacityBytes ?? ASSUMED_SHARE * parts.shape.reserveBytes;
+      parts.rows.facts.capacityBytes ?? ASSUMED_SHARE * parts.settings.reserveBytes;
   }
 
   /** Whether the last measurement found the reserve in use. */
@@ -57,10 +57,10 @@ export class Headroom {
    * reserve is in use.
    */
   measure(incomingBytes = 0): number {
-    const { sql, shape, clock } = this.#parts;
+    const { sql, settings, clock } = this.#parts;
     const sizeBytes = sql.sizeBytes();
     // Rewriting a small store takes no more than its own size.
-    const reserveBytes = Math.min(shape.reserveBytes, sizeBytes);
+    const reserveBytes = Math.min(settings.reserveBytes, sizeBytes);
     const left = () => (this.#capacityBytes - sizeBytes - incomingBytes) / reserveBytes;
     if (left() < 1 && clock() >= this.#nextProbeMs) {
       this.#probe({ sizeBytes, wantedBytes: incomingBytes + 2 * reserveBytes });
@@ -70,8 +70,8 @@ export class Headroom {
   }
 
   #probe({ sizeBytes, wantedBytes }: Record<"sizeBytes" | "wantedBytes", number>): void {
-    const { sql, rows, shape, clock } = this.#parts;
-    const fillerBytes = Math.ceil(FILLER_SHARE * shape.reserveBytes);
+    const { sql, rows, settings, clock } = this.#parts;
+    const fillerBytes = Math.ceil(FILLER_SHARE * settings.reserveBytes);
     let freeBytes = 0;
     try {
       sql.atomically(() => {
@@ -85,6 +85,6 @@ export class Headroom {
     }
     this.#capacityBytes = sizeBytes + freeBytes;
     if (freeBytes < wantedBytes) this.#nextProbeMs = clock() + LIMIT_TTL_MS;
-    else rows.note({ capacityBytes: this.#capacityBytes });
+    else rows.updateMetadata({ capacityBytes: this.#capacityBytes });
   }
 }

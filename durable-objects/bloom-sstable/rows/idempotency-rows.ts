@@ -13,36 +13,36 @@ import {
   parseOps,
 } from "../../../shared/protocols/records/write-conditions.ts";
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
-import { checksummedText, isIntact, unsealedText } from "./checksummed-text.ts";
-import { MirroredRows, TWIN_COLUMNS } from "./mirrored-rows.ts";
+import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
+import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
 import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
 
 /** How many batches with an Idempotency-Key are remembered. The oldest are deleted first. */
 const BATCHES_MAX = 1_000_000;
-const ROWS_OF_BATCH = 2;
+const ROWS_PER_BATCH = 2;
 /** Page size for reading. It is small because a row holds many writes, at a few hundred bytes each. */
 const ROWS_AT_ONCE = 10;
 /** Number of writes per row when results are copied out of the log. */
 const COPIED_AT_ONCE = 500;
 /** No row is retained this long, so a row with a later expiry must be damaged. */
-const KEPT_MS_MAX = 48 * 60 * 60_000;
+const RETENTION_MS_MAX = 48 * 60 * 60_000;
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS ops (place INTEGER PRIMARY KEY, until_ms INTEGER NOT NULL, known TEXT NOT NULL);
 `;
 
 /** Earlier versions stored plain text, which ends with a semicolon. Checksummed text ends with a quotation mark. */
-const isEarlier = (known: string) => known.endsWith(";");
+const isLegacy = (known: string) => known.endsWith(";");
 
 /** Serializes the results of writes. Returns an empty string if there are none. */
-export function knownText(ops: readonly KnownOp[]): string {
+export function serializeOps(ops: readonly KnownOp[]): string {
   return ops.length === 0 ? "" : checksummedText(opsText(ops));
 }
 
 /** Parses the output of `serializeOps`. Returns an empty list if both copies are damaged. */
-export function opsIn(known: string): readonly KnownOp[] {
-  return parseOps(unsealedText<string>(known) ?? (isEarlier(known) ? known : ""));
+export function deserializeOps(known: string): readonly KnownOp[] {
+  return parseOps(parseChecksummedText<string>(known) ?? (isLegacy(known) ? known : ""));
 }
 
 /** Identifies the last of the rows that a flush makes obsolete. */
@@ -60,7 +60,7 @@ export class OpRows {
     sql.run(SCHEMA);
     this.batches = new MirroredRows(sql, {
       table: "batches",
-      schema: `CREATE TABLE IF NOT EXISTS batches (${TWIN_COLUMNS});`,
+      schema: `CREATE TABLE IF NOT EXISTS batches (${MIRRORED_COLUMNS});`,
       lost: "a batch with this Idempotency-Key was applied, but its stored response is damaged; with another key it counts as a new batch",
     });
   }
@@ -99,7 +99,7 @@ export class OpRows {
   /** Yields the unexpired writes in this table, oldest first. */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     for (const { known } of this.#all()) {
-      yield opsIn(known).filter(({ untilMs }) => untilMs >= nowMs);
+      yield deserializeOps(known).filter(({ untilMs }) => untilMs >= nowMs);
     }
   }
 
@@ -120,10 +120,10 @@ export class OpRows {
     for (const table of ["ops", "batches"]) {
       const firstKept = `SELECT rowid FROM ${table} WHERE until_ms BETWEEN ? AND ? ORDER BY rowid LIMIT 1`;
       const kept = `COALESCE((${firstKept}), ${Number.MAX_SAFE_INTEGER})`;
-      this.#sql.run(`DELETE FROM ${table} WHERE rowid < ${kept}`, nowMs, nowMs + KEPT_MS_MAX);
+      this.#sql.run(`DELETE FROM ${table} WHERE rowid < ${kept}`, nowMs, nowMs + RETENTION_MS_MAX);
     }
     const newest = "SELECT MAX(rowid) FROM batches";
-    const rowsMax = ROWS_OF_BATCH * BATCHES_MAX;
+    const rowsMax = ROWS_PER_BATCH * BATCHES_MAX;
     this.#sql.run(`DELETE FROM batches WHERE rowid <= (${newest}) - ?`, rowsMax);
   }
 
@@ -131,9 +131,9 @@ export class OpRows {
   damaged(): readonly CorruptLocation[] {
     const damaged: CorruptLocation[] = [];
     for (const { place, known } of this.#all()) {
-      if (isIntact(known) || isEarlier(known)) continue;
+      if (isIntact(known) || isLegacy(known)) continue;
       const detail =
-        unsealedText(known) === null
+        parseChecksummedText(known) === null
           ? "the row is damaged: after a restart, a retry of one of its writes would be applied again"
           : "one copy of the row is damaged; nothing is lost as long as the other copy is intact";
       damaged.push({ table: "ops", block: Number(place), detail });
@@ -142,7 +142,7 @@ export class OpRows {
   }
 
   #insert(ops: readonly KnownOp[], untilMs: number): void {
-    this.#sql.run("INSERT INTO ops (until_ms, known) VALUES (?, ?)", untilMs, knownText(ops));
+    this.#sql.run("INSERT INTO ops (until_ms, known) VALUES (?, ?)", untilMs, serializeOps(ops));
   }
 
   #all() {

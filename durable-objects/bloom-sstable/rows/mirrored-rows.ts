@@ -5,10 +5,10 @@
  */
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import { textOfKey } from "../table/byte-key.ts";
-import { sealedOnce, unsealedOnce } from "./checksummed-text.ts";
+import { decodeSingleCopy, encodeSingleCopy } from "./checksummed-text.ts";
 import type { Sql } from "./sql.ts";
 
-export const TWIN_COLUMNS =
+export const MIRRORED_COLUMNS =
   "name TEXT NOT NULL, copy INTEGER NOT NULL, until_ms INTEGER NOT NULL, known TEXT NOT NULL, PRIMARY KEY (name, copy)";
 
 const CHECKED_AT_ONCE = 1_000;
@@ -18,9 +18,9 @@ interface Named {
   readonly text: string;
 }
 
-interface TwinTable {
+interface MirroredTable {
   readonly table: string;
-  /** The statement that creates the table, with `TWIN_COLUMNS`. */
+  /** The statement that creates the table, with `MIRRORED_COLUMNS`. */
   readonly schema: string;
   /** The error message for a name whose rows are both damaged. */
   readonly lost: string;
@@ -31,13 +31,13 @@ export class MirroredRows {
   readonly #sql: Sql;
   readonly #lost: string;
 
-  constructor(sql: Sql, { table, schema, lost }: TwinTable) {
+  constructor(sql: Sql, { table, schema, lost }: MirroredTable) {
     this.#sql = sql;
     this.table = table;
     this.#lost = lost;
-    const earlier = this.#takeEarlier();
+    const legacyRows = this.#takeLegacyRows();
     sql.run(schema);
-    for (const { name, until_ms, text } of earlier) this.put({ name, text }, until_ms);
+    for (const { name, until_ms, text } of legacyRows) this.put({ name, text }, until_ms);
   }
 
   /** Returns the stored string: null if there is none, or `Corrupt` if both of its rows are damaged. */
@@ -48,7 +48,7 @@ export class MirroredRows {
     );
     let isLost = false;
     for (const { known } of rows) {
-      const named = unsealedOnce<Named>(known);
+      const named = decodeSingleCopy<Named>(known);
       if (named?.name === name) return named.text;
       isLost ||= named === null;
     }
@@ -57,7 +57,7 @@ export class MirroredRows {
 
   put(named: Named, untilMs: number): void {
     const statement = `INSERT OR REPLACE INTO ${this.table} VALUES (?1, 0, ?2, ?3), (?1, 1, ?2, ?3)`;
-    this.#sql.run(statement, named.name, untilMs, sealedOnce(named));
+    this.#sql.run(statement, named.name, untilMs, encodeSingleCopy(named));
   }
 
   /**
@@ -83,7 +83,7 @@ export class MirroredRows {
   }
 
   /** Earlier versions stored one row for each name, without a checksum. Returns these rows and drops their table. */
-  #takeEarlier() {
+  #takeLegacyRows() {
     const columns = this.#sql.all<{ name: string }>(`PRAGMA table_info(${this.table})`);
     const [first] = columns;
     if (first === undefined || columns.some(({ name }) => name === "copy")) return [];

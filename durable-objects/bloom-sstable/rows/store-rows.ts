@@ -7,19 +7,19 @@
  * |---|---|---|
  * | `wal` | writes that are in no table yet, with their results | 2 of the keys and results |
  * | `manifest` | the tables of each level | 2 |
- * | `facts` | how far the log is flushed, the running compaction, and the time up to which values have expired | 2 |
+ * | `metadata` | how far the log is flushed, the running compaction, and the time up to which values have expired | 2 |
  * | `ops`, `batches` | results of recent writes that are not in the log (`idempotency-rows.ts`) | 2 |
  * | `fences` | the highest fencing tokens of each key (`fencing-token-rows.ts`) | 2 |
  * | `table_chunks` | the tables in chunks of 64 KiB, unless they are in R2 (`sqlite-tables.ts`) | 1 |
  */
 import type { KnownOp } from "../../../shared/protocols/records/write-conditions.ts";
-import type { Levels, Whole } from "../compaction/levels.ts";
+import type { FullCompaction, Levels } from "../compaction/levels.ts";
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import type { KeyedEntry } from "../table/entry.ts";
 import type { TableMeta } from "../table/table.ts";
-import { checksummedText, isIntact, unsealedText } from "./checksummed-text.ts";
+import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
 import { FencingTokenRows } from "./fencing-token-rows.ts";
-import { type Copied, knownText, OpRows, opsIn } from "./idempotency-rows.ts";
+import { type Copied, deserializeOps, OpRows, serializeOps } from "./idempotency-rows.ts";
 import type { MirroredRows } from "./mirrored-rows.ts";
 import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
@@ -41,7 +41,7 @@ export interface StoreMetadata {
   readonly flushedSequence: number;
   readonly compaction: RunningCompaction | null;
   /** The progress of a full compaction, if an operator has requested one. */
-  readonly whole: Whole | null;
+  readonly whole: FullCompaction | null;
   /** The damage that has halted compaction, until an operator chooses to drop it. */
   readonly damage: CorruptLocation | null;
   /** The key at which the last compaction of each level ended. */
@@ -62,7 +62,7 @@ export interface StoreMetadata {
   readonly capacityBytes?: number;
 }
 
-const NOTHING_YET: StoreMetadata = {
+const INITIAL_METADATA: StoreMetadata = {
   flushedSequence: 0,
   compaction: null,
   whole: null,
@@ -101,7 +101,7 @@ export class StoreRows {
   readonly fences: FencingTokenRows;
   readonly ops: OpRows;
   readonly #sql: Sql;
-  #facts: StoreMetadata;
+  #metadata: StoreMetadata;
 
   /** @throws Corrupt */
   constructor(sql: Sql) {
@@ -115,15 +115,15 @@ export class StoreRows {
       if (columns.some(({ name }) => name === column)) continue;
       sql.run(`ALTER TABLE wal ADD COLUMN ${column}`);
     }
-    const text = this.#factsText();
-    const known = text === null ? {} : unsealedText<Partial<StoreMetadata>>(text);
+    const text = this.#metadataText();
+    const known = text === null ? {} : parseChecksummedText<Partial<StoreMetadata>>(text);
     if (known === null) throw damagedText("the metadata row");
-    this.#facts = { ...NOTHING_YET, ...known };
-    this.#repairPlaces();
+    this.#metadata = { ...INITIAL_METADATA, ...known };
+    this.#repairRowNumbers();
   }
 
   get facts(): StoreMetadata {
-    return this.#facts;
+    return this.#metadata;
   }
 
   log(): Iterable<LogRow> {
@@ -134,7 +134,7 @@ export class StoreRows {
    * Repairs log rows whose row number is damaged, using the copy of that number inside the row. Returns whether any
    * were repaired.
    */
-  #repairPlaces(): boolean {
+  #repairRowNumbers(): boolean {
     const isMisplaced = "last_sequence <> last_again";
     const rows = [...storedLog(this.#sql, isMisplaced)];
     if (rows.length === 0) return false;
@@ -145,7 +145,7 @@ export class StoreRows {
         this.#removeFromLog({ lastSequence });
         this.#insertInLog({ ...row, lastSequence });
       }
-      this.#sql.run("DELETE FROM wal WHERE last_sequence <= ?", this.#facts.flushedSequence);
+      this.#sql.run("DELETE FROM wal WHERE last_sequence <= ?", this.#metadata.flushedSequence);
     });
     return true;
   }
@@ -160,14 +160,14 @@ export class StoreRows {
       return this.#append(group, nowMs);
     } catch (error) {
       // The insert may have collided with a row whose number is damaged.
-      if (!this.#repairPlaces()) throw error;
+      if (!this.#repairRowNumbers()) throw error;
       return this.#append(group, nowMs);
     }
   }
 
   #append({ rows, entries, ops, batches, fences }: Group, nowMs: number): number {
     const last = rows.at(-1);
-    const logged = rows.map((row) => (row === last ? { ...row, known: knownText(ops) } : row));
+    const logged = rows.map((row) => (row === last ? { ...row, known: serializeOps(ops) } : row));
     this.#sql.atomically(() => {
       for (const row of logged) this.#insertInLog(row);
       this.ops.keep(last === undefined ? ops : [], batches);
@@ -179,8 +179,8 @@ export class StoreRows {
   /** Yields all remembered writes except batches with an Idempotency-Key, one group at a time, roughly oldest first. */
   *known(nowMs: number): Generator<readonly KnownOp[]> {
     yield* this.ops.known(nowMs);
-    for (const { known } of storedKnown(this.#sql)) {
-      yield opsIn(known).filter(({ untilMs }) => untilMs >= nowMs);
+    for (const { known } of storedResults(this.#sql)) {
+      yield deserializeOps(known).filter(({ untilMs }) => untilMs >= nowMs);
     }
   }
 
@@ -194,7 +194,7 @@ export class StoreRows {
   levels(): Levels {
     const levels: TableMeta[][] = [[]];
     for (const row of this.#manifest()) {
-      const known = unsealedText<TableMeta & { readonly level?: number }>(row.meta);
+      const known = parseChecksummedText<TableMeta & { readonly level?: number }>(row.meta);
       if (known === null) throw damagedText(`the row of table ${row.table_id}`);
       // Earlier versions stored the level only in the column, not in the text.
       const { level = row.level, ...table } = known;
@@ -219,12 +219,12 @@ export class StoreRows {
     copied: Copied,
     changed: Partial<StoreMetadata>,
   ): void {
-    this.#repairPlaces();
+    this.#repairRowNumbers();
     this.#sql.atomically(() => {
       this.#insert(table, 0);
       this.#sql.run("DELETE FROM wal WHERE last_sequence <= ?", through);
       this.ops.replace(copied);
-      this.note({ ...changed, flushedSequence: through });
+      this.updateMetadata({ ...changed, flushedSequence: through });
     });
   }
 
@@ -235,25 +235,25 @@ export class StoreRows {
     changed: Partial<StoreMetadata>,
   ): void {
     this.#sql.atomically(() => {
-      for (const id of inputs) this.#forget(id);
+      for (const id of inputs) this.#deleteFromManifest(id);
       for (const table of outputs) this.#insert(table, level);
-      this.note(changed);
+      this.updateMetadata(changed);
     });
   }
 
-  note(changed: Partial<StoreMetadata>): void {
-    const facts = { ...this.#facts, ...changed };
+  updateMetadata(changed: Partial<StoreMetadata>): void {
+    const facts = { ...this.#metadata, ...changed };
     this.#sql.run("INSERT OR REPLACE INTO facts VALUES (1, ?)", checksummedText(facts));
-    this.#facts = facts;
+    this.#metadata = facts;
   }
 
-  get twins(): readonly [MirroredRows, MirroredRows] {
+  get mirroredTables(): readonly [MirroredRows, MirroredRows] {
     return [this.fences.rows, this.ops.batches];
   }
 
-  /** Describes the rows of `facts` and `manifest` that have a damaged copy. */
+  /** Describes the rows of `metadata` and `manifest` that have a damaged copy. */
   damagedTexts(): readonly string[] {
-    const facts = this.#factsText();
+    const facts = this.#metadataText();
     const tables = this.#manifest().filter(({ meta }) => !isIntact(meta));
     return [
       ...(facts === null || isIntact(facts) ? [] : ["the metadata row"]),
@@ -263,20 +263,20 @@ export class StoreRows {
 
   /** Deletes manifest rows without an intact copy, deletes `logRows` from the log, and inserts `fillers` instead. */
   leaveOutDamage(logRows: readonly LogRow[], fillers: readonly LogRow[]): void {
-    const lost = this.#manifest().filter(({ meta }) => unsealedText(meta) === null);
+    const lost = this.#manifest().filter(({ meta }) => parseChecksummedText(meta) === null);
     this.#sql.atomically(() => {
       for (const { table_id } of lost) {
         this.#sql.run("DELETE FROM manifest WHERE table_id = ?", table_id);
       }
       for (const row of logRows) {
-        this.ops.keep(opsIn(row.known ?? ""), []);
+        this.ops.keep(deserializeOps(row.known ?? ""), []);
         this.#removeFromLog(row);
       }
       for (const row of fillers) this.#insertInLog(row);
     });
   }
 
-  #factsText(): string | null {
+  #metadataText(): string | null {
     return this.#sql.all<{ facts: string }>("SELECT facts FROM facts")[0]?.facts ?? null;
   }
 
@@ -285,10 +285,12 @@ export class StoreRows {
   }
 
   /** Deletes a table's manifest row. If the row's ID column is damaged, the row is found by the ID in its metadata. */
-  #forget(table: string): void {
+  #deleteFromManifest(table: string): void {
     const statement = "DELETE FROM manifest WHERE table_id = ? RETURNING table_id";
     if (this.#sql.all(statement, table).length > 0) return;
-    const row = this.#manifest().find(({ meta }) => unsealedText<TableMeta>(meta)?.id === table);
+    const row = this.#manifest().find(
+      ({ meta }) => parseChecksummedText<TableMeta>(meta)?.id === table,
+    );
     if (row !== undefined) this.#sql.run("DELETE FROM manifest WHERE table_id = ?", row.table_id);
   }
 
@@ -309,13 +311,13 @@ export class StoreRows {
 }
 
 /** Deletes the metadata row if both of its copies are damaged. */
-export function forgetDamagedFacts(sql: Sql): void {
+export function deleteDamagedMetadata(sql: Sql): void {
   const [row] = sql.all<{ facts: string }>("SELECT facts FROM facts");
-  if (row !== undefined && unsealedText(row.facts) === null) sql.run("DELETE FROM facts");
+  if (row !== undefined && parseChecksummedText(row.facts) === null) sql.run("DELETE FROM facts");
 }
 
-function damagedText(what: string): Corrupt {
-  const detail = `${what} is damaged`;
+function damagedText(rowName: string): Corrupt {
+  const detail = `${rowName} is damaged`;
   return new Corrupt({ table: "manifest", block: null, detail });
 }
 
@@ -338,7 +340,7 @@ function* storedLog(sql: Sql, condition = "TRUE"): Generator<LogRow> {
 }
 
 /** Reads only the remembered writes from the log. */
-function storedKnown(sql: Sql): Iterable<{ readonly known: string }> {
+function storedResults(sql: Sql): Iterable<{ readonly known: string }> {
   const query = `SELECT CAST(last_sequence AS TEXT) AS place, known FROM wal
     WHERE last_sequence > CAST(? AS INTEGER) AND known <> '' ORDER BY last_sequence LIMIT ?`;
   return pagedRows<{ place: string; known: string }>(sql, query, KNOWN_AT_ONCE);

@@ -41,17 +41,17 @@ export interface LoggedWrites {
 /** Requires at least one entry. */
 export function logRow(previousSequence: number, entries: readonly KeyedEntry[]): LogRow {
   const lastSequence = entries.at(-1)?.sequence ?? previousSequence;
-  return rowOf({ previousSequence, lastSequence, entries });
+  return encodeRow({ previousSequence, lastSequence, entries });
 }
 
 /** Creates a placeholder for damaged rows that are dropped. */
 export function emptyLogRow(sequences: Omit<LoggedWrites, "entries">): LogRow {
-  return rowOf({ ...sequences, entries: [] });
+  return encodeRow({ ...sequences, entries: [] });
 }
 
-function rowOf({ entries, ...sequences }: LoggedWrites): LogRow {
+function encodeRow({ entries, ...sequences }: LoggedWrites): LogRow {
   const version = entries.some(canExpire) ? VERSION_WITH_EXPIRY : VERSION;
-  const [bytes, keys] = [begun(version, sequences), begun(version, sequences)];
+  const [bytes, keys] = [writeHeader(version, sequences), writeHeader(version, sequences)];
   for (const entry of entries) {
     writeKey(bytes, entry.key);
     writeEntry(bytes, entry);
@@ -60,7 +60,7 @@ function rowOf({ entries, ...sequences }: LoggedWrites): LogRow {
   return { lastSequence: sequences.lastSequence, bytes: sealed(bytes), keys: sealed(keys) };
 }
 
-function begun(version: number, sequences: Omit<LoggedWrites, "entries">): ByteWriter {
+function writeHeader(version: number, sequences: Omit<LoggedWrites, "entries">): ByteWriter {
   const writer = new ByteWriter();
   writer.byte(version);
   writer.varint(sequences.previousSequence);
@@ -82,16 +82,16 @@ export function sizeOfLogRow({ bytes, keys, known = "" }: LogRow): number {
  *
  * @throws Corrupt when a later version wrote the row
  */
-export function readLogRow({ lastSequence: place, bytes, keys }: LogRow): LoggedWrites | null {
+export function readLogRow({ lastSequence: rowNumber, bytes, keys }: LogRow): LoggedWrites | null {
   const writes = unsealed(bytes);
   const content = writes ?? unsealed(keys);
   if (content === null) return null;
   const reader = new ByteReader(content);
   const version = reader.byte();
   if (version > VERSION_WITH_EXPIRY)
-    throw damaged(place, "a later version of the software wrote this row");
+    throw damaged(rowNumber, "a later version of the software wrote this row");
   const previousSequence = reader.varint();
-  const lastSequence = version === 1 ? place : reader.varint();
+  const lastSequence = version === 1 ? rowNumber : reader.varint();
   const entries: KeyedEntry[] = [];
   while (!reader.isAtEnd) {
     const key = reader.key(reader.varint());

@@ -14,7 +14,7 @@ import { unsealed } from "../table/checksum.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 const PART_BYTES_MAX = 16_384;
-const KEPT_MS = 60 * 60_000;
+const TTL_MS = 60 * 60_000;
 /** About as long as a read from R2 takes. Waiting longer for the cache would be useless. */
 const TIMEOUT_MS = 50;
 
@@ -27,12 +27,12 @@ export interface CachedTablesParts {
   readonly tables: TableStorage;
   /** Returns a connection for one call. */
   readonly redis: () => RedisPort;
-  readonly keyOf: (table: string, part: string) => string;
+  readonly cacheKey: (table: string, part: string) => string;
   readonly counts: PartCounts;
 }
 
-export function cachedTables({ tables, redis, keyOf, counts }: CachedTablesParts): TableStorage {
-  const ask = async (...command: [string, ...RedisArgument[]]): Promise<RedisReply> => {
+export function cachedTables({ tables, redis, cacheKey, counts }: CachedTablesParts): TableStorage {
+  const tryRedis = async (...command: [string, ...RedisArgument[]]): Promise<RedisReply> => {
     try {
       return await redis().command(command, { timeoutMs: TIMEOUT_MS, timeoutMaxMs: TIMEOUT_MS });
     } catch (error) {
@@ -44,21 +44,21 @@ export function cachedTables({ tables, redis, keyOf, counts }: CachedTablesParts
     ...tables,
     async read(table, at, sizeBytes, isFresh) {
       if (isFresh || sizeBytes > PART_BYTES_MAX) return await tables.read(table, at, sizeBytes);
-      const key = keyOf(table, `${at}-${sizeBytes}`);
-      const known = wholePart(await ask("GET", key));
-      if (known !== null) {
+      const key = cacheKey(table, `${at}-${sizeBytes}`);
+      const cached = decodePart(await tryRedis("GET", key));
+      if (cached !== null) {
         counts.hits += 1;
-        return known;
+        return cached;
       }
       counts.misses += 1;
       const bytes = await tables.read(table, at, sizeBytes);
-      if (unsealed(bytes) !== null) void ask("SET", key, toBase64(bytes), "PX", KEPT_MS);
+      if (unsealed(bytes) !== null) void tryRedis("SET", key, toBase64(bytes), "PX", TTL_MS);
       return bytes;
     },
   };
 }
 
-function wholePart(reply: RedisReply): Uint8Array<ArrayBuffer> | null {
+function decodePart(reply: RedisReply): Uint8Array<ArrayBuffer> | null {
   if (typeof reply !== "string") return null;
   try {
     const bytes = fromBase64(reply);

@@ -9,7 +9,7 @@ import type { TableStorage } from "./table-storage.ts";
 /** Maximum number of objects that one call can delete (Cloudflare docs, "Workers API reference"). */
 const REMOVED_AT_ONCE = 1_000;
 /** The error code of R2 for a range that begins after the end of the object. */
-const BEHIND_THE_END = "(10039)";
+const RANGE_ERROR_CODE = "(10039)";
 
 /**
  * R2's binding has no timeout and takes no signal, so one hanging call would block flushes and compaction forever. A
@@ -18,25 +18,27 @@ const BEHIND_THE_END = "(10039)";
 const TIMEOUT_MS = 30_000;
 
 /** @param prefix the key prefix of this store's objects, which must be unique to the store */
-export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
-  const inTime = <Result>(call: Promise<Result>) => within(after, TIMEOUT_MS, call);
+export function r2Tables(bucket: R2Bucket, prefix: string): TableStorage {
+  const withTimeout = <Result>(call: Promise<Result>) => within(after, TIMEOUT_MS, call);
   return {
     async write(table, bytes) {
-      await inTime(bucket.put(place + table, bytes));
+      await withTimeout(bucket.put(prefix + table, bytes));
     },
     async read(table, offset, length) {
       try {
-        const part = await inTime(bucket.get(place + table, { range: { offset, length } }));
-        return new Uint8Array(part === null ? new ArrayBuffer() : await inTime(part.arrayBuffer()));
+        const part = await withTimeout(bucket.get(prefix + table, { range: { offset, length } }));
+        return new Uint8Array(
+          part === null ? new ArrayBuffer() : await withTimeout(part.arrayBuffer()),
+        );
       } catch (error) {
-        if (String(error).includes(BEHIND_THE_END)) return new Uint8Array();
+        if (String(error).includes(RANGE_ERROR_CODE)) return new Uint8Array();
         throw error;
       }
     },
     async remove(tables) {
       for (let at = 0; at < tables.length; at += REMOVED_AT_ONCE) {
         const next = tables.slice(at, at + REMOVED_AT_ONCE);
-        await inTime(bucket.delete(next.map((table) => place + table)));
+        await withTimeout(bucket.delete(next.map((table) => prefix + table)));
       }
     },
     async list() {
@@ -44,8 +46,8 @@ export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
       let cursor: string | null = "";
       while (cursor !== null) {
         const from: R2ListOptions = cursor === "" ? {} : { cursor };
-        const page = await inTime(bucket.list({ prefix: place, ...from }));
-        names.push(...page.objects.map(({ key }) => key.slice(place.length)));
+        const page = await withTimeout(bucket.list({ prefix: prefix, ...from }));
+        names.push(...page.objects.map(({ key }) => key.slice(prefix.length)));
         cursor = page.truncated ? page.cursor : null;
       }
       return names;
@@ -54,7 +56,7 @@ export function r2Tables(bucket: R2Bucket, place: string): TableStorage {
 }
 
 /** Writes new tables to `next`. Older tables stay in `previous` until compactions have replaced them. */
-export function movedTables(previous: TableStorage, next: TableStorage): TableStorage {
+export function migratingTables(previous: TableStorage, next: TableStorage): TableStorage {
   return {
     write: (table, bytes) => next.write(table, bytes),
     async read(...part) {

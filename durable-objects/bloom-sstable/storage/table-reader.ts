@@ -9,7 +9,7 @@ import { lowerBound } from "../lower-bound.ts";
 import { findInBlock } from "../table/block.ts";
 import { mayContain } from "../table/bloom-filter.ts";
 import { unsealed } from "../table/checksum.ts";
-import type { Entry } from "../table/entry.ts";
+import type { StoreEntry } from "../table/entry.ts";
 import { readIndex, type TableMeta } from "../table/table.ts";
 import type { TableIndex } from "../table/table-index.ts";
 import type { Account } from "../write/isolate-memory.ts";
@@ -17,12 +17,12 @@ import { ByteCache, type CacheCounts } from "./byte-cache.ts";
 import type { TableStorage } from "./table-storage.ts";
 
 const BLOCKS_BYTES_MAX = 16 * 1_024 * 1_024;
-const GUIDES_BYTES_MAX = 8 * 1_024 * 1_024;
+const INDEXES_BYTES_MAX = 8 * 1_024 * 1_024;
 /** Estimated memory overhead of a cached index and filter, in addition to their bytes. */
-const GUIDE_OVERHEAD_BYTES = 1_000;
+const INDEX_OVERHEAD_BYTES = 1_000;
 
 /** A table's index and bloom filter, which are read before any of its blocks. */
-interface Guide {
+interface IndexAndFilter {
   readonly index: TableIndex;
   /** Null when the filter is damaged. */
   readonly filter: Uint8Array<ArrayBuffer> | null;
@@ -37,7 +37,7 @@ export interface FilterCounts {
 export class TableReader {
   readonly #storage: TableStorage;
   readonly #blocks: ByteCache<Uint8Array<ArrayBuffer>>;
-  readonly #guides: ByteCache<Guide>;
+  readonly #indexes: ByteCache<IndexAndFilter>;
   #filterCounts = { probes: 0, negatives: 0, falsePositives: 0 };
   #blocksRead = 0;
   #finds = 0;
@@ -45,7 +45,7 @@ export class TableReader {
   constructor(storage: TableStorage, account: Account) {
     this.#storage = storage;
     this.#blocks = new ByteCache(account, BLOCKS_BYTES_MAX);
-    this.#guides = new ByteCache(account, GUIDES_BYTES_MAX);
+    this.#indexes = new ByteCache(account, INDEXES_BYTES_MAX);
   }
 
   get counts(): {
@@ -69,17 +69,18 @@ export class TableReader {
    *
    * @param tables ordered from newest to oldest
    */
-  async find(tables: Iterable<TableMeta>, key: string): Promise<Entry | null> {
-    let looked = 0;
+  async find(tables: Iterable<TableMeta>, key: string): Promise<StoreEntry | null> {
+    let consulted = 0;
     for (const table of tables) {
-      if (looked === 0) this.#finds += 1;
-      looked += 1;
+      if (consulted === 0) this.#finds += 1;
+      consulted += 1;
       // Avoids an `await` on a cache hit, because it would cost more than the filter check that rules out most tables.
-      const { index, filter } = this.#guides.get(table.id) ?? (await this.#readGuide(table));
+      const { index, filter } =
+        this.#indexes.get(table.id) ?? (await this.#readIndexAndFilter(table));
       if (filter !== null && !this.#probe(filter, key)) continue;
-      const place = index.blockFor(key);
-      if (place === index.blockCount) continue;
-      const entry = findInBlock(await this.#block(table, index, place), key);
+      const position = index.blockFor(key);
+      if (position === index.blockCount) continue;
+      const entry = findInBlock(await this.#block(table, index, position), key);
       if (entry !== null) return entry;
       if (filter !== null) this.#filterCounts.falsePositives += 1;
     }
@@ -94,7 +95,7 @@ export class TableReader {
   }
 
   async index(table: TableMeta): Promise<TableIndex> {
-    return (this.#guides.get(table.id) ?? (await this.#readGuide(table))).index;
+    return (this.#indexes.get(table.id) ?? (await this.#readIndexAndFilter(table))).index;
   }
 
   /**
@@ -109,12 +110,18 @@ export class TableReader {
     bytesMax: number,
   ): Promise<readonly (Uint8Array<ArrayBuffer> | Corrupt)[]> {
     const from = index.offset(first);
-    const behind = lowerBound(index.blockCount, (place) => index.offset(place) < from + bytesMax);
-    const bytes = await this.#storage.read(table.id, from, index.offset(behind) - from, true);
+    const end = lowerBound(
+      index.blockCount,
+      (position) => index.offset(position) < from + bytesMax,
+    );
+    const bytes = await this.#storage.read(table.id, from, index.offset(end) - from, true);
     const blocks = [];
-    for (let place = first; place < behind; place += 1) {
-      const block = bytes.subarray(index.offset(place) - from, index.offset(place + 1) - from);
-      blocks.push(unsealed(block) ?? damaged(table, place, "the block is damaged"));
+    for (let position = first; position < end; position += 1) {
+      const block = bytes.subarray(
+        index.offset(position) - from,
+        index.offset(position + 1) - from,
+      );
+      blocks.push(unsealed(block) ?? damaged(table, position, "the block is damaged"));
     }
     return blocks;
   }
@@ -123,15 +130,15 @@ export class TableReader {
   async #block(
     table: TableMeta,
     index: TableIndex,
-    place: number,
+    position: number,
   ): Promise<Uint8Array<ArrayBuffer>> {
-    const name = `${table.id} ${place}`;
+    const name = `${table.id} ${position}`;
     this.#blocksRead += 1;
-    const known = this.#blocks.get(name);
-    if (known !== undefined) return known;
-    const at = index.offset(place);
-    const block = unsealed(await this.#storage.read(table.id, at, index.offset(place + 1) - at));
-    if (block === null) throw damaged(table, place, "the block is damaged");
+    const cached = this.#blocks.get(name);
+    if (cached !== undefined) return cached;
+    const at = index.offset(position);
+    const block = unsealed(await this.#storage.read(table.id, at, index.offset(position + 1) - at));
+    if (block === null) throw damaged(table, position, "the block is damaged");
     this.#blocks.set(name, block, block.length);
     return block;
   }
@@ -141,16 +148,16 @@ export class TableReader {
     table: TableMeta,
   ): Promise<{ readonly index: TableIndex; readonly hasFilter: boolean }> {
     this.forget(table);
-    const { index, filter } = await this.#readGuide(table, true);
+    const { index, filter } = await this.#readIndexAndFilter(table, true);
     return { index, hasFilter: filter !== null };
   }
 
   /** Removes a table's index and filter from the cache. Its blocks are evicted eventually by the LRU policy. */
   forget(table: TableMeta): void {
-    this.#guides.delete(table.id);
+    this.#indexes.delete(table.id);
   }
 
-  async #readGuide(table: TableMeta, isFresh = false): Promise<Guide> {
+  async #readIndexAndFilter(table: TableMeta, isFresh = false): Promise<IndexAndFilter> {
     const { id, indexAt, sizeBytes } = table;
     const bytes = unsealed(await this.#storage.read(id, indexAt, sizeBytes - indexAt, isFresh));
     if (bytes === null) throw damaged(table, null, "the index is damaged");
@@ -159,10 +166,10 @@ export class TableReader {
       throw damaged(table, null, "a later version of the software wrote this table");
     const { at, sizeBytes: filterBytes } = index.filter;
     const filter = unsealed(await this.#storage.read(id, at, filterBytes, isFresh));
-    const guide = { index, filter };
-    const guideBytes = GUIDE_OVERHEAD_BYTES + filterBytes + index.memoryBytes;
-    this.#guides.set(id, guide, guideBytes);
-    return guide;
+    const loaded = { index, filter };
+    const memoryBytes = INDEX_OVERHEAD_BYTES + filterBytes + index.memoryBytes;
+    this.#indexes.set(id, loaded, memoryBytes);
+    return loaded;
   }
 }
 

@@ -10,7 +10,7 @@
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { seal } from "./checksum.ts";
-import { type Entry, type KeyedEntry, readEntry, writeEntry } from "./entry.ts";
+import { type KeyedEntry, readEntry, type StoreEntry, writeEntry } from "./entry.ts";
 
 const RESTART_EVERY = 16;
 const UINT32_BYTES = 4;
@@ -33,10 +33,10 @@ export class BlockWriter {
   }
 
   /** Keys must be added in strictly ascending order. */
-  add(key: string, entry: Entry): void {
+  add(key: string, entry: StoreEntry): void {
     const isRestart = this.#entries % RESTART_EVERY === 0;
     if (isRestart) this.#restarts.push(this.sizeBytes);
-    const common = isRestart ? 0 : commonOf(this.#lastKey, key);
+    const common = isRestart ? 0 : commonPrefixLength(this.#lastKey, key);
     this.#writer.varint(common);
     this.#writer.varint(key.length - common);
     this.#writer.key(key, common);
@@ -52,37 +52,37 @@ export class BlockWriter {
   }
 }
 
-function commonOf(a: string, b: string): number {
-  const most = Math.min(a.length, b.length);
+function commonPrefixLength(a: string, b: string): number {
+  const max = Math.min(a.length, b.length);
   let common = 0;
-  while (common < most && a.charCodeAt(common) === b.charCodeAt(common)) common += 1;
+  while (common < max && a.charCodeAt(common) === b.charCodeAt(common)) common += 1;
   return common;
 }
 
 /** Finds a key in a block whose checksum has been verified and stripped. Returns null if the key is absent. */
-export function findInBlock(block: Uint8Array<ArrayBuffer>, wanted: string): Entry | null {
-  const { restarts, entriesEnd } = layoutOf(block);
-  const restartAt = (place: number) =>
-    new ByteReader(block, entriesEnd + place * UINT32_BYTES).uint32();
+export function findInBlock(block: Uint8Array<ArrayBuffer>, target: string): StoreEntry | null {
+  const { restarts, entriesEnd } = readLayout(block);
+  const restartAt = (index: number) =>
+    new ByteReader(block, entriesEnd + index * UINT32_BYTES).uint32();
   let [low, high] = [0, restarts - 1];
   while (low < high) {
     const middle = (low + high + 1) >>> 1;
-    if (readKey(new ByteReader(block, restartAt(middle)), "") <= wanted) low = middle;
+    if (readKey(new ByteReader(block, restartAt(middle)), "") <= target) low = middle;
     else high = middle - 1;
   }
   let key = "";
   for (const reader = new ByteReader(block, restartAt(low)); reader.at < entriesEnd; ) {
     key = readKey(reader, key);
-    if (key > wanted) return null;
+    if (key > target) return null;
     const entry = readEntry(reader);
-    if (key === wanted) return entry;
+    if (key === target) return entry;
   }
   return null;
 }
 
 /** Reads all entries of a block whose checksum has been verified and stripped, in order. */
 export function entriesOfBlock(block: Uint8Array<ArrayBuffer>): readonly KeyedEntry[] {
-  const { entriesEnd } = layoutOf(block);
+  const { entriesEnd } = readLayout(block);
   const entries: KeyedEntry[] = [];
   let key = "";
   for (const reader = new ByteReader(block); reader.at < entriesEnd; ) {
@@ -93,7 +93,7 @@ export function entriesOfBlock(block: Uint8Array<ArrayBuffer>): readonly KeyedEn
   return entries;
 }
 
-function layoutOf(block: Uint8Array<ArrayBuffer>) {
+function readLayout(block: Uint8Array<ArrayBuffer>) {
   const countAt = block.length - UINT32_BYTES;
   const restarts = new ByteReader(block, countAt).uint32();
   return { restarts, entriesEnd: countAt - restarts * UINT32_BYTES };

@@ -10,15 +10,15 @@
  */
 import { hash64 } from "./hash64.ts";
 
-const BITS_A_KEY = 10;
+const BITS_PER_KEY = 10;
 /** The optimal number of probes for 10 bits per key: 10 ln 2. */
 const PROBES = 7;
 
 /** The expected false positive rate, about 0.8%. */
-export const FALSE_POSITIVES = (1 - Math.exp(-PROBES / BITS_A_KEY)) ** PROBES;
+export const FALSE_POSITIVE_RATE = (1 - Math.exp(-PROBES / BITS_PER_KEY)) ** PROBES;
 
 export function bloomFilter(keys: readonly string[]): Uint8Array<ArrayBuffer> {
-  const filter = new Uint8Array(Math.max(8, Math.ceil((keys.length * BITS_A_KEY) / 8)));
+  const filter = new Uint8Array(Math.max(8, Math.ceil((keys.length * BITS_PER_KEY) / 8)));
   for (const key of keys) {
     visit(filter, key, (byte, bit) => {
       filter[byte] = (filter[byte] ?? 0) | bit;
@@ -37,15 +37,15 @@ export function mayContain(filter: Uint8Array, key: string): boolean {
 function visit(
   filter: Uint8Array,
   key: string,
-  look: (byte: number, bit: number) => boolean,
+  visitor: (byte: number, bit: number) => boolean,
 ): boolean {
   const bits = filter.length * 8;
   const { high, low } = hash64(key);
-  let [place, step] = [high, low];
+  let [hash, step] = [high, low];
   for (let probe = 0; probe < PROBES; probe += 1) {
-    const bit = place % bits;
-    if (!look(bit >>> 3, 1 << (bit & 7))) return false;
-    place = (place + step) >>> 0;
+    const bit = hash % bits;
+    if (!visitor(bit >>> 3, 1 << (bit & 7))) return false;
+    hash = (hash + step) >>> 0;
     step = (step + probe + 1) >>> 0;
   }
   return true;

@@ -15,7 +15,7 @@
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 
-export interface Entry {
+export interface StoreEntry {
   /** The write's sequence number. Higher numbers are newer. */
   readonly sequence: number;
   /** Null when the write deleted the key. */
@@ -29,7 +29,7 @@ export interface EntryContent {
   readonly untilMs?: number;
 }
 
-export interface KeyedEntry extends Entry {
+export interface KeyedEntry extends StoreEntry {
   /** A byte string (`byte-key.ts`). */
   readonly key: string;
 }
@@ -42,9 +42,9 @@ export class Lost implements EntryContent {
    * The key's previous entry, which is restored if an operator drops the damage. Null if only older tables can have a
    * previous entry.
    */
-  readonly before: Entry | null;
+  readonly before: StoreEntry | null;
 
-  constructor(before: Entry | null) {
+  constructor(before: StoreEntry | null) {
     this.before = before;
   }
 }
@@ -52,32 +52,32 @@ export class Lost implements EntryContent {
 export const LOST: Lost = new Lost(null);
 
 /** Returns the entry to store when `entry` replaces `older`. A lost entry retains the older entry as its fallback. */
-export function over(older: Entry, entry: Entry): Entry {
+export function supersede(older: StoreEntry, entry: StoreEntry): StoreEntry {
   if (!(entry.content instanceof Lost) || entry.content.before !== null) return entry;
   const before = older.content instanceof Lost ? older.content.before : older;
   return { sequence: entry.sequence, content: new Lost(before) };
 }
 
 /** Whether the entry holds a value that has not expired at `nowMs`. */
-export function isLive({ content }: Entry, nowMs: number): boolean {
+export function isLive({ content }: StoreEntry, nowMs: number): boolean {
   return content !== null && (content.untilMs === undefined || content.untilMs > nowMs);
 }
 
 /**
  * Turns an expired entry into a tombstone, which needs no space for a value but still hides the key's older entries.
  */
-export function withoutExpired<Kind extends Entry>(entry: Kind, nowMs: number): Kind {
+export function withoutExpired<Kind extends StoreEntry>(entry: Kind, nowMs: number): Kind {
   return isLive(entry, nowMs) ? entry : { ...entry, content: null };
 }
 
 /** Whether the entry has an expiry. For a lost entry, this checks its fallback. */
-export function canExpire({ content }: Entry): boolean {
+export function canExpire({ content }: StoreEntry): boolean {
   if (content instanceof Lost) return content.before !== null && canExpire(content.before);
   return content?.untilMs !== undefined;
 }
 
 /** Copies the value of an entry if it is a view of a larger buffer. */
-export function ownEntry<Kind extends Entry>(entry: Kind): Kind {
+export function ownEntry<Kind extends StoreEntry>(entry: Kind): Kind {
   const { content } = entry;
   if (content === null || content.value.length === content.value.buffer.byteLength) return entry;
   return { ...entry, content: { ...content, value: content.value.slice() } };
@@ -86,41 +86,41 @@ export function ownEntry<Kind extends Entry>(entry: Kind): Kind {
 const NO_VALUE = new Uint8Array();
 
 /** Returns the entry with an empty value. A tombstone is returned unchanged. */
-export function withoutValue<Kind extends Entry>(entry: Kind): Kind {
+export function withoutValue<Kind extends StoreEntry>(entry: Kind): Kind {
   const { content } = entry;
   return content === null ? entry : { ...entry, content: { ...content, value: NO_VALUE } };
 }
 
 const DELETED = 0;
-const THERE = 1;
+const LIVE = 1;
 const IS_LOST = 2;
-const IS_LOST_OVER = 3;
-const THERE_UNTIL = 4;
+const IS_LOST_WITH_FALLBACK = 3;
+const LIVE_WITH_EXPIRY = 4;
 
-export function writeEntry(writer: ByteWriter, { sequence, content }: Entry): void {
+export function writeEntry(writer: ByteWriter, { sequence, content }: StoreEntry): void {
   writer.varint(sequence);
   if (content === null) writer.byte(DELETED);
   else if (!(content instanceof Lost)) {
-    writer.byte(content.untilMs === undefined ? THERE : THERE_UNTIL);
+    writer.byte(content.untilMs === undefined ? LIVE : LIVE_WITH_EXPIRY);
     if (content.untilMs !== undefined) writer.varint(content.untilMs);
     writer.text(content.type);
     writer.varint(content.value.length);
     writer.bytes(content.value);
   } else if (content.before === null) writer.byte(IS_LOST);
   else {
-    writer.byte(IS_LOST_OVER);
+    writer.byte(IS_LOST_WITH_FALLBACK);
     writeEntry(writer, content.before);
   }
 }
 
 /** Reads an entry. Its value is a view of the reader's buffer. */
-export function readEntry(reader: ByteReader): Entry {
+export function readEntry(reader: ByteReader): StoreEntry {
   const sequence = reader.varint();
   const kind = reader.byte();
   if (kind === DELETED) return { sequence, content: null };
   if (kind === IS_LOST) return { sequence, content: LOST };
-  if (kind === IS_LOST_OVER) return { sequence, content: new Lost(readEntry(reader)) };
-  if (kind === THERE) return { sequence, content: readContent(reader) };
+  if (kind === IS_LOST_WITH_FALLBACK) return { sequence, content: new Lost(readEntry(reader)) };
+  if (kind === LIVE) return { sequence, content: readContent(reader) };
   const untilMs = reader.varint();
   return { sequence, content: { ...readContent(reader), untilMs } };
 }

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { bloomFilter, FALSE_POSITIVES, mayContain } from "./bloom-filter.ts";
+import { bloomFilter, FALSE_POSITIVE_RATE, mayContain } from "./bloom-filter.ts";
 import { byteKey, endOfPrefix, textOfKey } from "./byte-key.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
@@ -18,7 +18,7 @@ describe("a bloom filter", () => {
     expect(keys.every((key) => mayContain(filter, key))).toBe(true);
     let wrong = 0;
     for (let at = 0; at < PROBES; at += 1) if (mayContain(filter, `absent-${at}`)) wrong += 1;
-    expect(wrong / PROBES).toBeLessThanOrEqual(1.1 * FALSE_POSITIVES);
+    expect(wrong / PROBES).toBeLessThanOrEqual(1.1 * FALSE_POSITIVE_RATE);
   });
 });
 

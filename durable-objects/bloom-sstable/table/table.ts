@@ -10,13 +10,13 @@
  * where the index begins. Each part has its own checksum, so damage affects only the keys of one block, and a damaged
  * filter only makes reads slower.
  */
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import { BlockWriter } from "./block.ts";
 import { bloomFilter } from "./bloom-filter.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { seal } from "./checksum.ts";
-import { canExpire, type Entry, Lost } from "./entry.ts";
+import { canExpire, Lost, type StoreEntry } from "./entry.ts";
 import { TableIndex } from "./table-index.ts";
 
 const VERSION = 1;
@@ -56,7 +56,7 @@ export class TableWriter {
   #version = VERSION;
 
   /** A block ends with the entry that reaches `blockBytes`. A table may exceed `tableBytes`, at the cost of a copy. */
-  constructor({ blockBytes, tableBytes }: Pick<Shape, "blockBytes" | "tableBytes">) {
+  constructor({ blockBytes, tableBytes }: Pick<SizeSettings, "blockBytes" | "tableBytes">) {
     this.#blockBytes = blockBytes;
     this.#bytes = new ByteWriter(Math.ceil(SPARE_ROOM * tableBytes));
     this.#block = new BlockWriter(this.#bytes);
@@ -71,7 +71,7 @@ export class TableWriter {
   }
 
   /** Keys must be added in strictly ascending order. */
-  add(key: string, entry: Entry): void {
+  add(key: string, entry: StoreEntry): void {
     const previousBytes = this.#block.sizeBytes;
     this.#block.add(key, entry);
     this.#keys.push(key);
@@ -92,7 +92,7 @@ export class TableWriter {
     if (this.#block.sizeBytes > 0) this.#endBlock(lastKey);
     const bytes = this.#bytes;
     const filterAt = bytes.sizeBytes;
-    const expiry = expiryOf(this.#expiring, filterAt);
+    const expiry = summarizeExpiry(this.#expiring, filterAt);
     bytes.bytes(bloomFilter(this.#keys));
     seal(bytes, filterAt);
     const indexAt = bytes.sizeBytes;
@@ -148,7 +148,7 @@ interface ExpiringValue {
 }
 
 /** Returns null if no value expires. */
-function expiryOf(values: readonly ExpiringValue[], tableBytes: number): TableExpiry | null {
+function summarizeExpiry(values: readonly ExpiringValue[], tableBytes: number): TableExpiry | null {
   const inOrder = values.toSorted((a, b) => a.untilMs - b.untilMs);
   const [first] = inOrder;
   if (first === undefined) return null;

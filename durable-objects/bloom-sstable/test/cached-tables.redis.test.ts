@@ -31,16 +31,16 @@ function opened(port: RedisPort) {
     },
   };
   const counts = { hits: 0, misses: 0 };
-  const keyOf = (table: string, part: string) =>
+  const cacheKey = (table: string, part: string) =>
     `parts:${run}:${Date.now() >> 30}:${table}:${part}`;
-  const cached = cachedTables({ tables, redis: () => port, keyOf, counts });
+  const cached = cachedTables({ tables, redis: () => port, cacheKey, counts });
   /** Flips a byte of the only table. A second call flips it back. */
   const damage = (at: number) => {
     const [part] = sql.all<{ bytes: Uint8Array<ArrayBuffer> }>("SELECT bytes FROM table_chunks");
     const bytes = part?.bytes.with(at, (part.bytes[at] ?? 0) ^ 1) ?? new Uint8Array();
     sql.run("UPDATE table_chunks SET bytes = ?", bytes);
   };
-  return { cached, counts, keyOf, damage, reads: () => reads };
+  return { cached, counts, cacheKey, damage, reads: () => reads };
 }
 
 const part = (text: string) => {
@@ -55,10 +55,10 @@ const untilKept = async (key: string) => {
 };
 
 it("parts are read once from the tables, and then from Redis, with a TTL", async ({ expect }) => {
-  const { cached, counts, keyOf, reads } = opened(redis);
+  const { cached, counts, cacheKey, reads } = opened(redis);
   const bytes = part("a block");
   await cached.write("t", bytes);
-  const key = keyOf("t", `0-${bytes.length}`);
+  const key = cacheKey("t", `0-${bytes.length}`);
   await redis.command(["DEL", key]);
   expect(await cached.read("t", 0, bytes.length)).toEqual(bytes);
   await untilKept(key);
@@ -68,27 +68,27 @@ it("parts are read once from the tables, and then from Redis, with a TTL", async
 });
 
 it("parts that are damaged in Redis are read from the tables", async ({ expect }) => {
-  const { cached, keyOf } = opened(redis);
+  const { cached, cacheKey } = opened(redis);
   const bytes = part("a block");
   await cached.write("t", bytes);
   for (const wrong of ["", "no base64!", "YWJjZGVmZ2hpag=="]) {
-    await redis.command(["SET", keyOf("t", `0-${bytes.length}`), wrong]);
+    await redis.command(["SET", cacheKey("t", `0-${bytes.length}`), wrong]);
     expect(await cached.read("t", 0, bytes.length)).toEqual(bytes);
   }
 });
 
 it("damaged parts of tables, and large spans, are not cached", async ({ expect }) => {
-  const { cached, keyOf, reads } = opened(redis);
+  const { cached, cacheKey, reads } = opened(redis);
   await cached.write("t", new Uint8Array(100_000));
   for (const size of [100, 90_000]) {
     for (let turn = 0; turn < 2; turn += 1) await cached.read("t", 0, size);
-    expect(await redis.command(["EXISTS", keyOf("t", `0-${size}`)])).toBe(0);
+    expect(await redis.command(["EXISTS", cacheKey("t", `0-${size}`)])).toBe(0);
   }
   expect(reads()).toBe(4);
 });
 
 it("verify reads the tables themselves, not the cache", async ({ expect }) => {
-  const { cached, damage, keyOf } = opened(redis);
+  const { cached, damage, cacheKey } = opened(redis);
   const store = new TestStore({ sql: nodeSql(), storage: cached });
   await store.put("a", "1");
   await store.lsm.flush();
@@ -96,7 +96,7 @@ it("verify reads the tables themselves, not the cache", async ({ expect }) => {
   const [table] = store.lsm.tables();
   if (table === undefined) throw new Error("there is a table");
   const index = await store.lsm.parts.state.reader.index(table);
-  await untilKept(keyOf(table.id, `0-${index.offset(1)}`));
+  await untilKept(cacheKey(table.id, `0-${index.offset(1)}`));
   expect((await store.lsm.verify("")).corrupt).toEqual([]);
   for (const at of [2, table.indexAt - 2, table.indexAt + 2]) {
     damage(at);

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
-import { unsealedText } from "../rows/checksummed-text.ts";
-import { leaveOutDamagedRows } from "../rows/damaged-rows.ts";
+import { parseChecksummedText } from "../rows/checksummed-text.ts";
+import { dropDamagedRows } from "../rows/damaged-rows.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE } from "../size-settings.ts";
+import { DEFAULT_SIZES } from "../size-settings.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
 import { sealed, unsealed } from "../table/checksum.ts";
 import { crc32c } from "../table/crc32c.ts";
@@ -16,7 +16,7 @@ const decoder = new TextDecoder();
 
 /** Opens the store as an operator does with `dropDamage`. */
 function withoutDamage(store: TestStore): TestStore {
-  leaveOutDamagedRows(store.sql);
+  dropDamagedRows(store.sql);
   return store.restarted();
 }
 
@@ -121,8 +121,8 @@ describe("a store that is closed", () => {
   });
 
   it("by damaged facts opens in the middle of a compaction", async ({ expect }) => {
-    const shape = { ...SHAPE, blockBytes: 40, tableBytes: 120 };
-    const { store, model } = await filled(nodeSql(), shape);
+    const settings = { ...DEFAULT_SIZES, blockBytes: 40, tableBytes: 120 };
+    const { store, model } = await filled(nodeSql(), settings);
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
     await store.lsm.work();
@@ -147,7 +147,7 @@ describe("a store that is closed", () => {
       const rows = () => store.sql.all("SELECT * FROM wal");
       const before = rows();
       expect(() => store.restarted()).toThrow(Corrupt);
-      expect(() => leaveOutDamagedRows(store.sql)).toThrow(Corrupt);
+      expect(() => dropDamagedRows(store.sql)).toThrow(Corrupt);
       expect(rows()).toEqual(before);
     },
   );
@@ -169,7 +169,7 @@ describe("a store of an earlier version", () => {
     ] as const) {
       for (const { bytes, write } of cellsOf(sql, table, column)) {
         const { level: _, ...value } =
-          unsealedText<{ level?: number }>(decoder.decode(bytes)) ?? {};
+          parseChecksummedText<{ level?: number }>(decoder.decode(bytes)) ?? {};
         const json = encoder.encode(JSON.stringify(value));
         const checksum = encoder.encode(crc32c(json).toString(16).padStart(8, "0"));
         write(Uint8Array.of(...checksum, ...json));

@@ -3,7 +3,7 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { Corrupt } from "../corruption.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE, type Shape } from "../size-settings.ts";
+import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";
@@ -28,8 +28,8 @@ const KEYS = 12;
 const STEPS = 60;
 
 /** Sizes with which compactions take several steps through several levels. */
-const SMALL: Shape = {
-  ...SHAPE,
+const SMALL: SizeSettings = {
+  ...DEFAULT_SIZES,
   blockBytes: 40,
   tableBytes: 120,
   flushedMax: 2,
@@ -66,13 +66,13 @@ describe("a store that crashes", () => {
     expect,
   }) => {
     const whole = new Mortal();
-    const undisturbed = new TestStore({ sql: whole.sql, shape: SMALL });
+    const undisturbed = new TestStore({ sql: whole.sql, settings: SMALL });
     await live(undisturbed, 1);
     expect(whole.statements).toBeGreaterThan(150);
     expect(undisturbed.lsm.parts.state.levels.length).toBeGreaterThan(2);
     for (let crashAt = 10; crashAt <= whole.statements; crashAt += 1) {
       const mortal = new Mortal();
-      const store = new TestStore({ sql: mortal.sql, shape: SMALL });
+      const store = new TestStore({ sql: mortal.sql, settings: SMALL });
       mortal.crashAt = crashAt;
       const { acknowledged, asked, value } = await live(store, 1);
       mortal.revive();

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import type { SqlValue } from "../rows/sql.ts";
-import { SHAPE } from "../size-settings.ts";
-import { statsOf } from "../stats.ts";
+import { DEFAULT_SIZES } from "../size-settings.ts";
+import { collectStats } from "../stats.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { LEDGER_BYTES_MAX } from "../write/isolate-memory.ts";
@@ -58,8 +58,8 @@ describe("the log", () => {
     const sql = nodeSql();
     const tables = sqliteTables(sql);
     const write = () => Promise.reject(new Error("no table can be written"));
-    const shape = { ...SHAPE, logBytes: 10_000 };
-    const store = new TestStore({ sql, shape, storage: { ...tables, write } });
+    const settings = { ...DEFAULT_SIZES, logBytes: 10_000 };
+    const store = new TestStore({ sql, settings, storage: { ...tables, write } });
     const kinds = new Set<string>();
     for (let round = 0; round < 200; round += 1) {
       kinds.add((await store.put("hot", `${round} ${"x".repeat(1_000)}`)).kind);
@@ -181,8 +181,8 @@ describe("a store that takes no writes", () => {
   });
 
   it("because it is full takes deletions, which free space", async ({ expect }) => {
-    const shape = { ...SHAPE, storeBytes: MIB };
-    const store = new TestStore({ sql: nodeSql(), shape });
+    const settings = { ...DEFAULT_SIZES, storeBytes: MIB };
+    const store = new TestStore({ sql: nodeSql(), settings });
     const keys = Array.from({ length: 5 }, (_, at) => `key-${at}`);
     for (const key of keys) expect((await store.put(key, LARGE)).kind).toBe("written");
     await store.lsm.flush();
@@ -206,7 +206,7 @@ describe("read amplification", () => {
     await store.list("", null, 10);
     await store.get("b");
     await store.get("c");
-    expect(statsOf(store.lsm, { hits: 0, misses: 0 }).readAmplification).toBe(1);
+    expect(collectStats(store.lsm, { hits: 0, misses: 0 }).readAmplification).toBe(1);
   });
 });
 

@@ -1,19 +1,19 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import { SHAPE, type Shape } from "../size-settings.ts";
+import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
 
 const START_MS = 1_000_000;
 const HOUR_MS = 60 * 60_000;
 
 /** A store with a clock that only the test moves. `called` counts how often it asked for its background work. */
-function stopped(shape: Shape = SHAPE) {
+function stopped(settings: SizeSettings = DEFAULT_SIZES) {
   const time = { nowMs: START_MS, called: 0 };
   const onWork = () => {
     time.called += 1;
   };
-  const store = new TestStore({ sql: nodeSql(), shape, onWork, clock: () => time.nowMs });
+  const store = new TestStore({ sql: nodeSql(), settings, onWork, clock: () => time.nowMs });
   return { time, store };
 }
 
@@ -102,7 +102,7 @@ describe("a value that expires", () => {
   }) => {
     const random = seededRandom(3);
     const upTo = (most: number) => Math.floor(random() * most);
-    const small = { ...SHAPE, memtableBytes: 2_000, tableBytes: 1_000, flushedMax: 2 };
+    const small = { ...DEFAULT_SIZES, memtableBytes: 2_000, tableBytes: 1_000, flushedMax: 2 };
     const { time, store: first } = stopped(small);
     let store = first;
     const gone = new Set<string>();
@@ -170,7 +170,12 @@ describe("a value that expires", () => {
 });
 
 describe("the space of expired values", () => {
-  const SMALL: Shape = { ...SHAPE, memtableBytes: 50_000, tableBytes: 50_000, storeBytes: 400_000 };
+  const SMALL: SizeSettings = {
+    ...DEFAULT_SIZES,
+    memtableBytes: 50_000,
+    tableBytes: 50_000,
+    storeBytes: 400_000,
+  };
   const text = "x".repeat(1_000);
 
   /** Writes keys that begin with the time, as logs and events do, so that no later write touches an older table. */

@@ -1,6 +1,6 @@
 import { Corrupt } from "../corruption.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE, type Shape } from "../size-settings.ts";
+import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
 
 interface Cell {
@@ -40,8 +40,8 @@ export const answerOf = (store: TestStore, key: string) =>
 export const LOGGED = [["also", "both"], ["gone"], ["new"]];
 
 /** A store with two tables and three rows in the log. `both` and `gone` have an older value in the tables. */
-export async function filled(sql: Sql, shape: Shape = SHAPE) {
-  const store = new TestStore({ sql, shape });
+export async function filled(sql: Sql, settings: SizeSettings = DEFAULT_SIZES) {
+  const store = new TestStore({ sql, settings });
   const model = new Map<string, string | null>();
   const put = async (key: string, value: string | null) => {
     await store.put(key, value);

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { workForOneAlarm } from "../compaction/alarm-budget.ts";
-import { SHAPE } from "../size-settings.ts";
+import { DEFAULT_SIZES } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import { TestStore } from "./store.ts";
 
@@ -17,7 +17,7 @@ async function uncompacted() {
   const store = new TestStore({
     sql,
     clock,
-    shape: { ...SHAPE, blockBytes: KIB, tableBytes: 4 * KIB },
+    settings: { ...DEFAULT_SIZES, blockBytes: KIB, tableBytes: 4 * KIB },
     storage: {
       ...tables,
       write(id, bytes) {

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
-import { unsealedOnce, unsealedText } from "../rows/checksummed-text.ts";
+import { decodeSingleCopy, parseChecksummedText } from "../rows/checksummed-text.ts";
 import { cellsOf, damage } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
@@ -36,7 +36,7 @@ async function filled(table = "wal") {
   return store;
 }
 
-const knows = async (store: TestStore) => [
+const hasEntry = async (store: TestStore) => [
   await fenced(store, 8),
   await batch(store),
   await write(store),
@@ -65,7 +65,7 @@ describe("the memory of recent writes", () => {
           const place = `row ${row}, byte ${at}`;
           write(bytes.with(at, (bytes[at] ?? 0) ^ 0x01));
           store = store.restarted();
-          expect(await knows(store), place).toEqual(KNOWN);
+          expect(await hasEntry(store), place).toEqual(KNOWN);
           const { corrupt } = await store.lsm.verify("");
           expect(new Set(corrupt.map((found) => found.table)), place).toEqual(new Set([table]));
         }
@@ -82,7 +82,7 @@ describe("the memory of recent writes", () => {
         const flipped = "(until_ms | ?1) - (until_ms & ?1)";
         const row = table === "ops" ? "TRUE" : "copy = 1";
         store.sql.run(`UPDATE ${table} SET until_ms = ${flipped} WHERE ${row}`, 2 ** bit);
-        expect(await knows(store.restarted()), `bit ${bit}`).toEqual(KNOWN);
+        expect(await hasEntry(store.restarted()), `bit ${bit}`).toEqual(KNOWN);
       }
     },
   );
@@ -97,9 +97,9 @@ describe("a store of an earlier version", () => {
     }
     store.sql.run("ALTER TABLE wal DROP COLUMN known");
     const next = store.restarted();
-    expect(await knows(next)).toEqual(KNOWN);
+    expect(await hasEntry(next)).toEqual(KNOWN);
     await next.lsm.flush();
-    expect(await knows(next.restarted())).toEqual(KNOWN);
+    expect(await hasEntry(next.restarted())).toEqual(KNOWN);
   });
 
   it("still recognises repeats of writes that were saved without checksums", async ({ expect }) => {
@@ -116,16 +116,16 @@ describe("a store of an earlier version", () => {
         `CREATE TABLE ${table} (${name} TEXT PRIMARY KEY, until_ms INTEGER, known TEXT)`,
       );
       for (const row of rows) {
-        const { text } = unsealedOnce<{ text: string }>(row.known) ?? { text: "" };
+        const { text } = decodeSingleCopy<{ text: string }>(row.known) ?? { text: "" };
         store.sql.run(`INSERT INTO ${table} VALUES (?, ?, ?)`, row.name, row.until_ms, text);
       }
     }
     for (const { bytes, write } of cellsOf(store.sql, "ops", "known")) {
-      const text = unsealedText<string>(new TextDecoder().decode(bytes)) ?? "";
+      const text = parseChecksummedText<string>(new TextDecoder().decode(bytes)) ?? "";
       write(new TextEncoder().encode(text));
     }
     const next = store.restarted();
-    expect(await knows(next)).toEqual(KNOWN);
+    expect(await hasEntry(next)).toEqual(KNOWN);
     expect((await next.lsm.verify("")).corrupt).toEqual([]);
   });
 });

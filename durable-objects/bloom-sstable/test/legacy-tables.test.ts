@@ -4,11 +4,11 @@ import { gunzipSync } from "node:zlib";
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE } from "../size-settings.ts";
+import { DEFAULT_SIZES } from "../size-settings.ts";
 import { TestStore } from "./store.ts";
 
-const shape = {
-  ...SHAPE,
+const settings = {
+  ...DEFAULT_SIZES,
   memtableBytes: 80_000,
   tableBytes: 80_000,
   flushedMax: 2,
@@ -48,7 +48,7 @@ describe("a store with tables in the layout of format 9", () => {
     const { sql, model } = oldStore();
     const changes = () => sql.all("SELECT total_changes(), COUNT(*) FROM sqlite_master");
     const before = changes();
-    const store = new TestStore({ sql, shape });
+    const store = new TestStore({ sql, settings });
     const { levels } = store.lsm.parts.state;
     expect(levels.filter((tables) => tables.length > 0).length).toBeGreaterThanOrEqual(4);
     expect(await wrongKeys(store, model)).toEqual([]);
@@ -58,7 +58,7 @@ describe("a store with tables in the layout of format 9", () => {
 
   it("reads whole while writes and compactions convert it, and afterwards", async ({ expect }) => {
     const { sql, model } = oldStore();
-    let store = new TestStore({ sql, shape });
+    let store = new TestStore({ sql, settings });
     const remaining = new Set<number>();
     for (let write = DUMPED_WRITES; partsIn(sql) > 0 && write < 10_000; write += 1) {
       const [key, text] = nthWrite(write);
@@ -79,7 +79,7 @@ describe("a store with tables in the layout of format 9", () => {
     const { sql } = oldStore();
     const parts = partsIn(sql);
     sql.run("INSERT INTO table_parts VALUES ('orphan', 0, x'00')");
-    await new TestStore({ sql, shape }).lsm.removeOrphans();
+    await new TestStore({ sql, settings }).lsm.removeOrphans();
     expect(partsIn(sql)).toBe(parts);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
-import { SHAPE } from "../size-settings.ts";
+import { DEFAULT_SIZES } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";
@@ -22,7 +22,11 @@ function counted(storage: TableStorage) {
 async function filled(keys: number, valueBytes: number) {
   const sql = nodeSql();
   const { read, counting } = counted(sqliteTables(sql));
-  const store = new TestStore({ sql, storage: counting, shape: { ...SHAPE, tableBytes: 200_000 } });
+  const store = new TestStore({
+    sql,
+    storage: counting,
+    settings: { ...DEFAULT_SIZES, tableBytes: 200_000 },
+  });
   const names = Array.from({ length: keys }, (_, at) => `k${String(at).padStart(5, "0")}`);
   for (const name of names) await store.put(name, "x".repeat(valueBytes));
   await store.lsm.flush();
@@ -50,7 +54,9 @@ describe("a store whose keys were deleted", () => {
     expect,
   }) => {
     const { store: before, names, read } = await filled(4_000, 500);
-    const store = before.restarted({ shape: { ...SHAPE, tableBytes: 200_000, goneMax: 1_000 } });
+    const store = before.restarted({
+      settings: { ...DEFAULT_SIZES, tableBytes: 200_000, goneMax: 1_000 },
+    });
     const others = store.lsm.tables().filter(({ firstKey }) => firstKey > "k02500");
     expect(others.length).toBeGreaterThan(2);
     const operations = names.slice(0, 2_500).map((key) => ({ key, content: null }));

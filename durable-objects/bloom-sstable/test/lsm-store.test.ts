@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";
@@ -25,7 +25,7 @@ interface Held {
 }
 
 /** Random small sizes: a few writes reach every level, and tables have one block or many. */
-function randomShape(random: Random): Shape {
+function randomShape(random: Random): SizeSettings {
   const between = (least: number, most: number) => Math.floor(least * (most / least) ** random());
   return {
     memtableBytes: between(500, 50_000),
@@ -79,7 +79,7 @@ describe("a store and a Map", () => {
     const sql = nodeSql();
     const storage = slow(sqliteTables(sql), random);
     const clock = () => nowMs;
-    let store = new TestStore({ sql, storage, clock, shape: randomShape(random) });
+    let store = new TestStore({ sql, storage, clock, settings: randomShape(random) });
     let deepest = 0;
 
     const write = async (key: string, text: string | null, at: string) => {
@@ -152,7 +152,7 @@ describe("a store and a Map", () => {
         expect(await store.list(...range, isReversed), at).toEqual(expected(...range, isReversed));
       } else if (chance < 0.99) void store.lsm.work().catch(() => {});
       else if (chance < 0.995) void store.lsm.flush().catch(() => {});
-      else if (chance < 0.998) store = store.restarted({ shape: randomShape(random) });
+      else if (chance < 0.998) store = store.restarted({ settings: randomShape(random) });
       else store.lsm.compactAll({ dropsDamage: random() < 0.2 });
       deepest = Math.max(deepest, store.lsm.parts.state.levels.length);
     }

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { isStorageFull } from "../../../shared/kernel/errors.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import { SHAPE, type Shape } from "../size-settings.ts";
+import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import type { StoreWritten } from "../write-types.ts";
 import { TestStore } from "./store.ts";
 
@@ -12,8 +12,8 @@ const HOUR_MS = 60 * 60_000;
 const LARGE = "x".repeat(8 * KIB);
 
 /** The real sizes, divided by 32. */
-const SMALL: Shape = {
-  ...SHAPE,
+const SMALL: SizeSettings = {
+  ...DEFAULT_SIZES,
   memtableBytes: 64 * KIB,
   logBytes: 256 * KIB,
   tableBytes: 64 * KIB,
@@ -32,11 +32,11 @@ class Deployed {
   #isAlarmSet = false;
   #writes = 0;
 
-  constructor(shape: Shape = SMALL) {
+  constructor(settings: SizeSettings = SMALL) {
     const onWork = () => {
       this.#isAlarmSet = true;
     };
-    this.store = new TestStore({ sql: this.sql, shape, onWork, clock: () => this.nowMs });
+    this.store = new TestStore({ sql: this.sql, settings, onWork, clock: () => this.nowMs });
   }
 
   get tableBytes(): number {
@@ -222,7 +222,7 @@ describe("a full store", () => {
     const app = new Deployed();
     const keys = await app.fill(100);
     // As an earlier version left it, which kept no reserve.
-    app.store.lsm.parts.rows.note({ capacityBytes: 0 });
+    app.store.lsm.parts.rows.updateMetadata({ capacityBytes: 0 });
     app.limitTo(PAGE_BYTES);
     const fillUp = () => {
       for (;;) app.sql.run("INSERT INTO filler VALUES (zeroblob(1000))");

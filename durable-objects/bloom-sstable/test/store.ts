@@ -3,7 +3,7 @@ import type { Precondition } from "../../../shared/protocols/records/write-types
 import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { LsmStore } from "../lsm-store.ts";
 import type { Sql } from "../rows/sql.ts";
-import { SHAPE, type Shape } from "../size-settings.ts";
+import { DEFAULT_SIZES, type SizeSettings } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { byteKey, textOfKey } from "../table/byte-key.ts";
@@ -19,12 +19,12 @@ export interface TestStoreOptions {
   readonly storage?: TableStorage;
   /** Default: one of its own. */
   readonly ledger?: IsolateMemory;
-  readonly shape?: Shape;
+  readonly settings?: SizeSettings;
   readonly clock?: () => number;
   /** Default: timers never fire, so the speed of the machine decides nothing. */
   readonly after?: After;
   readonly onWork?: () => void;
-  readonly gatherTime?: GroupCommitWindow;
+  readonly commitWindow?: GroupCommitWindow;
 }
 
 interface TestWrite {
@@ -44,18 +44,18 @@ export class TestStore {
   #isDead = false;
 
   constructor(options: TestStoreOptions) {
-    const { sql, shape = SHAPE, clock = Date.now, onWork = () => {} } = options;
+    const { sql, settings = DEFAULT_SIZES, clock = Date.now, onWork = () => {} } = options;
     const { ledger = new IsolateMemory() } = options;
     this.#options = options;
     this.sql = sql;
     this.storage = options.storage ?? sqliteTables(sql);
     this.#clock = clock;
     this.lsm = new LsmStore({
-      gatherTime: options.gatherTime ?? new GroupCommitWindow(),
+      commitWindow: options.commitWindow ?? new GroupCommitWindow(),
       sql: this.#mortal(sql),
       storage: this.storage,
       account: ledger.open(() => this.lsm.flush()),
-      shape,
+      settings,
       clock,
       sleep: () => new Promise((resolve) => setImmediate(resolve)),
       after: options.after ?? (() => ({ cancel() {} })),

@@ -3,7 +3,7 @@ import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { objectSql } from "../rows/object-sql.ts";
-import { movedTables, r2Tables } from "../storage/r2-tables.ts";
+import { migratingTables, r2Tables } from "../storage/r2-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";
@@ -17,7 +17,7 @@ const places: Record<string, (state: DurableObjectState) => TableStorage> = {
   "the object's SQLite": ({ storage }) => sqliteTables(objectSql(storage)),
   R2: () => r2Tables(TEST_TABLES, "r2/"),
   "R2, after SQLite": ({ storage }) =>
-    movedTables(sqliteTables(objectSql(storage)), r2Tables(TEST_TABLES, "moved/")),
+    migratingTables(sqliteTables(objectSql(storage)), r2Tables(TEST_TABLES, "moved/")),
 };
 
 /** Runs `use` in a new Durable Object. */
@@ -85,7 +85,7 @@ it("tables that were written before R2 was bound can be read and deleted", async
   await inObject("before", async ({ storage }) => {
     const before = sqliteTables(objectSql(storage));
     await before.write("old", bytesOf(10));
-    const moved = movedTables(before, r2Tables(TEST_TABLES, "before/"));
+    const moved = migratingTables(before, r2Tables(TEST_TABLES, "before/"));
     await moved.write("new", bytesOf(20));
     expect((await moved.read("old", 0, 99)).length).toBe(10);
     expect((await moved.read("new", 0, 99)).length).toBe(20);

@@ -4,7 +4,7 @@ import type { KnownOp } from "../../../shared/protocols/records/write-conditions
 import { GroupCommitWindow } from "../../group-commit-window.ts";
 import { Corrupt } from "../corruption.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
-import { IdempotencyCache, REPEATS_MAX } from "../write/idempotency-cache.ts";
+import { CALLER_OPS_MAX, IdempotencyCache } from "../write/idempotency-cache.ts";
 import { IsolateMemory } from "../write/isolate-memory.ts";
 import type { StoreWrite } from "../write-types.ts";
 import { TestStore } from "./store.ts";
@@ -26,10 +26,10 @@ function write(id: string, text: string, changed: Partial<StoreWrite> = {}): Sto
 describe("the time that the disk takes", () => {
   it("is measured only if a write was stored", async ({ expect }) => {
     let syncs = 0;
-    const gatherTime = new GroupCommitWindow(async () => {
+    const commitWindow = new GroupCommitWindow(async () => {
       syncs += 1;
     });
-    const { lsm } = new TestStore({ sql: nodeSql(), clock: () => START_MS, gatherTime });
+    const { lsm } = new TestStore({ sql: nodeSql(), clock: () => START_MS, commitWindow });
     const late = await lsm.write(write("1", "late", { expiresAtMs: START_MS - 1 }));
     expect([late.kind, syncs]).toEqual(["expired", 0]);
     const told = await lsm.write(write("2", "in time"));
@@ -59,7 +59,7 @@ describe("a write that arrives again", () => {
     const op = { id: "mine", body: "b", nonce: "" };
     const mine = write("", "one", { op, condition: { kind: "exists" } });
     expect(await first.lsm.write(mine)).toMatchObject({ mayHaveForgotten: false });
-    const others = Array.from({ length: REPEATS_MAX }, (_, at): KnownOp => {
+    const others = Array.from({ length: CALLER_OPS_MAX }, (_, at): KnownOp => {
       return { ...op, id: `${at}`, untilMs: START_MS + 70_000, effect: "updated", version: "1" };
     });
     first.lsm.parts.rows.ops.keep(others, []);
@@ -123,14 +123,14 @@ describe("a condition", () => {
   }) => {
     const sql = nodeSql();
     const storage = sqliteTables(sql);
-    let isRead = false;
+    let hasPinnedTables = false;
     let goOn = () => {};
     const slow = {
       ...storage,
       async read(table: string, at: number, sizeBytes: number) {
         const bytes = await storage.read(table, at, sizeBytes);
-        if (!isRead) {
-          isRead = true;
+        if (!hasPinnedTables) {
+          hasPinnedTables = true;
           await new Promise<void>((resolve) => {
             goOn = resolve;
           });
@@ -144,7 +144,7 @@ describe("a condition", () => {
     const version = old.kind === "written" ? old.version : "";
     const condition = { kind: "version", version } as const;
     const late = store.lsm.write(write("2", "late", { condition }));
-    while (!isRead) await Promise.resolve();
+    while (!hasPinnedTables) await Promise.resolve();
     const { key, content, op, expiresAtMs } = write("3", "new");
     await store.lsm.writeBatch({ operations: [{ key, content }], op, expiresAtMs });
     await store.lsm.flush();

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import type { After } from "../../../shared/kernel/time.ts";
-import { SHAPE } from "../size-settings.ts";
+import { DEFAULT_SIZES } from "../size-settings.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import { TestStore } from "../test/store.ts";
 
@@ -14,7 +14,7 @@ async function atTheLimit(): Promise<TestStore> {
     await Promise.all(KEYS.map((key) => store.put(key, `${table}`)));
     await store.lsm.flush();
   }
-  return store.restarted({ shape: { ...SHAPE, tableBytes: 1 } });
+  return store.restarted({ settings: { ...DEFAULT_SIZES, tableBytes: 1 } });
 }
 
 describe("a write that waits for compactions", () => {

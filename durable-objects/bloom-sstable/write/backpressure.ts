@@ -14,7 +14,7 @@ import type { After, Sleep } from "../../../shared/kernel/time.ts";
 import { TimedOut, within } from "../../../shared/kernel/time.ts";
 import { type Levels, levelFill } from "../compaction/levels.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
 import type { Stalled, StoreBatch, StoreWritten } from "../write-types.ts";
 import type { Account } from "./isolate-memory.ts";
@@ -53,7 +53,7 @@ export interface BackpressureParts {
   readonly state: StoreState;
   readonly rows: StoreRows;
   readonly account: Account;
-  readonly shape: Shape;
+  readonly settings: SizeSettings;
   readonly clock: () => number;
   readonly sleep: Sleep;
   readonly after: After;
@@ -114,12 +114,12 @@ export class Backpressure {
 
   /** Delays the write if necessary. Returns null if it may proceed. */
   async #throttle(bytes: number, expiresAtMs: number): Promise<Stalled | null> {
-    const { account, shape, clock, sleep, background, onBehind } = this.#parts;
+    const { account, settings, clock, sleep, background, onBehind } = this.#parts;
     if (account.pressure() > 0) account.reclaim(clock());
     if (this.#pressure() <= 0 && this.#backlog() <= 0) return null;
     this.#stalls += 1;
     onBehind();
-    const hasMemory = this.#arrivingBytes < UNSORTED_STOP * shape.memtableBytes;
+    const hasMemory = this.#arrivingBytes < UNSORTED_STOP * settings.memtableBytes;
     if (!hasMemory || account.pressure() >= 1) return this.#stalled();
     // Use at most half of the remaining time, to leave time for the response.
     const untilMs = clock() + Math.min(WAIT_MS_MAX, (expiresAtMs - clock()) / 2);
@@ -132,7 +132,7 @@ export class Backpressure {
     if (this.#pressure() >= 1) return this.#stalled();
     const debtBytes = bytes * DEBT_PER_BYTE_MAX * this.#backlog();
     // The existing debt is capped, or writes during an outage would run up more debt than the backlog justifies.
-    this.#owedSteps = Math.min(this.#owedSteps, 1) + debtBytes / shape.tableBytes;
+    this.#owedSteps = Math.min(this.#owedSteps, 1) + debtBytes / settings.tableBytes;
     if (account.pressure() > 0) await sleep(account.pressure() * DELAY_MS_MAX);
     return null;
   }
@@ -170,10 +170,10 @@ export class Backpressure {
 
   /** Returns the compaction backlog, from 0 (keeping up) to 1 (furthest behind). */
   #backlog(): number {
-    const { state, shape } = this.#parts;
+    const { state, settings } = this.#parts;
     const { levels } = state;
     if (this.#deepFill.levels !== levels) {
-      this.#deepFill = { levels, highest: Math.max(0, ...levelFill(levels, shape).slice(1)) };
+      this.#deepFill = { levels, highest: Math.max(0, ...levelFill(levels, settings).slice(1)) };
     }
     const deepLag = (this.#deepFill.highest - FILL_SLOW) / (FILL_SLOWEST - FILL_SLOW);
     return Math.min(1, Math.max(0, this.#compactionLag(), deepLag));
@@ -185,10 +185,10 @@ export class Backpressure {
   }
 
   #flushLag(arrivingBytes: number): number {
-    const { state, shape } = this.#parts;
+    const { state, settings } = this.#parts;
     const unsorted = Math.max(
-      (state.unsortedBytes + arrivingBytes) / shape.memtableBytes,
-      state.logBytes / shape.logBytes,
+      (state.unsortedBytes + arrivingBytes) / settings.memtableBytes,
+      state.logBytes / settings.logBytes,
     );
     return (unsorted - UNSORTED_SLOW) / (UNSORTED_STOP - UNSORTED_SLOW);
   }

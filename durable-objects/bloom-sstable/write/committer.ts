@@ -18,7 +18,7 @@ import type { Expiry } from "../expiry.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
 import { type LogRow, logRow } from "../rows/wal-row.ts";
 import type { KeyLookup, StoreState } from "../store-state.ts";
-import { type Entry, type EntryContent, isLive, type KeyedEntry } from "../table/entry.ts";
+import { type EntryContent, isLive, type KeyedEntry, type StoreEntry } from "../table/entry.ts";
 import type {
   NewContent,
   StoreBatch,
@@ -35,7 +35,7 @@ import { sizeOfEntry } from "./memtable.ts";
  */
 const ROW_BYTES = 500_000;
 /** How often expired rows of remembered writes are deleted. */
-const TIDY_MS = 10_000;
+const CLEANUP_INTERVAL_MS = 10_000;
 
 export type PendingWrite =
   | {
@@ -56,8 +56,8 @@ export type Committed = StoreWritten | { readonly kind: "look_again" } | Corrupt
 /** The effects of a group before they are saved. */
 class Staged {
   readonly entries: KeyedEntry[] = [];
-  readonly latest = new Map<string, Entry>();
-  readonly replaced = new Map<string, Entry | null>();
+  readonly latest = new Map<string, StoreEntry>();
+  readonly replaced = new Map<string, StoreEntry | null>();
   readonly ops: KnownOp[] = [];
   readonly batches: KnownOp[] = [];
   readonly fences = new Map<string, readonly KnownOp[]>();
@@ -89,10 +89,10 @@ export class Committer {
   readonly #expiry: Expiry;
   readonly #clock: () => number;
   readonly #firstSequence: number;
-  readonly #gatherTime: GroupCommitWindow;
+  readonly #commitWindow: GroupCommitWindow;
   #userBytes = 0;
   #loggedBytes = 0;
-  #tidyAtMs = 0;
+  #cleanupAtMs = 0;
 
   constructor(parts: {
     readonly state: StoreState;
@@ -100,7 +100,7 @@ export class Committer {
     readonly recent: IdempotencyCache;
     readonly expiry: Expiry;
     readonly clock: () => number;
-    readonly gatherTime: GroupCommitWindow;
+    readonly commitWindow: GroupCommitWindow;
     /** New writes get sequence numbers above this value. */
     readonly firstSequence: number;
   }) {
@@ -110,7 +110,7 @@ export class Committer {
     this.#recent = parts.recent;
     this.#expiry = parts.expiry;
     this.#clock = parts.clock;
-    this.#gatherTime = parts.gatherTime;
+    this.#commitWindow = parts.commitWindow;
   }
 
   /** Returns how many bytes callers wrote, and how many went into the log, since the last call. */
@@ -125,23 +125,23 @@ export class Committer {
    * Returns the stored result of a retried write, regardless of what has happened to its key since. Returns null for a
    * new write.
    */
-  replayOf(write: StoreWrite | StoreIncrement): RecordWritten | null {
+  findReplay(write: StoreWrite | StoreIncrement): RecordWritten | null {
     const known = this.#recent.get(write.op);
     if (known === undefined) return null;
-    const verdict = evaluateWrite({ version: null, ops: [known] }, write, this.#clock());
-    return verdict.kind === "answered" ? this.#withDoubt(verdict.written) : null;
+    const decision = evaluateWrite({ version: null, ops: [known] }, write, this.#clock());
+    return decision.kind === "answered" ? this.#flagIfForgotten(decision.written) : null;
   }
 
   /**
    * Adds `mayHaveForgotten` to a rejection: an earlier attempt may have been applied and then evicted from the
    * idempotency cache.
    */
-  #withDoubt<Answer extends Committed>(answer: Answer): Answer {
+  #flagIfForgotten<Result extends Committed>(answer: Result): Result {
     if (answer instanceof Corrupt || answer.kind !== "refused") return answer;
     return { ...answer, mayHaveForgotten: this.#recent.mayHaveForgotten() };
   }
 
-  knowsBatch(op: Op): boolean {
+  hasSeenBatch(op: Op): boolean {
     return this.#knownBatch(op) !== null;
   }
 
@@ -160,52 +160,52 @@ export class Committer {
   commit(group: readonly PendingWrite[]): readonly Committed[] {
     const nowMs = this.#clock();
     this.#recent.release(nowMs);
-    if (nowMs >= this.#tidyAtMs) {
-      this.#tidyAtMs = nowMs + TIDY_MS;
+    if (nowMs >= this.#cleanupAtMs) {
+      this.#cleanupAtMs = nowMs + CLEANUP_INTERVAL_MS;
       this.#rows.forgetOps(nowMs);
     }
     const previousSequence = Math.max(this.#state.sequence, this.#firstSequence);
     const staged = new Staged(previousSequence, this.#expiry.nowMs());
-    const answers = group.map((pending) =>
-      this.#withDoubt(
+    const results = group.map((pending) =>
+      this.#flagIfForgotten(
         pending.kind === "write"
-          ? this.#judge(pending, staged, nowMs)
-          : this.#judgeBatch(pending, staged, nowMs),
+          ? this.#evaluate(pending, staged, nowMs)
+          : this.#evaluateBatch(pending, staged, nowMs),
       ),
     );
-    if (staged.ops.length === 0 && staged.batches.length === 0) return answers;
+    if (staged.ops.length === 0 && staged.batches.length === 0) return results;
     const rows = logRows(this.#state.sequence, staged.entries);
     const loggedBytes = this.#rows.append({ ...staged, rows }, nowMs);
-    this.#gatherTime.stored();
+    this.#commitWindow.stored();
     this.#state.apply(staged, loggedBytes);
     for (const op of staged.ops) this.#recent.add(op);
     for (const { key, content } of staged.entries) {
       this.#userBytes += key.length + (content?.value.length ?? 0);
     }
     this.#loggedBytes += loggedBytes;
-    return answers;
+    return results;
   }
 
-  #judge(
+  #evaluate(
     { write, lookup }: Extract<PendingWrite, { readonly kind: "write" }>,
     staged: Staged,
     nowMs: number,
   ): Committed {
     const { key, op } = write;
-    const known = staged.ops.find((one) => isReplay(one, op)) ?? this.#recent.get(op);
-    const found = this.#entryOf(key, lookup, staged);
+    const known = staged.ops.find((stagedOp) => isReplay(stagedOp, op)) ?? this.#recent.get(op);
+    const found = this.#currentEntry(key, lookup, staged);
     if (found === null) return { kind: "look_again" };
-    const version = versionOf(found.entry, staged.nowMs);
+    const version = liveVersion(found.entry, staged.nowMs);
     const isFenced = write.condition.fence !== undefined;
-    const fences = isFenced ? this.#fencesOf(key, staged) : [];
+    const fences = isFenced ? this.#currentFences(key, staged) : [];
     if (fences instanceof Corrupt) return fences;
     const ops = known === undefined ? fences : [known, ...fences];
-    const verdict = evaluateWrite({ version, ops }, write, nowMs);
-    if (verdict.kind === "answered") return verdict.written;
-    if (verdict.kind === "expired") return verdict;
+    const decision = evaluateWrite({ version, ops }, write, nowMs);
+    if (decision.kind === "answered") return decision.written;
+    if (decision.kind === "expired") return decision;
     if (this.#recent.isFull()) return { kind: "too_many_ops" };
-    if (verdict.kind === "refused") {
-      if (version === null) this.#expiry.tellGone(found.entry);
+    if (decision.kind === "refused") {
+      if (version === null) this.#expiry.recordExpiry(found.entry);
       staged.ops.push(knownOp(write, "refused", version));
       return { kind: "refused", version, isReplayed: false };
     }
@@ -214,11 +214,11 @@ export class Committer {
       "by" in write
         ? this.#stageIncrement(write, found.entry, staged)
         : stageWrite(write, version, staged);
-    if (isFenced && written.kind !== "refused") staged.fences.set(key, fencesIn(verdict.ops));
+    if (isFenced && written.kind !== "refused") staged.fences.set(key, fencesIn(decision.ops));
     return written;
   }
 
-  #stageIncrement(write: StoreIncrement, entry: Entry | null, staged: Staged): RecordWritten {
+  #stageIncrement(write: StoreIncrement, entry: StoreEntry | null, staged: Staged): RecordWritten {
     const current = this.#expiry.existing(entry, staged.nowMs)?.content ?? null;
     const result = incremented(current, write, staged.nowMs);
     if (result === null) {
@@ -232,29 +232,33 @@ export class Committer {
     return { kind: "written", version: result.sum, isCreated, isReplayed: false };
   }
 
-  #judgeBatch(pending: PendingBatch, staged: Staged, nowMs: number): Committed {
+  #evaluateBatch(pending: PendingBatch, staged: Staged, nowMs: number): Committed {
     const { batch } = pending;
     const { op } = batch;
     const isSame = ({ id, effect, nonce }: KnownOp) =>
       id === op.id && (effect !== "refused" || conditionIn(nonce) === conditionIn(op.nonce));
     const known = staged.batches.find(isSame) ?? staged.ops.find(isSame) ?? this.#knownBatch(op);
     if (known instanceof Corrupt) return known;
-    const asked = { ...batch, condition: { kind: "none" } } as const;
-    const verdict = evaluateWrite({ version: null, ops: known ? [known] : [] }, asked, nowMs);
-    if (verdict.kind === "answered") return verdict.written;
-    if (verdict.kind === "expired") return verdict;
+    const unconditional = { ...batch, condition: { kind: "none" } } as const;
+    const decision = evaluateWrite(
+      { version: null, ops: known ? [known] : [] },
+      unconditional,
+      nowMs,
+    );
+    if (decision.kind === "answered") return decision.written;
+    if (decision.kind === "expired") return decision;
     if (this.#recent.isFull()) return { kind: "too_many_ops" };
-    const objection = this.#judgeConditions(pending, staged, nowMs);
-    if (objection !== null) return objection;
+    const rejection = this.#evaluateConditions(pending, staged, nowMs);
+    if (rejection !== null) return rejection;
     const version = staged.add(batch.operations);
-    const done = knownOp(asked, "updated", version);
+    const done = knownOp(unconditional, "updated", version);
     if (op.body === "" || batch.isBrief) staged.ops.push(done);
-    else staged.batches.push({ ...done, untilMs: batch.expiresAtMs + BATCHES_KEPT_MS });
+    else staged.batches.push({ ...done, untilMs: batch.expiresAtMs + BATCH_RETENTION_MS });
     return { kind: "written", version, isCreated: false, isReplayed: false } as RecordWritten;
   }
 
   /** Returns null if all conditions of a batch hold. Only then are its fencing tokens staged. */
-  #judgeConditions(
+  #evaluateConditions(
     { batch, lookup }: PendingBatch,
     staged: Staged,
     nowMs: number,
@@ -264,21 +268,23 @@ export class Committer {
     for (const [at, { key, condition }] of batch.operations.entries()) {
       if (condition === undefined) continue;
       const found =
-        condition.kind === "none" ? { entry: null } : this.#entryOf(key, lookup.get(key), staged);
+        condition.kind === "none"
+          ? { entry: null }
+          : this.#currentEntry(key, lookup.get(key), staged);
       if (found === null) return { kind: "look_again" };
-      const ops = condition.fence === undefined ? [] : this.#fencesOf(key, staged);
+      const ops = condition.fence === undefined ? [] : this.#currentFences(key, staged);
       if (ops instanceof Corrupt) return ops;
       const write = { op, condition, expiresAtMs };
-      const version = versionOf(found.entry, staged.nowMs);
-      const verdict = evaluateWrite({ version, ops }, write, nowMs);
-      if (verdict.kind === "answered") return verdict.written;
-      if (verdict.kind === "expired") return verdict;
-      if (version === null) this.#expiry.tellGone(found.entry);
-      if (verdict.kind === "refused") {
+      const version = liveVersion(found.entry, staged.nowMs);
+      const decision = evaluateWrite({ version, ops }, write, nowMs);
+      if (decision.kind === "answered") return decision.written;
+      if (decision.kind === "expired") return decision;
+      if (version === null) this.#expiry.recordExpiry(found.entry);
+      if (decision.kind === "refused") {
         staged.ops.push(knownOp(write, "refused", String(at)));
         return { kind: "refused", version: String(at), isReplayed: false };
       }
-      if (condition.fence !== undefined) fenced.set(key, fencesIn(verdict.ops));
+      if (condition.fence !== undefined) fenced.set(key, fencesIn(decision.ops));
     }
     for (const [key, fences] of fenced) staged.fences.set(key, fences);
     return null;
@@ -288,23 +294,23 @@ export class Committer {
    * Returns a key's entry, including the effects of earlier writes in the group, or null if the key must be looked up
    * again.
    */
-  #entryOf(
+  #currentEntry(
     key: string,
     lookup: KeyLookup | undefined,
     staged: Staged,
   ): Pick<KeyLookup, "entry"> | null {
     const entry = staged.latest.get(key);
     if (entry !== undefined) return { entry };
-    return lookup === undefined ? null : this.#state.now(key, lookup);
+    return lookup === undefined ? null : this.#state.revalidate(key, lookup);
   }
 
-  #fencesOf(key: string, staged: Staged): readonly KnownOp[] | Corrupt {
+  #currentFences(key: string, staged: Staged): readonly KnownOp[] | Corrupt {
     return staged.fences.get(key) ?? this.#rows.fences.of(key);
   }
 }
 
 /** How long the result of a batch with an Idempotency-Key is retained, unless `isBrief` is set. */
-const BATCHES_KEPT_MS = 24 * 60 * 60 * 1_000;
+const BATCH_RETENTION_MS = 24 * 60 * 60 * 1_000;
 
 /** @param version the key's version before the write, or null if the key does not exist */
 function stageWrite(write: StoreWrite, version: string | null, staged: Staged): RecordWritten {
@@ -316,13 +322,13 @@ function stageWrite(write: StoreWrite, version: string | null, staged: Staged): 
   return { kind: "written", version: written, isCreated: version === null, isReplayed: false };
 }
 
-function versionOf(entry: Entry | null, nowMs: number): string | null {
+function liveVersion(entry: StoreEntry | null, nowMs: number): string | null {
   return entry === null || !isLive(entry, nowMs) ? null : String(entry.sequence);
 }
 
 function storedContent(content: NewContent, nowMs: number): EntryContent {
-  const { ttlMs, ...kept } = content;
-  return ttlMs === undefined ? kept : { ...kept, untilMs: nowMs + ttlMs };
+  const { ttlMs, ...rest } = content;
+  return ttlMs === undefined ? rest : { ...rest, untilMs: nowMs + ttlMs };
 }
 
 /** Puts the entries into as few rows as possible. Entries of one write or batch stay in one row. */

@@ -4,7 +4,7 @@ import { withFlushed } from "../compaction/levels.ts";
 import type { Expiry } from "../expiry.ts";
 import { ALL_KEYS } from "../key-range.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import type { Frozen, StoreState } from "../store-state.ts";
 import { withoutExpired } from "../table/entry.ts";
@@ -20,23 +20,23 @@ export interface FlushParts {
   readonly committer: Committer;
   readonly expiry: Expiry;
   readonly storage: TableStorage;
-  readonly shape: Shape;
+  readonly settings: SizeSettings;
   readonly sleep: Sleep;
   readonly newId: () => string;
 }
 
 /** Writes a memtable to a level 0 table, and deletes the memtable's log rows. */
 export async function flush({ memtable, through }: Frozen, parts: FlushParts): Promise<void> {
-  const { state, rows, committer, expiry, storage, shape, sleep, newId } = parts;
-  const writer = new TableWriter({ ...shape, tableBytes: memtable.bytes });
+  const { state, rows, committer, expiry, storage, settings, sleep, newId } = parts;
+  const writer = new TableWriter({ ...settings, tableBytes: memtable.bytes });
   const nowMs = expiry.nowMs();
   const entries = memtable.list(ALL_KEYS, { liveMax: Number.POSITIVE_INFINITY, nowMs });
   const sizes: EntrySize[] = [];
-  for (const [place, listed] of entries.entries()) {
+  for (const [index, listed] of entries.entries()) {
     const entry = withoutExpired(listed, nowMs);
     writer.add(entry.key, entry);
     sizes.push(entrySize(entry));
-    if (place % ENTRIES_AT_ONCE === ENTRIES_AT_ONCE - 1) await sleep(0);
+    if (index % ENTRIES_AT_ONCE === ENTRIES_AT_ONCE - 1) await sleep(0);
   }
   const table = writer.finish(newId());
   await storage.write(table.meta.id, table.bytes);

@@ -37,7 +37,7 @@ export class IsolateMemory {
     const account = new Account(this, flush);
     if (this.#changedAtMs === null) this.#accounts.add(new WeakRef(account));
     // Drops references to evicted stores, even if memory never becomes scarce.
-    else this.#open();
+    else this.#liveAccounts();
     return account;
   }
 
@@ -46,7 +46,7 @@ export class IsolateMemory {
    * scarce.
    */
   get bytes(): number {
-    if (this.#bytes > SCARCE * LEDGER_BYTES_MAX) this.#open();
+    if (this.#bytes > SCARCE * LEDGER_BYTES_MAX) this.#liveAccounts();
     return this.#bytes;
   }
 
@@ -59,7 +59,7 @@ export class IsolateMemory {
 
   /** Frees memory in all stores, because idle stores never free any on their own. */
   reclaim(nowMs: number): void {
-    const open = this.#open();
+    const open = this.#liveAccounts();
     for (const account of open) account.release(nowMs);
     if (nowMs >= this.#flushUntilMs) this.#flushNext(open, nowMs);
   }
@@ -81,7 +81,7 @@ export class IsolateMemory {
     next.flush().then(done, () => undefined);
   }
 
-  #open(): readonly Account[] {
+  #liveAccounts(): readonly Account[] {
     const open: Account[] = [];
     for (const reference of this.#accounts) {
       const account = reference.deref();

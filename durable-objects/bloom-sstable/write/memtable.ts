@@ -5,12 +5,12 @@
 import type { KeyRange } from "../key-range.ts";
 import { lowerBound } from "../lower-bound.ts";
 import {
-  type Entry,
   type EntryContent,
   isLive,
   type KeyedEntry,
   Lost,
-  over,
+  type StoreEntry,
+  supersede,
 } from "../table/entry.ts";
 
 /** Estimated memory overhead of an entry's objects and references, in addition to its key and value. */
@@ -23,7 +23,7 @@ export interface LiveMax {
 }
 
 export class Memtable {
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, StoreEntry>();
   /** `#ordered` holds the sorted keys, and `#fresh` holds the keys added since the last sort. */
   #ordered: string[] = [];
   #fresh: string[] = [];
@@ -38,29 +38,29 @@ export class Memtable {
     return this.#entries.size === 0;
   }
 
-  get(key: string): Entry | undefined {
+  get(key: string): StoreEntry | undefined {
     return this.#entries.get(key);
   }
 
-  put(key: string, entry: Entry): void {
+  put(key: string, entry: StoreEntry): void {
     const old = this.#entries.get(key);
     if (old === undefined) this.#fresh.push(key);
     const oldBytes = old === undefined ? 0 : sizeOfEntry(key, old.content);
-    const kept = old === undefined ? entry : over(old, entry);
-    this.#bytes += sizeOfEntry(key, kept.content) - oldBytes;
-    this.#entries.set(key, kept);
+    const stored = old === undefined ? entry : supersede(old, entry);
+    this.#bytes += sizeOfEntry(key, stored.content) - oldBytes;
+    this.#entries.set(key, stored);
   }
 
   /** Lists the entries of a range in order, stopping after `liveMax` live keys. */
   list({ from, end, isReversed }: KeyRange, { liveMax, nowMs }: LiveMax): readonly KeyedEntry[] {
     const keys = this.#order();
-    const placeOf = (wanted: string) =>
-      lowerBound(keys.length, (place) => (keys[place] ?? "") < wanted);
-    const [first, behind] = [placeOf(from), end === null ? keys.length : placeOf(end)];
-    const [begin, step] = isReversed ? [behind - 1, -1] : [first, 1];
+    const findIndex = (target: string) =>
+      lowerBound(keys.length, (index) => (keys[index] ?? "") < target);
+    const [first, endIndex] = [findIndex(from), end === null ? keys.length : findIndex(end)];
+    const [begin, step] = isReversed ? [endIndex - 1, -1] : [first, 1];
     const found: KeyedEntry[] = [];
     let live = 0;
-    for (let at = begin; at >= first && at < behind && live < liveMax; at += step) {
+    for (let at = begin; at >= first && at < endIndex && live < liveMax; at += step) {
       const key = keys[at] ?? "";
       const entry = this.#entries.get(key);
       if (entry === undefined) continue;

@@ -10,7 +10,7 @@ import type { Clock } from "../../../shared/kernel/time.ts";
 import type { Compactor } from "../compaction/compactor.ts";
 import type { Headroom } from "../rows/headroom.ts";
 import type { StoreRows } from "../rows/store-rows.ts";
-import type { Shape } from "../size-settings.ts";
+import type { SizeSettings } from "../size-settings.ts";
 import type { StoreState } from "../store-state.ts";
 import type { Full, Stalled } from "../write-types.ts";
 
@@ -27,7 +27,7 @@ export interface SpaceGuardParts {
   readonly rows: StoreRows;
   readonly headroom: Headroom;
   readonly compactor: Compactor;
-  readonly shape: Shape;
+  readonly settings: SizeSettings;
   readonly clock: Clock;
   /** Flushes, and schedules garbage collection for all keys. Never rejects. */
   readonly collect: () => Promise<void>;
@@ -64,9 +64,9 @@ export class SpaceGuard {
   }
 
   #fits({ isGrowing, bytes }: Incoming): boolean {
-    const { state, headroom, shape } = this.#parts;
+    const { state, headroom, settings } = this.#parts;
     const reserves = headroom.measure(bytes);
     if (!isGrowing) return reserves >= RESERVE_FOR_COMPACTION;
-    return reserves >= 1 && state.tableBytes < shape.storeBytes;
+    return reserves >= 1 && state.tableBytes < settings.storeBytes;
   }
 }

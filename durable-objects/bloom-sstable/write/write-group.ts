@@ -5,32 +5,32 @@ import type { GroupCommitWindow } from "../../group-commit-window.ts";
 /** Maximum number of writes in a group. A larger group would save little and wait longer. */
 const GROUP_MAX = 32;
 
-interface Waiting<Item, Answer> {
+interface Waiting<Item, Result> {
   readonly item: Item;
-  readonly resolve: (answer: Answer) => void;
+  readonly resolve: (result: Result) => void;
   readonly reject: (error: unknown) => void;
 }
 
-export class WriteGroup<Item, Answer> {
-  readonly #commit: (items: readonly Item[]) => readonly Answer[];
+export class WriteGroup<Item, Result> {
+  readonly #commit: (items: readonly Item[]) => readonly Result[];
   readonly #sleep: Sleep;
-  readonly #gatherTime: GroupCommitWindow;
-  #waiting: Waiting<Item, Answer>[] = [];
+  readonly #commitWindow: GroupCommitWindow;
+  #waiting: Waiting<Item, Result>[] = [];
   /** The size of the previous group, minus one. */
   #others = 0;
 
   /** @param commit returns the result of each item. If it throws, no item was committed */
   constructor(
-    commit: (items: readonly Item[]) => readonly Answer[],
+    commit: (items: readonly Item[]) => readonly Result[],
     sleep: Sleep,
-    gatherTime: GroupCommitWindow,
+    commitWindow: GroupCommitWindow,
   ) {
     this.#commit = commit;
     this.#sleep = sleep;
-    this.#gatherTime = gatherTime;
+    this.#commitWindow = commitWindow;
   }
 
-  add(item: Item): Promise<Answer> {
+  add(item: Item): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ item, resolve, reject });
       if (this.#waiting.length === 1) this.#gather().catch(reject);
@@ -40,7 +40,7 @@ export class WriteGroup<Item, Answer> {
 
   async #gather(): Promise<void> {
     const group = this.#waiting;
-    await this.#sleep(this.#gatherTime.msFor(this.#others));
+    await this.#sleep(this.#commitWindow.msFor(this.#others));
     if (group === this.#waiting) this.#close();
   }
 
@@ -49,8 +49,8 @@ export class WriteGroup<Item, Answer> {
     this.#waiting = [];
     this.#others = group.length - 1;
     try {
-      const answers = this.#commit(group.map(({ item }) => item));
-      for (const [place, { resolve }] of group.entries()) resolve(answers[place] as Answer);
+      const results = this.#commit(group.map(({ item }) => item));
+      for (const [index, { resolve }] of group.entries()) resolve(results[index] as Result);
     } catch (error) {
       for (const { reject } of group) reject(error);
     }

@@ -18,7 +18,7 @@ import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
 import { fenceOf } from "../../http/request/precondition.ts";
 import { type StoreCall, writeUntilKnown } from "./call-store.ts";
-import { refuse } from "./problems.ts";
+import { reject } from "./problems.ts";
 import type { Operation } from "./schema.ts";
 
 const ENCODER = new TextEncoder();
@@ -32,20 +32,22 @@ interface Batch {
  * applied.
  */
 export async function writeBatch(call: StoreCall, sent: Batch) {
-  const asked = withExactNumbers(sent, call.bodyText).map(operationOf);
-  const tooLarge = asked.findIndex(({ content }) => (content?.value.length ?? 0) > VALUE_BYTES_MAX);
+  const parsed = withExactNumbers(sent, call.bodyText).map(toBatchOperation);
+  const tooLarge = parsed.findIndex(
+    ({ content }) => (content?.value.length ?? 0) > VALUE_BYTES_MAX,
+  );
   if (tooLarge >= 0) {
     const message = `must be at most ${VALUE_BYTES_MAX} bytes`;
     return invalid("bad_body", [{ at: `body.operations.${tooLarge}.put.value`, message }]);
   }
-  const hasConditions = asked.some((one) => one.condition !== undefined);
+  const hasConditions = parsed.some((one) => one.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : await fingerprint(sent);
   const condition = hasConditions ? body : "";
   const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY_PREFIX) ?? false;
   const fence = fenceOf(call);
-  const operations = asked.map((one): BatchOperation => {
+  const operations = parsed.map((one): BatchOperation => {
     return fence === null ? one : { ...one, condition: { kind: "none", ...one.condition, fence } };
   });
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
@@ -60,8 +62,8 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
     case "written":
       return json({ version: written.version }, 200);
     case "refused":
-      return refuse("precondition_failed", {
-        members: { key: asked[Number(written.version)]?.key, ...neverApplied(call, written) },
+      return reject("precondition_failed", {
+        members: { key: parsed[Number(written.version)]?.key, ...neverApplied(call, written) },
       });
     case "mismatch":
       return idempotencyMismatch();
@@ -89,10 +91,10 @@ function withExactNumbers({ operations }: Batch, bodyText: string): readonly Ope
   });
 }
 
-function operationOf({ put, delete: target = put }: Operation): BatchOperation {
+function toBatchOperation({ put, delete: target = put }: Operation): BatchOperation {
   assert(target !== undefined, "an operation is a put or a delete");
   const { key, ifVersion, ifAbsent } = target;
-  const content = put === undefined ? null : contentOf(put);
+  const content = put === undefined ? null : toContent(put);
   if (ifAbsent) return { key, content, condition: { kind: "absent" } };
   if (ifVersion === undefined) return { key, content };
   const condition: Precondition =
@@ -100,7 +102,7 @@ function operationOf({ put, delete: target = put }: Operation): BatchOperation {
   return { key, content, condition };
 }
 
-function contentOf(put: NonNullable<Operation["put"]>): BatchOperation["content"] {
+function toContent(put: NonNullable<Operation["put"]>): BatchOperation["content"] {
   const { valueBase64, contentType: type, ttlMs } = put;
   if (valueBase64 !== undefined) return { type, value: fromBase64(valueBase64), ttlMs };
   const value = ENCODER.encode(JSON.stringify(put.value)) as Uint8Array<ArrayBuffer>;

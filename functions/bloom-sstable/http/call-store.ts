@@ -6,13 +6,13 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { WriteOutcome } from "../../http/key-value/routes.ts";
 import type { Refusal } from "../../http/problems/problem.ts";
-import { askStore, CorruptStore, type SstableStoreStub, type StoreRef } from "../store-calls.ts";
-import { refuse, stalled } from "./problems.ts";
+import { CorruptStore, callStore, type SstableStoreStub, type StoreRef } from "../store-calls.ts";
+import { reject, stalled } from "./problems.ts";
 
 export type StoreCall = Call<{ readonly store: string }>;
 
 /** Returns the store that the request's path names. */
-export function storeOf(call: StoreCall): StoreRef {
+export function getStoreRef(call: StoreCall): StoreRef {
   return { tenant: call.principal.tenant, store: call.params.store };
 }
 
@@ -21,20 +21,20 @@ export function storeOf(call: StoreCall): StoreRef {
  *
  * @throws CorruptStore, UpstreamError
  */
-export function ask<Answer>(
+export function callRequestStore<Result>(
   call: StoreCall,
-  send: (stub: SstableStoreStub) => Promise<OrDamaged<Answer>>,
+  send: (stub: SstableStoreStub) => Promise<OrDamaged<Result>>,
   { timeoutMs }: { readonly timeoutMs?: number } = {},
-): Promise<Answer> {
+): Promise<Result> {
   const outcome = call.spec.mutates ? "unknown" : "not_applied";
   const bound = timeoutMs === undefined ? {} : { timeoutMs };
-  const of = storeOf(call);
-  call.deps.isolate.metrics.note({ kind: "store", of: `${of.tenant}/${of.store}` });
-  return askStore(call.deps, of, { outcome, ...bound }, send);
+  const ref = getStoreRef(call);
+  call.deps.isolate.metrics.note({ kind: "store", of: `${ref.tenant}/${ref.store}` });
+  return callStore(call.deps, ref, { outcome, ...bound }, send);
 }
 
 /** The results which mean that this attempt of a write was not applied. */
-const TURNED_AWAY: ReadonlySet<string> = new Set(["stalled", "full", "too_many_ops", "outdated"]);
+const NOT_APPLIED: ReadonlySet<string> = new Set(["stalled", "full", "too_many_ops", "outdated"]);
 
 /** `outdated` means that the Durable Object runs an earlier version that lacks the method. */
 type WriteResult = StoreWritten | { readonly kind: "outdated" };
@@ -58,10 +58,10 @@ export async function writeUntilKnown(
 ): Promise<WriteOutcome | Refusal> {
   const { deadline, sleep, random } = call.deps.attempts;
   for (let stalls = 0; ; stalls += 1) {
-    const { reply, wasAmbiguous } = await sendUntilAnswered(call, send);
-    if (reply.kind === "outdated") return refuse("outdated_object");
-    if (reply.kind === "full") return refuse("store_full");
-    if (reply.kind === "too_many_ops") return refuse("too_many_ops");
+    const { reply, wasAmbiguous } = await sendWithRetries(call, send);
+    if (reply.kind === "outdated") return reject("outdated_object");
+    if (reply.kind === "full") return reject("store_full");
+    if (reply.kind === "too_many_ops") return reject("too_many_ops");
     if (reply.kind === "refused") {
       // Earlier versions of the Durable Object omit `mayHaveForgotten`, so assume the worst.
       return wasAmbiguous ? { kind: "ambiguous" } : { mayHaveForgotten: true, ...reply };
@@ -69,8 +69,8 @@ export async function writeUntilKnown(
     if (reply.kind !== "stalled") return reply;
     const pauseMs = exponentialDelayMs(stalls, STALL_BACKOFF) * (0.5 + random() / 2);
     // A stall caused by damage lasts until an operator intervenes, so it is not retried.
-    const canEnd = reply.damage === null && deadline.remainingMs() >= pauseMs + RESEND_MS_MIN;
-    if (!canEnd) return stalled(reply);
+    const shouldRetry = reply.damage === null && deadline.remainingMs() >= pauseMs + RESEND_MS_MIN;
+    if (!shouldRetry) return stalled(reply);
     await sleep(pauseMs);
   }
 }
@@ -79,15 +79,19 @@ export async function writeUntilKnown(
  * Returns a rejection only if it is for the first attempt. If the store rejects a later attempt, an earlier one may
  * still have been applied, so the write is retried.
  */
-function sendUntilAnswered(call: StoreCall, send: SendWrite) {
+function sendWithRetries(call: StoreCall, send: SendWrite) {
   const dependency = "durable-object";
   let sent = 0;
   return attemptWrite(dependency, call.deps.attempts, async (attempt) => {
     sent += 1;
     const isFirst = sent === 1;
     try {
-      const answer = await ask(call, (stub) => send(stub, attempt.expiresAtMs), attempt);
-      if (isFirst || !TURNED_AWAY.has(answer.kind)) return answer;
+      const result = await callRequestStore(
+        call,
+        (stub) => send(stub, attempt.expiresAtMs),
+        attempt,
+      );
+      if (isFirst || !NOT_APPLIED.has(result.kind)) return result;
     } catch (error) {
       if (isFirst || !(error instanceof CorruptStore)) throw error;
     }

@@ -9,7 +9,7 @@ import type { StoreRef } from "../store-calls.ts";
 export interface Cursor {
   /** The last key of the previous page. */
   readonly key: string;
-  readonly isEarlier: boolean;
+  readonly isLegacy: boolean;
 }
 
 /** Identifies a listing: its store and its direction. */
@@ -18,7 +18,7 @@ export interface ListRef extends StoreRef {
 }
 
 export function encodeCursor(list: ListRef, key: string): string {
-  return keyCursor(nameOf(list), key, orderOf(list));
+  return keyCursor(listName(list), key, listOrder(list));
 }
 
 /**
@@ -26,9 +26,9 @@ export function encodeCursor(list: ListRef, key: string): string {
  * key.
  */
 export function decodeCursor(list: ListRef, text: string): Cursor {
-  const key = keyIn(nameOf(list), text, orderOf(list));
-  return { key: key ?? text, isEarlier: key === null };
+  const key = keyIn(listName(list), text, listOrder(list));
+  return { key: key ?? text, isLegacy: key === null };
 }
 
-const nameOf = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
-const orderOf = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");
+const listName = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
+const listOrder = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");

@@ -14,7 +14,7 @@ import { opOf } from "../../http/request/idempotency-key.ts";
 import { fenceOf } from "../../http/request/precondition.ts";
 import type { SstableStoreStub } from "../store-calls.ts";
 import { writeUntilKnown } from "./call-store.ts";
-import { refuse } from "./problems.ts";
+import { reject } from "./problems.ts";
 import type { INCREMENT } from "./schema.ts";
 
 /** What workerd throws for a method that the object's class does not have. */
@@ -45,7 +45,7 @@ export async function incrementKey(
     case "refused":
     case "ambiguous":
     case "deleted":
-      return refuse("not_a_number");
+      return reject("not_a_number");
     case "mismatch":
       return idempotencyMismatch();
     case "stale_fence":

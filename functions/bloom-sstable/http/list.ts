@@ -4,59 +4,68 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { jsonOrBytes } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
-import { ask, type StoreCall, storeOf } from "./call-store.ts";
+import { callRequestStore, getStoreRef, type StoreCall } from "./call-store.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
-import { inJson } from "./json-value.ts";
-import { refuse } from "./problems.ts";
+import { toJsonValue } from "./json-value.ts";
+import { reject } from "./problems.ts";
 import type { LIST } from "./schema.ts";
 
 /** A sentinel page, which means that the store has no entry for a legacy cursor's key. */
 const BAD_CURSOR: Listed = { items: [], next: null };
 
 /** Responds with one page of a store's keys. */
-export async function listKeys(call: StoreCall, asked: z.output<typeof LIST.query>) {
-  const { cursor, start, end = null, prefix, limit } = asked;
-  const isReversed = asked.reverse === "true";
-  const list = { ...storeOf(call), isReversed };
+export async function listKeys(call: StoreCall, params: z.output<typeof LIST.query>) {
+  const { cursor, start, end = null, prefix, limit } = params;
+  const isReversed = params.reverse === "true";
+  const list = { ...getStoreRef(call), isReversed };
   const last = cursor === "" ? null : decodeCursor(list, cursor);
-  if (last !== null && !last.key.startsWith(prefix)) return refuse("bad_cursor");
+  if (last !== null && !last.key.startsWith(prefix)) return reject("bad_cursor");
   const { attempts } = call.deps;
   const page = await skipEmptyPages(attempts.deadline, async (from: string | null) => {
-    const behind = from === null ? last : { key: from, isEarlier: false };
+    const previous = from === null ? last : { key: from, isLegacy: false };
     const query: ListQuery = {
       prefix,
       limit,
       isReversed,
-      hasValues: asked.values === "true",
-      ...(behind === null ? { start, end } : restOf({ start, end, isReversed }, behind)),
+      hasValues: params.values === "true",
+      ...(previous === null
+        ? { start, end }
+        : remainingRange({ start, end, isReversed }, previous)),
     };
     const listed = await withReplyMemory(call, PAGE_SIZE, () =>
       attemptRead(attempts, (timeoutMs) =>
-        ask(call, (stub) => (isReversed ? stub.listReversed(query) : stub.list(query)), {
-          timeoutMs,
-        }),
+        callRequestStore(
+          call,
+          (stub) => (isReversed ? stub.listReversed(query) : stub.list(query)),
+          {
+            timeoutMs,
+          },
+        ),
       ),
     );
     return listed ?? BAD_CURSOR;
   });
-  if (page === BAD_CURSOR) return refuse("bad_cursor");
+  if (page === BAD_CURSOR) return reject("bad_cursor");
   const next = page.next === null ? null : encodeCursor(list, page.next);
   const items = page.items.map(({ key, version, value, expiresInMs }) => {
     return { key, version, bytes: value, expiresInMs };
   });
   return jsonOrBytes({ items, cursor: next }, () => {
-    return { items: page.items.map((item) => ({ key: item.key, ...inJson(item) })), cursor: next };
+    return {
+      items: page.items.map((item) => ({ key: item.key, ...toJsonValue(item) })),
+      cursor: next,
+    };
   });
 }
 
 /** Returns the part of the range that follows the last key of the previous page. */
-function restOf(
+function remainingRange(
   { start, end, isReversed }: Pick<ListQuery, "start" | "end" | "isReversed">,
-  { key, isEarlier }: Cursor,
+  { key, isLegacy }: Cursor,
 ): Pick<ListQuery, "start" | "end" | "known"> {
   // Appending a zero byte yields the smallest key after `key`.
   const rest = isReversed ? { start, end: key } : { start: `${key}\0`, end };
-  return isEarlier ? { ...rest, known: key } : rest;
+  return isLegacy ? { ...rest, known: key } : rest;
 }
 
 /** Memory for a response: the values, their base64, and the response as text and as bytes. */

@@ -4,7 +4,7 @@ import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
 import { CorruptStore } from "../store-calls.ts";
 
 /** The problems that only this pattern returns. */
-export const refuse = problemsOf({
+export const reject = problemsOf({
   bad_cursor: {
     status: 400,
     title: "Bad cursor",
@@ -69,19 +69,19 @@ export function explainCorruptStore(error: unknown): Refusal | null {
   const { table, block, detail } = error.place;
   const { isClosed } = error;
   const where = block === null ? table : `${table}, block ${block}`;
-  const whatToDo = isClosed
+  const advice = isClosed
     ? 'The store serves no key until POST …/compact with {"dropDamage":true} discards the damaged data.'
     : "Other keys are still served. POST …/verify lists all damage.";
   // A batch's result is stored only after the batch was applied, so the outcome cannot be `not_applied`.
-  const isOfBatch = table === "batches";
-  return refuse("corrupt", {
-    detail: `Damage in ${where}: ${detail}. ${whatToDo}`,
-    ...(isOfBatch ? { outcome: "unknown" } : {}),
+  const isBatchResult = table === "batches";
+  return reject("corrupt", {
+    detail: `Damage in ${where}: ${detail}. ${advice}`,
+    ...(isBatchResult ? { outcome: "unknown" } : {}),
   });
 }
 
 export function stalled({ retryAfterMs, damage }: Stalled): Refusal {
-  if (damage === null) return refuse("stalled", { retryAfterMs });
+  if (damage === null) return reject("stalled", { retryAfterMs });
   const detail = `Compactions have stopped because ${damage.table} is damaged. POST …/compact with {"dropDamage":true} discards the damaged data. Nothing was applied.`;
-  return refuse("stalled", { retryAfterMs, detail });
+  return reject("stalled", { retryAfterMs, detail });
 }

@@ -9,11 +9,11 @@ import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { json } from "../../http/reply.ts";
 import { listStores } from "../store-calls.ts";
 import { writeBatch } from "./batch.ts";
-import { ask, writeUntilKnown } from "./call-store.ts";
+import { callRequestStore, writeUntilKnown } from "./call-store.ts";
 import { incrementKey } from "./increment.ts";
 import { listKeys } from "./list.ts";
 import { readKeys } from "./mget.ts";
-import { explainCorruptStore, refuse } from "./problems.ts";
+import { explainCorruptStore, reject } from "./problems.ts";
 import {
   BATCH,
   COMPACT,
@@ -30,18 +30,18 @@ import {
 const keyRoutes = keyValueRoutes(KEYS, {
   async read(call, key) {
     const found = await attemptRead(call.deps.attempts, (timeoutMs) =>
-      ask(call, (stub) => stub.get(key), { timeoutMs }),
+      callRequestStore(call, (stub) => stub.get(key), { timeoutMs }),
     );
     if (found === null) return null;
     const { type, ...stored } = found;
     return { ...stored, contentType: type };
   },
-  write(call, { content, ttlMs, op, ...asked }) {
+  write(call, { content, ttlMs, op, ...params }) {
     // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
-    const id = op.body === "" ? op.id : shortHash(`${op.id} ${asked.key}`);
+    const id = op.body === "" ? op.id : shortHash(`${op.id} ${params.key}`);
     const value = call.bodyBytes;
     const inStore = content === null ? null : { type: content.contentType, value, ttlMs };
-    const write = { ...asked, op: { ...op, id }, content: inStore };
+    const write = { ...params, op: { ...op, id }, content: inStore };
     return writeUntilKnown(call, (stub, expiresAtMs) => {
       const timely = { ...write, expiresAtMs };
       return ttlMs === undefined ? stub.write(timely) : stub.writeExpiring(timely);
@@ -65,22 +65,22 @@ export const bloomSstableRoutes = explaining(explainCorruptStore, [
   endpoint("POST /stores/{store}/mget", MGET, (call) => readKeys(call, call.body.keys)),
   endpoint("POST /stores/{store}/batch", BATCH, (call) => writeBatch(call, call.body)),
   endpoint("POST /stores/{store}/flush", FLUSH, async (call) => {
-    await ask(call, (stub) => stub.flush());
+    await callRequestStore(call, (stub) => stub.flush());
     return json({}, 202);
   }),
   endpoint("POST /stores/{store}/compact", COMPACT, async (call) => {
     const { dropDamage } = call.body;
-    await ask(call, (stub) => stub.compact({ dropsDamage: dropDamage }));
+    await callRequestStore(call, (stub) => stub.compact({ dropsDamage: dropDamage }));
     return json({}, 202);
   }),
   endpoint("POST /stores/{store}/verify", VERIFY, async (call) => {
     const { cursor } = call.query;
-    if (!VERIFY_CURSOR.test(cursor)) return refuse("bad_cursor");
-    const { after, ...verified } = await ask(call, (stub) => stub.verify(cursor));
+    if (!VERIFY_CURSOR.test(cursor)) return reject("bad_cursor");
+    const { after, ...verified } = await callRequestStore(call, (stub) => stub.verify(cursor));
     return json({ ...verified, cursor: after }, 200);
   }),
   endpoint("GET /stores/{store}/stats", STATS, async (call) =>
-    json(await ask(call, (stub) => stub.stats()), 200),
+    json(await callRequestStore(call, (stub) => stub.stats()), 200),
   ),
 ]);
 

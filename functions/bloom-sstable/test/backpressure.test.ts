@@ -1,5 +1,5 @@
 import { afterEach, describe, it, vi } from "vitest";
-import { SHAPE } from "../../../durable-objects/bloom-sstable/size-settings.ts";
+import { DEFAULT_SIZES } from "../../../durable-objects/bloom-sstable/size-settings.ts";
 import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts";
 import type {
   StoreBatch,
@@ -26,8 +26,8 @@ afterEach(() => {
 describe("one writer that awaits each batch", () => {
   const KIB = 1_024;
   /** As in a real store, four batches fill a memtable. */
-  const shape = {
-    ...SHAPE,
+  const settings = {
+    ...DEFAULT_SIZES,
     memtableBytes: 8 * KIB,
     tableBytes: 8 * KIB,
     level1Bytes: 32 * KIB,
@@ -36,7 +36,7 @@ describe("one writer that awaits each batch", () => {
   const keyOf = (number: number) => (Math.imul(number, 0x85ebca6b) >>> 0).toString(16);
 
   it("loads several levels without an error, even if the alarm never comes", async ({ expect }) => {
-    const engine = new TestStore({ sql: nodeSql(), shape });
+    const engine = new TestStore({ sql: nodeSql(), settings });
     const { state } = engine.lsm.parts;
     let flushedMost = 0;
     const store = storeBehind((batch) => {

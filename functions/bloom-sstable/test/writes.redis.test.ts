@@ -1,7 +1,7 @@
 import { Hono } from "hono";
 import { expect } from "vitest";
 import * as z from "zod";
-import { SHAPE } from "../../../durable-objects/bloom-sstable/size-settings.ts";
+import { DEFAULT_SIZES } from "../../../durable-objects/bloom-sstable/size-settings.ts";
 import { TestStore } from "../../../durable-objects/bloom-sstable/test/store.ts";
 import type {
   StoreIncrement,
@@ -28,8 +28,8 @@ const Reply = z.object({
 const driverOf = (kind: "put" | "increment"): WriteDriver => ({
   cost: { roundTrips: 1, requests: 1 },
   async open(link) {
-    const shape = { ...SHAPE };
-    const store = new TestStore({ sql: nodeSql(), shape });
+    const settings = { ...DEFAULT_SIZES };
+    const store = new TestStore({ sql: nodeSql(), settings });
     const { lsm } = store;
     const write = async (asked: StoreWrite | StoreIncrement) => ({
       kind: "answered",
@@ -82,7 +82,7 @@ const driverOf = (kind: "put" | "increment"): WriteDriver => ({
       });
     };
     const setFull = async (isFull: boolean) => {
-      shape.storeBytes = isFull ? 0 : SHAPE.storeBytes;
+      settings.storeBytes = isFull ? 0 : DEFAULT_SIZES.storeBytes;
     };
     return { next: { put, increment }[kind], setFull };
   },
