@@ -3,7 +3,7 @@ import { WAITERS_MAX, type Wake } from "../../shared/protocols/waiting/monitor.t
 import { FETCH_MS_MAX, WaitingPolls } from "./waiting-polls.ts";
 import { CONCURRENT_FETCHES_MAX } from "./wakeup-throttle.ts";
 
-/** A room whose time passes when the test says so. */
+/** A `WaitingPolls` with a manually advanced clock. */
 function stage() {
   let nowMs = 0;
   const timers = new Set<{ readonly atMs: number; readonly work: () => void }>();
@@ -20,7 +20,7 @@ function stage() {
     room,
     answers,
     timers,
-    /** Waits as `id` and writes down the answer. */
+    /** Waits as `id` and records the result. */
     wait(group: string, id: string, { waitMs = 10_000, dueInMs = null as number | null } = {}) {
       answers.delete(id);
       void room.next(group, id, waitMs, dueInMs).then((wake) => answers.set(id, wake));
@@ -195,7 +195,7 @@ describe("many waiters", () => {
       for (const [finished, id] of ids.entries()) {
         await settled();
         expect(answers.size).toBe(Math.min(WAITERS_MAX, finished + 32));
-        // A further write must not let anybody jump the queue.
+        // A further write must not let any waiter jump the queue.
         room.wakeAll("hot");
         room.done("hot", id, false);
       }

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { payloadTexts } from "./raw-payloads.ts";
 
-/** JSON as somebody might write it: the value, and a text of it with odd spaces. */
+/** Generates a JSON value, and its text with irregular whitespace. */
 function spaced(value: unknown, space: string): string {
   return JSON.stringify(value, null, space.length === 0 ? undefined : space);
 }

@@ -27,7 +27,7 @@ describe("where a group starts", () => {
     for (const text of [
       "",
       "yesterday",
-      "2026-12-24T18:30", // no zone: whose time?
+      "2026-12-24T18:30", // ambiguous without a time zone
       "2026-12-24 18:30Z",
       "2026-02-30",
       "2026-13-01",

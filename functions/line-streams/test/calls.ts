@@ -1,6 +1,6 @@
 /**
  * @module
- * Short forms of the calls that tests make most.
+ * Shorthands for the most common calls in tests.
  */
 
 import { type Settlement, settle } from "../acknowledge.ts";
@@ -25,7 +25,7 @@ export interface PollOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Anything with a payload: `"a"`, or `["key", "a"]`. */
+/** A payload, optionally with a key: `"a"` or `["key", "a"]`. */
 export type Short = string | readonly [key: string, payload: string];
 
 export function createCalls(fixture: Fixture) {
@@ -38,7 +38,7 @@ export function createCalls(fixture: Fixture) {
   return {
     poll,
 
-    /** A topic that no other test has. */
+    /** Creates a topic with a unique name. */
     async newTopic(definition: Partial<TopicDefinition> = {}): Promise<string> {
       const name = `topic-${crypto.randomUUID()}`;
       const wanted = { partitions: 1, maxLength: null, retentionMs: null, ...definition };
@@ -65,7 +65,7 @@ export function createCalls(fixture: Fixture) {
       return produce(fixture.request({ deadlineMs }), topic, messages.map(messageOf), key);
     },
 
-    /** Polls; throws when the poll was refused. */
+    /** Polls, and throws if the poll is rejected. */
     async take(topic: string, options: PollOptions = {}): Promise<readonly Delivery[]> {
       const polled = await poll(topic, options);
       if (polled.kind !== "messages") throw new Error(`cannot poll: ${polled.kind}`);
@@ -92,7 +92,7 @@ function messageOf(short: Short): NewMessage {
   return { key, payload: JSON.stringify(text) };
 }
 
-/** `payload deliveries` of each. */
+/** Formats each message as `payload deliveries`. */
 export function told(messages: readonly Delivery[]): string[] {
   return messages.map(({ payload, deliveries }) => `${JSON.parse(payload)} ${deliveries}`);
 }

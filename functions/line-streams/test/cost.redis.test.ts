@@ -108,7 +108,7 @@ describe("with a cached configuration, one round trip is enough for", () => {
 describe("the commands that Redis runs", () => {
   it("are as few as docs/costs.md says", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 4 });
-    // So long that the second round need not look for messages that are due again.
+    // Long enough that the second round need not check for redeliveries.
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const round = async () => {
       const spent: Record<string, number> = {};
@@ -121,7 +121,7 @@ describe("the commands that Redis runs", () => {
       spent["empty poll"] = await commands(() => calls.take(topic));
       return spent;
     };
-    // As an earlier version has created the group: the first poll finds out that there are no delayed messages.
+    // Simulates a group created by an earlier version, whose first poll discovers that there are no delayed messages.
     await direct.hdel(fixture.keys(topic).group(OF.group).group, "delayed");
     await round();
     expect(await round()).toEqual({ produce: 5, poll: 9, ack: 9, "empty poll": 6 });
@@ -197,7 +197,8 @@ describe("a stored key", () => {
   });
 });
 
-// On the clock of a link: by the machine's, a look that is held up for half a second is sent again, and counts.
+// Uses the link's clock. On the real clock, a fetch that is held up for half a second would be retried and counted
+// twice.
 describe("waiting without messages", () => {
   const port = useDirectRedis(redis);
   const WAIT_MS = 12_000;
@@ -230,7 +231,7 @@ describe("waiting without messages", () => {
       const waits = Array.from({ length: 200 }, (_, i) =>
         calls.take(topic, { consumer: `c${i}`, waitMs: WAIT_MS }),
       );
-      // Each looks once when it begins, and once more in its last two seconds.
+      // Each poll fetches once when it starts, and once more in its last two seconds.
       await link.sleep(WAIT_MS - 2_001);
       expect(link.spent.requests).toBe(200);
       expect(process.memoryUsage().heapUsed - beforeBytes).toBeLessThan(40 * 2 ** 20);

@@ -25,7 +25,7 @@ async function bury(topic: string, messages: readonly string[]): Promise<void> {
   }
 }
 
-/** The same topics over a store that refuses every call behind the first `calls`. */
+/** The same topics, over a store that rejects every call after the first `calls`. */
 function failingBehind(calls: number): Fixture {
   let left = calls;
   const refused = () =>
@@ -78,7 +78,7 @@ describe("the messages that one group redrives", () => {
     const add = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], '*', 'p', '1', 'k', '', 'g', 'group') end`;
     await redis.command(["EVAL", add, 1, fixture.keys(topic).stream(0), 1_500]);
     await calls.produce(topic, ["a"]);
-    // A poll that sat out its wait would find it too, with its last look.
+    // A poll that waited until its timeout would find it too, with its last fetch.
     const startedAtMs = Date.now();
     const found = await calls.take(topic, { group: "other", max: 1, waitMs: 20_000 });
     expect(payloadsOf(found)).toEqual(["a"]);

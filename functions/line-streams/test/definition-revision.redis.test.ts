@@ -24,7 +24,7 @@ const put = (definition: Partial<GroupDefinition>, revision?: number, name = GRO
 
 const read = (name = GROUP) => readGroup(fixture.request(), topic, name);
 
-/** As texts, 9 would be the highest. */
+/** Compared as strings, 9 would be the highest. */
 const ORDERS = [
   [2, 9, 10],
   [2, 10, 9],

@@ -6,7 +6,7 @@ import { createFixture, type Fixture, NEVER } from "./fixture.ts";
 
 let fixture: Fixture;
 let calls: Calls;
-/** Of the Worker's clock and the store's: time passes without waiting. */
+/** Offset of both the Worker's and the store's clock, so that time can pass without waiting. */
 let aheadMs = 0;
 
 beforeEach(() => {
@@ -19,7 +19,7 @@ beforeEach(() => {
   calls = createCalls(fixture);
 });
 
-/** Beyond the visibility of a test's group. */
+/** Longer than the visibility timeout of a test's group. */
 const LAPSE_MS = 2_000;
 
 async function topicOf(messages: readonly string[], group = {}): Promise<string> {

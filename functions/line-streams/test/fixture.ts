@@ -28,9 +28,9 @@ export interface Fixture extends Isolate<StreamsContext> {
   keys(topic: string): TopicKeys;
   /** Another isolate of the same deployment, with empty caches and the same waiting polls. */
   another(): Fixture;
-  /** Every waiter is forgotten, as when the object is evicted. */
+  /** Drops all waiters, as an eviction of the object does. */
   forgetWaiters(): void;
-  /** Waits for all work that runs after replies. */
+  /** Waits for all background work. */
   settled(): Promise<void>;
 }
 
@@ -77,7 +77,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
   };
 }
 
-/** The rooms of all topics, as the objects hold them. */
+/** The waiting polls of all topics, as their Durable Objects would hold them. */
 interface Rooms {
   of(topic: string): WaitingPolls;
   forget(): void;

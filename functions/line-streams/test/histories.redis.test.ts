@@ -30,7 +30,7 @@ function workload(options: Partial<WorkloadOptions> = {}): WorkloadOptions {
 /** So that some messages use up their deliveries. */
 const HARD = { maxDeliveries: 3, putsBack: 0.2 };
 
-/** The same store, which applies every write but whose responses to some are lost. */
+/** The same store, which applies every write but loses some of the responses. */
 function losingAnswers(probability: number): RedisPort {
   const random = seededRandom(7);
   return {
@@ -117,7 +117,7 @@ const PLANTED: Readonly<Record<string, Planted>> = {
     script: "poll/poll-redeliver.lua",
     right: "nonce .. ' ' .. deliveries + 1)",
     wrong: "nonce .. ' ' .. 1)",
-    // It shows with the third delivery of a message.
+    // The bug appears on the third delivery of a message.
     options: { putsBack: 0.4 },
     caught: /delivered twice as delivery/,
   },
@@ -151,7 +151,7 @@ describe.concurrent("the checker", () => {
   }
 });
 
-/** A poll whose look finds nothing, and a message that is appended before it goes on to wait. */
+/** A poll whose fetch finds nothing, and a message that is appended before the poll starts waiting. */
 async function producedBetween({ registersLate }: { readonly registersLate: boolean }) {
   let produceNow: (() => Promise<unknown>) | null = null;
   const wrap = (port: RedisPort): RedisPort => ({

@@ -1,9 +1,9 @@
 /**
  * @module
- * Checks a history: can a correct service have answered the producers and consumers of one group like this?
+ * Checks whether a correct service could have produced this history for the producers and consumers of one group.
  *
- * Each event has the time before its request and the time after its response, and took effect in between. A request without a
- * response (a killed consumer, a lost response) may have taken effect or not.
+ * Each event records the time before its request and the time after its response, and took effect in between. A request
+ * without a response (a killed consumer, a lost response) may or may not have taken effect.
  */
 export interface Span {
   readonly startMs: number;
@@ -38,7 +38,7 @@ export interface SettledEvent extends Span {
   readonly what: "ack" | "nack";
   readonly payload: string;
   readonly receipt: string;
-  /** Null when there was no answer. */
+  /** Null if there was no response. */
   readonly status: "ok" | "stale" | "gone" | null;
 }
 
@@ -48,11 +48,11 @@ export interface History {
   readonly events: readonly HistoryEvent[];
   readonly isOrdered: boolean;
   readonly maxDeliveries: number;
-  /** What the streams hold in the end, unless they are trimmed. */
+  /** The final contents of the streams, unless they are trimmed. */
   readonly stored: readonly string[] | null;
-  /** The dead letters in the end. */
+  /** The final dead letters. */
   readonly letters: readonly { readonly payload: string; readonly deliveries: number }[];
-  /** Whether no message was pending or undelivered in the end. */
+  /** Whether no message was left pending or undelivered at the end. */
   readonly isQuiet: boolean;
 }
 
@@ -73,7 +73,7 @@ interface Life {
 /** A wake-up later than this counts as lost. */
 const WAKE_MS_MAX = 300;
 
-/** Describes what no correct service can have answered. Empty for a correct history. */
+/** Describes each violation. Empty for a correct history. */
 export function violations(history: History): string[] {
   const lives = livesOf(history);
   const found: string[] = [];
@@ -228,7 +228,7 @@ function compareIds(a: string, b: string): number {
   return aMs - bMs || aSequence - bSequence;
 }
 
-/** Messages that came late although a poll was waiting. An ordered group may have had to hold them back. */
+/** Messages that were delivered late although a poll was waiting. An ordered group may have had to hold them back. */
 function* unwoken(history: History, lives: ReadonlyMap<string, Life>): Generator<string> {
   const waits = history.events.filter((event) => event.kind === "delivered" && event.hasWaited);
   for (const { produced, deliveries } of lives.values()) {

@@ -1,7 +1,7 @@
 /**
  * @module
- * Changed scripts: one with a planted bug, to prove that the checker of histories finds it, or all of them in a store that
- * behaves differently.
+ * Patches scripts, either to plant a bug that the history checker must find, or to simulate a store that behaves
+ * differently.
  */
 import { sha1 } from "@noble/hashes/legacy.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
@@ -24,7 +24,7 @@ export function withBug(port: RedisPort, { source, right, wrong }: PlantedBug): 
   );
 }
 
-/** A port that sends every script as `change` makes it. */
+/** A port that passes every script through `change` before sending it. */
 export function withScripts(port: RedisPort, change: (source: string) => string): RedisPort {
   return {
     command: (args, options) => port.command(args, options),
@@ -36,7 +36,7 @@ export function withScripts(port: RedisPort, change: (source: string) => string)
   };
 }
 
-/** A store that refuses a command when `isRefused` holds: Lua, of its `name` and `key`. */
+/** A store that rejects a command when `isRefused` holds, which is a Lua condition on its `name` and `key`. */
 export function withRefusals(port: RedisPort, isRefused: string): RedisPort {
   const front = `local store = redis local redis = setmetatable({}, { __index = store })
     local function refuse(name, key) if ${isRefused} then return { err = 'ERR DB capacity quota exceeded' } end end

@@ -157,7 +157,7 @@ describe("the maximum", () => {
     expect(await give("first", "last")).toMatchObject({ kind: "moved", moved: 1 });
     const { redis } = fixture.request();
     expect(await redis.command(["HGET", group, "consumers"])).toBe(String(CONSUMERS_MAX));
-    // The first one holds nothing any more, and gives its place.
+    // The first consumer no longer holds any message, so it is evicted.
     expect(await give("last", "more")).toMatchObject({ kind: "moved", moved: 1 });
     const stats = await readStats(fixture.request(), topic);
     expect(stats?.groups[0]?.consumers).toMatchObject([
@@ -202,7 +202,7 @@ describe("the maximum", () => {
 });
 
 describe("a consumer's pending entries in one partition", () => {
-  /** A topic with one partition, of which each consumer holds so many messages. 200 more are new. */
+  /** A topic with one partition, in which each consumer holds the given number of messages. Another 200 are unread. */
   async function topicHeldBy(held: Readonly<Record<string, number>>) {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });

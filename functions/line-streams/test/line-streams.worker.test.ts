@@ -219,13 +219,13 @@ describe("a poll that waits", () => {
         body: { messages: [{ payload: round }] },
       });
       tookMs = performance.now() - sentAtMs;
-      // No wake-up is lost: the last look of the wait would come later.
+      // No wake-up is lost: the last fetch of the wait would come later.
       expect(tookMs).toBeLessThan(10_000);
     }
     expect(tookMs).toBeLessThan(100);
   });
 
-  // A busy machine sends a look again. `cost.redis.test.ts` counts them, on a clock of its own.
+  // A busy machine may retry a fetch. `cost.redis.test.ts` counts fetches exactly, on its own clock.
   it("ends empty after its wait", async ({ expect }) => {
     const topic = await topicWithGroup();
     const startedAtMs = performance.now();

@@ -24,7 +24,7 @@ async function redis(...command: readonly (string | number)[]): Promise<unknown>
 
 const monitorOf = (topic: string) => env.STREAM_MONITOR.getByName(`${env.INSTANCE}/test/${topic}`);
 
-/** Runs the alarm as soon as the monitor was told, which happens after a reply. */
+/** Runs the alarm as soon as the monitor has been notified, which happens after a response. */
 async function runRound(topic: string): Promise<void> {
   await vi.waitFor(async () => {
     if (!(await runDurableObjectAlarm(monitorOf(topic)))) throw new Error("no alarm is set");
@@ -63,7 +63,7 @@ describe("the monitor of a topic", () => {
     const key = topicKeys(space, topic).group("g").group;
     await redis("HSET", key, "s ann", Date.now() - 4 * 60_000);
     await runRound(topic);
-    // The next round comes after as long again as the consumer has been silent.
+    // The next round is delayed by as long as the consumer has been silent.
     const atMs = await runInDurableObject(monitorOf(topic), (_, { storage }) => storage.getAlarm());
     expect(Math.round(((atMs ?? 0) - Date.now()) / 60_000)).toBe(4);
     const acked = await call("POST", `${topic}/groups/g/ack`, {

@@ -22,7 +22,10 @@ const PARTITIONS = 4;
 const KEYS = Math.ceil(MESSAGES / 50);
 const MAX_DELIVERIES = 4;
 const CONSUMERS = 3;
-/** A consumer is killed each time its group has received and settled so many messages, however fast the machine is. */
+/**
+ * A consumer is killed each time its group has received and settled this many messages, regardless of the machine's
+ * speed.
+ */
 const EVENTS_A_KILL = 500;
 const BATCH = 100;
 const CONSUMER = join(import.meta.dirname, "../../../local/testing/stream-consumer.ts");
@@ -82,7 +85,7 @@ function startConsumers(group: string, random: () => number) {
     running.push(child);
     if (child.stdout === null) throw new Error("a consumer speaks");
     createInterface({ input: child.stdout }).on("line", (line) => {
-      // A line that a kill has cut off was never said.
+      // Ignore a line that a kill has cut off.
       if (!line.endsWith("}")) return;
       events.push(JSON.parse(line));
       if (!isOver && events.length % EVENTS_A_KILL === 0) kill();
@@ -150,7 +153,7 @@ async function storedPayloads(): Promise<string[]> {
   return payloads;
 }
 
-/** Without what was written before the answer came, where one came. */
+/** Drops the entry logged before a request if its response was logged too. */
 function answered(events: readonly HistoryEvent[]): HistoryEvent[] {
   const settlings = events.filter((event) => event.kind === "settled");
   const known = new Set(

@@ -208,7 +208,7 @@ describe("a long topic", () => {
       }
       return (await usedCpuUs()) - before;
     };
-    /** Of all scripts, by the store's own count. */
+    /** Measured over all scripts, by the store's own statistics. */
     const usedCpuUs = async () => {
       const stats = String(await redis.command(["INFO", "commandstats"]));
       return Number(/cmdstat_evalsha:calls=\d+,usec=(\d+)/.exec(stats)?.[1]);

@@ -3,7 +3,7 @@ import type { Fixture } from "./fixture.ts";
 
 const KEYS_MAX = 1_000;
 
-/** Every key of a stand's deployment without its common beginning, with its TTL in ms (-1: none). */
+/** Every key of a fixture's deployment without the common prefix, with its TTL in ms (-1: none). */
 export async function storedKeys(fixture: Fixture): Promise<Map<string, number>> {
   const { redis } = fixture.request();
   const prefix = `${fixture.keys("x").topics}:`;

@@ -14,7 +14,7 @@ interface Heard {
   };
 }
 
-/** A connection that is read event by event. With a ticket, as a browser opens it. */
+/** A connection that is read event by event. Given a ticket, it connects as a browser would. */
 async function subscribe(topic: string, lastEventId?: string, ticket?: string) {
   const query = ticket === undefined ? "consumer=ann" : `ticket=${ticket}`;
   const path = `http://worker/line-streams/topics/${topic}/groups/g/subscribe?${query}`;
@@ -80,7 +80,7 @@ describe("a subscription", () => {
     const startedAtMs = performance.now();
     await call("POST", `${topic}/messages`, { body: `{"payload": {"x":\n\r\n1}}` });
     const second = await waiting;
-    // It was woken: the last look of its wait comes after 8 s.
+    // This proves a wake-up, because the last fetch of its wait comes only after 8 s.
     expect(performance.now() - startedAtMs).toBeLessThan(6_000);
     expect(second.data.payload).toEqual({ x: 1 });
     const receipts = [first.data.receipt, second.data.receipt];
@@ -99,7 +99,8 @@ describe("a subscription", () => {
     expect((await first.event()).data.payload).toBe("c");
     await first.hangUp();
     await produce(topic, ["d"]);
-    // The runtime needs a moment to notice that the first one has gone: it may still take the message, and gives it back.
+    // The runtime needs a moment to notice that the first connection has closed, so that one may still take the message
+    // and return it.
     await call("POST", `${topic}/groups/g/poll`, {
       body: { consumer: "ann", max: 1, waitMs: 5_000 },
     });
@@ -210,7 +211,7 @@ describe("a page with a ticket", () => {
     expect(await block()).toBe("retry: 1000");
     await expect(event()).rejects.toThrow("the stream ended");
     const { reply } = await subscribe(topic, undefined, ticket);
-    // Any answer but 200 ends an EventSource for good.
+    // Any status but 200 closes an EventSource permanently.
     expect(reply.status).toBe(403);
     expect(reply.headers.get("Content-Type")).toBe("application/problem+json");
     const late = await call("GET", `${topic}/groups/g/subscribe?ticket=${ticket}`);

@@ -20,19 +20,19 @@ export interface WorkloadOptions {
   readonly maxLength?: number;
   readonly random: Random;
   readonly waitMs?: number;
-  /** Chance that a consumer dies with the messages that it received. */
+  /** Probability that a consumer dies while holding messages. */
   readonly dies: number;
-  /** Chance that it returns a message, and then still tries to acknowledge it. */
+  /** Probability that a consumer returns a message and then still tries to acknowledge it. */
   readonly putsBack: number;
 }
 
 const BATCH = 10;
 const POLL = 10;
 const VISIBILITY_MS = 1_000;
-/** Quiet for so long, everything that is still to come due has come. */
+/** After this much quiet time, every remaining message has become due. */
 const QUIET_MS = 1_600;
 const RUN_MS_MAX = 45_000;
-/** Of a consumer that found nothing. */
+/** Pause of a consumer that found nothing. */
 const IDLE_MS = 40;
 
 export async function runWorkload(fixture: Fixture, options: WorkloadOptions): Promise<History> {
@@ -106,7 +106,7 @@ async function produceAll({ calls, topic, options, events }: Run): Promise<void>
   }
 }
 
-/** True when no more messages came; false when the time was over before. */
+/** True if the messages ran out, false if the time ran out first. */
 async function consumeAll(run: Run, name: string): Promise<boolean> {
   const { calls, topic, options, events } = run;
   const { random, waitMs = 0 } = options;
@@ -156,7 +156,7 @@ async function settleAll({ calls, topic, options, events }: Run, messages: reado
   await settle("nack", back);
   await settle("ack", done);
   await sleep(random() * 5);
-  // A consumer that does not know what it did.
+  // Simulates a consumer that has lost track of what it did.
   await settle("ack", back);
 }
 

@@ -1,4 +1,7 @@
-/** @module A user's Worker with two consumers. Each tells the test of its calls, and fails when the test says so. */
+/**
+ * @module
+ * A user's Worker with two consumers. Each reports its calls to the test, and fails on the test's request.
+ */
 import { Hono } from "hono";
 import { patternsOf } from "../../../direct/patterns-of.ts";
 import { type ConsumedMessage, consumers } from "../../consumers/index.ts";
@@ -6,7 +9,7 @@ import { lineStreams } from "../../index.ts";
 
 interface Env {
   readonly TEST_URL: string;
-  /** For the test alone: the patterns find the class among the exports. */
+  /** Needed only by the test. The patterns find the class among the exports. */
   readonly OBJECTS: DurableObjectNamespace;
 }
 
@@ -33,7 +36,7 @@ export class StreamMonitor extends consumers<Env>({
   }
 }
 
-/** POST sends its messages to `orders`, or to the routes. GET tells the alarm of the object that the path names. */
+/** POST sends its messages to `orders` or to the routes. GET returns the alarm time of the object named in the path. */
 export const app: ExportedHandler<Env> = {
   async fetch(request, env, context) {
     if (request.url.includes("/topics/")) return routes.fetch(request, env, context);

@@ -13,7 +13,7 @@ const logged: unknown[] = [];
 beforeEach(() => void vi.spyOn(console, "error").mockImplementation((line) => logged.push(line)));
 afterEach(() => void vi.restoreAllMocks());
 
-/** The bindings of a sender whose calls of these methods do not arrive. */
+/** Bindings for a sender whose calls to these methods are lost. */
 function losing(method: "wake" | "expect") {
   const getByName = (name: string) => {
     const stub = env.STREAM_MONITOR.getByName(name);
@@ -230,7 +230,7 @@ describe("a consumer in the Worker", () => {
     await endAnnouncement();
     await until(async () => (await alarm()) === null);
     await call("DELETE", name);
-    // With other bindings it announces anew, as after a pause.
+    // With different bindings the sender announces again, as it would after a pause.
     await topicIn({ ...env }).send(2);
     await until(() => seen.length === 2);
   });

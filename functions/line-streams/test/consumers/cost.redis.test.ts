@@ -44,7 +44,7 @@ async function deliver(topic: string): Promise<void> {
   await untilAsleep(topic, handled + 1);
 }
 
-/** The consumer's last fetch, and the two rounds in which the topic's object sees it fall silent. */
+/** The consumer's last fetch, and the two maintenance rounds that see it fall silent. */
 async function windDown(topic: string): Promise<void> {
   await act(`evict/${topic}/work`);
   await act(`ring/${topic}/work`);

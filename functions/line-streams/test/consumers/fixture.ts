@@ -1,4 +1,7 @@
-/** @module What the tests of consumers inside the Worker's runtime share. */
+/**
+ * @module
+ * Shared fixture for the tests of consumers that run inside the Worker.
+ */
 import { runDurableObjectAlarm, runInDurableObject } from "cloudflare:test";
 import { env, exports } from "cloudflare:workers";
 import { inject, vi } from "vitest";
@@ -9,7 +12,7 @@ import { createHttpCalls } from "../http-calls.ts";
 
 const http = createHttpCalls(exports.default, inject("apiKey"));
 export const { call } = http;
-/** Shorter than an announcement, at whose end a message comes without a wake-up. */
+/** Shorter than an announcement, at the end of which a message is fetched even without a wake-up. */
 const PATIENT = { timeout: 18_000, interval: 10 };
 export const until = (isSo: () => unknown) => vi.waitUntil(isSo, PATIENT);
 
@@ -36,7 +39,7 @@ export function consumed({ handle = () => {}, ...settings }: Partial<Handling<ob
     stats,
     topic: topicIn(env),
     payloads: () => seen.map(({ payload }) => payload),
-    /** As if the time that sends have announced were over. */
+    /** Simulates the end of the time that sends have announced. */
     async endAnnouncement() {
       await runInDurableObject(object(), (_, { storage: { kv } }) =>
         kv.put("consumed", { ...kv.get<object>("consumed"), expectedUntilMs: 0 }),
@@ -46,7 +49,10 @@ export function consumed({ handle = () => {}, ...settings }: Partial<Handling<ob
   };
 }
 
-/** Handlers that go on when the test lets them. They ask, because a promise belongs to the request that made it. */
+/**
+ * Handlers that block until the test releases them. They poll, because a promise belongs to the request that created
+ * it.
+ */
 export function gate() {
   let isOpen = false;
   return {

@@ -17,7 +17,7 @@ const IS_MEASURING = process.env["MESSAGES"] !== undefined;
 const MESSAGES = Number(process.env["MESSAGES"] ?? 100);
 const KILLS = IS_MEASURING ? 3 : 1;
 const KEYS = 20;
-/** Neighbours share a key, so that its messages are there at the same time. */
+/** Consecutive messages share a key, so that several messages of a key are available at once. */
 const keyOf = (n: number) => Math.floor(n / 5) % KEYS;
 const SIGNING_KEY = Buffer.alloc(32, 250);
 const GROUPS = ["any", "ordered"] as const;
@@ -37,7 +37,7 @@ const posts: {
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }[] = [];
-/** By the receivers that are busy or gone. */
+/** Recorded by the receivers that are busy or gone. */
 const received: unknown[] = [];
 let goneStatus = 410;
 const server = createServer(async (request, response) => {
@@ -179,7 +179,7 @@ async function measure(): Promise<void> {
     (await worker.dispatchFetch(`http://app/main/main/orders${name}`)).json();
   const lastAtMs = performance.now();
   const hasNoAlarm = async () => (await Promise.all(objects.map(alarmOf))).every((at) => !at);
-  // An object also tells no alarm while one runs. So it is asked twice.
+  // An object also reports no alarm while its alarm is running, so check twice.
   const sleeps = async () => (await hasNoAlarm()) && (await sleep(2_000).then(hasNoAlarm));
   await vi.waitUntil(sleeps, { timeout: 200_000, interval: 1_000 });
   const afterMs = performance.now() - lastAtMs;
@@ -196,7 +196,7 @@ describe("consumers in a Worker that fails in one call of ten", () => {
   }, async ({ expect }) => {
     const all = Array.from({ length: MESSAGES }, (_, n) => n);
     const startedAtMs = performance.now();
-    // Calls hang from a point on, so that the runtime is killed while it holds messages.
+    // From this point on calls hang, so that the runtime is killed while it holds messages.
     let doneMax = (2 * MESSAGES) / (KILLS + 1);
     let hanging = 0;
     answer = () => {
@@ -216,7 +216,7 @@ describe("consumers in a Worker that fails in one call of ten", () => {
     const isAllDone = () => GROUPS.every((group) => new Set(numbersOf(group)).size === MESSAGES);
     await vi.waitUntil(isAllDone, PATIENT);
     for (let key = 0; key < KEYS; key += 1) {
-      // A message whose acknowledgement was cut off is done again, before the next one of its key.
+      // A message whose acknowledgement was cut off is processed again, before the next message of its key.
       const seen = numbersOf("ordered").filter((n) => keyOf(n) === key);
       expect(seen).toEqual(seen.toSorted((a, b) => a - b));
     }

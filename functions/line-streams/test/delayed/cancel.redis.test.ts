@@ -29,7 +29,7 @@ beforeEach(async () => {
   await calls.newGroup(topic, { visibilityMs: 60 * MINUTE_MS });
 });
 
-/** The same deployment, with something between it and its store. */
+/** The same deployment, with a proxy in front of its store. */
 const through = (wrap: (port: RedisPort) => RedisPort) =>
   createFixture(inject("redis"), {
     instance: fixture.instance,
@@ -133,7 +133,7 @@ describe("cancelling", () => {
     const first = await send("daily", { a: MINUTE_MS });
     await store("PEXPIRE", answerOf("daily"), 10 * MINUTE_MS);
     expect(await send("daily", { a: MINUTE_MS })).toEqual({ ...first, isReplay: true });
-    // The day is over, and what is left is the time that the message had to wait.
+    // The day has passed, and only the message's delay remains of the TTL.
     await store("PEXPIRE", answerOf("daily"), MINUTE_MS);
     expect(await send("daily", { b: MINUTE_MS })).toMatchObject({ isReplay: false });
     expect(await takeBack("daily")).toEqual(counts(1, 0));
@@ -172,7 +172,7 @@ describe("cancelling", () => {
     expect(await takeBack("order", through(tap.wrap))).toEqual(UNKNOWN);
     await send("order", { a: 1_000 });
     await tap.again();
-    // As when the refusal has expired.
+    // Simulates the expiry of the rejection.
     storeAheadMs += MINUTE_MS;
     const refusals = await store("KEYS", fixture.keys(topic).operation("worker-*"));
     await store("DEL", "none", ...(refusals as string[]));

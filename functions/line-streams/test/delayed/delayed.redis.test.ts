@@ -13,7 +13,7 @@ import { storedKeys } from "../stored-keys.ts";
 
 let fixture: Fixture;
 let calls: Calls;
-/** Of the store's clock: time passes without waiting. */
+/** Offset of the store's clock, so that time can pass without waiting. */
 let storeAheadMs = 0;
 const withClock = (port: RedisPort) => withStoreClock(port, () => storeAheadMs);
 
@@ -33,7 +33,7 @@ interface Sent {
   readonly of?: Fixture;
 }
 
-/** Sends texts, each with its delay. They have one key. */
+/** Sends texts with the same key, each with its delay. */
 function send(
   topic: string,
   texts: Readonly<Record<string, number>>,
@@ -206,13 +206,13 @@ describe("a poll that waits", () => {
     await send(topic, { soon: 1_000 });
     for (const messages of await Promise.all(waits)) expect(payloadsOf(messages)).toEqual(["soon"]);
     expect(Date.now() - startedAtMs).toBeGreaterThan(900);
-    // Long before the last look of the wait.
+    // Long before the last fetch of the wait.
     expect(Date.now() - startedAtMs).toBeLessThan(10_000);
   });
 });
 
 describe("a store that is full", () => {
-  /** The same deployment, whose store refuses these commands. */
+  /** The same deployment, whose store rejects these commands. */
   const refusing = (name: string) =>
     createFixture(inject("redis"), {
       instance: fixture.instance,

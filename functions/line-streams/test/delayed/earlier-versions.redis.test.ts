@@ -33,7 +33,7 @@ function delay(topic: string, delayMs = 1_000) {
   return produce(fixture.request(), topic, messages, null);
 }
 
-/** Deletes the topic as version 35b6d7b0 does, which knows no delayed messages. */
+/** Deletes the topic as version 35b6d7b0 does, which does not support delayed messages. */
 async function deleteAsBefore(topic: string): Promise<void> {
   const keys = [fixture.keys(topic).delayed, fixture.keys(topic).delayedMessages];
   for (const key of keys) await store("RENAME", key, `${key}-kept`);
@@ -89,7 +89,8 @@ describe("beside version a39bb405", () => {
     const { delayed } = fixture.keys(topic);
     const ids = (await store("ZRANGE", delayed, 0, -1)) as string[];
     const dueMs = Number(await store("ZSCORE", delayed, ids[0] ?? ""));
-    // Where this version keeps those behind the first, and what that one then writes about the next.
+    // Where the current version keeps the messages behind the first, and what the old version then records about the
+    // next.
     for (const id of ids) await store("ZADD", delayed, 1e13 + dueMs, id);
     await store("HSET", fixture.keys(topic).group(GROUP).group, "delayed", 1e13 + dueMs);
     storeAheadMs += MINUTE_MS;

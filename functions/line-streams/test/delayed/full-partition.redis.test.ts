@@ -31,7 +31,7 @@ beforeEach(() => {
   calls = createCalls(fixture);
 });
 
-/** The same deployment, in which these partitions take no more messages. */
+/** The same deployment, in which these partitions are full. */
 function fullIn(topic: string, partitions: readonly number[]): Fixture {
   const keys = partitions.map((partition) => `key == '${fixture.keys(topic).stream(partition)}'`);
   const isRefused = `name == 'XADD' and (${keys.join(" or ")})`;
@@ -104,7 +104,7 @@ describe("a partition that takes no more messages", () => {
     await full.take(topic);
     scripts = 0;
     expect(await full.take(topic, { waitMs: 4_000 })).toEqual([]);
-    // Two looks of two scripts each. A busy machine may send some again.
+    // Two fetches of two scripts each. A busy machine may retry some.
     expect(scripts).toBeLessThan(10);
     storeAheadMs += MINUTE_MS;
     expect(await takeAll(calls, topic, 2)).toEqual(["a", "a"]);

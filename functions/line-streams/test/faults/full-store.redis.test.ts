@@ -14,19 +14,19 @@ import { ACK, type Calls, createCalls, extend, nack, payloadsOf, told } from "..
 import { createFixture, type Fixture } from "../fixture.ts";
 import { withScripts } from "../injected-bugs.ts";
 
-/** A script writes at most so often in these tests. */
+/** Upper bound on the number of writes per script in these tests. */
 const WRITES_MAX = 8;
 const DEADLINE_MS = 300;
 const PATIENT = { timeoutMs: 10_000 };
 const CAPACITY = "ERR DB capacity quota exceeded";
 const RECORD = "ERR max single record size exceeded";
 
-/** Longer than a consumer may keep a message here. */
+/** Longer than the visibility timeout in these tests. */
 const LATER_MS = 2_000;
 
 let fixture: Fixture;
 let calls: Calls;
-/** Of the Worker's clock and the store's: time passes without waiting. */
+/** Offset of both the Worker's and the store's clock, so that time can pass without waiting. */
 let aheadMs = 0;
 const withSameClock = (port: RedisPort) => withStoreClock(port, () => aheadMs);
 
@@ -40,8 +40,8 @@ beforeEach(() => {
 });
 
 /**
- * The same deployment, whose store refuses everything that takes room from the nth write of each script on. Upstash says so
- * in the middle of a script, and keeps what the script has done.
+ * The same deployment, whose store rejects every command that needs space, starting with the nth write of each script.
+ * Upstash fails like this in the middle of a script, and keeps the script's earlier writes.
  */
 function fullFrom(write: number, message = CAPACITY, isRefused = GROWING): Fixture {
   const front = `
@@ -55,7 +55,8 @@ end
 redis.call = function(...) if refuses(...) then error({ err = '${message}' }) end return store.call(...) end
 redis.pcall = function(...) if refuses(...) then return { err = '${message}' } end return store.pcall(...) end
 `.replaceAll("\n", " ");
-  // The short deadline only ends the wait after a refusal. No attempt times out: it may have been applied.
+  // The short deadline only ends the wait after a rejection. Attempts must not time out, because they might have been
+  // applied.
   const patient: RedisPort = {
     command: (args) => fixture.request().redis.command(args, PATIENT),
     script: (script, keys, args) => fixture.request().redis.script(script, keys, args, PATIENT),
@@ -64,13 +65,13 @@ redis.pcall = function(...) if refuses(...) then return { err = '${message}' } e
   return createFixture(full, { instance: fixture.instance, clock: () => Date.now() + aheadMs });
 }
 
-/** Lua over the command and its first argument. */
+/** A Lua condition on the command and its first argument. */
 const GROWING =
   "string.find(' HINCRBY HSET SADD SET XADD ZADD ', ' ' .. name .. ' ', 1, true) or name == 'XGROUP' and first == 'CREATE'";
 const APPENDING = "name == 'XADD'";
 const BURYING = "name == 'HSET' and string.find(first, ':letters$')";
 
-/** Null when the store refused the call. */
+/** Null if the store rejected the call. */
 async function tried<Reply>(work: Promise<Reply>): Promise<Reply | null> {
   try {
     return await work;
@@ -105,7 +106,7 @@ describe("a call that a full store refuses, wherever in its script, and that is 
       await calls.settle(topic, await calls.take(topic, { max: 1 }), nack());
       const full = createCalls(fullFrom(write));
       const got = [...((await tried(full.take(topic, { deadlineMs: DEADLINE_MS }))) ?? [])];
-      // What a refused call has touched is due again before the messages that are received from here on.
+      // Messages touched by a rejected call become due again before the messages that are received from here on.
       await sleep(DEADLINE_MS);
       for (let polls = 0; polls < 20 && got.length < 2; polls += 1) {
         got.push(...(await calls.take(topic)));

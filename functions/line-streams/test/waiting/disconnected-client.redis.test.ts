@@ -38,7 +38,7 @@ afterAll(() => workers.stop());
 
 const LAST_DELIVERY = { visibilityMs: 60_000, maxDeliveries: 1 };
 
-/** Sends a request and does not wait for its reply. */
+/** Sends a request without waiting for its response. */
 async function client(method: string, path: string, body = ""): Promise<Socket> {
   const { hostname, port } = new URL(workers.urls[0] ?? "");
   const socket = connect(Number(port), hostname);

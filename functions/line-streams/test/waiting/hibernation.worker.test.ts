@@ -9,7 +9,7 @@ import { streamMonitor } from "../../../runtime/stream-monitors.ts";
 
 const WAIT_MS = 20_000;
 
-/** A topic's monitor, with timers of the Worker that ring when the test says so. */
+/** A topic's monitor, with Worker timers that the test fires manually. */
 function stage(objects = objectsOf(env)) {
   const topic = crypto.randomUUID();
   const stub = env.STREAM_MONITOR.getByName(`i/t/${topic}`);

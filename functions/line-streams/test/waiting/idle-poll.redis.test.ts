@@ -39,12 +39,12 @@ async function newTopic(partitions = 4, ordered = false): Promise<string> {
 async function restingTopic(partitions?: number, ordered?: boolean): Promise<string> {
   const topic = await newTopic(partitions, ordered);
   await wait(topic);
-  // Redis gets to know the script.
+  // Loads the script into Redis.
   await wait(topic);
   return topic;
 }
 
-/** A test on the clock of the link. */
+/** A test that runs on the link's clock. */
 const onLink = (name: string, test: () => Promise<void>) => it(name, () => link.run(test));
 
 async function spentOn<Result>(work: () => Promise<Result>) {
@@ -73,7 +73,7 @@ describe("a consumer that has waited in vain", () => {
     const { requests } = await spentOn(async () => {
       for (let poll = 0; poll < polls + 5; poll += 1) await wait(topic);
     });
-    // A check for each poll, and the look. That may read the group's settings first.
+    // One check per poll, plus the fetch, which may read the group's settings first.
     expect(requests - (polls + 5)).toBeOneOf([1, 2]);
   });
 

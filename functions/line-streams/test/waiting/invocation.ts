@@ -1,10 +1,10 @@
 import { SUBREQUESTS, UpstreamError } from "../../../../shared/kernel/errors.ts";
 import type { RedisPort } from "../../../../shared/redis/port.ts";
 
-/** What one invocation may send on the Free plan. */
+/** The subrequest limit of one invocation on the Free plan. */
 export const SUBREQUESTS_MAX = 50;
 
-/** An invocation that may send so many requests to Redis. */
+/** An invocation that may send only the given number of requests to Redis. */
 export function invocation() {
   let sent = 0;
   const count = <Reply>(send: () => Promise<Reply>) => {

@@ -4,7 +4,7 @@ import { parseGroup } from "../../group-config.ts";
 
 const newGroup = () => parseGroup("1 r 5 4 latest 30000 3 1");
 
-/** A request at a time; `told` has what the monitor was told after replies. */
+/** Creates a request at a given time. `told` collects the notifications that the monitor receives after responses. */
 function context({ fails = false } = {}) {
   const told: [topic: string, inMs: number][] = [];
   const later: Promise<unknown>[] = [];

@@ -42,7 +42,7 @@ describe("on a plan that allows 50 subrequests", () => {
     }
     expect(seen).toEqual(Array.from(seen, (_, at) => at));
     expect(seen.length).toBeGreaterThan(80);
-    // The first one has found out where the limit is.
+    // The first subscription has discovered the limit.
     expect(sentBy[0]).toBeGreaterThan(SUBREQUESTS_MAX);
     expect(Math.max(...sentBy.slice(1))).toBeLessThan(SUBREQUESTS_MAX);
   });

@@ -28,7 +28,7 @@ async function newTopic(): Promise<string> {
   return topic;
 }
 
-/** A poll whose monitor is as the test makes it. A message is produced when it waits for the second time. */
+/** A poll with a monitor supplied by the test. A message is produced when the poll waits for the second time. */
 async function pollWith(change: (monitor: Monitor) => Partial<Monitor>) {
   fixture = createFixture(inject("redis"), { after: NEVER });
   calls = createCalls(fixture);

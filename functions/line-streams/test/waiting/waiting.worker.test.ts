@@ -10,7 +10,9 @@ const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const receiptsOf = (polled: { body: { messages: { receipt: string }[] } }) =>
   polled.body.messages.map(({ receipt }) => receipt);
 
-/** Rejects if nobody wakes the poll: it would still get its messages, with the look before the end of its wait. */
+/**
+ * Rejects unless the poll is woken. Without a wake-up it would still get its messages, from the last fetch of its wait.
+ */
 async function wokenPoll(topic: string, body: object) {
   const startedAtMs = performance.now();
   const polled = await poll(topic, { ...body, waitMs: 20_000 });
@@ -18,7 +20,7 @@ async function wokenPoll(topic: string, body: object) {
   return polled;
 }
 
-/** Waits until the group knows so many consumers: each of them has looked for messages. */
+/** Waits until the group has this many consumers, which means that each has fetched once. */
 async function haveLooked(topic: string, count: number): Promise<void> {
   const consumers = async () => (await call("GET", `${topic}/stats`)).body.groups[0].consumers;
   while ((await consumers()).length < count) await wait(5);
@@ -43,7 +45,7 @@ describe("polls that wait together", () => {
     const all = answered.flatMap(({ body }) => body.messages);
     expect(all.map(({ payload }) => payload).sort()).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
     expect(all.every(({ deliveries }) => deliveries === 1)).toBe(true);
-    // The others have gone on waiting.
+    // The other polls are still waiting.
     await produce(30);
     await Promise.all(polls);
     expect(answered.map(({ body }) => body.messages.length)).toEqual(Array(20).fill(2));
@@ -118,7 +120,7 @@ describe("a client that disconnects while it waits", () => {
     expect(body.messages).toMatchObject([{ payload: 1 }]);
   });
 
-  // Without a socket between them the Worker writes only as the test reads. So the test decides the order, not the machine.
+  // With no socket in between, the Worker writes only as fast as the test reads, so the test controls the order.
   const ways = {
     "a poll": {
       path: "poll",

@@ -18,10 +18,10 @@ beforeEach(() => {
 
 const WAIT_MS = 5_000;
 
-/** Time passes on the clock of the link only when every poll has looked and waits. */
+/** The link's clock advances only when every poll has fetched and is waiting. */
 const allWait = () => link.sleep(1);
 
-/** Runs a test in which no poll waits until its last look, which would find the messages as well. */
+/** Runs a test in which no poll waits until its last fetch, which would find the messages even without a wake-up. */
 const atOnce = (test: () => Promise<void>) => async () => {
   await link.run(test);
   expect(link.tookMs).toBe(1);
@@ -68,7 +68,7 @@ describe("a waiting poll is woken", () => {
         calls.take(topic, { consumer, waitMs: WAIT_MS }),
       );
       await allWait();
-      // Through the link, whose clock would otherwise go on meanwhile.
+      // Goes through the link, whose clock would otherwise advance in the meantime.
       await link
         .redis(redis)
         .command(["HSET", fixture.keys(topic).group("group").group, "c ann", 999]);
