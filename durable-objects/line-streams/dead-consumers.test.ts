@@ -36,7 +36,7 @@ describe("the messages of a dead consumer", () => {
     ]);
   });
 
-  it("go to nobody when all consumers are dead", ({ expect }) => {
+  it("are left unassigned when all consumers are dead", ({ expect }) => {
     const fields = fieldsOf({ ann: [1, 60_000], bob: [1, 60_000] });
     expect(planHandovers(fields, GROUP, NOW_MS)).toEqual([
       { from: "ann", to: NOBODY },
@@ -44,7 +44,7 @@ describe("the messages of a dead consumer", () => {
     ]);
   });
 
-  it("stay with a consumer whose visibility time is long", ({ expect }) => {
+  it("stay with a consumer whose visibility timeout is long", ({ expect }) => {
     const fields = fieldsOf({ ann: [1, 179_000] });
     expect(planHandovers(fields, { ...GROUP, visibilityMs: 60_000 }, NOW_MS)).toEqual([]);
   });
@@ -66,7 +66,7 @@ describe("a dead consumer without messages", () => {
     expect(planHandovers(idle(IDLE_MAX + 1), GROUP, NOW_MS).length).toBe(IDLE_MAX + 1);
   });
 
-  it("is removed before it takes the place of a new one", ({ expect }) => {
+  it("is removed before it blocks the slot of a new consumer", ({ expect }) => {
     const alive = Array.from({ length: CONSUMERS_MAX - 1 }, (_, i) => [`a${i}`, [1, 0]] as const);
     const fields = fieldsOf({ ...Object.fromEntries(alive), old: [0, 60_000] });
     expect(planHandovers(fields, GROUP, NOW_MS).map(({ from }) => from)).toEqual(["old"]);
@@ -74,19 +74,21 @@ describe("a dead consumer without messages", () => {
 });
 
 describe("the next round", () => {
-  it("comes when the first live consumer can be dead, and never without one", ({ expect }) => {
+  it("is due when the first live consumer could be dead, and never without a live consumer", ({
+    expect,
+  }) => {
     const fields = fieldsOf({ ann: [0, 10_000], bob: [1, 5_000], old: [0, 90_000] });
     expect(nextDeathInMs(fields, GROUP, NOW_MS)).toBe(20_000);
     expect(nextDeathInMs(fieldsOf({ old: [0, 30_000] }), GROUP, NOW_MS)).toBe(null);
   });
 
-  it("does not come while all consumers rest", ({ expect }) => {
+  it("is not due while all consumers are idle", ({ expect }) => {
     expect(nextDeathInMs(fieldsOf({ ann: [0, -600_000] }), GROUP, NOW_MS)).toBe(630_000);
   });
 });
 
 describe("the stored configuration of a topic and a group", () => {
-  it("is read as the Worker writes it", ({ expect }) => {
+  it("is parsed in the format that the Worker writes", ({ expect }) => {
     expect(parseTopicSettings("1 r 5 4 - 60000")).toEqual({
       partitions: 4,
       maxLength: null,

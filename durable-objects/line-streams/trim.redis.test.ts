@@ -26,7 +26,7 @@ function round(topic: string) {
   return maintainTopic({ redis, attempts, newId }, { ...space, topic });
 }
 
-describe("a round of upkeep", () => {
+describe("a maintenance round", () => {
   it("trims a topic whose maxLength was lowered, and sets no TTL", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.produce(topic, numbered(50));
@@ -54,9 +54,7 @@ describe("a round of upkeep", () => {
     expect(await lengthOf(topic)).toBe(2);
   });
 
-  it("leaves the rest to the next one when the plan allows no more requests", async ({
-    expect,
-  }) => {
+  it("leaves the rest to the next round when it runs out of subrequests", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, numbered(70));
@@ -76,7 +74,7 @@ describe("a round of upkeep", () => {
     expect(await redis.command(["HGET", group, "consumers"])).toBe("0");
   });
 
-  it("tells when the topic does not exist", async ({ expect }) => {
+  it("reports that the topic does not exist", async ({ expect }) => {
     expect(await round("none")).toBe(null);
   });
 });

@@ -45,7 +45,7 @@ function stage() {
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 describe("a waiter", () => {
-  it("that is dismissed during its look ends, and passes on its wake-up", async ({ expect }) => {
+  it("that is dismissed during its fetch ends, and passes on its wake-up", async ({ expect }) => {
     const { room, wait, answers } = stage();
     room.register("g", "a", "ann");
     room.dismiss("g", "ann");
@@ -59,7 +59,7 @@ describe("a waiter", () => {
     expect(answers.get("b")).toBe("look");
   });
 
-  it("is woken alone, not with all others of its group", async ({ expect }) => {
+  it("is woken without the other waiters of its group", async ({ expect }) => {
     const { room, wait, answers } = stage();
     for (const id of ["a", "b"]) room.register("g", id);
     room.register("other", "c");
@@ -77,7 +77,9 @@ describe("a waiter", () => {
     ]);
   });
 
-  it("looks again instead of waiting when a message came during its look", async ({ expect }) => {
+  it("fetches again instead of waiting when a message arrived during its fetch", async ({
+    expect,
+  }) => {
     const { room, wait, answers } = stage();
     room.register("g", "a");
     room.wakeOne("g");
@@ -113,7 +115,7 @@ describe("a waiter", () => {
     expect([...answers]).toEqual([["a", "look"]]);
   });
 
-  it("wakes another one when it leaves with the message that was due", async ({ expect }) => {
+  it("wakes another waiter when it leaves with the message that was due", async ({ expect }) => {
     const { room, wait, answers, pass } = stage();
     for (const id of ["a", "b"]) room.register("g", id);
     wait("g", "a", { dueInMs: 300 });
@@ -126,7 +128,7 @@ describe("a waiter", () => {
   });
 });
 
-describe("a second look", () => {
+describe("a second fetch", () => {
   it("is passed on by a waiter that leaves before it, or that found more than it could take", async ({
     expect,
   }) => {
@@ -153,7 +155,7 @@ describe("a second look", () => {
     expect(answers.size).toBe(0);
   });
 
-  it("is passed on when the waiter never comes back", async ({ expect }) => {
+  it("is passed on when the waiter never returns", async ({ expect }) => {
     const { room, wait, answers, pass } = stage();
     for (const id of ["a", "b"]) room.register("g", id);
     for (const id of ["a", "b"]) wait("g", id, { waitMs: 60_000 });
@@ -187,7 +189,7 @@ describe("many waiters", () => {
     },
   };
   it.for(Object.entries(causes))(
-    "all look after %s, in order, and never more than 32 at once",
+    "all fetch after %s, in order, and never more than 32 at once",
     async ([, cause], { expect }) => {
       const scene = crowd(WAITERS_MAX);
       const { room, answers, ids, timers } = scene;
@@ -228,7 +230,7 @@ describe("many waiters", () => {
     expect(answers.get("w99")).toBe("look");
   });
 
-  it("are not held up by waiters that never come back", async ({ expect }) => {
+  it("are not held up by waiters that never return", async ({ expect }) => {
     const { room, answers, pass } = crowd(100);
     room.wakeAll("hot");
     await pass(FETCH_MS_MAX);
@@ -242,7 +244,7 @@ describe("many waiters", () => {
     expect(answers.size).toBe(1);
   });
 
-  it("are not woken by a backlog while 32 of their group look, and no wake-up is lost", async ({
+  it("are not woken by a backlog while 32 of their group are fetching, and no wake-up is lost", async ({
     expect,
   }) => {
     const { room, answers } = crowd(100);
@@ -255,8 +257,8 @@ describe("many waiters", () => {
   });
 });
 
-describe("the waiting room", () => {
-  it("has a maximum, and keeps no timer of a waiter that has left", async ({ expect }) => {
+describe("the set of waiters", () => {
+  it("has a maximum size, and keeps no timer for a waiter that has left", async ({ expect }) => {
     const { room, timers } = stage();
     for (let i = 0; i < WAITERS_MAX; i += 1) {
       expect(room.register(`g${i % 3}`, `w${i}`)).toBe("registered");

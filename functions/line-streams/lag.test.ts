@@ -12,7 +12,7 @@ function lagBehind(lastId: string, unread: number, mark: string, { isTruncated =
 }
 
 describe("the lag of a group", () => {
-  it("adds up its partitions, and is not exact if one is not", ({ expect }) => {
+  it("sums its partitions, and is inexact if any partition is", ({ expect }) => {
     const reads = [0, 1].map((partition) => ({
       partition,
       lastId: "9-0",
@@ -33,7 +33,7 @@ describe("the lag of a group", () => {
     expect(lagBehind("9-0", 12, mark("mails r0"))).toEqual({ lag: 2, lagIsExact: true });
   });
 
-  it("knows how many of them the group has already skipped", ({ expect }) => {
+  it("accounts for redriven messages that the group has already skipped", ({ expect }) => {
     const mark = "0-0 0;20-0 20-9 10 bills r1";
     expect(lagBehind("20-9", 2, mark)).toEqual({ lag: 2, lagIsExact: true });
     expect(lagBehind("20-3", 8, mark)).toEqual({ lag: 2, lagIsExact: true });
@@ -43,7 +43,7 @@ describe("the lag of a group", () => {
     });
   });
 
-  it("leaves out what is deleted, and is at least so much where calls are not listed any more", ({
+  it("excludes deleted messages, and is a lower bound once redrive calls are no longer listed", ({
     expect,
   }) => {
     expect(lagBehind("0-0", 7, "0-0 0;2-0 4-0 3 bills r1")).toEqual({ lag: 7, lagIsExact: true });

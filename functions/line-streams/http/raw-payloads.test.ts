@@ -25,7 +25,7 @@ describe("the text of a payload", () => {
     );
   });
 
-  it("keeps numbers that a double cannot hold, and the last of equal names", ({ expect }) => {
+  it("keeps numbers that a double cannot hold, and uses the last duplicate key", ({ expect }) => {
     const text = '{"payload":1,"key":"k","p\\u0061yload":123456789012345678901.50e400}';
     expect(payloadTexts(text)).toEqual(["123456789012345678901.50e400"]);
     expect(payloadTexts('{"messages":[{"payload":null},{"payload":"]}"}]}')).toEqual([

@@ -4,13 +4,13 @@ import { NOBODY } from "../../../shared/protocols/line-streams/reassign.ts";
 import { decodeConsumer, encodeConsumer } from "./consumer-name.ts";
 
 describe("the stored name of a consumer", () => {
-  it("is the name itself if it is plain, as in everything stored before", ({ expect }) => {
+  it("is the name itself if it is plain, as in all previously stored data", ({ expect }) => {
     for (const name of ["ann", "worker-1.eu~2:a@b", "_"]) {
       expect([encodeConsumer(name), decodeConsumer(name)]).toEqual([name, name]);
     }
   });
 
-  it("has no space and no parenthesis, and gives back any name", ({ expect }) => {
+  it("contains no space or parenthesis, and decodes to the original name", ({ expect }) => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (name) => {
         expect(encodeConsumer(name)).toMatch(/^[A-Za-z0-9._~:@%-]+$/);

@@ -15,8 +15,8 @@ const GROUP = parseGroup("1 revision-of-a-group 9 4 latest 1000 1 1");
 const nonce = fc.stringMatching(/^[A-Za-z0-9_-]{22}$/);
 const NOT_WRITTEN = ["", "1", "x", "1-1", "1-1-1-1", "1.1.1-1", "1.1.1-1.short", "2.1.1-1."];
 
-describe("a text that others store for us", () => {
-  it("can be read again: message ids, receipts, cursors, event ids", ({ expect }) => {
+describe("an opaque identifier", () => {
+  it("survives encoding and decoding: message ids, receipts, cursors, event ids", ({ expect }) => {
     fc.assert(
       fc.property(place, nonce, fc.array(place, { maxLength: 20 }), (at, nonce, unsent) => {
         expect(parseMessageId(messageId(at))).toEqual(at);
@@ -30,7 +30,7 @@ describe("a text that others store for us", () => {
     );
   });
 
-  it("is refused if it has another format", ({ expect }) => {
+  it("is rejected in any other format", ({ expect }) => {
     for (const text of NOT_WRITTEN) {
       expect([parseMessageId(text), decodeReceipt(text), decodeEventId(text)], text).toEqual([
         null,
@@ -43,14 +43,14 @@ describe("a text that others store for us", () => {
     }
   });
 
-  it("is read as the first version wrote it: cursors", ({ expect }) => {
+  it("is decoded in the format of the first version: cursors", ({ expect }) => {
     const at = { partition: 7, streamId: "5-6", group: null };
     expect([decodeCursor("7.5-6"), decodeCursor("5-6-7")]).toEqual([at, at]);
     expect(isCursorOf(at, GROUP)).toBe(true);
     expect(isCursorOf({ ...at, group: "earlier1" }, GROUP)).toBe(false);
   });
 
-  it("tells when a message was produced", ({ expect }) => {
+  it("reveals when a message was produced", ({ expect }) => {
     expect(parseProducedAt("1795400000000-3")).toBe(1_795_400_000_000);
   });
 

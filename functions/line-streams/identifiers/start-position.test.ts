@@ -4,7 +4,7 @@ import { isStart, toStreamId } from "./start-position.ts";
 const EVE_MS = Date.UTC(2026, 11, 24);
 const justBefore = (ms: number) => `${ms - 1}-999999999999999`;
 
-describe("where a group starts", () => {
+describe("a group's start position", () => {
   const read: readonly [text: string, behind: string][] = [
     ["earliest", "0"],
     ["latest", "$"],
@@ -18,7 +18,7 @@ describe("where a group starts", () => {
     ["0001-01-01", "0"],
   ];
   for (const [text, behind] of read) {
-    it(`is read from ${text}`, ({ expect }) => {
+    it(`is parsed from ${text}`, ({ expect }) => {
       expect([isStart(text), toStreamId(text)]).toEqual([true, behind]);
     });
   }

@@ -12,13 +12,13 @@ const TICKET = {
 };
 
 describe("a ticket", () => {
-  it("is opened for its subscription, also when its secret is not the newest", ({ expect }) => {
+  it("is valid for its subscription, even if its secret is not the newest", ({ expect }) => {
     const text = sealTicket(TICKET, SCOPE, ONE);
     expect(encodeURIComponent(text)).toBe(text);
     expect(openTicket(text, SCOPE, [TWO, ONE])).toEqual(TICKET);
   });
 
-  it("opens any group with its name if it was issued without one, or by the first version", ({
+  it("is valid for any group with its name if it was issued before the group existed, or by the first version", ({
     expect,
   }) => {
     const text =
@@ -29,7 +29,7 @@ describe("a ticket", () => {
     expect(isTicketFor({ revision: "r-2", createdAtMs: 2_000_000_000_000 }, ticket)).toBe(true);
   });
 
-  it("is for one group, not for a later one with its name", ({ expect }) => {
+  it("is not valid for a later group with the same name", ({ expect }) => {
     const { revision, atMs } = TICKET.issued;
     expect(isTicketFor({ revision, createdAtMs: atMs + 500 }, TICKET)).toBe(true);
     expect(isTicketFor({ revision: "r-2", createdAtMs: atMs }, TICKET)).toBe(false);
@@ -37,7 +37,7 @@ describe("a ticket", () => {
     expect(isTicketFor({ revision: "r-2", createdAtMs: atMs - 1 }, TICKET)).toBe(true);
   });
 
-  it("opens nothing else", ({ expect }) => {
+  it("is valid for no other subscription", ({ expect }) => {
     const text = sealTicket(TICKET, SCOPE, ONE);
     const others = [{ topic: "new" }, { group: "page" }, { instance: "staging" }];
     for (const other of others) expect(openTicket(text, { ...SCOPE, ...other }, [ONE])).toBe(null);
@@ -45,7 +45,7 @@ describe("a ticket", () => {
     expect(openTicket(text, SCOPE, [{ ...ONE, secret: TWO.secret }])).toBe(null);
   });
 
-  it("is worth nothing when anything in it is changed", ({ expect }) => {
+  it("is invalid if any part of it is changed", ({ expect }) => {
     const text = sealTicket(TICKET, SCOPE, ONE);
     for (let at = 0; at < text.length; at += 1) {
       for (const character of ["A", "1", "."]) {

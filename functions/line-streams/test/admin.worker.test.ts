@@ -42,7 +42,9 @@ describe("pending messages", () => {
     });
   });
 
-  it("can be given to another consumer, which makes the old receipts stale", async ({ expect }) => {
+  it("can be reassigned to another consumer, which makes the old receipts stale", async ({
+    expect,
+  }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
     await produce(topic, [1, 2]);
     const held = (await poll(topic)).body.messages;
@@ -66,7 +68,7 @@ describe("pending messages", () => {
     expect(again.body.messages).toMatchObject([{ deliveries: 2 }, { deliveries: 2 }]);
   });
 
-  it("are delivered again at once when their consumer is removed", async ({ expect }) => {
+  it("are redelivered immediately when their consumer is removed", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
     await produce(topic, [1, 2]);
     await poll(topic);
@@ -82,8 +84,8 @@ describe("pending messages", () => {
   });
 });
 
-describe("a consumer whose name another system gave", () => {
-  it("has that name everywhere: in bodies, queries, paths and replies", async ({ expect }) => {
+describe("a consumer with a name from another system", () => {
+  it("keeps that name everywhere: in bodies, queries, paths and responses", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000, maxDeliveries: 1 });
     const path = `${topic}/groups/g`;
     const names = ["auth0|62/1 é+%", "(nobody)", "ann+shop@example.com", "a%20b"];
@@ -221,7 +223,7 @@ describe("dead letters that are discarded", () => {
     expect(await call("POST", none, { body: { ids } })).toMatchObject({ status: 404 });
   });
 
-  it("are deleted all together only if one says so", async ({ expect }) => {
+  it("are all deleted only on explicit request", async ({ expect }) => {
     const topic = await topicWithGroup({ maxDeliveries: 1 });
     await produce(topic, ["a", "b", "c"]);
     await poll(topic);
@@ -242,7 +244,7 @@ describe("dead letters that are discarded", () => {
 });
 
 describe("the list of topics", () => {
-  it("has those that begin with a prefix, page by page", async ({ expect }) => {
+  it("is filtered by prefix, page by page", async ({ expect }) => {
     const prefix = `${newName()}:`;
     const names = ["a", "b", "c"].map((name) => `${prefix}${name}`);
     for (const name of names) await call("PUT", name, { body: { partitions: 1 } });

@@ -80,7 +80,7 @@ describe("with a cached configuration, one round trip is enough for", () => {
     }
   });
 
-  it("a message for later needs a second one to learn the groups, once", async ({ expect }) => {
+  it("a delayed message needs a second one to learn the groups, once", async ({ expect }) => {
     const delay = (topic: string, delayMs: number) =>
       produce(fixture.request(), topic, [{ key: null, payload: "1", delayMs }], null);
     await delay(await topicOf(8), 1_000);
@@ -91,13 +91,13 @@ describe("with a cached configuration, one round trip is enough for", () => {
     }
   });
 
-  it("stats need two: the first finds out which groups there are", async ({ expect }) => {
+  it("stats need two: the first lists the groups", async ({ expect }) => {
     const topic = await topicOf(8);
     await readStats(fixture.request(), topic);
     expect(await roundTrips(() => readStats(fixture.request(), topic))).toBe(2);
   });
 
-  it("an empty poll needs one for each eight partitions", async ({ expect }) => {
+  it("an empty poll needs one per eight partitions", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 20 });
     await calls.newGroup(topic);
     await calls.take(topic);
@@ -106,7 +106,7 @@ describe("with a cached configuration, one round trip is enough for", () => {
 });
 
 describe("the commands that Redis runs", () => {
-  it("are as few as docs/costs.md says", async ({ expect }) => {
+  it("match docs/costs.md", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 4 });
     // Long enough that the second round need not check for redeliveries.
     await calls.newGroup(topic, { visibilityMs: 60_000 });
@@ -171,7 +171,7 @@ describe("a page of topics", () => {
 });
 
 describe("a stored key", () => {
-  it("has a TTL only if it is an answer, which is kept until no copy of its call can arrive", async ({
+  it("has a TTL only if it is a result, which is retained until no copy of its call can arrive", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();
@@ -219,9 +219,7 @@ describe("waiting without messages", () => {
     expect(link.tookMs).toBe(WAIT_MS);
   });
 
-  it("takes no round trip between the looks and little memory, for 200 polls", async ({
-    expect,
-  }) => {
+  it("takes no round trip between fetches and little memory, for 200 polls", async ({ expect }) => {
     const topic = await calls.newTopic({ partitions: 4 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.take(topic);

@@ -92,7 +92,7 @@ async function letterIds(topic: string): Promise<string[]> {
 }
 
 describe("the dead letters that are discarded", () => {
-  it("are gone for good, and no others", async ({ expect }) => {
+  it("are deleted permanently, and no others are", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await bury(topic, ["a", "b", "c"]);
@@ -105,7 +105,7 @@ describe("the dead letters that are discarded", () => {
     expect(payloadsOf(await calls.take(topic))).toEqual(["b"]);
   });
 
-  it("are counted in the answer to a copy of the call too", async ({ expect }) => {
+  it("are also counted in the result of a duplicate call", async ({ expect }) => {
     const tap = createTap(() => fixture.request().redis);
     const tapped = createFixture(inject("redis"), { wrap: tap.wrap, instance: fixture.instance });
     const topic = await calls.newTopic();
@@ -115,7 +115,7 @@ describe("the dead letters that are discarded", () => {
     expect(await tap.again()).toEqual(["discarded", "2"]);
   });
 
-  it("stay when the call comes after its deadline", async ({ expect }) => {
+  it("remain if the call arrives after its deadline", async ({ expect }) => {
     const tap = createTap(() => fixture.request().redis);
     const tapped = createFixture(inject("redis"), { wrap: tap.wrap, instance: fixture.instance });
     const topic = await calls.newTopic();

@@ -35,7 +35,7 @@ const ORDERS = [
 ];
 
 describe("definitions of a group with revisions", () => {
-  it("leave the highest one, in every order", async ({ expect }) => {
+  it("end with the highest revision, in every order", async ({ expect }) => {
     for (const order of ORDERS) {
       const name = order.join("-");
       let highest = 0;
@@ -51,14 +51,14 @@ describe("definitions of a group with revisions", () => {
     }
   });
 
-  it("leave the highest one when they come at once", async ({ expect }) => {
+  it("end with the highest revision when they are concurrent", async ({ expect }) => {
     const puts = await Promise.all(ORDERS.flat().map((n) => put({ maxDeliveries: n }, n)));
     expect(puts.filter(({ kind }) => kind === "created")).toHaveLength(1);
     expect(puts.filter(({ kind }) => kind === "same_revision")).toEqual([]);
     expect(await read()).toMatchObject({ maxDeliveries: 10, definitionRevision: 10 });
   });
 
-  it("change nothing with the stored revision", async ({ expect }) => {
+  it("change nothing if their revision equals the stored one", async ({ expect }) => {
     await put({}, 2);
     const group = await read();
     expect(await put({}, 2)).toEqual({ kind: "unchanged", group });
@@ -66,7 +66,7 @@ describe("definitions of a group with revisions", () => {
     expect(await read()).toEqual(group);
   });
 
-  it("are refused for another start, unless they are older", async ({ expect }) => {
+  it("are rejected for a different start position, unless they are older", async ({ expect }) => {
     await put({}, 2);
     const group = await read();
     expect(await put({ from: "latest" }, 1)).toEqual({ kind: "unchanged", group });
@@ -83,7 +83,7 @@ describe("definitions of a group with revisions", () => {
     expect(await put({}, 3)).toMatchObject({ kind: "changed" });
   });
 
-  it("get the first answer when they are repeated, and undo nothing when they are late", async ({
+  it("get the first result when they are retried, and undo nothing when they are late", async ({
     expect,
   }) => {
     const link = new FaultyLink();
@@ -105,7 +105,7 @@ describe("definitions of a group with revisions", () => {
 });
 
 describe("a group of an earlier version", () => {
-  it("gets a revision, and keeps its text, its place and its receipts", async ({ expect }) => {
+  it("gets a revision, and keeps its text, its position and its receipts", async ({ expect }) => {
     const [calls, key] = [createCalls(fixture), fixture.keys(topic).group(GROUP).group];
     await put({});
     await fixture.request().redis.command(["HDEL", key, "defined"]);

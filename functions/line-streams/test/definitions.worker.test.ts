@@ -27,7 +27,7 @@ describe("the definition of a topic", () => {
     });
   });
 
-  it("gives an existing topic its limits, and leaves its partitions and messages", async ({
+  it("sets the limits of an existing topic, and keeps its partitions and messages", async ({
     expect,
   }) => {
     await call("PUT", name, { body: { partitions: 6 } });

@@ -55,7 +55,7 @@ describe("a message", () => {
     expect(await calls.settle(topic, messages, nack())).toEqual(["gone"]);
   });
 
-  it("is delivered again when its consumer is silent, which makes the first receipt stale", async ({
+  it("is redelivered when its consumer is silent, which makes the first receipt stale", async ({
     expect,
   }) => {
     const topic = await topicOf(["a"]);
@@ -69,7 +69,7 @@ describe("a message", () => {
     expect(await calls.settle(topic, second, ACK)).toEqual(["ok"]);
   });
 
-  it("can be acknowledged after its time while no other consumer has received it", async ({
+  it("can be acknowledged after its visibility timeout if no other consumer has received it", async ({
     expect,
   }) => {
     const topic = await topicOf(["a"]);
@@ -78,7 +78,7 @@ describe("a message", () => {
     expect(await calls.settle(topic, messages, ACK)).toEqual(["ok"]);
   });
 
-  it("is delivered again after a nack, at once or after the delay", async ({ expect }) => {
+  it("is redelivered after a nack, immediately or after the delay", async ({ expect }) => {
     const topic = await topicOf(["a"]);
     const first = await calls.take(topic);
     expect(await calls.settle(topic, first, nack())).toEqual(["ok"]);
@@ -100,7 +100,7 @@ describe("a message", () => {
     expect(await calls.settle(topic, messages, ACK)).toEqual(["ok"]);
   });
 
-  it("is due at the end of an extended time, also if that is earlier than before", async ({
+  it("is due when its extended timeout ends, even if that is earlier than before", async ({
     expect,
   }) => {
     const topic = await topicOf(["a"], { visibilityMs: 60_000 });
@@ -145,7 +145,7 @@ describe("a message", () => {
 });
 
 describe("a call with several receipts", () => {
-  it("has an answer for each", async ({ expect }) => {
+  it("has a result for each", async ({ expect }) => {
     const topic = await topicOf(["a", "b", "c"]);
     const messages = await calls.take(topic);
     const [a, b, c] = messages;
@@ -203,7 +203,7 @@ describe("the changed settings of a group", () => {
   const change = async (topic: string, changed: object) =>
     (await putGroup(fixture.request(), topic, GROUP, { ...settings, ...changed })).kind;
 
-  it("count from the next delivery, for every isolate", async ({ expect }) => {
+  it("apply from the next delivery, in every isolate", async ({ expect }) => {
     const topic = await topicOf(["a", "b"], { visibilityMs: 60_000 });
     const other = createCalls(fixture.another());
     const [held] = await other.take(topic, { max: 1 });
@@ -214,7 +214,7 @@ describe("the changed settings of a group", () => {
     expect(await other.settle(topic, held === undefined ? [] : [held], ACK)).toEqual(["ok"]);
   });
 
-  it("hold for messages that are delivered already when they come again", async ({ expect }) => {
+  it("apply to already delivered messages when they are redelivered", async ({ expect }) => {
     const topic = await topicOf(["a"], { maxDeliveries: 1 });
     await calls.take(topic);
     await change(topic, { maxDeliveries: 2 });
@@ -222,7 +222,7 @@ describe("the changed settings of a group", () => {
     expect(told(await calls.take(topic))).toEqual(["a 2"]);
   });
 
-  it("give a poll that waits what the old order held back", async ({ expect }) => {
+  it("give a waiting poll the messages that ordering had held back", async ({ expect }) => {
     const topic = await topicOf(["a", "b"], { visibilityMs: 60_000, ordered: true });
     await calls.take(topic, { max: 1 });
     const waiting = calls.take(topic, { consumer: "bob", waitMs: 5_000 });
@@ -231,7 +231,7 @@ describe("the changed settings of a group", () => {
     expect(told(await waiting)).toEqual(["b 1"]);
   });
 
-  it("never include where it begins", async ({ expect }) => {
+  it("never include its start position", async ({ expect }) => {
     const topic = await topicOf(["a"], { visibilityMs: 60_000 });
     expect(await change(topic, { from: "latest" })).toBe("differs");
     await calls.take(topic);

@@ -132,7 +132,7 @@ const PLANTED: Readonly<Record<string, Planted>> = {
 
 describe.concurrent("the checker", () => {
   for (const [name, planted] of Object.entries(PLANTED)) {
-    it(`finds a service that ${name}`, async ({ expect }) => {
+    it(`detects a service that ${name}`, async ({ expect }) => {
       const source = await readFile(join(import.meta.dirname, "../redis", planted.script), "utf8");
       const wrap = (port: RedisPort) => withBug(port, { ...planted, source });
       const fixture = createFixture(planted.losesAnswers ? losingAnswers(0.4) : redis, { wrap });
@@ -143,7 +143,7 @@ describe.concurrent("the checker", () => {
 
   for (const registersLate of [false, true]) {
     const what = registersLate ? "finds a wake-up that is lost" : "accepts a wake-up";
-    it(`${what} between a look and the wait`, async ({ expect }) => {
+    it(`${what} between a fetch and the wait`, async ({ expect }) => {
       const history = await producedBetween({ registersLate });
       const found = registersLate ? ["m1: woke no waiting poll"] : [];
       expect(violations(history)).toEqual(found);

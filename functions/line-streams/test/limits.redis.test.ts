@@ -35,8 +35,8 @@ async function produceMany(topic: string, count: number): Promise<void> {
   }
 }
 
-describe("the maximum", () => {
-  it("of topics refuses the next topic of the tenant", async ({ expect }) => {
+describe("the limit", () => {
+  it("on topics rejects the next topic of the tenant", async ({ expect }) => {
     const { redis } = fixture.request();
     const { topics } = fixture.keys("x");
     await redis.command(["SADD", topics, ...Array.from({ length: TOPICS_MAX - 1 }, (_, i) => i)]);
@@ -46,14 +46,14 @@ describe("the maximum", () => {
     expect((await putTopic(fixture.request(), "last", TOPIC)).kind).toBe("unchanged");
   });
 
-  it("of groups refuses the next group of the topic", async ({ expect }) => {
+  it("on groups rejects the next group of the topic", async ({ expect }) => {
     const topic = await calls.newTopic();
     for (let i = 0; i < GROUPS_MAX; i += 1) await calls.newGroup(topic, { name: `g${i}` });
     const more = await putGroup(fixture.request(), topic, "more", GROUP);
     expect(more).toEqual({ kind: "too_many_groups" });
   });
 
-  it("of consumers refuses a new consumer while all hold messages, not a known one", async ({
+  it("on consumers rejects a new consumer while all hold messages, but not an existing one", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();
@@ -69,7 +69,9 @@ describe("the maximum", () => {
     expect(await calls.poll(topic, { consumer: "more" })).toEqual({ kind: "too_many_consumers" });
   });
 
-  it("of consumers gives the places of those that hold nothing to new ones", async ({ expect }) => {
+  it("on consumers evicts those that hold no messages to make room for new ones", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic({ partitions: 3 });
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     const { redis } = fixture.request();
@@ -88,7 +90,7 @@ describe("the maximum", () => {
     expect(consumers).not.toContain('"old"');
   });
 
-  it("of unacknowledged messages counts all partitions, and an acknowledgement frees capacity", async ({
+  it("on unacknowledged messages counts all partitions, and an acknowledgement frees capacity", async ({
     expect,
   }) => {
     const topic = await calls.newTopic({ partitions: 4 });
@@ -108,7 +110,7 @@ describe("the maximum", () => {
     expect((await calls.take(topic)).length).toBe(3);
   });
 
-  it("of unacknowledged messages still lets a consumer receive its own again", async ({
+  it("on unacknowledged messages still lets a consumer receive its own again", async ({
     expect,
   }) => {
     const topic = await calls.newTopic({ partitions: 16 });
@@ -131,7 +133,9 @@ describe("the maximum", () => {
     expect((await calls.take(topic)).every(({ deliveries }) => deliveries === 1)).toBe(true);
   });
 
-  it("of unacknowledged messages leaves the messages of others with them", async ({ expect }) => {
+  it("on unacknowledged messages leaves other consumers' messages with them", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     await calls.produce(topic, ["a", "b", "c", "d"]);
@@ -144,7 +148,9 @@ describe("the maximum", () => {
     expect(told(await calls.take(topic, { consumer: "bob" }))).toEqual(["a 2", "b 2", "c 2"]);
   });
 
-  it("of consumers also counts consumers that only were given messages", async ({ expect }) => {
+  it("on consumers also counts consumers that were only reassigned messages", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 60_000 });
     await calls.produce(topic, ["a"]);
@@ -166,7 +172,7 @@ describe("the maximum", () => {
     ]);
   });
 
-  it("of dead letters leaves further messages pending", async ({ expect }) => {
+  it("on dead letters leaves further messages pending", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
     await calls.produce(topic, ["a", "b"]);
@@ -181,7 +187,7 @@ describe("the maximum", () => {
     expect(await redis.command(["ZCARD", keys.due(0)])).toBe(1);
   });
 
-  it("of reply bytes ends a reply early, and the rest comes next without an extra delivery", async ({
+  it("on response bytes ends a response early, and the rest follows without an extra delivery", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();
@@ -246,7 +252,7 @@ describe("a consumer's pending entries in one partition", () => {
     });
   });
 
-  it("keep their redelivery time if the store rejects a read all the same", async ({ expect }) => {
+  it("keep their redelivery time if the store rejects a read anyway", async ({ expect }) => {
     const { topic } = await topicHeldBy({ ann: 900 });
     // With a wrong count the script reads until the local gateway rejects it, as Upstash would.
     const { redis } = fixture.request();

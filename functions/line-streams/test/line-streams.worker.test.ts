@@ -56,7 +56,7 @@ describe("a group in use", () => {
     expect(await call("GET", group)).toMatchObject(stored);
   });
 
-  it("can change its settings, and keeps its place and what it holds", async ({ expect }) => {
+  it("can change its settings, and keeps its position and pending messages", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
     const messages = ["a", "b"].map((payload) => ({ key: "k", payload }));
     await call("POST", `${topic}/messages`, { body: { messages } });
@@ -159,7 +159,7 @@ describe("messages over HTTP", () => {
     expect(acked.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
   });
 
-  it("come back character by character", async ({ expect }) => {
+  it("are returned exactly as they were sent", async ({ expect }) => {
     const topic = await topicWithGroup();
     const payload =
       '{"n": 12345678901234567890, "x":1e400,"b": [1.0, {"a":"\\u00e4\\ud800 }]"}],"b":2}';
@@ -167,7 +167,7 @@ describe("messages over HTTP", () => {
     expect((await poll(topic)).text).toContain(`"payload":${payload},"deliveries":1`);
   });
 
-  it("are refused with the place and the reason", async ({ expect }) => {
+  it("are rejected with the location and the reason", async ({ expect }) => {
     const topic = await topicWithGroup();
     const post = (body: unknown) => call("POST", `${topic}/messages`, { body });
     expect(await post({})).toMatchObject({

@@ -128,7 +128,7 @@ describe("the monitor of a topic", () => {
     expect((await call("GET", `${topic}/stats`)).body.length).toBe(0);
   });
 
-  it("trims all that a new limit forbids, also if it hears of it only from a repeated call", async ({
+  it("trims everything beyond a new limit, even if it is notified only by a retried call", async ({
     expect,
   }) => {
     const topic = newName();
@@ -167,7 +167,7 @@ describe("the monitor of a topic", () => {
     expect((await call("GET", `${topic}/stats`)).body.length).toBe(0);
   });
 
-  it("tries again however long the store was away, each time after twice as long", async ({
+  it("retries with exponential backoff, however long the store is unavailable", async ({
     expect,
   }) => {
     const topic = newName();
@@ -183,7 +183,7 @@ describe("the monitor of a topic", () => {
     expect(Math.round(inMs / hours)).toBe(48);
   });
 
-  it("goes on when the topic is created again during the last round", async ({ expect }) => {
+  it("continues when the topic is recreated during the last round", async ({ expect }) => {
     const topic = newName();
     const watched = { ...space, topic };
     const monitor = monitorOf(topic);

@@ -60,7 +60,7 @@ describe("a batch", () => {
     expect((after[0] ?? 0) + (after[1] ?? 0)).toBe(16);
   });
 
-  it("is refused when its partition could never hold it", async ({ expect }) => {
+  it("is rejected when its partition could never hold it", async ({ expect }) => {
     const topic = await calls.newTopic({ maxLength: 5 });
     expect(await calls.produce(topic, numbered(6))).toEqual({ kind: "beyond_length" });
     expect(await calls.produce(topic, numbered(6), { key: "k" })).toEqual({
@@ -72,7 +72,7 @@ describe("a batch", () => {
 });
 
 describe("an idempotency key", () => {
-  it("makes a repeat append nothing and get the first answer", async ({ expect }) => {
+  it("makes a retry append nothing and get the first result", async ({ expect }) => {
     const topic = await calls.newTopic();
     const first = await calls.produce(topic, ["a"], { key: "k" });
     const again = await calls.produce(topic, ["a"], { key: "k" });
@@ -83,7 +83,7 @@ describe("an idempotency key", () => {
     expect(await lengthOf(topic)).toBe(1);
   });
 
-  it("can be used again after a refusal", async ({ expect }) => {
+  it("can be reused after a rejection", async ({ expect }) => {
     const topic = await calls.newTopic({ maxLength: 1 });
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
@@ -92,7 +92,7 @@ describe("an idempotency key", () => {
     expect(await calls.produce(topic, ["b"], { key: "k" })).toMatchObject({ kind: "appended" });
   });
 
-  it("keeps late copies of refused requests from appending anything", async ({ expect }) => {
+  it("keeps late copies of rejected requests from appending anything", async ({ expect }) => {
     const sent: (() => Promise<RedisReply>)[] = [];
     const wrap = (port: RedisPort): RedisPort => ({
       ...port,
@@ -130,7 +130,7 @@ describe("a topic with maxLength", () => {
     expect(payloadsOf(await calls.take(topic))).toEqual(numbered(10, 25));
   });
 
-  it("refuses new messages rather than delete unacknowledged ones", async ({ expect }) => {
+  it("rejects new messages rather than delete unacknowledged ones", async ({ expect }) => {
     const topic = await calls.newTopic({ maxLength: 4 });
     await calls.newGroup(topic);
     await calls.newGroup(topic, { name: "slow" });

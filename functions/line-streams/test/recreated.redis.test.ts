@@ -37,7 +37,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
     expect(await calls.produce(topic, ["b"], { key: "k" })).toMatchObject({ isReplay: false });
   });
 
-  it("is judged by the age of the answer if the first version stored it", async ({ expect }) => {
+  it("is evaluated by the age of its result if the first version stored it", async ({ expect }) => {
     const topic = await calls.newTopic();
     const { redis } = fixture.request();
     const key = fixture.keys(topic).operation("caller-messages-k");
@@ -55,7 +55,7 @@ describe("an idempotency key that was used for a deleted topic", () => {
   });
 });
 
-describe("a group that is created again under the name of a deleted one", () => {
+describe("a group that is recreated under the name of a deleted one", () => {
   async function withLetters(payloads: readonly string[]): Promise<string> {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { maxDeliveries: 1 });
@@ -74,7 +74,7 @@ describe("a group that is created again under the name of a deleted one", () => 
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
   });
 
-  it("knows no receipt of the old one, also if it was acknowledged there", async ({ expect }) => {
+  it("accepts no receipt of the old one, even if it was acknowledged there", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     await calls.produce(topic, ["a", "b"]);
@@ -90,7 +90,7 @@ describe("a group that is created again under the name of a deleted one", () => 
     expect(told(await calls.take(topic))).toEqual(["a 1", "b 1"]);
   });
 
-  it("still has the answers that the first version stored", async ({ expect }) => {
+  it("still has the results that the first version stored", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     await calls.produce(topic, ["a"]);
@@ -114,7 +114,7 @@ describe("a group that is created again under the name of a deleted one", () => 
     expect(told(await calls.take(topic))).toEqual(["a 1"]);
   });
 
-  it("refuses the cursors of the old one, and takes those of the first version", async ({
+  it("rejects the cursors of the old one, and accepts those of the first version", async ({
     expect,
   }) => {
     const topic = await withLetters(["a", "b"]);
@@ -141,7 +141,7 @@ describe("a group that is created again under the name of a deleted one", () => 
     expect(await readLetters(fixture.request(), of, first)).toMatchObject({ kind: "letters" });
   });
 
-  it("gives nothing to a subscription to the old one", async ({ expect }) => {
+  it("delivers nothing to a subscription to the old one", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     const { revision } = await groupOf(topic);

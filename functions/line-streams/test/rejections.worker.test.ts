@@ -6,7 +6,7 @@ const { call, newName, poll, topicWithGroup } = createHttpCalls(exports.default,
 
 const LIMITED = { retryable: true, outcome: "not_applied", retryAfterMs: 1_000 };
 
-describe("the API refuses", () => {
+describe("the API rejects", () => {
   it("a message for a full backlog", async ({ expect }) => {
     const topic = newName();
     await call("PUT", topic, { body: { partitions: 1, maxLength: 1 } });
@@ -29,7 +29,7 @@ describe("the API refuses", () => {
     expect((await call("GET", `${topic}/stats`)).body.length).toBe(0);
   });
 
-  it("a poll of a consumer that holds as many messages as it may", async ({ expect }) => {
+  it("a poll from a consumer that is at its limit of pending messages", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
     const messages = Array.from({ length: 100 }, (_, i) => ({ key: `k${i}`, payload: i }));
     for (let i = 0; i < 11; i += 1) await call("POST", `${topic}/messages`, { body: { messages } });

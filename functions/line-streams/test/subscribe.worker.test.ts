@@ -135,7 +135,7 @@ describe("a subscription", () => {
     await hangUp();
   });
 
-  it("does not get a message sooner that it has returned with a delay", async ({ expect }) => {
+  it("does not get a message early that it has returned with a delay", async ({ expect }) => {
     const topic = await topicWithGroup({ visibilityMs: 60_000 });
     await produce(topic, ["a", "b"]);
     const first = await subscribe(topic);
@@ -159,7 +159,7 @@ describe("a subscription", () => {
     await hangUp();
   });
 
-  it("is refused without a group, or with a wrong Last-Event-ID", async ({ expect }) => {
+  it("is rejected without a group, or with an invalid Last-Event-ID", async ({ expect }) => {
     const topic = await topicWithGroup();
     const path = `${topic}/groups/g/subscribe?consumer=ann`;
     const headers = { "Last-Event-ID": "nonsense" };
@@ -204,7 +204,9 @@ describe("a page with a ticket", () => {
     expect(acked.body.results).toMatchObject([{ status: "ok" }, { status: "ok" }]);
   });
 
-  it("is disconnected when the ticket ends, and then told to stop", async ({ expect }) => {
+  it("is disconnected when the ticket expires, and rejected when it reconnects", async ({
+    expect,
+  }) => {
     const topic = await topicWithGroup();
     const { ticket } = await ticketFor(topic, 1_000);
     const { block, event } = await subscribe(topic, undefined, ticket);

@@ -15,7 +15,7 @@ const page = (fixture: Fixture, { prefix = "", limit = 100, after = "" } = {}) =
   listTopics(fixture.request(), { prefix, limit, after });
 
 describe("the list of topics", () => {
-  it("has every topic in one of its pages, sorted", async ({ expect }) => {
+  it("contains every topic on one of its pages, sorted", async ({ expect }) => {
     const names = ["b", "a:2", "a", "B", "a~1"];
     const fixture = await fixtureWith(names);
     const listed: string[] = [];
@@ -33,19 +33,19 @@ describe("the list of topics", () => {
     expect(await page(fixture, { limit: 2 })).toEqual({ topics: ["a", "b"], next: null });
   });
 
-  it("has only topics that begin with the prefix", async ({ expect }) => {
+  it("contains only topics that begin with the prefix", async ({ expect }) => {
     const fixture = await fixtureWith(["mail", "mails:eu", "my-mail", "Mail"]);
     expect((await page(fixture, { prefix: "mail" })).topics).toEqual(["mail", "mails:eu"]);
   });
 
-  it("has no deleted topic, and none of another deployment", async ({ expect }) => {
+  it("omits deleted topics and those of other deployments", async ({ expect }) => {
     await fixtureWith(["other"]);
     const fixture = await fixtureWith(["a", "b"]);
     await removeTopic(fixture.request(), "a");
     expect((await page(fixture)).topics).toEqual(["b"]);
   });
 
-  it("has topics as version 543c6cd stored them", async ({ expect }) => {
+  it("includes topics stored by version 543c6cd", async ({ expect }) => {
     const fixture = await fixtureWith([]);
     const { redis } = fixture.request();
     const { topics, topic } = fixture.keys("old");
@@ -54,7 +54,7 @@ describe("the list of topics", () => {
     expect((await page(fixture)).topics).toEqual(["old"]);
   });
 
-  it("knows what an earlier version has created and deleted beside this one", async ({
+  it("reflects what an earlier version has concurrently created and deleted", async ({
     expect,
   }) => {
     const fixture = await fixtureWith(["a", "b", "c"]);
@@ -69,7 +69,7 @@ describe("the list of topics", () => {
     expect(await page(fixture, { prefix: "d" })).toEqual({ topics: ["d"], next: null });
   });
 
-  it("goes on behind any name, also one that is no topic any more", async ({ expect }) => {
+  it("continues after any name, even that of a deleted topic", async ({ expect }) => {
     const fixture = await fixtureWith(["a", "b:1", "b:2", "c"]);
     expect((await page(fixture, { after: "a~" })).topics).toEqual(["b:1", "b:2", "c"]);
     expect((await page(fixture, { after: "a", prefix: "b" })).topics).toEqual(["b:1", "b:2"]);

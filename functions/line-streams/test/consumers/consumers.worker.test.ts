@@ -24,7 +24,7 @@ function losing(method: "wake" | "expect") {
 }
 
 describe("a consumer in the Worker", () => {
-  it("gets the first message, from the objects and from the routes, and acknowledges it", async ({
+  it("gets the first message, from the library and from the routes, and acknowledges it", async ({
     expect,
   }) => {
     const { name, topic, seen, stats } = consumed({ from: "latest" });
@@ -38,7 +38,7 @@ describe("a consumer in the Worker", () => {
     ]);
   });
 
-  it("gets a message again when it throws, until it is a dead letter", async ({ expect }) => {
+  it("gets a message redelivered when it throws, until it is a dead letter", async ({ expect }) => {
     const handle = () => Promise.reject(new Error("no"));
     const { topic, seen, stats } = consumed({ maxDeliveries: 3, retryMs: 20, handle });
     await topic.send(1);
@@ -75,7 +75,7 @@ describe("a consumer in the Worker", () => {
     expect(payloads()).toEqual(["soon"]);
   });
 
-  it("gets a message whose wake-up was lost, also after an eviction", async ({ expect }) => {
+  it("gets a message whose wake-up was lost, even after an eviction", async ({ expect }) => {
     const { topicIn, seen, object } = consumed();
     await topicIn(losing("wake")).send(1);
     await evictDurableObject(object());
@@ -91,7 +91,7 @@ describe("a consumer in the Worker", () => {
     await until(async () => ((await alarm()) ?? 0) > sentAtMs + 20_000);
   });
 
-  it("has a send refused that it cannot hear of", async ({ expect }) => {
+  it("causes a send to be rejected if it cannot be notified", async ({ expect }) => {
     const { name, topicIn } = consumed();
     await expect(topicIn(losing("expect")).send(1, { deadlineMs: 300 })).rejects.toMatchObject({
       outcome: "not_applied",
@@ -148,7 +148,7 @@ describe("a consumer in the Worker", () => {
     expect(payloads()).toEqual([1, 3, 2]);
   });
 
-  it("has all its deliveries for a message behind one that fails, in an ordered group", async ({
+  it("does not use up the deliveries of a message behind a failing one, in an ordered group", async ({
     expect,
   }) => {
     const handle = () => Promise.reject(new Error("no"));
@@ -158,7 +158,7 @@ describe("a consumer in the Worker", () => {
     expect(payloads()).toEqual([1, 1, 2, 2]);
   });
 
-  it("gets other keys while one has its `perKey` calls, and then all of that key, each once", async ({
+  it("gets other keys while one key is at its `perKey` limit, then each message of that key once", async ({
     expect,
   }) => {
     const { open, pass } = gate();
@@ -187,7 +187,7 @@ describe("a consumer in the Worker", () => {
     expect(seen.filter(({ deliveries }) => deliveries !== 1)).toEqual([]);
   });
 
-  it("tries again by itself after Redis has failed, and makes a deleted group anew", async () => {
+  it("retries by itself after Redis has failed, and recreates a deleted group", async () => {
     const { name, topic, seen, alarm, endAnnouncement } = consumed();
     await topic.send(1);
     await until(() => seen.length === 1);
@@ -223,7 +223,7 @@ describe("a consumer in the Worker", () => {
     await runInDurableObject(object(), (_, { storage }) => storage.deleteAlarm());
   });
 
-  it("gets the first message after its topic was deleted, also from `latest`", async () => {
+  it("gets the first message after its topic was deleted, even from `latest`", async () => {
     const { name, topic, topicIn, seen, alarm, endAnnouncement } = consumed({ from: "latest" });
     await topic.send(1);
     await until(() => seen.length === 1);
@@ -273,7 +273,7 @@ describe("a consumer in the Worker", () => {
     expect(defined).toMatchObject({ config: await redis("HGET", group, "config") });
   });
 
-  it("stores its definition again when the code has another one", async ({ expect }) => {
+  it("stores its definition again when the code declares a different one", async ({ expect }) => {
     const { name, topic, topicIn, seen, object, alarm, endAnnouncement } = consumed();
     await topic.send(1);
     await until(() => seen.length === 1);
@@ -285,9 +285,7 @@ describe("a consumer in the Worker", () => {
     expect((await call("GET", name)).body.retentionMs).toBe(60_000);
   });
 
-  it("gets a message of a sender that a deployment has reached before the object", async ({
-    expect,
-  }) => {
+  it("gets a message from a sender that was deployed before the object", async ({ expect }) => {
     const { name, topic, seen, object } = consumed();
     consumers({ [name]: {} });
     const stub: ConsumerObject = Object(object());
@@ -308,7 +306,7 @@ describe("a consumer in the Worker", () => {
     expect(logged.join()).toContain(`${name}.g cannot be created: too_many_groups`);
   });
 
-  it("has a send refused as `too_many_topics` when its topic cannot be created", async ({
+  it("causes a send to be rejected with `too_many_topics` when its topic cannot be created", async ({
     expect,
   }) => {
     const { name } = consumed();
@@ -336,7 +334,7 @@ describe("a consumer in the Worker", () => {
   });
 
   it.for(["WEBHOOKS", "UPSTASH_REDIS_REST_URL"])(
-    "has sends refused while %s is malformed",
+    "causes sends to be rejected while %s is malformed",
     async (setting, { expect }) => {
       const { name, topicIn } = consumed();
       const topic = topicIn({ ...env, [setting]: "[{}]" });
@@ -358,7 +356,7 @@ describe("a consumer in the Worker", () => {
     ]);
   });
 
-  it("is refused when the Worker starts, if a setting cannot be right", ({ expect }) => {
+  it("is rejected at Worker start-up if a setting is invalid", ({ expect }) => {
     expect(() => consumers({ orders: { mails: { parallel: 0, handle() {} } } })).toThrow(
       "The consumer orders.mails: parallel: it must be an integer between 1 and 100.",
     );

@@ -66,7 +66,9 @@ describe("a topic's definition in `consumers`", () => {
     expect((await call("GET", name)).body).toMatchObject({ ...definition, definitionRevision: 3 });
   });
 
-  it("limits a topic that exists with other partitions", async ({ expect }) => {
+  it("sets the limits of an existing topic with a different number of partitions", async ({
+    expect,
+  }) => {
     const name = `defined-${crypto.randomUUID()}`;
     await kv.topic(name).send(1);
     consumers({ [name]: { retentionMs: 60_000, partitions: 2, g: ({ id }) => id } });

@@ -65,7 +65,7 @@ describe("a backlog on the Free plan", () => {
     ["passes the error on", (error: unknown) => error],
     ["throws an error of its own", () => new Error("The mail was not sent.")],
   ] as const)(
-    "costs no delivery of a handler that needs more and %s",
+    "does not count the delivery for a handler that needs more and %s",
     async ([, wrap], { expect }) => {
       const { counts, end } = onFreePlan();
       const done = new Set<unknown>();
@@ -86,7 +86,7 @@ describe("a backlog on the Free plan", () => {
     },
   );
 
-  it("makes a dead letter of a message that needs too many by itself, and says why", async ({
+  it("dead-letters a message that needs too many requests on its own, and explains why", async ({
     expect,
   }) => {
     const { end } = onFreePlan();

@@ -191,7 +191,7 @@ async function measure(): Promise<void> {
 }
 
 describe("consumers in a Worker that fails in one call of ten", () => {
-  it("do each message, in order where the group is ordered, and go on by themselves after a kill", {
+  it("process every message, in order if the group is ordered, and resume by themselves after a kill", {
     timeout: 600_000 + PATIENT.timeout,
   }, async ({ expect }) => {
     const all = Array.from({ length: MESSAGES }, (_, n) => n);
@@ -238,7 +238,7 @@ const webhookAlarm = async (topic: string) =>
   Number(await (await worker.dispatchFetch(`http://app/main/ann/${topic}/shop`)).json());
 
 describe("a webhook", () => {
-  it("gets its tenant's message, signed, until it answers 2xx; a redirect is not followed", async ({
+  it("gets its tenant's message, signed, until it responds with 2xx; a redirect is not followed", async ({
     expect,
   }) => {
     await callTopic("bob", "paid/messages", '{"payload":"of another tenant"}');
@@ -274,7 +274,7 @@ describe("a webhook", () => {
     expect(await read("rejects")).toMatchObject({ retentionMs: 60_000 });
   });
 
-  it("gets no message at all for as long as its Retry-After says", async ({ expect }) => {
+  it("gets no message at all until its Retry-After has passed", async ({ expect }) => {
     const resumesAtMs = Date.now() + 600_000;
     for (const payload of [1, 2]) {
       await callTopic("ann", "busy/messages", JSON.stringify({ payload }));

@@ -60,7 +60,9 @@ async function takeLater(from = calls): Promise<string[]> {
 }
 
 describe("cancelling", () => {
-  it("takes back the messages of one call for good, and says so again", async ({ expect }) => {
+  it("permanently removes the messages of one call, and returns the same result on a retry", async ({
+    expect,
+  }) => {
     await send("order-1", { a: 1_000 });
     await send("order-2", { b: 1_000 });
     expect(await takeBack("order-1")).toEqual(counts(1, 0));
@@ -71,7 +73,7 @@ describe("cancelling", () => {
     expect(await store("HKEYS", fixture.keys(topic).delayedMessages)).toEqual(["last"]);
   });
 
-  it("wins or loses against the poll that finds a message due, and tells which", async ({
+  it("wins or loses against the poll that finds a message due, and reports which", async ({
     expect,
   }) => {
     await send("early", { a: 1_000 });
@@ -82,7 +84,7 @@ describe("cancelling", () => {
     expect([await takeBack("late"), await takeBack("late")]).toEqual([counts(0, 1), counts(0, 1)]);
   });
 
-  it("takes back what is left of several messages", async ({ expect }) => {
+  it("removes the remaining messages of a batch", async ({ expect }) => {
     const texts = { a: 1_000, b: 1.5 * MINUTE_MS, c: 1.5 * MINUTE_MS };
     await send("order", texts);
     expect(await takeLater()).toEqual(["a"]);
@@ -129,7 +131,7 @@ describe("cancelling", () => {
     expect(await store("PTTL", answerOf(`${MINUTE_KEY_PREFIX}1`))).toBeLessThan(2 * MINUTE_MS);
   });
 
-  it("does not keep a key used for longer than a day", async ({ expect }) => {
+  it("does not reserve a key for longer than a day", async ({ expect }) => {
     const first = await send("daily", { a: MINUTE_MS });
     await store("PEXPIRE", answerOf("daily"), 10 * MINUTE_MS);
     expect(await send("daily", { a: MINUTE_MS })).toEqual({ ...first, isReplay: true });
@@ -152,7 +154,7 @@ describe("cancelling", () => {
     expect(await takeLater()).toEqual(["a", "b"]);
   });
 
-  it("is too late for a send of an earlier version, and knows no key of a deleted topic", async ({
+  it("is too late for a send of an earlier version, and finds no key of a deleted topic", async ({
     expect,
   }) => {
     await send("at-once", { a: 0 });
@@ -167,7 +169,7 @@ describe("cancelling", () => {
     expect([await takeBack("at-once"), await takeBack("deleted")]).toEqual([UNKNOWN, UNKNOWN]);
   });
 
-  it("by a late copy does nothing to what was sent after the refusal", async ({ expect }) => {
+  it("by a late copy does not affect what was sent after the rejection", async ({ expect }) => {
     const tap = createTap(() => fixture.request().redis);
     expect(await takeBack("order", through(tap.wrap))).toEqual(UNKNOWN);
     await send("order", { a: 1_000 });
@@ -180,7 +182,7 @@ describe("cancelling", () => {
     expect(await takeLater()).toEqual(["a"]);
   });
 
-  it("is too late for messages that stand in line for a full partition", async ({ expect }) => {
+  it("is too late for messages that are queued for a full partition", async ({ expect }) => {
     await send("first", { a: 1_000 });
     await send("second", { b: 2_000 });
     expect(await takeLater(createCalls(refusing("XADD")))).toEqual([]);
@@ -188,7 +190,7 @@ describe("cancelling", () => {
     expect(await takeLater()).toEqual(["a", "b"]);
   });
 
-  it("does nothing if a full store cannot keep its answer", async ({ expect }) => {
+  it("does nothing if a full store cannot record its result", async ({ expect }) => {
     await send("order", { a: 1_000 });
     await expect(takeBack("order", refusing("SET"))).rejects.toMatchObject({
       outcome: "not_applied",

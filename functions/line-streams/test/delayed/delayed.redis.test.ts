@@ -72,7 +72,7 @@ describe("a delayed message", () => {
     expect(await readTopic(fixture.request(), topic)).toMatchObject({ delayed: 0 });
   });
 
-  it("waits by the clock of the store, whatever the Worker's says", async ({ expect }) => {
+  it("is timed by the store's clock, regardless of the Worker's", async ({ expect }) => {
     const ahead = createFixture(inject("redis"), {
       instance: fixture.instance,
       clock: () => Date.now() + 10 * MINUTE_MS,
@@ -85,7 +85,7 @@ describe("a delayed message", () => {
     expect(await take(topic)).toEqual(["a"]);
   });
 
-  it("comes behind what was sent before, and before a delayed one that is due later", async ({
+  it("is ordered after earlier sends, and before a delayed message that is due later", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();
@@ -96,9 +96,7 @@ describe("a delayed message", () => {
     expect(await take(topic)).toEqual(["before", "first", "second", "third"]);
   });
 
-  it("takes others of its call with it that have no delay: the next poll receives them", async ({
-    expect,
-  }) => {
+  it("makes undelayed messages of its batch wait until the next poll", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic, { visibilityMs: 10 * MINUTE_MS });
     await send(topic, { now: 0, later: MINUTE_MS });
@@ -107,7 +105,7 @@ describe("a delayed message", () => {
     expect(await take(topic)).toEqual(["later"]);
   });
 
-  it("counts once for one idempotency key, also if a copy arrives late", async ({ expect }) => {
+  it("counts once per idempotency key, even if a copy arrives late", async ({ expect }) => {
     const tap = createTap(() => fixture.request().redis);
     const tapped = createFixture(inject("redis"), {
       instance: fixture.instance,
@@ -134,7 +132,9 @@ describe("a delayed message", () => {
     expect([await take(topic), await lengthOf(topic)]).toEqual([[], 1]);
   });
 
-  it("is for groups that exist when it is due, or that begin before", async ({ expect }) => {
+  it("reaches groups that exist when it is due, or that start from an earlier position", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic({ partitions: 4 });
     await send(topic, { a: MINUTE_MS });
     await calls.newGroup(topic, { name: "early", from: "latest" });
@@ -172,7 +172,7 @@ describe("a delayed message", () => {
     expect(left.filter((key) => !key.includes(":operation:"))).toEqual([]);
   });
 
-  it("is refused when the topic has as many as it may", async ({ expect }) => {
+  it("is rejected when the topic has reached its limit of delayed messages", async ({ expect }) => {
     const topic = await calls.newTopic();
     const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('ZADD', KEYS[1], '9999999999999', i .. '-0') end`;
     const { redis } = fixture.request();
@@ -184,7 +184,7 @@ describe("a delayed message", () => {
     expect(await calls.produce(topic, ["b"])).toMatchObject({ kind: "appended" });
   });
 
-  it("makes room also in a topic from which nobody receives", async ({ expect }) => {
+  it("makes room even in a topic that is never polled", async ({ expect }) => {
     const topic = await calls.newTopic();
     await send(topic, { a: 1_000 });
     storeAheadMs += MINUTE_MS;
@@ -194,7 +194,7 @@ describe("a delayed message", () => {
 });
 
 describe("a poll that waits", () => {
-  it("receives a delayed message of any group in time, also if it is sent during the wait", async ({
+  it("receives a delayed message of any group in time, even if it is sent during the wait", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();
@@ -220,7 +220,9 @@ describe("a store that is full", () => {
       wrap: (port) => withRefusals(withClock(port), `name == '${name}'`),
     });
 
-  it("keeps a delayed message until there is room, and then has it once", async ({ expect }) => {
+  it("keeps a delayed message until there is room, and then appends it once", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     await send(topic, { a: 1_000, b: 1_000 });
@@ -231,7 +233,7 @@ describe("a store that is full", () => {
     expect(await lengthOf(topic)).toBe(2);
   });
 
-  it("takes all messages of a call or none, wherever it refuses", async ({ expect }) => {
+  it("stores all messages of a call or none, wherever the script fails", async ({ expect }) => {
     const topic = await calls.newTopic();
     await calls.newGroup(topic);
     for (const command of ["HINCRBY", "HSET", "ZADD", "SET"]) {

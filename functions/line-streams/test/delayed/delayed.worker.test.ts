@@ -5,8 +5,8 @@ import { createHttpCalls } from "../http-calls.ts";
 
 const { call, newName, poll, topicWithGroup } = createHttpCalls(exports.default, inject("apiKey"));
 
-describe("a message for later", () => {
-  it("is announced with its time, counted while it waits, and received then", async ({
+describe("a delayed message over HTTP", () => {
+  it("returns its due time, is counted while it waits, and is then received", async ({
     expect,
   }) => {
     const topic = await topicWithGroup();
@@ -54,7 +54,7 @@ describe("a message for later", () => {
     });
   });
 
-  it("can be one of several, each with a delay of its own", async ({ expect }) => {
+  it("can be part of a batch in which each message has its own delay", async ({ expect }) => {
     const topic = newName();
     const messages = [
       { payload: 1, delayMs: DELAYED_MS_MAX },
@@ -66,7 +66,7 @@ describe("a message for later", () => {
     expect(first.deliverAt - second.deliverAt).toBe(DELAYED_MS_MAX - 60_000);
   });
 
-  it("is refused with a delay that is none", async ({ expect }) => {
+  it("is rejected with an invalid delay", async ({ expect }) => {
     const topic = newName();
     const wrong: readonly [object, at: string][] = [
       [{ payload: 1, delayMs: DELAYED_MS_MAX + 1 }, "body.delayMs"],

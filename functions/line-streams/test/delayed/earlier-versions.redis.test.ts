@@ -41,8 +41,8 @@ async function deleteAsBefore(topic: string): Promise<void> {
   for (const key of keys) await store("RENAME", `${key}-kept`, key);
 }
 
-describe("beside a version that knows no delayed messages", () => {
-  it("they reach a group that it has created", async ({ expect }) => {
+describe("alongside a version without delayed messages", () => {
+  it("delayed messages reach a group that it has created", async ({ expect }) => {
     const topic = await calls.newTopic();
     await delay(topic);
     await calls.newGroup(topic);
@@ -53,7 +53,7 @@ describe("beside a version that knows no delayed messages", () => {
     expect((await calls.take(topic)).length).toBe(100);
   });
 
-  it("those of a topic that it has deleted are gone when the topic is created again", async ({
+  it("delayed messages of a topic that it has deleted are gone when the topic is recreated", async ({
     expect,
   }) => {
     const topic = await calls.newTopic({ partitions: 4 });
@@ -63,7 +63,7 @@ describe("beside a version that knows no delayed messages", () => {
     expect(await readTopic(fixture.request(), topic)).toMatchObject({ delayed: 0 });
   });
 
-  it("those of a deleted topic do not stay for good if it has also created the next one", async ({
+  it("delayed messages of a deleted topic do not remain forever if it has also recreated the topic", async ({
     expect,
   }) => {
     const [topic, next] = [await calls.newTopic({ partitions: 4 }), await calls.newTopic()];
@@ -79,8 +79,8 @@ describe("beside a version that knows no delayed messages", () => {
   });
 });
 
-describe("beside version a39bb405", () => {
-  it("messages of a partition that was full are received, also if it has appended the first", async ({
+describe("alongside version a39bb405", () => {
+  it("messages for a partition that was full are received, even if that version appended the first", async ({
     expect,
   }) => {
     const topic = await calls.newTopic();

@@ -71,7 +71,7 @@ async function takeAll(from: Calls, topic: string, polls: number): Promise<strin
   return received;
 }
 
-describe("a partition that takes no more messages", () => {
+describe("a full partition", () => {
   it("does not hold up the delayed messages of others, and gets its own in order later", async ({
     expect,
   }) => {
@@ -95,7 +95,9 @@ describe("a partition that takes no more messages", () => {
     expect(await readStats(fixture.request(), topic)).toMatchObject({ length: 452, delayed: 0 });
   });
 
-  it("does not make waiting polls look all the time, wherever it is", async ({ expect }) => {
+  it("does not make waiting polls fetch continuously, whichever partition it is", async ({
+    expect,
+  }) => {
     const topic = await calls.newTopic({ partitions: 16 });
     await calls.newGroup(topic);
     for (const partition of [0, 15]) await delay(topic, keyFor(partition, 16), ["a"]);

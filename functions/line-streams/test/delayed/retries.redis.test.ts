@@ -50,7 +50,7 @@ describe("the retry of a delayed send", () => {
     },
   );
 
-  it("is told apart from a send for another time, or of another payload", async ({ expect }) => {
+  it("is distinguished from a send with a different time or payload", async ({ expect }) => {
     await send([{ delayMs: HOUR_MS }]);
     for (const delayMs of [2 * HOUR_MS, HOUR_MS / 2, 0]) {
       expect(await send([{ delayMs }])).toEqual(MISMATCH);

@@ -28,7 +28,7 @@ async function topicOf(...messages: readonly string[]): Promise<string> {
   return topic;
 }
 
-describe("a copy of a poll that comes late", () => {
+describe("a late copy of a poll", () => {
   it("takes no messages for a consumer that no longer waits for them", async ({ expect }) => {
     const copies: (() => Promise<unknown>)[] = [];
     const listening = createFixture(redis, {
@@ -52,8 +52,8 @@ describe("a copy of a poll that comes late", () => {
   });
 });
 
-describe("an acknowledgement that is sent again because its response was lost", () => {
-  it("gets the first answer, and so does a nack", async ({ expect }) => {
+describe("an acknowledgement that is retried because its response was lost", () => {
+  it("gets the first result, and so does a nack", async ({ expect }) => {
     const topic = await topicOf("a", "b");
     const [a, b] = await calls.take(topic);
     if (!a || !b) throw new Error("two messages");

@@ -84,7 +84,7 @@ async function tried<Reply>(work: Promise<Reply>): Promise<Reply | null> {
 const short = (of: Fixture) => of.request({ deadlineMs: DEADLINE_MS });
 const OF = { group: "group" };
 
-describe("a call that a full store refuses, wherever in its script, and that is sent again", () => {
+describe("a call that a full store rejects at any point in its script, and that is retried", () => {
   for (let write = 1; write <= WRITES_MAX; write += 1) {
     const from = `from write ${write} on`;
 
@@ -131,7 +131,7 @@ describe("a call that a full store refuses, wherever in its script, and that is 
       expect(told(await calls.take(topic))).toEqual(["d 1"]);
     });
 
-    it(`uses up no delivery of a message that nobody received, ${from}`, async ({ expect }) => {
+    it(`uses up no delivery of a message that was never received, ${from}`, async ({ expect }) => {
       const topic = await calls.newTopic({ partitions: 2 });
       await calls.newGroup(topic, { maxDeliveries: 1 });
       const sent = ["a", "b", "c", "d"].map((key) => [key, key] as const);
@@ -160,7 +160,9 @@ describe("a call that a full store refuses, wherever in its script, and that is 
       expect(payloadsOf(await calls.take(topic)).sort()).toEqual(payloadsOf(rest).sort());
     });
 
-    it(`extends the time of a message or says that it did not, ${from}`, async ({ expect }) => {
+    it(`extends the timeout of a message or reports that it did not, ${from}`, async ({
+      expect,
+    }) => {
       const topic = await calls.newTopic();
       await calls.newGroup(topic);
       await calls.produce(topic, ["a"]);
@@ -226,7 +228,7 @@ describe("a call that a full store refuses, wherever in its script, and that is 
 });
 
 describe("a record that is full", () => {
-  it("refuses messages for its partition as such, and nothing of the batch is appended", async ({
+  it("rejects messages for its partition as full, and nothing of the batch is appended", async ({
     expect,
   }) => {
     const topic = await calls.newTopic({ partitions: 2 });

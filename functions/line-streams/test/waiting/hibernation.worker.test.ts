@@ -43,9 +43,7 @@ function stage(objects = objectsOf(env)) {
 }
 
 describe("a poll that waits", () => {
-  it("lets the object hibernate, and is then woken, dismissed, or told that its time is over", async ({
-    expect,
-  }) => {
+  it("lets the object hibernate, and is then woken, dismissed or timed out", async ({ expect }) => {
     const { topic, stub, monitor, ends, wait } = stage();
     const [ann, bob, cid] = [await wait("ann"), await wait("bob"), await wait("cid")];
     await evictDurableObject(stub);
@@ -86,7 +84,9 @@ describe("a poll that waits", () => {
     expect(await stub.next("g", "ann", WAIT_MS, null)).toBe("unknown");
   });
 
-  it("is woken by an object of an earlier version, which takes no sockets", async ({ expect }) => {
+  it("is woken by an object of an earlier version, which does not accept sockets", async ({
+    expect,
+  }) => {
     const earlier = () => (name: string) => {
       const stub = env.STREAM_MONITOR.getByName(name);
       const next: typeof stub.next = (...wait) => stub.next(...wait);

@@ -56,7 +56,7 @@ async function spentOn<Result>(work: () => Promise<Result>) {
 const fieldOf = async (topic: string, field: string) =>
   Number(await direct.hget(fixture.keys(topic).group(GROUP).group, field));
 
-describe("a consumer that has waited in vain", () => {
+describe("a consumer whose wait ended without messages", () => {
   for (const [partitions, ordered] of [
     [4, true],
     [64, false],
@@ -158,7 +158,7 @@ describe("a consumer that has waited in vain", () => {
   });
 });
 
-describe("the next poll of a consumer that rests finds, without a wake-up,", () => {
+describe("the next poll of an idle consumer finds, without a wake-up,", () => {
   onLink("a new message in any partition", async () => {
     const topic = await restingTopic(64);
     await createCalls(elsewhere).produce(topic, [["key", "a"]]);

@@ -26,7 +26,7 @@ function context({ fails = false } = {}) {
 }
 
 describe("the monitor of a topic in use", () => {
-  it("is told once in half of the time until it has something to do", ({ expect }) => {
+  it("is notified at most once per half of the time until its next round", ({ expect }) => {
     const { at, told } = context();
     const group = newGroup();
     for (let nowMs = 0; nowMs < 180_000; nowMs += 1_000) {
@@ -35,7 +35,7 @@ describe("the monitor of a topic in use", () => {
     expect(told).toEqual(Array(4).fill(["a", 90_000]));
   });
 
-  it("is told again when it could not be reached", async ({ expect }) => {
+  it("is notified again if it was unreachable", async ({ expect }) => {
     const { at, later } = context({ fails: true });
     const group = newGroup();
     scheduleMaintenance(at(0), "a", { of: group, inMs: 90_000 });

@@ -7,7 +7,7 @@ import { createFixture } from "../fixture.ts";
 import { invocation, SUBREQUESTS_MAX } from "./invocation.ts";
 
 describe("on a plan that allows 50 subrequests", () => {
-  it("a subscription ends before, and the next one continues after its last event", async ({
+  it("a subscription ends before the limit, and the next one continues after its last event", async ({
     expect,
   }) => {
     const fixture = createFixture(inject("redis"));
@@ -47,7 +47,7 @@ describe("on a plan that allows 50 subrequests", () => {
     expect(Math.max(...sentBy.slice(1))).toBeLessThan(SUBREQUESTS_MAX);
   });
 
-  it("a poll that was woken too often in vain ends without messages", async ({ expect }) => {
+  it("a poll with too many fruitless wake-ups ends without messages", async ({ expect }) => {
     const fixture = createFixture(inject("redis"));
     const calls = createCalls(fixture);
     const topic = await calls.newTopic();

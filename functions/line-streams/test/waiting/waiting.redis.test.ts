@@ -75,7 +75,7 @@ describe("a waiting poll", () => {
     expect([found, registrations]).toEqual([["a"], 2]);
   });
 
-  it("tells when the monitor is full or cannot be reached", async ({ expect }) => {
+  it("reports when the monitor is full or unreachable", async ({ expect }) => {
     const topic = await newTopic();
     const pollOf = (register: Monitor["register"]) => {
       const context = fixture.request();
@@ -89,7 +89,9 @@ describe("a waiting poll", () => {
 });
 
 describe("a produce", () => {
-  it("succeeds without the monitor, and tells it again after the reply", async ({ expect }) => {
+  it("succeeds without the monitor, and retries the notification after the response", async ({
+    expect,
+  }) => {
     const topic = await newTopic();
     await calls.take(topic, { waitMs: 50 });
     const context = fixture.request();

@@ -130,7 +130,7 @@ describe("a client that disconnects while it waits", () => {
     "a subscription": { path: "subscribe?consumer=ann", method: "GET", body: null },
   };
   for (const [way, { path, ...init }] of Object.entries(ways)) {
-    it(`takes no message along when it ends ${way} as the reply begins`, async ({ expect }) => {
+    it(`loses no message when it ends ${way} as the response begins`, async ({ expect }) => {
       const topic = await topicWithGroup({ visibilityMs: 60_000, maxDeliveries: 1 });
       const headers = { Authorization: `Bearer ${KEY}`, "Content-Type": "application/json" };
       const url = `http://worker/line-streams/topics/${topic}/groups/g/${path}`;
