@@ -34,7 +34,7 @@ afterEach(() => vi.restoreAllMocks());
 
 const countSent = (what: RegExp) => sent.filter((body) => what.test(body)).length;
 
-/** With a hub and keys of its own. */
+/** Creates a deployment with its own hub and keys. */
 function envOf(name: string): Env {
   return { ...withOwnHub(env, name), INSTANCE: `alarm-${name}` };
 }

@@ -25,7 +25,7 @@ const REFUSED = "http://127.0.0.1:1";
 
 let fetched: MockInstance<typeof fetch>;
 
-/** How often a store was asked whether it is there; objects of other tests may go on working in this isolate. */
+/** Counts the probes sent to a store. Objects from other tests may still be running in this isolate. */
 const probes = () =>
   fetched.mock.calls.filter(([, init]) => /PING|SELECT 1/.test(String(init?.body))).length;
 
