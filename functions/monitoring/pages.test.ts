@@ -5,7 +5,7 @@ import { healthText, prometheusText } from "../http/metrics/prometheus.ts";
 
 const page = (path: string) => readFileSync(new URL(`../../docs/${path}`, import.meta.url), "utf8");
 
-describe("the pages for whoever is on call", () => {
+describe("the on-call pages", () => {
   it.for(["monitoring/alarm.yml", "monitoring/grafana.json", "on-call.md"])(
     "%s names only metrics that exist",
     (path, { expect }) => {
@@ -16,7 +16,7 @@ describe("the pages for whoever is on call", () => {
     },
   );
 
-  it("say what to do for each lasting cause", ({ expect }) => {
+  it("explain what to do for each persistent cause", ({ expect }) => {
     const text = page("on-call.md");
     expect([...PERMANENT_CAUSES].filter((cause) => !text.includes(`\`${cause}\``))).toEqual([]);
   });

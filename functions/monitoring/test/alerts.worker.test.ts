@@ -68,8 +68,8 @@ async function redis(...command: string[]): Promise<void> {
 
 const QUIET = ["edge_kv_alarm 0"];
 
-describe("the alarm", () => {
-  it("is quiet for what callers do wrong", async ({ expect }) => {
+describe("the alert", () => {
+  it("does not fire for caller errors", async ({ expect }) => {
     const { call, alarms } = isolateOf("callers");
     const hurried = { headers: { "Kv-Deadline-Ms": "1" } };
     vi.mocked(fetch).mockImplementationOnce(() => new Promise(() => {}));
@@ -80,7 +80,7 @@ describe("the alarm", () => {
     expect([statuses, await alarms()]).toEqual([[504, 404], QUIET]);
   });
 
-  it("is quiet for an upload that breaks off", async ({ expect }) => {
+  it("does not fire for an aborted upload", async ({ expect }) => {
     const { call, alarms } = isolateOf("upload");
     const body = new ReadableStream({ pull: (stream) => stream.error(new Error("gone")) });
     const headers = { "Content-Type": "application/json" };
@@ -88,7 +88,9 @@ describe("the alarm", () => {
     expect([status, await alarms()]).toEqual([400, QUIET]);
   });
 
-  it("is quiet when a stranger asks for a pattern that is not used", async ({ expect }) => {
+  it("does not fire when an unauthenticated caller requests an unused pattern", async ({
+    expect,
+  }) => {
     const { call, send, alarms } = isolateOf("stranger", { SESSION_SECRETS: "" });
     const headers = { Authorization: "", Cookie: "session=a; __Host-session=a" };
     const { code } = await call("/session-store/session", { headers });
@@ -115,7 +117,7 @@ describe("the alarm", () => {
     },
   );
 
-  it("fires for lost keys that only mget or mset meets", async ({ expect }) => {
+  it("fires for lost keys that only mget or mset encounters", async ({ expect }) => {
     for (const [path, body] of [
       ["mget", { keys: ["a"] }],
       ["mset", { items: [{ key: "a", contentType: "text/plain", valueBase64: "YQ==" }] }],
@@ -130,7 +132,7 @@ describe("the alarm", () => {
   it.for([
     { payloads: [1, 2], told: expect.stringContaining("consumer_stopped") },
     { payloads: [1], told: QUIET[0] },
-  ])("looks once whether a silent group has left some of $payloads", async (one, { expect }) => {
+  ])("checks once whether a silent group has left some of $payloads", async (one, { expect }) => {
     const { send, alarms, ready, works } = isolateOf(`backlog-${one.payloads.length}`);
     await send("PUT", MAILS, GROUP);
     for (const payload of one.payloads) {
@@ -144,7 +146,7 @@ describe("the alarm", () => {
     expect(await alarms()).toEqual([one.told]);
   });
 
-  it("names a malformed secret at once", async ({ expect }) => {
+  it("reports a malformed secret immediately", async ({ expect }) => {
     const { alarms, ready } = isolateOf("malformed", { SESSION_SECRETS: '{"a":"short"}' });
     expect(await alarms()).toEqual(['edge_kv_alarm{cause="wrong_secret"} 1']);
     expect(await ready()).toMatchObject({
@@ -153,7 +155,7 @@ describe("the alarm", () => {
     });
   });
 
-  it("misses what is left out only when a request needs it", async ({ expect }) => {
+  it("reports an omitted setting only when a request needs it", async ({ expect }) => {
     const none = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN", "DATABASE_URL"];
     const bindings = Object.fromEntries([...none, "SESSION_SECRETS"].map((name) => [name, ""]));
     const { call, alarms, ready, lines } = isolateOf("left-out", bindings);
@@ -168,7 +170,7 @@ describe("the alarm", () => {
     expect(await failures()).toEqual([expect.stringMatching(/ 1$/)]);
   });
 
-  it("fires at the first request that meets a wrong token", async ({ expect }) => {
+  it("fires at the first request that fails with a wrong token", async ({ expect }) => {
     const { call, alarms } = isolateOf("token", { UPSTASH_REDIS_REST_TOKEN: "wrong" });
     await call("/leaderboard/boards/arena/top");
     expect(await alarms()).toEqual([
@@ -176,7 +178,9 @@ describe("the alarm", () => {
     ]);
   });
 
-  it("asks Postgres only after a failure, and fires if it stays away", async ({ expect }) => {
+  it("probes Postgres only after a failure, and fires if it stays unavailable", async ({
+    expect,
+  }) => {
     const DATABASE_URL = `postgres://a:b@${REFUSED}/c`;
     const { call, alarms, ready } = isolateOf("postgres", { DATABASE_URL });
     const told = async () => [(await ready()).status, await alarms()];
@@ -225,7 +229,7 @@ describe("the alarm", () => {
 });
 
 describe("/metrics", () => {
-  it("shows what was used, and asks for it once for all isolates", async ({ expect }) => {
+  it("shows what was used, and collects it once for all isolates", async ({ expect }) => {
     const [first, second] = [isolateOf("gauges"), isolateOf("gauges")];
     await second.alarms();
     await Promise.all(second.works);
@@ -256,7 +260,7 @@ describe("/metrics", () => {
   });
 });
 
-describe("monitoring() in a Worker of one's own", () => {
+describe("monitoring() in a custom Worker", () => {
   const WRONG_TOKEN = { UPSTASH_REDIS_REST_TOKEN: "wrong" };
 
   it.for([
@@ -264,7 +268,7 @@ describe("monitoring() in a Worker of one's own", () => {
     ["/sign-in", WRONG_TOKEN, 'cause="redis_refused",pattern="session-store"'],
     ["/my", WRONG_TOKEN, 'cause="redis_refused",pattern="session-store"'],
     ["/my", { SESSION_SECRETS: "" }, 'cause="not_configured",pattern="session-store"'],
-  ] as const)("tells what the middleware of %s meets with %o", async (one, { expect }) => {
+  ] as const)("reports what the middleware of %s encounters with %o", async (one, { expect }) => {
     const [path, wrong, labels] = one;
     const policy = { name: "a", algorithm: "gcra", limit: 9, windowMs: 1_000, burst: 9 } as const;
     const app = new Hono()
@@ -285,7 +289,7 @@ describe("monitoring() in a Worker of one's own", () => {
     expect(await told({ ...own, ...wrong })).toEqual([503, [`edge_kv_alarm{${labels}} 1`]]);
   });
 
-  it("tells what its objects meet, without API keys, and leaves other paths", async ({
+  it("reports what the library encounters, without API keys, and ignores other paths", async ({
     expect,
   }) => {
     const own = { ...envOf("own"), API_KEYS: "", DATABASE_URL: "" };

@@ -42,7 +42,7 @@ beforeEach(() => {
 afterEach(() => vi.restoreAllMocks());
 
 describe("/health/live", () => {
-  it("answers without asking a store", async ({ expect }) => {
+  it("responds without calling a store", async ({ expect }) => {
     const answer = await shell({ API_KEYS: "", DATABASE_URL: "" }).call("/health/live");
     expect([answer.status, answer.json()]).toEqual([200, { status: "live" }]);
     expect(answer.headers.get("Kv-Cost")).toBe("trips=0, requests=0");
@@ -51,7 +51,7 @@ describe("/health/live", () => {
 });
 
 describe("/health/ready", () => {
-  it("is 200 when everything answers, and says what is not promised", async ({ expect }) => {
+  it("is 200 when everything responds, and lists the missing guarantees", async ({ expect }) => {
     const answer = await shell().call("/health/ready");
     expect(answer.status).toBe(200);
     const readiness = answer.json() as Readiness;
@@ -72,7 +72,7 @@ describe("/health/ready", () => {
     );
   });
 
-  it("asks each node and shard, and names the one that is down", async ({ expect }) => {
+  it("probes each node and shard, and names the one that is down", async ({ expect }) => {
     const here = { url, token };
     const answer = await shell({
       REDIS_NODES: JSON.stringify([
@@ -130,7 +130,7 @@ describe("/health/ready", () => {
     ]);
   });
 
-  it("says what LOCK_STORE gives up, and alerts when it is malformed", async ({ expect }) => {
+  it("reports what LOCK_STORE gives up, and alerts when it is malformed", async ({ expect }) => {
     const readinessWith = async (LOCK_STORE: string) =>
       (await shell({ LOCK_STORE }).call("/health/ready")).json() as Readiness;
     const { status, notPromised } = await readinessWith("durable-objects");
@@ -172,7 +172,7 @@ describe("/health/ready", () => {
     ]);
   });
 
-  it("is not ready without usable API keys, and says when to ask again", async ({ expect }) => {
+  it("is not ready without usable API keys, and says when to retry", async ({ expect }) => {
     const answer = await shell({ API_KEYS: "" }).call("/health/ready");
     expect([answer.status, answer.headers.get("Retry-After")]).toEqual([503, "1"]);
     const { configuration, ...rest } = answer.json() as Readiness;
@@ -199,7 +199,9 @@ describe("/health/ready", () => {
     ]);
   });
 
-  it("asks its dependencies once a second, however many callers there are", async ({ expect }) => {
+  it("probes its dependencies once a second, however many callers there are", async ({
+    expect,
+  }) => {
     const { call } = shell();
     const answers = await Promise.all(Array.from({ length: 50 }, () => call("/health/ready")));
     answers.push(await call("/health/ready"));
