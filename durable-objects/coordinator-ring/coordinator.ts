@@ -106,7 +106,7 @@ export class Coordinator {
         return 0;
       }
       // Workers that need the ring request it again, which triggers another attempt.
-      const stuckSinceMs = rows.noteStuck(rows.operations.last()?.state === "running", clock());
+      const stuckSinceMs = rows.recordStuck(rows.operations.last()?.state === "running", clock());
       return nextWakeupMs({ ...NO_WORK, stuckSinceMs }, clock());
     }
     const isInDoubt = await this.#health.probe();
@@ -120,7 +120,7 @@ export class Coordinator {
     else if (isBusy) this.#nextRoundInMs = 0;
     if (this.#nextRoundInMs !== null) return this.#nextRoundInMs;
     const { isStuck, ...remaining } = this.#remainingWork();
-    const stuckSinceMs = rows.noteStuck(isStuck, clock());
+    const stuckSinceMs = rows.recordStuck(isStuck, clock());
     return nextWakeupMs({ ...remaining, stuckSinceMs, isUsed: false }, clock());
   }
 
@@ -128,7 +128,7 @@ export class Coordinator {
    * Called when the ring is used. Returns the milliseconds until a round is needed, or null if no work remains or
    * nothing has changed since the last call.
    */
-  restMs(): number | null {
+  nextRoundMs(): number | null {
     const { rows, clock } = this.#parts;
     if (rows.facts.phase !== "ready") return Math.max(0, this.#triedAtMs + RETRY_MS - clock());
     if (this.#nextRoundInMs !== null) return this.#nextRoundInMs;

@@ -1,12 +1,12 @@
 import { describe, it } from "vitest";
 import { afterProbe, nodeTimeoutMs, type Probe, steadyAtMs, UNKNOWN } from "./failure-detector.ts";
 
-const probe = (isAnswered: boolean, rest: Partial<Probe> = {}): Probe => ({
-  isAnswered,
+const probe = (hasResponded: boolean, rest: Partial<Probe> = {}): Probe => ({
+  hasResponded,
   startedAtMs: 1_000,
   endedAtMs: 1_010,
   timeoutMs: 300,
-  didMostAnswer: true,
+  didMostRespond: true,
   ...rest,
 });
 
@@ -36,7 +36,7 @@ describe("a node", () => {
   });
 
   it("is not marked down when no node responds", ({ expect }) => {
-    const silence = probe(false, { didMostAnswer: false });
+    const silence = probe(false, { didMostRespond: false });
     expect(stateAfter(silence, silence, silence)).toBe("suspect");
     expect(stateAfter(silence, no)).toBe("down");
   });
@@ -44,8 +44,8 @@ describe("a node", () => {
   it("leads again after five seconds, and after twice as long when it fails again", ({
     expect,
   }) => {
-    const at = (isAnswered: boolean, endedAtMs: number) =>
-      probe(isAnswered, { startedAtMs: endedAtMs, endedAtMs });
+    const at = (hasResponded: boolean, endedAtMs: number) =>
+      probe(hasResponded, { startedAtMs: endedAtMs, endedAtMs });
     const round = (fromMs: number) => [
       at(false, fromMs),
       at(false, fromMs),

@@ -25,12 +25,12 @@ export interface NodeLiveness {
 }
 
 export interface Probe {
-  readonly isAnswered: boolean;
+  readonly hasResponded: boolean;
   readonly startedAtMs: number;
   readonly endedAtMs: number;
   readonly timeoutMs: number;
   /** At least two members responded in this round, and at least half of those that were not down. */
-  readonly didMostAnswer: boolean;
+  readonly didMostRespond: boolean;
 }
 
 const CONTRARY_MAX = 2;
@@ -48,17 +48,17 @@ export const UNKNOWN: NodeLiveness = {
 };
 
 export function afterProbe(liveness: NodeLiveness, probe: Probe): NodeLiveness {
-  const { isAnswered, startedAtMs, endedAtMs, timeoutMs, didMostAnswer } = probe;
+  const { hasResponded, startedAtMs, endedAtMs, timeoutMs, didMostRespond } = probe;
   const tookMs = endedAtMs - startedAtMs;
-  if (!isAnswered && tookMs > timeoutMs + LATE_FAILURE_MS) return liveness;
+  if (!hasResponded && tookMs > timeoutMs + LATE_FAILURE_MS) return liveness;
   const probed = {
     ...liveness,
     lastProbeAt: endedAtMs,
-    probeMs: isAnswered ? tookMs : liveness.probeMs,
+    probeMs: hasResponded ? tookMs : liveness.probeMs,
   };
   const isDown = liveness.state === "down";
-  if (isAnswered !== isDown) return { ...probed, contrary: 0, state: isDown ? "down" : "alive" };
-  const contrary = isDown || didMostAnswer ? liveness.contrary + 1 : 1;
+  if (hasResponded !== isDown) return { ...probed, contrary: 0, state: isDown ? "down" : "alive" };
+  const contrary = isDown || didMostRespond ? liveness.contrary + 1 : 1;
   if (contrary < CONTRARY_MAX) return { ...probed, contrary, state: isDown ? "down" : "suspect" };
   if (isDown) return { ...probed, contrary: 0, state: "alive", sinceMs: endedAtMs };
   const isFlapping = endedAtMs - liveness.sinceMs < FLAPPING_WINDOW_MS;

@@ -55,7 +55,7 @@ export async function bootstrapRing(parts: CoordinatorParts): Promise<boolean> {
 async function readStatuses({ nodes, configured }: CoordinatorParts): Promise<NodeStatuses> {
   const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
   const readStatus = async ({ id }: { readonly id: string }) => {
-    const nodeStatus = await orNull(() => nodes.told(id, ALL_PARTITIONS));
+    const nodeStatus = await orNull(() => nodes.partitionStatus(id, ALL_PARTITIONS));
     if (nodeStatus !== null) statuses.set(id, nodeStatus);
   };
   await Promise.all(configured.map(readStatus));

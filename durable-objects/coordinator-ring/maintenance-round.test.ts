@@ -6,7 +6,7 @@ import { newRow } from "./bootstrap.ts";
 import { runRound } from "./maintenance-round.ts";
 import { nextStep } from "./partition-plan.ts";
 import type { Ledger, PartitionRow, RoundParts } from "./round-context.ts";
-import { ledgerOf } from "./test/memory-rows.ts";
+import { memoryLedger } from "./test/memory-rows.ts";
 
 const NODES = ["a", "b", "c"];
 const PARTITIONS = 4;
@@ -37,7 +37,7 @@ class RingLeftByD {
       this.store("d", partition, KEYS);
       return { ...newRow(partition, current), synced: NODES, syncedAtMs: 1, leftovers: ["d"] };
     });
-    this.#ledger = ledgerOf(this.rows);
+    this.#ledger = memoryLedger(this.rows);
   }
 
   store(node: string, partition: number, keys: number): void {

@@ -206,7 +206,7 @@ export async function inspect(
   node: string,
 ): Promise<void> {
   const rows = ledger.rows().filter(({ current }) => nodesOf(current).includes(node));
-  const statuses = await nodes.told(
+  const statuses = await nodes.partitionStatus(
     node,
     rows.map(({ partition }) => partition),
   );

@@ -89,25 +89,25 @@ export class NodeHealthMonitor {
     const rounds = await Promise.all(
       this.#watched().map(async (node) => {
         const fault = await failureMessage(() => this.#identify(node));
-        return { node, fault, isAnswered: fault === null, endedAtMs: clock() };
+        return { node, fault, hasResponded: fault === null, endedAtMs: clock() };
       }),
     );
     const members = this.members();
     const expected = rounds.filter(
       ({ node }) => members.includes(node) && rows.node(node).state !== "down",
     );
-    const respondedCount = expected.filter(({ isAnswered }) => isAnswered).length;
-    const didMostAnswer = respondedCount >= QUORUM && 2 * respondedCount >= expected.length;
+    const respondedCount = expected.filter(({ hasResponded }) => hasResponded).length;
+    const didMostRespond = respondedCount >= QUORUM && 2 * respondedCount >= expected.length;
     for (const { node, fault, ...round } of rounds) {
       const before = rows.node(node);
-      const probe = { ...round, startedAtMs, timeoutMs, didMostAnswer };
+      const probe = { ...round, startedAtMs, timeoutMs, didMostRespond };
       const after = { ...before, ...afterProbe(before, probe) };
       rows.saveNode(node, after);
       if (after.state === before.state) continue;
       const detail = `was ${before.state}${fault === null ? "" : ` (${fault})`}`;
       rows.log({ at: round.endedAtMs, kind: after.state, node, partition: null, detail });
     }
-    return this.isInDoubt() && didMostAnswer;
+    return this.isInDoubt() && didMostRespond;
   }
 
   /** Reads the node's identity. If it has changed, the node may have lost its data. */

@@ -116,7 +116,7 @@ async function admit(
   changes: readonly Change[],
 ): Promise<readonly (readonly [number, "admitted"])[]> {
   if (changes.length === 0) return [];
-  const statuses = await nodes.told(
+  const statuses = await nodes.partitionStatus(
     node,
     changes.map(({ partition }) => partition),
   );

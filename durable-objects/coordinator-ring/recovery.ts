@@ -76,7 +76,7 @@ async function readStatuses(
   const partitions = lost.map(({ partition }) => partition);
   const statuses = new Map<string, ReadonlyMap<number, NodePartitionStatus>>();
   const readStatus = async (node: string) => {
-    const reported = await orNull(() => nodes.told(node, partitions));
+    const reported = await orNull(() => nodes.partitionStatus(node, partitions));
     if (reported === null) return;
     const known = partitions.flatMap((partition, at) => {
       const status = reported[at] ?? null;

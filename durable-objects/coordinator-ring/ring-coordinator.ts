@@ -219,7 +219,7 @@ export class RingCoordinator extends DurableObject<WorkerEnv> {
 
   /** Sets the alarm if work remains, such as work that a previous instance left or a ring that does not exist yet. */
   async #plan(): Promise<void> {
-    await this.#wakeIn(this.#coordinator.restMs());
+    await this.#wakeIn(this.#coordinator.nextRoundMs());
   }
 
   /** Sets the alarm, unless an earlier one is already set or `delayMs` is null. */

@@ -119,7 +119,7 @@ export class RingRows {
   }
 
   /** Records whether the coordinator is stuck. Returns the time since when it has been stuck, or null if it is not. */
-  noteStuck(isStuck: boolean, nowMs: number): number | null {
+  recordStuck(isStuck: boolean, nowMs: number): number | null {
     const { stuckSinceMs = null } = this.#facts;
     if (isStuck === (stuckSinceMs !== null)) return stuckSinceMs;
     const sinceMs = isStuck ? nowMs : null;

@@ -105,7 +105,7 @@ export async function readDigests(
   const queryNode = async (node: string) => {
     const own = passes.filter((pass) => nodesIn(pass).includes(node));
     const partitions = own.map(({ row }) => row.partition);
-    const statuses = await orNull(() => nodes.told(node, partitions));
+    const statuses = await orNull(() => nodes.partitionStatus(node, partitions));
     for (const [at, pass] of own.entries()) {
       const digest = statuses?.[at]?.digest;
       if (digest !== undefined) digests.get(pass)?.set(node, digest);

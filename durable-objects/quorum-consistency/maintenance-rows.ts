@@ -79,7 +79,7 @@ export class MaintenanceRows {
     return this.#facts;
   }
 
-  note(changed: Partial<MaintenanceState>): void {
+  update(changed: Partial<MaintenanceState>): void {
     this.#facts = { ...this.#facts, ...changed };
     this.#sql.exec("INSERT OR REPLACE INTO facts VALUES (1, ?)", JSON.stringify(this.#facts));
   }

@@ -52,7 +52,7 @@ describe("an event reported to the keeper", () => {
     expect(areKnown()).toEqual([false, false, false]);
     keeper.pauseMs(BLOCKED, START_MS);
     expect(areKnown()).toEqual([true, false, true]);
-    rows.note({ awaited: ["node-1"] });
+    rows.update({ awaited: ["node-1"] });
     expect(areKnown()).toEqual([true, false, false]);
   });
 });
@@ -60,7 +60,7 @@ describe("an event reported to the keeper", () => {
 describe("tombstone collection", () => {
   it("is scheduled by the first deletion, and not postponed by further ones", ({ expect }) => {
     const { keeper, rows } = keeperOn(memorySql());
-    rows.note({ collectAtMs: null });
+    rows.update({ collectAtMs: null });
     keeper.deleted(600, START_MS);
     for (const ms of [100, 600, 700]) keeper.deleted(600, START_MS + ms);
     expect(rows.facts.collectAtMs).toBe(START_MS + 600);
@@ -86,8 +86,8 @@ describe("on the Free plan", () => {
       const { voters, ...rest } = cluster.quorum(process, 20_000);
       const unused = () => Promise.reject(new Error("this test deletes nothing"));
       const kept = voters.map((node) => {
-        const look = async () => ({ ...(await node.standing()), born: FIRST_EPOCH });
-        return { ...node, look, resign: unused, discard: unused };
+        const probe = async () => ({ ...(await node.standing()), born: FIRST_EPOCH });
+        return { ...node, probe, resign: unused, discard: unused };
       });
       return { ...rest, voters: kept };
     };

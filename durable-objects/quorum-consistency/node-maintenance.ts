@@ -131,7 +131,7 @@ export class NodeMaintenance {
     if (quorum.voters.length < VOTERS) return BLOCKED;
     const standings = await probeVoters(quorum.voters);
     const awaited = quorum.voters.flatMap(({ id }, at) => (standings[at] === null ? [id] : []));
-    if (awaited.join() !== rows.facts.awaited.join()) rows.note({ awaited });
+    if (awaited.join() !== rows.facts.awaited.join()) rows.update({ awaited });
     const bootstrap = rows.operations.running().find(({ kind }) => kind === "bootstrap");
     // Do not delete all keys while a node is unavailable: the others would lose their data, and could not be
     // bootstrapped again.
@@ -144,14 +144,14 @@ export class NodeMaintenance {
     const voting = quorum.voters.filter((_, at) => standings[at] === "voting");
     const empty = quorum.voters.filter((_, at) => standings[at] === "empty");
     if (voting.length > 0 && !rows.facts.isFounded && rows.facts.founding === null) {
-      rows.note({ isFounded: true });
+      rows.update({ isFounded: true });
     }
     if (!rows.facts.isFounded) {
       const isFresh = empty.length === quorum.voters.length || rows.facts.founding !== null;
       return isFresh && (await this.#bootstrap(quorum)) ? IMMEDIATELY : BLOCKED;
     }
     const lostNodes = empty.length > VOTERS - MAJORITY ? empty.length : 0;
-    if (lostNodes !== rows.facts.lostNodes) rows.note({ lostNodes });
+    if (lostNodes !== rows.facts.lostNodes) rows.update({ lostNodes });
     const [lost] = empty;
     if (lost !== undefined) {
       return voting.length < MAJORITY ? BLOCKED : await this.#recover(quorum, lost);
@@ -175,7 +175,7 @@ export class NodeMaintenance {
     const { rows } = this.#parts;
     const sinceMs = rows.facts.blockedSinceMs;
     const blockedSinceMs = isBlocked ? (sinceMs ?? nowMs) : null;
-    if (blockedSinceMs !== sinceMs) rows.note({ blockedSinceMs });
+    if (blockedSinceMs !== sinceMs) rows.update({ blockedSinceMs });
     if (blockedSinceMs === null || inMs === null) return inMs;
     return Math.min(BLOCKED_MS_MAX, Math.max(inMs, (nowMs - blockedSinceMs) / 4));
   }
@@ -193,11 +193,11 @@ export class NodeMaintenance {
       }
       const ids = quorum.voters.map(({ id }) => id);
       const epoch = epochAfter("", newBallot(clock, random, ""), ids);
-      rows.note({ founding: { epoch, candidates } });
+      rows.update({ founding: { epoch, candidates } });
     }
     const { epoch = "", candidates = {} } = rows.facts.founding ?? {};
     for (const node of quorum.voters) await node.admit(candidates[node.id] ?? "", epoch);
-    rows.note({ isFounded: true, founding: null });
+    rows.update({ isFounded: true, founding: null });
     return true;
   }
 
@@ -212,12 +212,12 @@ export class NodeMaintenance {
     let step = resumed ?? (await beginRecovery(quorum, lost, newId()));
     this.#clearing = null;
     while (typeof step !== "string") {
-      rows.note({ recovery: step });
+      rows.update({ recovery: step });
       if (clock() >= untilMs) return IMMEDIATELY;
       const { cursors } = this.#stepProgress(`recovery ${step.epoch} ${step.settled}`);
       step = await continueRecovery(quorum, step, cursors);
     }
-    rows.note({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
+    rows.update({ recovery: null, ...(step === "admitted" ? { repairFrom: 0 } : {}) });
     return step === "admitted" ? IMMEDIATELY : BLOCKED;
   }
 
@@ -251,7 +251,7 @@ export class NodeMaintenance {
     for (const { id } of quorum.voters) {
       const { moved, isDone, isOverflowed, interruptedAt } = await replayHints(quorum, id, untilMs);
       if (isOverflowed) {
-        rows.note({ repairFrom: 0 });
+        rows.update({ repairFrom: 0 });
         this.#scan = null;
       }
       isAllReplayed &&= isDone;
@@ -306,7 +306,7 @@ export class NodeMaintenance {
     const dueMs = rows.facts.collectAtMs;
     const atMs = nowMs + inMs;
     this.#deletions += 1;
-    if (dueMs === null || dueMs > atMs) rows.note({ collectAtMs: atMs });
+    if (dueMs === null || dueMs > atMs) rows.update({ collectAtMs: atMs });
   }
 
   /** Removes tombstones if a collection is due, and returns when the next collection is due. */
@@ -322,7 +322,7 @@ export class NodeMaintenance {
       // Another record was deleted meanwhile.
       if (this.#deletions > deletions)
         pauseMs = Math.min(pauseMs ?? COLLECT_AFTER_MS, COLLECT_AFTER_MS);
-      rows.note({ collectAtMs: pauseMs === null ? null : clock() + pauseMs });
+      rows.update({ collectAtMs: pauseMs === null ? null : clock() + pauseMs });
     }
     const { collectAtMs } = rows.facts;
     const inMs = collectAtMs === null ? null : Math.max(0, collectAtMs - clock());
@@ -343,7 +343,7 @@ export class NodeMaintenance {
     const progress = this.#stepProgress(`repair ${operation?.id ?? ""} ${from}`);
     await Promise.all(stripes.map((stripe) => repairStripe(quorum, stripe, progress)));
     this.#scan = null;
-    if (operation === undefined) rows.note({ repairFrom: until < STRIPES ? until : null });
+    if (operation === undefined) rows.update({ repairFrom: until < STRIPES ? until : null });
     else {
       // The stored row has the running count only in `detail`, so the sentence must start with it.
       const found = Number(operation.detail.split(" ")[0] || 0) + progress.moved;
@@ -371,7 +371,7 @@ export class NodeMaintenance {
       rows.operations.save({ ...operation, moved: stripe + 1 });
     }
     const reset = { founding: null, repairFrom: null, recovery: null, lostNodes: 0 };
-    rows.note({ isFounded: false, ...reset });
+    rows.update({ isFounded: false, ...reset });
     this.#end(operation.id, "All keys were deleted. The nodes start empty.");
     return IMMEDIATELY;
   }
@@ -392,7 +392,7 @@ async function probeVoters(
   voters: readonly MaintainedNode[],
 ): Promise<(Standing["kind"] | null)[]> {
   const probes = await Promise.all(
-    voters.map(async (node) => ({ id: node.id, probed: await node.look().catch(() => null) })),
+    voters.map(async (node) => ({ id: node.id, probed: await node.probe().catch(() => null) })),
   );
   const epochs = probes.map(({ probed }) => (probed?.kind === "voting" ? probed.epoch : ""));
   const latest = epochs.reduce(later, "");

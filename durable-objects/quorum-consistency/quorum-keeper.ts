@@ -123,7 +123,7 @@ export class QuorumKeeper extends DurableObject<WorkerEnv> {
       await storage.setAlarm(clock() + WATCHDOG_MS);
       const addresses = this.#addresses;
       if (this.#rows.facts.addresses !== addresses)
-        this.#rows.note({ addresses, blockedSinceMs: null });
+        this.#rows.update({ addresses, blockedSinceMs: null });
       const inMs = this.#keeper.pauseMs(await this.#round(), clock());
       if (inMs !== null) atMs = clock() + inMs;
       atMs = Math.min(atMs, this.#requestedAtMs);

@@ -45,7 +45,7 @@ export async function cutOver(context: MoveContext, batch: SlotBatch): Promise<v
   try {
     await handOver(context, batch, epoch);
   } finally {
-    rows.notePause(clock() - fencedAtMs);
+    rows.recordPause(clock() - fencedAtMs);
   }
 }
 
@@ -163,5 +163,5 @@ function publish(
     }
   });
   change(rows, owned.map(slotOf), () => ({ step: "switched" }));
-  rows.noteSwitched(clock());
+  rows.recordSwitch(clock());
 }

@@ -224,9 +224,9 @@ export class Directory {
   work(): Promise<number | null> {
     return this.#serialized(async () => {
       const untilMs = this.#parts.clock() + WORK_MS_MAX;
-      const mayGoOn = () => this.#waiting === 0 && this.#parts.clock() < untilMs;
+      const mayContinue = () => this.#waiting === 0 && this.#parts.clock() < untilMs;
       const notify = (text: string) => this.#notify(text);
-      const context = { ...this.#bootstrapParts, clock: this.#parts.clock, mayGoOn, notify };
+      const context = { ...this.#bootstrapParts, clock: this.#parts.clock, mayContinue, notify };
       try {
         await resumeOldPrimaries(this.#promoters());
         const waitMs = await migrate(context);

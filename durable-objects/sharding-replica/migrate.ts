@@ -45,7 +45,7 @@ export interface MigrationContext extends MoveContext {
   /**
    * Returns false if another task is waiting for the directory or time has run out. No further batch is then started.
    */
-  readonly mayGoOn: () => boolean;
+  readonly mayContinue: () => boolean;
   /** Adds a notice for the operator to the running migration's status and to the log. */
   readonly notify: (text: string) => void;
 }
@@ -55,19 +55,19 @@ export interface MigrationContext extends MoveContext {
  * done.
  */
 export async function migrate(context: MigrationContext): Promise<number | null> {
-  const { rows, clock, mayGoOn, notify } = context;
+  const { rows, clock, mayContinue, notify } = context;
   for (;;) {
     const migration = rows.runningMigration();
     if (migration === null) return null;
     const { id, phase } = migration;
-    const shouldContinue = () => mayGoOn() && rows.migration(id)?.phase === phase;
+    const shouldContinue = () => mayContinue() && rows.migration(id)?.phase === phase;
     const findHopeless = () => (canBeUndone(phase) ? rows.moves().find(isHopeless) : undefined);
     while (
       shouldContinue() &&
       !findHopeless() &&
       (await runNextSteps(context, phase, shouldContinue))
     );
-    if (!mayGoOn()) return 0;
+    if (!mayContinue()) return 0;
     const move = findHopeless();
     if (move !== undefined) {
       notify(
@@ -99,38 +99,38 @@ const NEXT: Readonly<Record<MigrationPhase, MigrationPhase>> = {
   rolled_back: "rolled_back",
 };
 
-type Work = (movers: MigrationContext, batch: SlotBatch) => Promise<void>;
+type Work = (moveContext: MigrationContext, batch: SlotBatch) => Promise<void>;
 type Steps = Partial<Readonly<Record<MoveStep, Work>>>;
 
-const copyOnce: Work = async (movers, batch) => {
-  await copy(movers, batch);
+const copyOnce: Work = async (moveContext, batch) => {
+  await copy(moveContext, batch);
   for (const slot of batch.slots) {
-    const move = movers.rows.move(slot);
-    if (move?.step === "copying") movers.rows.saveMove({ ...move, step: "copied" });
+    const move = moveContext.rows.move(slot);
+    if (move?.step === "copying") moveContext.rows.saveMove({ ...move, step: "copied" });
   }
 };
 
-const clean: Work = async (movers, { source, target, slots }) => {
-  await emptyCopy(movers, { owner: target, other: source, slots });
-  for (const slot of slots) movers.rows.endMove(slot);
+const clean: Work = async (moveContext, { source, target, slots }) => {
+  await emptyCopy(moveContext, { owner: target, other: source, slots });
+  for (const slot of slots) moveContext.rows.endMove(slot);
 };
 
 /**
  * Deletes the copy on a target that owns none of the slots. If the target does not respond, its next import deletes the
  * copy.
  */
-const discardCopy: Work = async (movers, { target, slots }) => {
+const discardCopy: Work = async (moveContext, { target, slots }) => {
   try {
-    await empty(movers, target, slots);
+    await empty(moveContext, target, slots);
   } catch (error) {
     if (!(error instanceof UpstreamError) || isUpstreamSubrequestLimit(error)) throw error;
-    if (loadMoves(movers.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
-      movers.notify(
+    if (loadMoves(moveContext.rows, slots).some(({ importEpoch }) => importEpoch > 0)) {
+      moveContext.notify(
         `The rollback could not delete the copies on shard ${target}, because its database ${isFull(error) ? "is full and rejects even deletes" : "failed"}. They are never read, but take up space. To delete them, fix the database, then start the migration again and let it finish or roll it back.`,
       );
     }
   }
-  for (const slot of slots) movers.rows.endMove(slot);
+  for (const slot of slots) moveContext.rows.endMove(slot);
 };
 
 /**

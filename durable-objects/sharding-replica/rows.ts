@@ -236,7 +236,7 @@ export class DirectoryRows {
     this.#sql.exec("INSERT INTO notices VALUES (?, ?)", id, text);
   }
 
-  noteSwitched(nowMs: number): void {
+  recordSwitch(nowMs: number): void {
     this.#sql.exec(`UPDATE migrations SET switchedAtMs = ? ${WHERE_LATEST}`, nowMs);
   }
 
@@ -244,7 +244,7 @@ export class DirectoryRows {
     this.#sql.exec(`UPDATE migrations SET copiedKeys = copiedKeys + ? ${WHERE_LATEST}`, keys);
   }
 
-  notePause(ms: number): void {
+  recordPause(ms: number): void {
     const query = `UPDATE migrations SET longestPauseMs = MAX(longestPauseMs, ?) ${WHERE_LATEST}`;
     this.#sql.exec(query, ms);
   }

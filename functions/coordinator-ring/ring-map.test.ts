@@ -152,7 +152,7 @@ describe("a report", () => {
     map = mapOf(2, "a", ["c"]);
     await leader(1);
     asked = [];
-    for (const node of ["b", "c", "c"]) ring.reportAnswer(0, node);
+    for (const node of ["b", "c", "c"]) ring.reportResponse(0, node);
     expect(asked).toEqual(["returned c"]);
   });
 

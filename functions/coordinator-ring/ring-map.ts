@@ -105,7 +105,7 @@ export class RingMapCache {
         // returned.
         else if (!isFollower) this.#report(source, clock(), report, RETURNED_MS);
       },
-      reportAnswer: (partition, node) => {
+      reportResponse: (partition, node) => {
         if (!this.#down.has(node)) return;
         this.#report(source, clock(), { partition, node, news: "returned" }, RETURNED_MS);
       },

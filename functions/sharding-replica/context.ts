@@ -36,7 +36,7 @@ export interface ShardingContext {
 
 export interface CachedMap {
   readonly map: ShardMap;
-  readonly askedAtMs: number;
+  readonly requestedAtMs: number;
   /** A request has already scheduled a background refresh. */
   readonly isBeingRenewed?: boolean;
 }
@@ -59,8 +59,10 @@ const MAP = "map";
 export async function currentMap(context: ShardingContext): Promise<ShardMap> {
   const nowMs = context.attempts.clock();
   const known = context.maps.get(MAP, nowMs);
-  if (known === undefined || nowMs - known.askedAtMs >= MAP_TTL_MS) return await freshMap(context);
-  if (nowMs - known.askedAtMs >= RENEWED_AFTER_MS && !known.isBeingRenewed) renew(context, known);
+  if (known === undefined || nowMs - known.requestedAtMs >= MAP_TTL_MS)
+    return await freshMap(context);
+  if (nowMs - known.requestedAtMs >= RENEWED_AFTER_MS && !known.isBeingRenewed)
+    renew(context, known);
   return known.map;
 }
 
@@ -71,12 +73,12 @@ export async function currentMap(context: ShardingContext): Promise<ShardMap> {
 export function expiredMap({ maps, attempts }: ShardingContext): ShardMap | null {
   const nowMs = attempts.clock();
   const known = maps.get(MAP, nowMs);
-  return known !== undefined && nowMs - known.askedAtMs >= MAP_TTL_MS ? known.map : null;
+  return known !== undefined && nowMs - known.requestedAtMs >= MAP_TTL_MS ? known.map : null;
 }
 
 function renew(context: ShardingContext, known: CachedMap): void {
   if (context.afterReply === undefined) return;
-  context.maps.set(MAP, { ...known, isBeingRenewed: true }, known.askedAtMs);
+  context.maps.set(MAP, { ...known, isBeingRenewed: true }, known.requestedAtMs);
   // If this fails, the next call that needs a newer map fetches it and reports any failure.
   context.afterReply((later) => freshMap(later).catch(() => undefined));
 }
@@ -94,11 +96,11 @@ export async function mapForRead(context: ShardingContext): Promise<ShardMap> {
 
 /** Fetches the current map from the directory, and caches it. */
 export async function freshMap(context: ShardingContext): Promise<ShardMap> {
-  const askedAtMs = context.attempts.clock();
+  const requestedAtMs = context.attempts.clock();
   const map = await context.fetchMap();
-  const meanwhile = context.maps.get(MAP, askedAtMs);
-  if (meanwhile !== undefined && meanwhile.askedAtMs > askedAtMs) return meanwhile.map;
-  context.maps.set(MAP, { map, askedAtMs }, askedAtMs);
+  const meanwhile = context.maps.get(MAP, requestedAtMs);
+  if (meanwhile !== undefined && meanwhile.requestedAtMs > requestedAtMs) return meanwhile.map;
+  context.maps.set(MAP, { map, requestedAtMs }, requestedAtMs);
   return map;
 }
 

@@ -62,20 +62,20 @@ export async function findPage(
   });
   let [width, isReset] = [INITIAL_SLOTS, false];
   for (let round = 1; ; round += 1) {
-    const { answers, isReset: isLost } = await queryShards<SlotSearch, NamesReply>(
+    const { results, isReset: isLost } = await queryShards<SlotSearch, NamesReply>(
       context,
       session,
       {
-        questions: slots.slice(0, width).filter(({ isDone }) => !isDone),
+        queries: slots.slice(0, width).filter(({ isDone }) => !isDone),
         from,
-        ask: (redis, keys, questions, timeoutMs) =>
-          findNames(redis, keys, { questions, prefix, limit, looksMax: SCANNED_MAX, timeoutMs }),
+        execute: (redis, keys, queries, timeoutMs) =>
+          findNames(redis, keys, { queries, prefix, limit, scannedMax: SCANNED_MAX, timeoutMs }),
       },
     );
     isReset ||= isLost;
-    for (const [slot, result] of answers) {
+    for (const [slot, result] of results) {
       if (result.kind !== "read") return result;
-      slot.add(result.told);
+      slot.add(result.shardReply);
     }
     const page = buildPage(slots, limit);
     const isEnough = page.members.length === limit || page.next === null || round >= ROUNDS_MAX;

@@ -55,13 +55,13 @@ export interface SlotReply extends SlotView {
 }
 
 export interface QueryRequest<TQuery extends SlotQuery, TResult extends SlotReply> {
-  readonly questions: readonly TQuery[];
+  readonly queries: readonly TQuery[];
   readonly from: ReadFrom;
   /** Sends the queries to one database, which returns one reply per query, in order. */
-  readonly ask: (
+  readonly execute: (
     redis: RedisPort,
     keys: ShardKeys,
-    questions: readonly TQuery[],
+    queries: readonly TQuery[],
     timeoutMs: number,
   ) => Promise<readonly TResult[]>;
 }
@@ -69,7 +69,7 @@ export interface QueryRequest<TQuery extends SlotQuery, TResult extends SlotRepl
 export type QueryResult<TResult> =
   | {
       readonly kind: "read";
-      readonly told: TResult;
+      readonly shardReply: TResult;
       readonly servedBy: { readonly shard: string; readonly role: "primary" | "replica" };
     }
   | UnservedResult;
@@ -82,7 +82,7 @@ export type UnservedResult =
   | { readonly kind: "failed"; readonly error: UpstreamError };
 
 export interface QueryResults<TQuery, TResult> {
-  readonly answers: ReadonlyMap<TQuery, QueryResult<TResult>>;
+  readonly results: ReadonlyMap<TQuery, QueryResult<TResult>>;
   /** Data that the session had seen is lost. */
   readonly isReset: boolean;
 }
@@ -91,47 +91,47 @@ export interface QueryResults<TQuery, TResult> {
 export async function queryShards<TQuery extends SlotQuery, TResult extends SlotReply>(
   context: ShardingContext,
   session: Session,
-  { questions, from, ask }: QueryRequest<TQuery, TResult>,
+  { queries, from, execute }: QueryRequest<TQuery, TResult>,
 ): Promise<QueryResults<TQuery, TResult>> {
   const { attempts } = context;
-  const send = (map: ShardMap, pending: readonly PendingQuery<TQuery>[]) =>
+  const send = (map: ShardMap, entry: readonly PendingQuery<TQuery>[]) =>
     Promise.all(
-      byStore(context, map, pending, session).map((one) => queryGroup(context, one, ask)),
+      byStore(context, map, entry, session).map((item) => queryGroup(context, item, execute)),
     );
   const isStrict = from === "primary";
-  let left: readonly PendingQuery<TQuery>[] = questions.map((question) => ({
-    question,
+  let left: readonly PendingQuery<TQuery>[] = queries.map((query) => ({
+    query,
     from,
     isStrict,
-    looks: 0,
+    refetches: 0,
   }));
   const expired = expiredMap(context);
   const confirming = mapFor(context, session, from);
   let early = expired === null ? null : send(expired, left).catch(() => null);
   let { map, isReset } = await confirming;
-  if (isReset) left = left.map((pending) => ({ ...pending, from: "primary" }));
+  if (isReset) left = left.map((entry) => ({ ...entry, from: "primary" }));
   if (isReset || expired === null || !isSameMap(expired, map)) early = null;
-  const answers = new Map<TQuery, QueryResult<TResult>>();
+  const results = new Map<TQuery, QueryResult<TResult>>();
   while (left.length > 0) {
     const replies = (await early) ?? (await send(map, left));
     early = null;
     const judged = replies.flatMap((reply) => evaluateGroup(session, map, reply));
     const again: PendingQuery<TQuery>[] = [];
-    for (const { wanted, verdict, answer } of judged) {
-      answers.set(wanted.question, answer);
-      isReset ||= verdict === "reset";
-      if (verdict === "behind") again.push({ ...wanted, from: "primary" });
-      if (verdict === "moved") again.push({ ...wanted, looks: wanted.looks + 1 });
+    for (const { pending, freshness, result } of judged) {
+      results.set(pending.query, result);
+      isReset ||= freshness === "reset";
+      if (freshness === "behind") again.push({ ...pending, from: "primary" });
+      if (freshness === "moved") again.push({ ...pending, refetches: pending.refetches + 1 });
     }
     left = again;
-    const looks = left.reduce((most, wanted) => Math.max(most, wanted.looks), 0);
-    if (judged.every(({ verdict }) => verdict !== "moved")) continue;
-    const pauseMs = pauseBeforeMs(looks - 1);
+    const refetches = left.reduce((most, pending) => Math.max(most, pending.refetches), 0);
+    if (judged.every(({ freshness }) => freshness !== "moved")) continue;
+    const pauseMs = pauseBeforeMs(refetches - 1);
     if (attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS + pauseMs) break;
     if (pauseMs > 0) await pauseTogether(context, pauseMs);
     map = await nextMap(context, map);
   }
-  return { answers, isReset };
+  return { results, isReset };
 }
 
 /** A deployment can rename the databases of a shard without changing the epoch. */
@@ -160,18 +160,18 @@ async function mapFor(
 }
 
 interface PendingQuery<TQuery> {
-  readonly question: TQuery;
+  readonly query: TQuery;
   readonly from: ReadFrom;
   readonly isStrict: boolean;
   /** How many times this read has refetched the map. */
-  readonly looks: number;
+  readonly refetches: number;
 }
 
 interface Group<TQuery> {
   readonly shard: MappedShard;
   /** The name of the replica's database; null for the primary. */
   readonly replica: string | null;
-  readonly wanted: (PendingQuery<TQuery> & { readonly place: SlotOwner })[];
+  readonly pending: (PendingQuery<TQuery> & { readonly place: SlotOwner })[];
 }
 
 /**
@@ -186,8 +186,8 @@ function byStore<TQuery extends SlotQuery>(
 ): readonly Group<TQuery>[] {
   const chosen = new Map<string, string | null>();
   const groups = new Map<string, Group<TQuery>>();
-  for (const wanted of left) {
-    const place = placeOf(map, wanted.question.slot);
+  for (const pending of left) {
+    const place = placeOf(map, pending.query.slot);
     const { shard, slot } = place;
     const choose = (from: "replica" | "any") => {
       const replica = chosen.get(shard.id) ?? chooseReplica(context, shard, from);
@@ -195,19 +195,19 @@ function byStore<TQuery extends SlotQuery>(
       return replica;
     };
     const isForPrimary = !Number.isFinite(session.needs(shard.incarnation, stripeOf(slot)));
-    const replica = wanted.from === "primary" || isForPrimary ? null : choose(wanted.from);
+    const replica = pending.from === "primary" || isForPrimary ? null : choose(pending.from);
     const name = `${shard.id} ${replica}`;
-    const group = groups.get(name) ?? { shard, replica, wanted: [] };
+    const group = groups.get(name) ?? { shard, replica, pending: [] };
     groups.set(name, group);
-    group.wanted.push({ ...wanted, place });
+    group.pending.push({ ...pending, place });
   }
   return [...groups.values()];
 }
 
 interface CheckedResult<TQuery, TResult> {
-  readonly wanted: PendingQuery<TQuery>;
-  readonly verdict: ReadFreshness | "failed";
-  readonly answer: QueryResult<TResult>;
+  readonly pending: PendingQuery<TQuery>;
+  readonly freshness: ReadFreshness | "failed";
+  readonly result: QueryResult<TResult>;
 }
 
 interface GroupReply<TQuery, TResult> {
@@ -218,19 +218,19 @@ interface GroupReply<TQuery, TResult> {
 async function queryGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
   context: ShardingContext,
   group: Group<TQuery>,
-  ask: QueryRequest<TQuery, TResult>["ask"],
+  execute: QueryRequest<TQuery, TResult>["ask"],
 ): Promise<GroupReply<TQuery, TResult>> {
-  const { shard, replica, wanted } = group;
-  const questions = wanted.map(({ question }) => question);
+  const { shard, replica, pending } = group;
+  const queries = pending.map(({ query }) => query);
   const send = (timeoutMs: number) => {
     const redis = replica === null ? connectPrimary(context, shard) : context.redisNamed(replica);
-    return ask(redis, keysOf(context, shard.id), questions, timeoutMs);
+    return execute(redis, keysOf(context, shard.id), queries, timeoutMs);
   };
   const measure = startTiming(context, shard, replica);
   try {
     const isPrimary = replica === null;
     const replies = await (isPrimary ? attemptRead(context.attempts, send) : send(REPLICA_MS));
-    measure.answered();
+    measure.succeeded();
     return { group, replies };
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
@@ -245,13 +245,13 @@ function evaluateGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
   { group, replies }: GroupReply<TQuery, TResult>,
 ): readonly CheckedResult<TQuery, TResult>[] {
   if (replies instanceof UpstreamError) {
-    const verdict = group.replica === null ? "failed" : "behind";
-    const answer = { kind: "failed", error: replies } as const;
-    return group.wanted.map((wanted) => ({ wanted, verdict, answer }));
+    const freshness = group.replica === null ? "failed" : "behind";
+    const result = { kind: "failed", error: replies } as const;
+    return group.pending.map((pending) => ({ pending, freshness, result }));
   }
-  return replies.flatMap((told, index) => {
-    const one = group.wanted[index];
-    return one === undefined ? [] : [judged(session, map, group, one, told)];
+  return replies.flatMap((shardReply, index) => {
+    const item = group.pending[index];
+    return item === undefined ? [] : [judged(session, map, group, item, shardReply)];
   });
 }
 
@@ -260,11 +260,11 @@ function judged<TQuery extends SlotQuery, TResult extends SlotReply>(
   session: Session,
   map: ShardMap,
   { shard, replica }: Pick<Group<TQuery>, "shard" | "replica">,
-  wanted: Group<TQuery>["wanted"][number],
-  told: TResult,
+  pending: Group<TQuery>["wanted"][number],
+  shardReply: TResult,
 ): CheckedResult<TQuery, TResult> {
   const role = replica === null ? "primary" : "replica";
-  const { place, looks, isStrict } = wanted;
+  const { place, refetches, isStrict } = pending;
   const stripe = stripeOf(place.slot);
   const needs = session.needs(shard.incarnation, stripe);
   const expected = {
@@ -272,16 +272,20 @@ function judged<TQuery extends SlotQuery, TResult extends SlotReply>(
     mapEpoch: map.epoch,
     since: place.since,
     needs,
-    looks,
+    refetches,
     isStrict,
   } as const;
-  const verdict = evaluateFreshness(told, expected);
-  if (verdict === "lost") return { wanted, verdict, answer: { kind: "lost" } };
-  if (verdict !== "current" && verdict !== "reset") {
-    return { wanted, verdict, answer: { kind: "moving" } };
+  const freshness = evaluateFreshness(shardReply, expected);
+  if (freshness === "lost") return { pending, freshness, result: { kind: "lost" } };
+  if (freshness !== "current" && freshness !== "reset") {
+    return { pending, freshness, result: { kind: "moving" } };
   }
-  if (verdict === "reset") session.forget(shard.incarnation, stripe);
+  if (freshness === "reset") session.forget(shard.incarnation, stripe);
   session.servedBy(map.epoch);
-  session.saw(shard.incarnation, stripe, told.sequence);
-  return { wanted, verdict, answer: { kind: "read", told, servedBy: { shard: shard.id, role } } };
+  session.saw(shard.incarnation, stripe, shardReply.sequence);
+  return {
+    pending,
+    freshness,
+    result: { kind: "read", shardReply, servedBy: { shard: shard.id, role } },
+  };
 }

@@ -3,14 +3,20 @@ import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts
 import { type Expectation, evaluateFreshness, type ReadFreshness } from "./read-consistency.ts";
 
 const MAP_EPOCH = 9;
-const EXPECTED = { mapEpoch: MAP_EPOCH, since: 5, needs: 100, looks: 0, isStrict: false } as const;
+const EXPECTED = {
+  mapEpoch: MAP_EPOCH,
+  since: 5,
+  needs: 100,
+  refetches: 0,
+  isStrict: false,
+} as const;
 const own = (epoch: number): Mark => ({ epoch, state: "own" });
 
 type Case = readonly [
   name: string,
   sight: readonly [mark: Mark | null, last: number],
   expected: Partial<Expectation> & Pick<Expectation, "role">,
-  verdict: ReadFreshness,
+  freshness: ReadFreshness,
 ];
 
 const CASES: readonly Case[] = [
@@ -45,13 +51,13 @@ const CASES: readonly Case[] = [
   [
     "the previous owner, while no shard owns the slot",
     [{ epoch: 10, state: "fenced" }, 200],
-    { role: "primary", looks: 1 },
+    { role: "primary", refetches: 1 },
     "current",
   ],
   [
     "the previous owner, for read=primary",
     [{ epoch: 10, state: "fenced" }, 200],
-    { role: "primary", looks: 1, isStrict: true },
+    { role: "primary", refetches: 1, isStrict: true },
     "moved",
   ],
   [
@@ -64,17 +70,17 @@ const CASES: readonly Case[] = [
   [
     "a primary that still has less after many new maps",
     [own(5), 99],
-    { role: "primary", looks: 6 },
+    { role: "primary", refetches: 6 },
     "reset",
   ],
   ["a primary without a mark, by the cached map", [null, 0], { role: "primary" }, "moved"],
-  ["a primary without a mark, by a new map", [null, 0], { role: "primary", looks: 1 }, "lost"],
+  ["a primary without a mark, by a new map", [null, 0], { role: "primary", refetches: 1 }, "lost"],
 ];
 
 describe("the reply of", () => {
-  for (const [name, [mark, last], expected, verdict] of CASES) {
-    it(`${name} is evaluated as ${verdict}`, ({ expect }) => {
-      expect(evaluateFreshness({ mark, last }, { ...EXPECTED, ...expected })).toBe(verdict);
+  for (const [name, [mark, last], expected, freshness] of CASES) {
+    it(`${name} is evaluated as ${freshness}`, ({ expect }) => {
+      expect(evaluateFreshness({ mark, last }, { ...EXPECTED, ...expected })).toBe(freshness);
     });
   }
 });

@@ -19,7 +19,7 @@ export interface Expectation {
   /** The sequence up to which the session has seen the stripe. Infinite when only the primary may serve the read. */
   readonly needs: number;
   /** How many times this read has refetched the map. */
-  readonly looks: number;
+  readonly refetches: number;
   /** The caller requested the latest value (`read=primary`). */
   readonly isStrict: boolean;
 }
@@ -40,16 +40,16 @@ const REFETCHES_MAX = 6;
 export type ReadFreshness = "current" | "behind" | "moved" | "lost" | "reset";
 
 export function evaluateFreshness({ mark, last }: SlotView, expected: Expectation): ReadFreshness {
-  const { role, mapEpoch, since, needs, looks, isStrict } = expected;
+  const { role, mapEpoch, since, needs, refetches, isStrict } = expected;
   if (mark === null || mark.epoch < since) {
     if (role === "replica") return "behind";
-    return (mark === null || mark.state === "own") && looks > 0 ? "lost" : "moved";
+    return (mark === null || mark.state === "own") && refetches > 0 ? "lost" : "moved";
   }
   const isServed = mark.state === "own" && mark.epoch <= mapEpoch;
   // During a cutover no shard accepts writes to the slot, so the previous owner has the current data.
-  const isLastOwner = mark.state === "fenced" && looks > 0 && !isStrict;
+  const isLastOwner = mark.state === "fenced" && refetches > 0 && !isStrict;
   if (!isServed && !isLastOwner) return "moved";
   if (last >= needs || (role === "primary" && !Number.isFinite(needs))) return "current";
   if (role === "replica") return "behind";
-  return looks < REFETCHES_MAX ? "moved" : "reset";
+  return refetches < REFETCHES_MAX ? "moved" : "reset";
 }

@@ -45,18 +45,18 @@ export async function readAll(
   from: ReadFrom,
   bytesMax: number = REPLY_BYTES_MAX,
 ): Promise<ReadResults> {
-  const { answers, isReset } = await queryShards<Member, ShardRead>(context, session, {
-    questions: members,
+  const { results, isReset } = await queryShards<Member, ShardRead>(context, session, {
+    queries: members,
     from,
-    ask: (redis, keys, queries, timeoutMs) =>
-      readRecords(redis, keys, { members: queries, bytesMax, timeoutMs }),
+    execute: (redis, keys, batch, timeoutMs) =>
+      readRecords(redis, keys, { members: batch, bytesMax, timeoutMs }),
   });
   const reads = new Map<string, ShardReadResult>();
-  for (const [{ member }, result] of answers) {
+  for (const [{ member }, result] of results) {
     if (result.kind !== "read") reads.set(member, result);
     else {
-      const { told, servedBy } = result;
-      reads.set(member, { kind: "read", found: unexpired(session, told), servedBy });
+      const { shardReply, servedBy } = result;
+      reads.set(member, { kind: "read", found: unexpired(session, shardReply), servedBy });
     }
   }
   return { reads, isReset };

@@ -22,7 +22,7 @@ function isolate() {
   const took = (shard: MappedShard, replica: string | null, ms: number) => {
     const measure = startTiming(measures, shard, replica);
     nowMs += ms;
-    measure.answered();
+    measure.succeeded();
   };
   const chosen = (shard: MappedShard, from: "replica" | "any") => {
     const counts = new Map<string | null, number>();

@@ -44,7 +44,7 @@ export function startTiming(context: LatencyContext, shard: MappedShard, replica
     loads.set(name, before * (1 - WEIGHT) + tookMs * WEIGHT, nowMs);
   };
   return {
-    answered: () => record(attempts.clock() - startedAtMs),
+    succeeded: () => record(attempts.clock() - startedAtMs),
     failed: () => record(FAILED_MS),
   };
 }

@@ -141,7 +141,7 @@ async function writeShard(
         if (shard === undefined) return { kind: "answered" as const, writes: [], shard: null };
         const shardReply = await writeRecords(connectPrimary(context, shard), keys, {
           writes,
-          judged: { op, condition, expiresAtMs: attempt.expiresAtMs },
+          conditions: { op, condition, expiresAtMs: attempt.expiresAtMs },
           timeoutMs: attempt.timeoutMs,
           since: map.since,
         });

@@ -30,44 +30,47 @@ export interface Planted {
 }
 
 class NoEpochCheck extends NodeModel {
-  override raised(ask: InPartition): Partition | NodeRejection {
-    const promised = this.partitions.get(ask.partition)?.promised ?? 0;
-    return super.raised({ ...ask, epoch: Math.max(ask.epoch, promised) });
+  override raised(request: InPartition): Partition | NodeRejection {
+    const promised = this.partitions.get(request.partition)?.promised ?? 0;
+    return super.raised({ ...request, epoch: Math.max(request.epoch, promised) });
   }
 }
 
 class BelievesItself extends NodeModel {
-  override raised(ask: InPartition): Partition | NodeRejection {
-    const meta = super.raised(ask);
-    if (!("kind" in meta)) meta.complete = ask.epoch;
+  override raised(request: InPartition): Partition | NodeRejection {
+    const meta = super.raised(request);
+    if (!("kind" in meta)) meta.complete = request.epoch;
     return meta;
   }
 }
 
 class VotesWhenEmpty extends NodeModel {
-  override raised(ask: InPartition): Partition | NodeRejection {
-    if (!this.partitions.has(ask.partition)) {
-      this.partitions.set(ask.partition, {
-        promised: ask.epoch,
+  override raised(request: InPartition): Partition | NodeRejection {
+    if (!this.partitions.has(request.partition)) {
+      this.partitions.set(request.partition, {
+        promised: request.epoch,
         text: "0 a a,b,c a,b,c",
         counter: 0,
         complete: 0,
       });
     }
-    return super.raised(ask);
+    return super.raised(request);
   }
 }
 
 class ForgetsOps extends NodeModel {
-  override accept(ask: RecordsRequest) {
-    const records = ask.records.map(({ key, record }) => ({ key, record: { ...record, ops: "" } }));
-    return super.accept({ ...ask, records });
+  override accept(request: RecordsRequest) {
+    const records = request.records.map(({ key, record }) => ({
+      key,
+      record: { ...record, ops: "" },
+    }));
+    return super.accept({ ...request, records });
   }
 }
 
 class KeepsOldBallots extends NodeModel {
-  override settle(ask: RecordsRequest) {
-    const reply = super.accept(ask);
+  override settle(request: RecordsRequest) {
+    const reply = super.accept(request);
     return reply.kind === "held" ? { kind: "settled" as const } : reply;
   }
 }
@@ -86,13 +89,13 @@ class KeepsExpired extends NodeModel {
 
 /** Each node restarts the TTL of a copy. */
 class RestartsTtl extends NodeModel {
-  override accept(ask: RecordsRequest) {
+  override accept(request: RecordsRequest) {
     const extended = (ops: string) =>
       ops.replace(/,expires,(\d+);/, (_, ends) => `,expires,${Number(ends) + 300};`);
-    const records = ask.records.map(({ key, record }) => {
+    const records = request.records.map(({ key, record }) => {
       return { key, record: { ...record, ops: extended(record.ops) } };
     });
-    return super.accept({ ...ask, records });
+    return super.accept({ ...request, records });
   }
 }
 
@@ -130,8 +133,8 @@ function withoutPromises(nodes: RingMaintenance): RingMaintenance {
         skipped.set(node, configuration.epoch);
         return { kind: "promised" };
       }),
-    told: async (node, partitions) =>
-      (await nodes.told(node, partitions)).map(
+    partitionStatus: async (node, partitions) =>
+      (await nodes.partitionStatus(node, partitions)).map(
         (known) =>
           known && { ...known, promised: Math.max(known.promised, skipped.get(node) ?? 0) },
       ),
@@ -164,11 +167,11 @@ export const PLANTED: Readonly<Record<string, Known>> = {
     planted: {
       reader: (nodes) => ({
         ...nodes,
-        async read(node, ask) {
-          if (ask.isWhole) return await nodes.read(node, ask);
-          const ballot = { epoch: ask.epoch, counter: Number.MAX_SAFE_INTEGER };
+        async read(node, request) {
+          if (request.isWhole) return await nodes.read(node, request);
+          const ballot = { epoch: request.epoch, counter: Number.MAX_SAFE_INTEGER };
           const record = { ballot, value: null, ops: "", atMs: 0 };
-          return { kind: "read", promised: ask.epoch, isComplete: false, records: [record] };
+          return { kind: "read", promised: request.epoch, isComplete: false, records: [record] };
         },
       }),
     },
@@ -178,10 +181,10 @@ export const PLANTED: Readonly<Record<string, Known>> = {
     planted: {
       writer: (nodes) => ({
         ...nodes,
-        async read(node, ask) {
-          const reply = await nodes.read(node, ask);
-          if (ask.isWhole || reply.kind !== "read") return reply;
-          const ballot = { epoch: ask.epoch, counter: Number.MAX_SAFE_INTEGER };
+        async read(node, request) {
+          const reply = await nodes.read(node, request);
+          if (request.isWhole || reply.kind !== "read") return reply;
+          const ballot = { epoch: request.epoch, counter: Number.MAX_SAFE_INTEGER };
           return { ...reply, records: reply.records.map((record) => ({ ...record, ballot })) };
         },
       }),
@@ -193,8 +196,8 @@ export const PLANTED: Readonly<Record<string, Known>> = {
     planted: {
       writer: (nodes) => ({
         ...nodes,
-        write: (node, ask) =>
-          nodes.write(node, { ...ask, op: { ...ask.op, id: `fresh${++fresh}` } }),
+        write: (node, request) =>
+          nodes.write(node, { ...request, op: { ...request.op, id: `fresh${++fresh}` } }),
       }),
     },
   },
@@ -204,10 +207,10 @@ export const PLANTED: Readonly<Record<string, Known>> = {
       ...FAR_CLOCKS,
       writer: (nodes) => ({
         ...nodes,
-        async write(node, ask) {
-          const reply = await nodes.write(node, ask);
+        async write(node, request) {
+          const reply = await nodes.write(node, request);
           if (reply.kind !== "expired") return reply;
-          return await nodes.write(node, { ...ask, expiresAtMs: reply.storeNowMs + 300 });
+          return await nodes.write(node, { ...request, expiresAtMs: reply.storeNowMs + 300 });
         },
       }),
     },
@@ -241,11 +244,11 @@ export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
           const record = { ballot, value: null, ops: "", atMs: 0 };
           return { kind: "applied", record, isCreated: false };
         },
-        async accept(node, ask) {
-          const isReal = ask.records.every(
+        async accept(node, request) {
+          const isReal = request.records.every(
             ({ record }) => record.ballot.counter < Number.MAX_SAFE_INTEGER,
           );
-          return isReal ? await nodes.accept(node, ask) : { kind: "held" };
+          return isReal ? await nodes.accept(node, request) : { kind: "held" };
         },
       }),
     },

@@ -1,7 +1,7 @@
 import type { Ledger, PartitionRow } from "../round-context.ts";
 
 /** Stores the rows in this array, in the order of their partitions. Epoch 1 is already used. */
-export function ledgerOf(rows: PartitionRow[]): Ledger {
+export function memoryLedger(rows: PartitionRow[]): Ledger {
   let epoch = 1;
   return {
     rows: () => rows,

@@ -23,16 +23,16 @@ export class Repeats {
   async maybeRepeat(
     clientNow: () => RingClient,
     write: RingWrite,
-    told: RingWritten["written"],
+    original: RingWritten["written"],
   ): Promise<void> {
     const world = this.#world;
-    if (told.kind === "ambiguous" || !world.chance(REPEATED_SHARE)) return;
+    if (original.kind === "ambiguous" || !world.chance(REPEATED_SHARE)) return;
     await world.sleep(world.between(0, PAUSE_MS_MAX));
     const op = { ...write.op, nonce: "again" };
     try {
       const again = await writeRecord(clientNow(), { ...write, op });
       if (again.written.kind === "ambiguous") return;
-      const [first, second] = [told, again.written].map((written) =>
+      const [first, second] = [original, again.written].map((written) =>
         JSON.stringify({ ...written, isReplayed: null }),
       );
       if (first !== second) this.contradictions.push(`${op.id}: ${first}, then ${second}`);

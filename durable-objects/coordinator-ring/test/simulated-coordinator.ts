@@ -178,7 +178,7 @@ export class SimulatedCoordinator {
     const { world, port, nodes, collectAfterMs } = this.#parts;
     await this.#recover(life);
     if (life !== this.#life) throw new Died();
-    const ledger = this.#ledgerOf(life);
+    const ledger = this.#createLedger(life);
     this.#ledger = ledger;
     this.#isAsked = true;
     const maintenance = port("coordinator");
@@ -240,14 +240,14 @@ export class SimulatedCoordinator {
     const { world, port, nodes, partition } = this.#parts;
     while (this.#row === null) {
       const statuses = new Map<string, readonly (NodePartitionStatus | null)[]>();
-      const ask = async (node: string) => {
+      const readStatus = async (node: string) => {
         try {
-          statuses.set(node, await port("coordinator").told(node, [partition]));
+          statuses.set(node, await port("coordinator").partitionStatus(node, [partition]));
         } catch (error) {
           if (!(error instanceof UpstreamError)) throw error;
         }
       };
-      await Promise.all(nodes.map(ask));
+      await Promise.all(nodes.map(readStatus));
       if (life !== this.#life) throw new Died();
       const beginning = planBootstrap(statuses, { nodes, partitions: [partition] });
       if (beginning.kind === "recover") {
@@ -258,7 +258,7 @@ export class SimulatedCoordinator {
   }
 
   /** A stopped coordinator still reads what it had in memory, but cannot store anything. */
-  #ledgerOf(life: number): Ledger {
+  #createLedger(life: number): Ledger {
     let own = this.#row as PartitionRow;
     const write = () => {
       if (life !== this.#life) throw new Died();

@@ -35,7 +35,7 @@ export class SimulatedMap implements RingMap {
     const known = this.#known;
     const isFresh = known !== null && this.#world.clock() - known.atMs < KEPT_MS;
     if (isFresh && known.current.epoch > beyond) return known.current;
-    const current = await this.#ask(() => this.#coordinator.current());
+    const current = await this.#call(() => this.#coordinator.current());
     if (current === null) throw ringError("NO_LEADER", "not_applied");
     this.#known = { atMs: this.#world.clock(), current };
     return current;
@@ -49,7 +49,7 @@ export class SimulatedMap implements RingMap {
     this.#report(node, failure);
   }
 
-  reportAnswer(_partition: number, node: string): void {
+  reportResponse(_partition: number, node: string): void {
     if (this.#coordinator.isDown(node)) this.#report(node, "returned");
   }
 
@@ -61,10 +61,10 @@ export class SimulatedMap implements RingMap {
   }
 
   #report(node: string, news: RingReportKind, inMs = 0): void {
-    this.#ask(() => this.#coordinator.reported(node, news, inMs)).catch(() => {});
+    this.#call(() => this.#coordinator.reported(node, news, inMs)).catch(() => {});
   }
 
-  #ask<Reply>(action: () => Reply): Promise<Reply> {
+  #call<Reply>(action: () => Reply): Promise<Reply> {
     const call = { from: this.#name, to: "coordinator", timeoutMs: TIMEOUT_MS, action };
     return this.#network.call(call);
   }

@@ -8,7 +8,7 @@ import { runRound } from "../maintenance-round.ts";
 import { nextWakeupMs } from "../next-wakeup.ts";
 import type { Ledger, PartitionRow, RoundParts } from "../round-context.ts";
 import { withDeleted } from "../tombstone-sweep.ts";
-import { ledgerOf } from "./memory-rows.ts";
+import { memoryLedger } from "./memory-rows.ts";
 
 const NODES = ["a", "b", "c"];
 const PARTITIONS = 8;
@@ -92,7 +92,7 @@ async function runRounds(ledger: Ledger, rounds: number): Promise<void> {
 
 describe("deleted keys", () => {
   it("are removed from all partitions, even if each round is short", async ({ expect }) => {
-    const ledger = ledgerOf(deletedEverywhere());
+    const ledger = memoryLedger(deletedEverywhere());
     nowMs += REMOVED_MS;
     expect(left()).toBe(ALL);
     await runRounds(ledger, 40);
@@ -102,7 +102,7 @@ describe("deleted keys", () => {
   it("are not resurrected by a late copy, even if a node has missed the last deletion", async ({
     expect,
   }) => {
-    const ledger = ledgerOf(deletedEverywhere());
+    const ledger = memoryLedger(deletedEverywhere());
     const late = copyOf(8, WRITTEN);
     for (const node of ["a", "c"]) modelOf(node).accept(copyOf(9, null));
     afterCall = () => {
@@ -118,7 +118,7 @@ describe("deleted keys", () => {
   });
 
   it("are not swept endlessly when the leader has lost a deletion", async ({ expect }) => {
-    const ledger = ledgerOf(deletedEverywhere());
+    const ledger = memoryLedger(deletedEverywhere());
     modelOf("a").accept(copyOf(8, WRITTEN));
     modelOf("b").accept(copyOf(9, null));
     nowMs += REMOVED_MS;
@@ -139,9 +139,9 @@ describe("deleted keys", () => {
     const rows = deletedEverywhere().map((row) => ({ ...row, sweepsAtMs: [] }));
     nowMs += REMOVED_MS;
     calls = 0;
-    await runRounds(ledgerOf(rows), 1);
+    await runRounds(memoryLedger(rows), 1);
     expect(calls).toBe(0);
-    const ledger = ledgerOf(rows.map((row) => withDeleted(row, nowMs, TIMES)));
+    const ledger = memoryLedger(rows.map((row) => withDeleted(row, nowMs, TIMES)));
     nowMs += REMOVED_MS;
     await runRounds(ledger, 40);
     expect(left()).toBe(0);
@@ -154,7 +154,7 @@ describe("deleted keys", () => {
   it("are removed by a later sweep if they were reported during a sweep", async ({ expect }) => {
     const rows = deletedEverywhere();
     nowMs += REMOVED_MS;
-    const ledger = ledgerOf(rows.map((row) => withDeleted(row, nowMs, TIMES)));
+    const ledger = memoryLedger(rows.map((row) => withDeleted(row, nowMs, TIMES)));
     await runRounds(ledger, 40);
     expect(left()).toBe(0);
     // The Worker reports no further deletions for a while.
@@ -167,7 +167,7 @@ describe("deleted keys", () => {
   it("are retained for a day if they were written with a fencing token, even on a node that had missed them", async ({
     expect,
   }) => {
-    const ledger = ledgerOf(deletedEverywhere("jobs/l,,,9007199254740991,fenced,9;"));
+    const ledger = memoryLedger(deletedEverywhere("jobs/l,,,9007199254740991,fenced,9;"));
     modelOf("b").records.clear();
     nowMs += 23 * 60 * 60_000;
     await runRounds(ledger, 40);
@@ -186,7 +186,7 @@ describe("deleted keys", () => {
       current: { ...row.current, epoch: 2 },
       synced: [],
     }));
-    const ledger = ledgerOf(rows);
+    const ledger = memoryLedger(rows);
     for (const node of ["b", "c"]) modelOf(node).records.clear();
     await runRounds(ledger, 40);
     expect(left()).toBe(ALL);

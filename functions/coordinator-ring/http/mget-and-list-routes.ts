@@ -49,7 +49,7 @@ export const manyKeyRoutes = [
       readRecords(createRingClient(call, REPLY_BYTES_MAX), [...places.values()], REPLY_BYTES_MAX),
     );
     const items = keys.map((key) => toReadItem(key, found.get(places.get(key) as KeyLocation)));
-    const error = [...found.values()].find((one) => one instanceof UpstreamError);
+    const error = [...found.values()].find((result) => result instanceof UpstreamError);
     const failedKey = failedBy(call, error, explainRingFault(error));
     return { ...json({ items: withinReply(items) }, 200), failedKey };
   }),
@@ -93,7 +93,7 @@ async function scanKeys(
 const FOUND_SIZE: ReplySize<FoundMany> = {
   copies: 4,
   sizeOf: (found) => {
-    const values = [...found.values()].map((one) => ("value" in one ? one.value : null));
+    const values = [...found.values()].map((result) => ("value" in result ? result.value : null));
     return values.reduce((sum, value) => sum + (value?.valueBase64.length ?? 0), 0);
   },
 };

@@ -109,7 +109,9 @@ export class InMemoryRing {
   /** Whether all nodes have the same records in the partition of the key. */
   isAlike(key: string): boolean {
     const { partition } = placeOf(key);
-    const digests = [...this.models.values()].map((model) => model.told([partition])[0]?.digest);
+    const digests = [...this.models.values()].map(
+      (model) => model.partitionStatus([partition])[0]?.digest,
+    );
     return new Set(digests).size === 1;
   }
 
@@ -166,7 +168,7 @@ export class InMemoryRing {
   /** Simulates an operator who views the state of the nodes, or has changed something. */
   async look(): Promise<void> {
     await this.#coordinator.examine();
-    this.#wakeIn(this.#coordinator.restMs());
+    this.#wakeIn(this.#coordinator.nextRoundMs());
   }
 
   #wakeIn(delayMs: number | null): void {
@@ -176,7 +178,7 @@ export class InMemoryRing {
 
   #client({ nodes, known }: Isolate): RingClient {
     const map = () => {
-      this.#wakeIn(this.#coordinator.restMs());
+      this.#wakeIn(this.#coordinator.nextRoundMs());
       return { texts: this.#coordinator.texts(), down: this.#coordinator.down() };
     };
     const source = {
@@ -185,7 +187,7 @@ export class InMemoryRing {
       report: ({ partition, node, news, inMs }: Report) => {
         if (this.isReportLost) return;
         this.#coordinator.reported(partition, node, news, inMs);
-        this.#wakeIn(this.#coordinator.restMs());
+        this.#wakeIn(this.#coordinator.nextRoundMs());
       },
     };
     return {

@@ -59,10 +59,10 @@ describe("a read of many keys", () => {
       async readAll() {
         throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
       },
-      async read(node, ask) {
-        const key = ask.keys[0]?.key ?? "";
+      async read(node, request) {
+        const key = request.keys[0]?.key ?? "";
         if (key === keys[0]) await othersRead;
-        const reply = await nodes.read(node, ask);
+        const reply = await nodes.read(node, request);
         others.delete(key);
         if (others.size === 0) end();
         return reply;

@@ -92,10 +92,10 @@ describe("a node that moves to an empty database", () => {
     const stale = first("node-1");
     const forget = stale.forget.bind(stale);
     const isOpen: boolean[] = [];
-    stale.forget = (ask) => {
-      const published = Number.parseInt(ring.coordinator.texts()[ask.partition] ?? "", 10);
-      isOpen.push(first("node-2").partitions.get(ask.partition)?.promised === published);
-      return forget(ask);
+    stale.forget = (request) => {
+      const published = Number.parseInt(ring.coordinator.texts()[request.partition] ?? "", 10);
+      isOpen.push(first("node-2").partitions.get(request.partition)?.promised === published);
+      return forget(request);
     };
     ring.deploy({});
     await ring.pass(MINUTE_MS);

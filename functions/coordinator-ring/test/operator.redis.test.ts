@@ -152,7 +152,7 @@ describe("deleting all keys", () => {
     await fixture.settle();
     expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "running" });
     // No Worker reports that the node has returned.
-    expect(fixture.coordinator.restMs()).toBeLessThanOrEqual(60_000);
+    expect(fixture.coordinator.nextRoundMs()).toBeLessThanOrEqual(60_000);
     fixture.down.delete("node-1");
     await fixture.settle();
     expect(fixture.rows.operations.find(operation)).toMatchObject({ state: "done" });

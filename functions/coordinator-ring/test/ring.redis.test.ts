@@ -54,8 +54,8 @@ describe("a write whose response from the leader is lost", () => {
     let isLost = false;
     unlucky.wrap = (nodes) => ({
       ...nodes,
-      async write(node, ask) {
-        const reply = await nodes.write(node, ask);
+      async write(node, request) {
+        const reply = await nodes.write(node, request);
         if (isLost) return reply;
         isLost = true;
         throw new UpstreamError({ dependency: "redis", fault: "timeout", outcome: "unknown" });
@@ -79,8 +79,8 @@ describe("a delayed write", () => {
     const held: (() => Promise<unknown>)[] = [];
     late.wrap = (nodes) => ({
       ...nodes,
-      write: (node, ask) => {
-        held.push(() => nodes.write(node, ask));
+      write: (node, request) => {
+        held.push(() => nodes.write(node, request));
         return new Promise(() => {});
       },
     });
@@ -106,8 +106,8 @@ describe("a delayed write", () => {
     const held: (() => Promise<unknown>)[] = [];
     late.wrap = (nodes) => ({
       ...nodes,
-      write: (node, ask) => {
-        held.push(() => nodes.write(node, { ...ask, expiresAtMs: Date.now() - 1 }));
+      write: (node, request) => {
+        held.push(() => nodes.write(node, { ...request, expiresAtMs: Date.now() - 1 }));
         return new Promise(() => {});
       },
     });

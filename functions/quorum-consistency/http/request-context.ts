@@ -135,14 +135,14 @@ interface QuorumOptions {
 
 /** Events that are reported to the keeper. An isolate reports each event at most once per `ttlMs`. */
 const KEEPER_EVENTS = {
-  empty: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("empty") },
-  missed: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("missed") },
-  back: { ttlMs: 500, tell: (keeper: KeeperStub) => keeper.notice("back") },
+  empty: { ttlMs: 500, report: (keeper: KeeperStub) => keeper.notice("empty") },
+  missed: { ttlMs: 500, report: (keeper: KeeperStub) => keeper.notice("missed") },
+  back: { ttlMs: 500, report: (keeper: KeeperStub) => keeper.notice("back") },
   /**
    * The keeper removes the tombstone later. Tombstones are retained for longer than this `ttlMs`, so the keeper also
    * finds those that were never reported.
    */
-  deleted: { ttlMs: 60_000, tell: (keeper: KeeperStub) => keeper.attend(COLLECT_AFTER_MS) },
+  deleted: { ttlMs: 60_000, report: (keeper: KeeperStub) => keeper.attend(COLLECT_AFTER_MS) },
 };
 
 /**
@@ -154,22 +154,22 @@ export function notifyKeeper(
   event: keyof typeof KEEPER_EVENTS,
   before?: (stores: AllStores) => Promise<void>,
 ): void {
-  const { ttlMs, tell } = KEEPER_EVENTS[event];
+  const { ttlMs, report } = KEEPER_EVENTS[event];
   const reported = deps.caches.named<true>(`quorum-consistency.${event}`, { entriesMax: 1, ttlMs });
   if (reported.get("", deps.clock()) !== undefined) return;
   reported.set("", true, deps.clock());
-  notifyAfterResponse(deps, tell, before);
+  notifyAfterResponse(deps, report, before);
 }
 
 function notifyAfterResponse(
   deps: Deps,
-  tell: (keeper: KeeperStub) => Promise<void>,
+  report: (keeper: KeeperStub) => Promise<void>,
   before: (stores: AllStores) => Promise<void> = async () => {},
 ): void {
   deps.afterReply(async (stores) => {
     await before(stores);
     // Retry the report: it is idempotent, and the keeper may get no other.
-    await attemptRead(stores.attempts, () => callKeeper(deps, stores, tell));
+    await attemptRead(stores.attempts, () => callKeeper(deps, stores, report));
   });
 }
 
@@ -203,10 +203,10 @@ export function reportExpiry(deps: Deps, ttlMs: number): void {
 
 const CALL = { timeoutMs: 1_000, outcome: "unknown" } as const;
 
-export function callKeeper<Reply>(
+export function callKeeper<RpcResult>(
   { config, isolate }: Pick<Deps, "config" | "isolate">,
   { traffic, attempts }: Pick<AllStores, "traffic" | "attempts">,
-  invoke: (stub: KeeperStub) => Promise<Reply>,
+  invoke: (stub: KeeperStub) => Promise<RpcResult>,
 ) {
   const scope = { traffic, deadline: attempts.deadline, after };
   const keeper = { of: QUORUM_KEEPER, objects: isolate.objects, name: config.instance };

@@ -68,7 +68,7 @@ const keyRoutes = watchedKeyRoutes(
       hintMissedNodes(call, name, agreed);
       if (request.content === null) notifyKeeper(call.deps, "deleted");
       if (request.ttlMs !== undefined) reportExpiry(call.deps, request.ttlMs);
-      return agreed.answer;
+      return agreed.result;
     },
   },
 );

@@ -144,10 +144,10 @@ export class Fixture {
 
   /** A write, together with the work that follows its reply. */
   async put(key: string, value: string | null, options: PutOptions = {}): Promise<RecordWritten> {
-    const { answer, missed } = await this.write(key, value, options);
+    const { result, missed } = await this.write(key, value, options);
     const missing = await missed;
     if (missing.length > 0) await handOff(this.quorum().voters, key, missing);
-    return answer;
+    return result;
   }
 
   write(
@@ -192,9 +192,9 @@ export class Fixture {
   /** The value that each node holds. */
   async held(key: string): Promise<readonly (string | null)[]> {
     const answers = await Promise.all(this.quorum().voters.map((voter) => voter.read(key)));
-    return answers.map((answer) =>
-      answer.kind === "holds" && answer.record.content !== null
-        ? atob(answer.record.content.valueBase64)
+    return answers.map((result) =>
+      result.kind === "holds" && result.record.content !== null
+        ? atob(result.record.content.valueBase64)
         : null,
     );
   }

@@ -43,7 +43,7 @@ describe("a database that was replaced under the same id", () => {
     const undone = new Fixture(nodes.databases, sql);
     expect(await undone.held("deleted")).toEqual([null, null, "1"]);
     await undone.unhurriedRound();
-    expect((await undone.quorum().voters[2]?.look())?.kind).toBe("voting");
+    expect((await undone.quorum().voters[2]?.probe())?.kind).toBe("voting");
     expect(await undone.held("deleted")).toEqual([null, null, null]);
     await undone.settle();
     expect(await undone.held("created")).toEqual(["1", "1", "1"]);

@@ -308,9 +308,9 @@ describe("a key with many concurrent writers", () => {
   it("applies each of 32 concurrent writes once", async ({ expect }) => {
     const callers = Array.from({ length: 32 }, (_, at) => at);
     const written = await Promise.all(callers.map((at) => fixture.write("hot", String(at))));
-    const versions = written.map(({ answer }) => (answer.kind === "written" ? answer.version : ""));
+    const versions = written.map(({ result }) => (result.kind === "written" ? result.version : ""));
     expect(new Set(versions).size).toBe(callers.length);
-    const created = written.filter(({ answer }) => answer.kind === "written" && answer.isCreated);
+    const created = written.filter(({ result }) => result.kind === "written" && result.isCreated);
     expect(created).toHaveLength(1);
   });
 });

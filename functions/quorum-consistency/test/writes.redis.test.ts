@@ -25,7 +25,7 @@ describeWrites("a write of a key", {
             ...fixture.quorum({ nodeMs: 250 }),
             attempts: link.attempts(deadlineMs),
           };
-          return (await write(quorum, key, { content, op, condition: { kind: "none" } })).answer;
+          return (await write(quorum, key, { content, op, condition: { kind: "none" } })).result;
         },
         version: async () => versionOf((await read(fixture.quorum(), key)).record),
       });

@@ -84,7 +84,7 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
       );
       return json({ items, cursor: next === null ? null : encodeCursor(prefix, next) }, 200);
     } catch (error) {
-      if (error instanceof Unserved) return readFailure(error.answer);
+      if (error instanceof Unserved) return readFailure(error.result);
       throw error;
     }
   }),
@@ -138,17 +138,17 @@ function findFailedKey(
   if (results.some(({ kind }) => kind === "lost")) {
     return { status: 503, code: "data_lost", error: undefined };
   }
-  return failedBy(call, results.find((answer) => answer.kind === "failed")?.error);
+  return failedBy(call, results.find((result) => result.kind === "failed")?.error);
 }
 
 /** Thrown when the shards could not serve all keys of a page. */
 class Unserved extends Error {
   override readonly name = "Unserved";
-  readonly answer: UnservedResult;
+  readonly result: UnservedResult;
 
-  constructor(answer: UnservedResult) {
+  constructor(result: UnservedResult) {
     super();
-    this.answer = answer;
+    this.result = result;
   }
 }
 
@@ -205,9 +205,9 @@ function setSessionHeaders(call: Call, session: Session, servedBy: string): void
 }
 
 function servedBy(results: readonly (ShardReadResult | Written | undefined)[]): string {
-  const stores = results.flatMap((answer) => {
-    if (answer?.kind === "read") return [`${answer.servedBy.shard}/${answer.servedBy.role}`];
-    return answer?.kind === "judged" ? [`${answer.shard}/primary`] : [];
+  const stores = results.flatMap((result) => {
+    if (result?.kind === "read") return [`${result.servedBy.shard}/${result.servedBy.role}`];
+    return result?.kind === "judged" ? [`${result.shard}/primary`] : [];
   });
   return [...new Set(stores)].join(", ");
 }

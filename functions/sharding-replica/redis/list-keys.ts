@@ -20,29 +20,29 @@ export interface NamesReply extends SlotReply {
 }
 
 export interface KeyNamesRequest {
-  readonly questions: readonly NamesQuery[];
+  readonly queries: readonly NamesQuery[];
   readonly prefix: string;
   /** No further slot is scanned once this many members have been found. */
   readonly limit: number;
   /** Maximum number of members to scan. */
-  readonly looksMax: number;
+  readonly scannedMax: number;
   readonly timeoutMs: number;
 }
 
 export function findNames(
   redis: RedisPort,
   keys: ShardKeys,
-  { questions, prefix, limit, looksMax, timeoutMs }: KeyNamesRequest,
+  { queries, prefix, limit, scannedMax, timeoutMs }: KeyNamesRequest,
 ): Promise<readonly NamesReply[]> {
   return runNames(
     redis,
-    questions.flatMap(({ slot }) => [keys.stripe(slot), keys.live(slot), keys.expiring(slot)]),
+    queries.flatMap(({ slot }) => [keys.stripe(slot), keys.live(slot), keys.expiring(slot)]),
     [
       prefix,
       limit,
-      looksMax,
+      scannedMax,
       TOMBSTONE_MS,
-      ...questions.flatMap(({ slot, after }) => [slot, after]),
+      ...queries.flatMap(({ slot, after }) => [slot, after]),
     ],
     { timeoutMs },
   );

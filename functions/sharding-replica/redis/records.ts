@@ -59,7 +59,7 @@ export type ShardWritten =
 export interface ShardWrites {
   readonly writes: readonly MemberWrite[];
   /** Shared by all writes, although each write is evaluated independently. */
-  readonly judged: ConditionalWrite;
+  readonly conditions: ConditionalWrite;
   readonly timeoutMs: number;
   /**
    * The lowest epoch that each slot's mark may have (`ShardMap.since`), indexed by slot. By default, any epoch is
@@ -72,7 +72,7 @@ export interface ShardWrites {
 export async function writeRecords(
   redis: RedisPort,
   keys: ShardKeys,
-  { writes, judged, timeoutMs, since = [] }: ShardWrites,
+  { writes, conditions, timeoutMs, since = [] }: ShardWrites,
 ): Promise<Expired | { readonly kind: "answered"; readonly writes: readonly ShardWritten[] }> {
   const replies = await runWrite(
     writes.every(({ content }) => content === null) ? evenIfFull(redis) : redis,
@@ -85,7 +85,7 @@ export async function writeRecords(
       keys.expiring(slot),
     ]),
     [
-      ...conditionArgs(judged),
+      ...conditionArgs(conditions),
       TOMBSTONE_MS,
       FENCES_KEPT_MS,
       ...writes.flatMap(({ member, slot, content, ttlMs = "" }) => [

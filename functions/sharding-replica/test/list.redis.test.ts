@@ -95,7 +95,7 @@ describe("a listing of keys", () => {
     const keys = shardKeys(fixture.instance, placeOf(reply.map, slot).shard.id);
     await writeRecords(redis, keys, {
       writes: [{ member, slot, content: contentOf("1") }],
-      judged: { op: newOp(), condition: { kind: "none" }, expiresAtMs: nowMs + 60_000 },
+      conditions: { op: newOp(), condition: { kind: "none" }, expiresAtMs: nowMs + 60_000 },
       timeoutMs: 5_000,
     });
     expect((await listed(fixture)).length).toBe(51);
@@ -118,7 +118,7 @@ describe("a listing of keys", () => {
         writes: Array.from({ length: count }, (_, index) => {
           return { member: `test:${from + index}`, slot, content };
         }),
-        judged: { op: newOp(), condition: { kind: "none" }, expiresAtMs: nowMs + 60_000 },
+        conditions: { op: newOp(), condition: { kind: "none" }, expiresAtMs: nowMs + 60_000 },
         timeoutMs: 5_000,
       });
     };

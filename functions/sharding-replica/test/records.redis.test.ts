@@ -98,7 +98,7 @@ describe("a write", () => {
     const write = () =>
       writeRecords(redis, keys, {
         writes: [{ ...toMember("test", "full"), content: { valueBase64: "", contentType: "x" } }],
-        judged: { op: newOp(), condition: { kind: "none" }, expiresAtMs: Date.now() + 60_000 },
+        conditions: { op: newOp(), condition: { kind: "none" }, expiresAtMs: Date.now() + 60_000 },
         timeoutMs: 5_000,
       });
     await raw.set(live, "no index");

@@ -32,8 +32,8 @@ class Nodes {
     const value = { version: "1", valueBase64: "", contentType: "" };
     const record = { ballot: { epoch: 1, counter: 1 }, value, ops: "", atMs: 1 };
     const partition = partitionOf(at);
-    const ask = { partition, epoch: 1, expiresAtMs: 2_000_000, records: [{ key: at, record }] };
-    for (const node of nodes) this.#models.get(node)?.accept(ask);
+    const request = { partition, epoch: 1, expiresAtMs: 2_000_000, records: [{ key: at, record }] };
+    for (const node of nodes) this.#models.get(node)?.accept(request);
   }
 
   pick<Item>(items: readonly Item[]): Item {
@@ -52,7 +52,7 @@ class Nodes {
         configurationOf: async () => configuration,
         isDoubtful: () => false,
         reportFailure: () => {},
-        reportAnswer: () => {},
+        reportResponse: () => {},
         reportDeleted: () => {},
       },
       attempts: {

@@ -239,7 +239,7 @@ export interface Admission extends PromiseRequest {
 /** The calls that only the coordinator makes. */
 export interface RingMaintenance extends RingNodes {
   /** Returns the node's status of each partition, or null for a partition that it does not have. */
-  told(
+  partitionStatus(
     node: string,
     partitions: readonly number[],
   ): Promise<readonly (NodePartitionStatus | null)[]>;

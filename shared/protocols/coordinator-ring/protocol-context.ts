@@ -38,7 +38,7 @@ export interface RingMap {
   isDoubtful(node: string): boolean;
   reportFailure(partition: number, node: string, failure: NodeFailure): void;
   /** Reports that a node has responded, in case the coordinator still considers it down. */
-  reportAnswer(partition: number, node: string): void;
+  reportResponse(partition: number, node: string): void;
   /** Reports a key that was deleted or expires in `inMs`, so that the coordinator removes its record later. */
   reportDeleted(partition: number, inMs?: number): void;
 }
@@ -134,7 +134,7 @@ export async function collect<Reply extends { readonly kind: string }>(
           // write as well.
           if (failure === "behind") map.reportFailure(partition, node, failure);
         } else {
-          map.reportAnswer(partition, node);
+          map.reportResponse(partition, node);
           if (!isDone) replies.set(node, reply);
         }
       } catch (error) {

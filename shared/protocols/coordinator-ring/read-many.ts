@@ -73,7 +73,7 @@ async function readTogether(
       groups.set(at.partition, group);
     }
   }
-  const byNode = new Map<string, { readonly ask: ReadRequest; readonly group: Group }[]>();
+  const byNode = new Map<string, { readonly request: ReadRequest; readonly group: Group }[]>();
   for (const [partition, group] of groups) {
     const { configuration, places, isLeaderless } = group;
     const keys = places.map(({ key }) => key);
@@ -85,7 +85,7 @@ async function readTogether(
       byNode.set(node, requests);
       const minEpoch = minEpochOf(configuration, node);
       requests.push({
-        ask: { partition, epoch: configuration.epoch, minEpoch, keys, isWhole },
+        request: { partition, epoch: configuration.epoch, minEpoch, keys, isWhole },
         group,
       });
     }
@@ -111,15 +111,15 @@ async function fetchConfiguration(client: RingClient, partition: number): Promis
 async function readFromNode(
   client: RingClient,
   node: string,
-  requests: readonly { readonly ask: ReadRequest; readonly group: Group }[],
+  requests: readonly { readonly request: ReadRequest; readonly group: Group }[],
   bytesMax: number,
 ): Promise<void> {
   const { nodes, map } = client;
-  const partition = requests[0]?.ask.partition ?? 0;
+  const partition = requests[0]?.request.partition ?? 0;
   try {
     const replies = await nodes.readAll(
       node,
-      requests.map(({ ask }) => ask),
+      requests.map(({ request }) => request),
       bytesMax,
     );
     for (const [at, reply] of replies.entries()) {
@@ -127,7 +127,7 @@ async function readFromNode(
     }
     // One report is enough, because the coordinator then inspects all the node's partitions.
     if (replies.some(({ kind }) => kind === "absent")) map.reportFailure(partition, node, "absent");
-    else map.reportAnswer(partition, node);
+    else map.reportResponse(partition, node);
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     reportNoResponse(client, { partition, node, failure: "silent" }, error);

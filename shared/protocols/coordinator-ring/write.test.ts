@@ -53,7 +53,7 @@ function client(deadlineMs: number, parts: Partial<RingClient> = {}): RingClient
       configurationOf: async () => current,
       isDoubtful: (node) => node === dead,
       reportFailure: () => {},
-      reportAnswer: () => {},
+      reportResponse: () => {},
       reportDeleted: () => {},
     },
     attempts: {
@@ -83,8 +83,8 @@ describe("a write without a response", () => {
   }) => {
     cAheadMs = 6_000;
     let isFirst = true;
-    const accept: typeof nodes.accept = async (node, ask) => {
-      const reply = await nodes.accept(node, ask);
+    const accept: typeof nodes.accept = async (node, request) => {
+      const reply = await nodes.accept(node, request);
       if (!isFirst) return reply;
       throw LOST;
     };
@@ -107,9 +107,9 @@ describe("a write without a response", () => {
   it("has the outcome unknown when the key has too many writes to retry it", async ({ expect }) => {
     for (let at = 0; at < OPS_MAX; at += 1) await put(client(10_000), `${at}`);
     const held: (() => Promise<unknown>)[] = [];
-    const write: typeof nodes.write = async (node, ask) => {
-      if (held.length > 0) return await nodes.write(node, ask);
-      held.push(() => nodes.write(node, ask));
+    const write: typeof nodes.write = async (node, request) => {
+      if (held.length > 0) return await nodes.write(node, request);
+      held.push(() => nodes.write(node, request));
       throw LOST;
     };
     const writing = put(client(2_000, { nodes: { ...nodes, write } }), "late");
@@ -124,10 +124,10 @@ describe("a write whose condition is not met", () => {
     await put(client(2_000), "first");
     await lead("b");
     let settling = 0;
-    const settle: typeof nodes.settle = async (node, ask) => {
+    const settle: typeof nodes.settle = async (node, request) => {
       settling += 1;
       if (settling === 1) throw LOST;
-      return await nodes.settle(node, ask);
+      return await nodes.settle(node, request);
     };
     const unlucky = client(2_000, { nodes: { ...nodes, settle } });
     expect(await put(unlucky, "second", { kind: "absent" })).toMatchObject({ kind: "refused" });

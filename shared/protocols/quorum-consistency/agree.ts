@@ -49,12 +49,12 @@ import type { Voter } from "./voter.ts";
 export interface Change<Result> {
   /** The new record, or null to leave the current record unchanged. */
   readonly record: VotedRecord | null;
-  readonly answer: Result;
+  readonly result: Result;
 }
 
 export interface Agreed<Result> {
   readonly kind: "agreed";
-  readonly answer: Result;
+  readonly result: Result;
   /** Number of voters that are known to hold the record on which the result is based. */
   readonly acks: number;
   /** The record was already chosen, so no accept was needed. */
@@ -133,8 +133,8 @@ export async function agree<Result>(
     const isBehind = outcome.epoch > state.epoch;
     const isPreempted = reason === "contended" && !isBehind;
     if (isPreempted && decidedBy !== undefined) {
-      const answer = await yieldToWinner(quorum, name, state, decidedBy);
-      if (answer !== null) return alreadyChosen(answer);
+      const result = await yieldToWinner(quorum, name, state, decidedBy);
+      if (result !== null) return alreadyChosen(result);
     }
     state.ballot = later(state.ballot, outcome.ballot);
     state.epoch = later(state.epoch, outcome.epoch);
@@ -162,13 +162,13 @@ async function attempt<Result>(
   const { ballot, proposed } = state;
   const promised = await prepare(quorum, name, state);
   if (promised.kind === "round-failed") return promised;
-  if (promised.kind === "absent") return alreadyChosen(change(NOTHING, ballot, null).answer);
+  if (promised.kind === "absent") return alreadyChosen(change(NOTHING, ballot, null).result);
   const { found, isChosen, nowMs } = promised;
   const ownProposal = findOwnProposal(proposed, found);
   if (ownProposal === "forgotten") return ownProposal;
-  const { record, answer } = ownProposal ?? change(found, ballot, nowMs);
+  const { record, result } = ownProposal ?? change(found, ballot, nowMs);
   if (record === null && isChosen && (ownProposal !== null || proposed.size === 0)) {
-    return alreadyChosen(answer);
+    return alreadyChosen(result);
   }
   const next = record ?? toFullRecord(found);
   if (next === null) {
@@ -177,10 +177,10 @@ async function attempt<Result>(
   }
   const version = next.history.at(-1) ?? NO_BALLOT;
   const isOwn = version.startsWith(ballot);
-  if (isOwn) proposed.set(version, answer);
+  if (isOwn) proposed.set(version, result);
   const accepted = await accept(quorum, name, { ...promised, record: next, expiresAtMs });
   if (accepted.kind === "accepted")
-    return { ...accepted, kind: "agreed", answer, wasChosen: false };
+    return { ...accepted, kind: "agreed", result, wasChosen: false };
   if (isOwn && accepted.isUnsent) proposed.delete(version);
   return accepted;
 }
@@ -198,13 +198,13 @@ async function yieldToWinner<Result>(
   decidedBy: (chosen: VotedRecord) => Result | null,
 ): Promise<Result | null> {
   for (let reads = 0; reads < YIELD_READS_MAX; reads += 1) {
-    const verdict = await queryRecord(quorum, name);
-    if (verdict.kind === "round-failed") return null;
-    const { record, nowMs } = verdict.found;
-    if (verdict.kind !== "same" || verdict.found.ballot <= ballot) continue;
+    const decision = await queryRecord(quorum, name);
+    if (decision.kind === "round-failed") return null;
+    const { record, nowMs } = decision.found;
+    if (decision.kind !== "same" || decision.found.ballot <= ballot) continue;
     const ownProposal = findOwnProposal(proposed, record);
     if (ownProposal === "forgotten") return null;
-    if (ownProposal !== null) return ownProposal.answer;
+    if (ownProposal !== null) return ownProposal.result;
     proposed.clear();
     return hasExpired(versionOf(record), nowMs) ? null : decidedBy(record);
   }
@@ -214,9 +214,9 @@ async function yieldToWinner<Result>(
 const NOTHING: VotedRecord = { content: null, history: [NO_BALLOT], ops: [] };
 
 /** Builds the result for a record that a majority already holds. */
-function alreadyChosen<Result>(answer: Result): Agreed<Result> {
+function alreadyChosen<Result>(result: Result): Agreed<Result> {
   const missed = Promise.resolve([]);
-  return { kind: "agreed", answer, acks: MAJORITY, wasChosen: true, failures: 0, missed };
+  return { kind: "agreed", result, acks: MAJORITY, wasChosen: true, failures: 0, missed };
 }
 
 /**
@@ -227,8 +227,8 @@ function findOwnProposal<Result>(
   proposed: ReadonlyMap<string, Result>,
   { history }: RecordHead,
 ): Change<Result> | "forgotten" | null {
-  for (const [version, answer] of proposed) {
-    if (history.includes(version)) return { record: null, answer };
+  for (const [version, result] of proposed) {
+    if (history.includes(version)) return { record: null, result };
   }
   const [first] = proposed.keys();
   return first !== undefined && first <= (history[0] ?? NO_BALLOT) ? "forgotten" : null;

@@ -42,19 +42,19 @@ export function withoutContent<Head extends RecordHead>(record: Head): Head & { 
 }
 
 /** Returns the time on the slowest clock, so that a single fast clock cannot expire a value early. */
-export function earliestMs(answers: readonly Timed[]): number | null {
-  const times = timesIn(answers);
+export function earliestMs(replyList: readonly Timed[]): number | null {
+  const times = timesIn(replyList);
   return times.length === 0 ? null : Math.min(...times);
 }
 
 /** Returns the time on the fastest clock, so that a value lives at least as long as its writer requested. */
-export function latestMs(answers: readonly Timed[]): number | null {
-  const times = timesIn(answers);
+export function latestMs(replyList: readonly Timed[]): number | null {
+  const times = timesIn(replyList);
   return times.length === 0 ? null : Math.max(...times);
 }
 
-function timesIn(answers: readonly Timed[]): readonly number[] {
-  return answers.flatMap(({ nowMs }) => (nowMs === null ? [] : [nowMs]));
+function timesIn(replyList: readonly Timed[]): readonly number[] {
+  return replyList.flatMap(({ nowMs }) => (nowMs === null ? [] : [nowMs]));
 }
 
 /**
@@ -78,26 +78,26 @@ export async function deleteExpired(
 ): Promise<readonly (string | null)[]> {
   if (values.length === 0) return [];
   const { voters } = quorum;
-  const { verdict } = await queryVoters<DeleteExpiredResult, readonly (string | null)[]>(quorum, {
+  const { decision } = await queryVoters<DeleteExpiredResult, readonly (string | null)[]>(quorum, {
     first: voters.length,
-    ask: (voter) => voter.deleteExpired(values),
-    judge: (replies) => {
-      const verdict = values.map((_, at) => promisedIn(replies, at));
-      const isFinal = replies.length === voters.length || verdict.every((one) => one === null);
-      if (isFinal) return { kind: "final", verdict };
-      const votes = replies.filter(({ answer }) => answer?.kind === "deleted").length;
-      return votes < MAJORITY ? null : { kind: "leaning", verdict };
+    send: (voter) => voter.deleteExpired(values),
+    evaluate: (replies) => {
+      const decision = values.map((_, at) => promisedIn(replies, at));
+      const isFinal = replies.length === voters.length || decision.every((one) => one === null);
+      if (isFinal) return { kind: "final", decision };
+      const votes = replies.filter(({ result }) => result?.kind === "deleted").length;
+      return votes < MAJORITY ? null : { kind: "leaning", decision };
     },
   });
-  return verdict;
+  return decision;
 }
 
 function promisedIn(
   replies: readonly VoterReply<DeleteExpiredResult>[],
   at: number,
 ): string | null {
-  const promised = replies.flatMap(({ answer }) =>
-    answer?.kind === "deleted" ? [answer.promised[at] ?? null] : [],
+  const promised = replies.flatMap(({ result }) =>
+    result?.kind === "deleted" ? [result.promised[at] ?? null] : [],
   );
   const others = promised.filter((ballot) => ballot !== null);
   return promised.length - others.length >= MAJORITY ? null : others.reduce(later, NO_BALLOT);

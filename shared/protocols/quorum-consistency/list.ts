@@ -29,17 +29,17 @@ type Page = Extract<ListResult, { readonly kind: "lists" }>;
 export async function listNames(quorum: Quorum, request: ListNames): Promise<NamesPage> {
   const pages = await queryUntilQuorum<ListResult, readonly Page[]>(quorum, {
     first: MAJORITY,
-    ask: (voter) => voter.list(request),
-    judge: (replies) => {
+    send: (voter) => voter.list(request),
+    evaluate: (replies) => {
       const pair = findCompletePair(replies);
-      if (pair !== null) return { kind: "final", verdict: { kind: "answered", verdict: pair } };
+      if (pair !== null) return { kind: "final", decision: { kind: "answered", decision: pair } };
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: toRoundFailure(replies) } : null;
+      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
     },
   });
   return mergePages(
     pages.map(({ names }) => names),
-    request.most,
+    request.limit,
   );
 }
 
@@ -47,8 +47,8 @@ export async function listNames(quorum: Quorum, request: ListNames): Promise<Nam
 function findCompletePair(
   replies: readonly VoterReply<ListResult>[],
 ): readonly [Page, Page] | null {
-  const pages = replies.flatMap(({ voter: { id }, answer }) =>
-    answer?.kind === "lists" ? [{ ...answer, id }] : [],
+  const pages = replies.flatMap(({ voter: { id }, result }) =>
+    result?.kind === "lists" ? [{ ...result, id }] : [],
   );
   type Listed = (typeof pages)[number];
   const accepts = ({ epoch }: Listed, other: Listed) =>
@@ -61,14 +61,14 @@ function findCompletePair(
 }
 
 /** Merges the pages, up to the last name that all of them cover. */
-function mergePages(pages: readonly (readonly string[])[], most: number): NamesPage {
-  const ends = pages.flatMap((names) => (names.length < most ? [] : names.slice(-1)));
+function mergePages(pages: readonly (readonly string[])[], limit: number): NamesPage {
+  const ends = pages.flatMap((names) => (names.length < limit ? [] : names.slice(-1)));
   const end = ends.toSorted(inOrder)[0] ?? null;
   const names = [...new Set(pages.flat())]
     .filter((name) => end === null || inOrder(name, end) <= 0)
     .toSorted(inOrder);
-  if (names.length <= most) return { names, next: end };
-  const page = names.slice(0, most);
+  if (names.length <= limit) return { names, next: end };
+  const page = names.slice(0, limit);
   return { names: page, next: page.at(-1) ?? null };
 }
 

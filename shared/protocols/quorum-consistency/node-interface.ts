@@ -27,17 +27,17 @@ export interface Node extends Voter {
   /** Begins an epoch, after which the node rejects accepts of earlier epochs. Returns false if the node has no vote. */
   begin(epoch: string): Promise<boolean>;
   /** Returns the sorted names of the records in a stripe, starting after `after`. */
-  names(stripe: number, after: string, most: number): Promise<readonly string[]>;
+  names(stripe: number, after: string, limit: number): Promise<readonly string[]>;
   /** Returns the ballots of these records, with `NO_BALLOT` for a record that the node does not hold. */
   ballots(names: readonly string[]): Promise<readonly string[]>;
   /** Stores a hint that another node has missed this record. */
   hint(node: string, name: string): Promise<void>;
   hints(node: string): Promise<Hints>;
   /** Names that the other node has missed, oldest first. An empty name stands for all records. */
-  hinted(node: string, most: number): Promise<readonly string[]>;
+  hinted(node: string, limit: number): Promise<readonly string[]>;
   forget(node: string, names: readonly string[]): Promise<void>;
   /** Lists the tombstones and expired values from before `beforeMs`, by the node's clock, up to `limit` of each. */
-  deleted(beforeMs: number, most: number): Promise<Deleted>;
+  deleted(beforeMs: number, limit: number): Promise<Deleted>;
   /** Removes a tombstone, unless the record has changed since this ballot. */
   collect(name: string, ballot: string): Promise<boolean>;
   /**

@@ -30,13 +30,13 @@ export async function queryRecord(
   quorum: Quorum,
   name: string,
 ): Promise<ReadDecision<RecordReply>> {
-  const { verdict } = await queryVoters(quorum, {
+  const { decision } = await queryVoters(quorum, {
     first: MAJORITY,
-    ask: (voter) => voter.read(name),
-    judge: (replies: readonly VoterReply<ReadResult>[]) =>
+    send: (voter) => voter.read(name),
+    evaluate: (replies: readonly VoterReply<ReadResult>[]) =>
       evaluateReads(replies, quorum.voters.length, quorum.attempts.clock()),
   });
-  return verdict;
+  return decision;
 }
 
 export interface Newest<RecordReply> {
@@ -58,10 +58,10 @@ export function evaluateReads<RecordReply extends RecordReplyHead>(
   voters: number,
   nowMs: number,
 ): Evaluation<ReadDecision<RecordReply>> | null {
-  const holding = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
+  const holding = replies.flatMap(({ result }) => (result?.kind === "holds" ? [result] : []));
   // A voter in an earlier epoch may have been replaced. A full round updates it, or finds that it has no vote.
-  const epoch = holding.reduce((latest, answer) => later(latest, answer.epoch), "");
-  const held = holding.filter((answer) => answer.epoch === epoch);
+  const epoch = holding.reduce((latest, result) => later(latest, result.epoch), "");
+  const held = holding.filter((result) => result.epoch === epoch);
   const same = held.find((one, at) =>
     held.some(({ ballot }, to) => to > at && ballot === one.ballot),
   );
@@ -71,15 +71,17 @@ export function evaluateReads<RecordReply extends RecordReplyHead>(
       ...same,
       nowMs: earliestMs(held.filter(({ ballot }) => ballot === same.ballot)),
     };
-    return { kind: "final", verdict: { kind: "same", found, differing } };
+    return { kind: "final", decision: { kind: "same", found, differing } };
   }
   if (held.length >= MAJORITY) {
     const found = held.reduce((newest, one) => (one.ballot > newest.ballot ? one : newest));
-    const holders = replies.flatMap(({ voter, answer }) => (answer === found ? [voter] : []));
-    return { kind: "leaning", verdict: { kind: "newest", found, holders } };
+    const holders = replies.flatMap(({ voter, result }) => (result === found ? [voter] : []));
+    return { kind: "leaning", decision: { kind: "newest", found, holders } };
   }
   const open = voters - replies.length;
-  return held.length + open < MAJORITY ? { kind: "final", verdict: toRoundFailure(replies) } : null;
+  return held.length + open < MAJORITY
+    ? { kind: "final", decision: toRoundFailure(replies) }
+    : null;
 }
 
 function differingFrom(
@@ -87,8 +89,8 @@ function differingFrom(
   replies: readonly VoterReply<RecordReplyHead | NoVote>[],
   nowMs: number,
 ): readonly Voter[] {
-  return replies.flatMap(({ voter, answer }) => {
-    if (answer?.kind !== "holds" || answer.epoch !== epoch || answer.ballot === ballot) return [];
-    return nowMs - ballotMs(later(answer.ballot, ballot)) > IN_FLIGHT_MS ? [voter] : [];
+  return replies.flatMap(({ voter, result }) => {
+    if (result?.kind !== "holds" || result.epoch !== epoch || result.ballot === ballot) return [];
+    return nowMs - ballotMs(later(result.ballot, ballot)) > IN_FLIGHT_MS ? [voter] : [];
   });
 }

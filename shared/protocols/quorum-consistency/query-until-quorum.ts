@@ -12,17 +12,17 @@ export async function queryUntilQuorum<Result extends { readonly kind: string },
   quorum: Quorum,
   query: VoterQuery<
     Result,
-    RoundFailure | { readonly kind: "answered"; readonly verdict: Decision }
+    RoundFailure | { readonly kind: "answered"; readonly decision: Decision }
   >,
 ): Promise<Decision> {
   const { attempts } = quorum;
   let reason: RoundFailure["reason"] = "deadline";
   for (let polls = 1; ; polls += 1) {
-    const { verdict } = await queryVoters(quorum, query);
-    if (verdict.kind === "answered") return verdict.verdict;
+    const { decision } = await queryVoters(quorum, query);
+    if (decision.kind === "answered") return decision.decision;
     const isTimeOver = attempts.deadline.remainingMs() <= 0;
-    reason = reasonAfter(reason, verdict, isTimeOver);
-    if (verdict.isFinal || polls === POLLS_MAX || isTimeOver) {
+    reason = reasonAfter(reason, decision, isTimeOver);
+    if (decision.isFinal || polls === POLLS_MAX || isTimeOver) {
       throw new NoAgreement(reason, "not_applied");
     }
     await pauseAfterSilence(attempts, polls);

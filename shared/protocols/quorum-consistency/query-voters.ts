@@ -32,29 +32,29 @@ export const MAJORITY = 2;
 export interface VoterReply<Result> {
   readonly voter: Voter;
   /** Null when the call failed. */
-  readonly answer: Result | null;
+  readonly result: Result | null;
   readonly error: UpstreamError | null;
 }
 
 /** `leaning` means that the decision is usable, but one more reply may produce a better one. */
 export interface Evaluation<Decision> {
   readonly kind: "final" | "leaning";
-  readonly verdict: Decision;
+  readonly decision: Decision;
 }
 
 export interface VoterQuery<Result, Decision> {
   /** Number of voters to query initially. */
   readonly first: number;
-  readonly ask: (voter: Voter) => Promise<Result>;
+  readonly send: (voter: Voter) => Promise<Result>;
   /**
    * Called after each reply. Returns null if more replies are needed, which is not allowed once all voters have
    * replied.
    */
-  readonly judge: (replies: readonly VoterReply<Result>[]) => Evaluation<Decision> | null;
+  readonly evaluate: (replies: readonly VoterReply<Result>[]) => Evaluation<Decision> | null;
 }
 
 export interface Polled<Result, Decision> {
-  readonly verdict: Decision;
+  readonly decision: Decision;
   /** Resolves once every queried voter has responded or failed. */
   readonly all: Promise<readonly VoterReply<Result>[]>;
 }
@@ -105,7 +105,7 @@ class Poll<Result extends { readonly kind: string }, Decision> {
   #send(voter: Voter): void {
     const { clock } = this.#quorum.attempts;
     const sentAtMs = clock();
-    const call = callVoter(voter, this.#query.ask).then((reply) =>
+    const call = callVoter(voter, this.#query.send).then((reply) =>
       this.#onReply(reply, clock() - sentAtMs),
     );
     call.catch((error: unknown) => {
@@ -120,7 +120,7 @@ class Poll<Result extends { readonly kind: string }, Decision> {
     this.#replies.push(reply);
     const hasVoted = this.#recordHealth(reply, tookMs);
     if (this.#isOver) return;
-    this.#evaluation = this.#query.judge(this.#replies);
+    this.#evaluation = this.#query.evaluate(this.#replies);
     const isLast = this.#replies.length === this.#calls.length;
     const next = this.#next;
     if (this.#evaluation?.kind === "final") this.#finish();
@@ -137,16 +137,16 @@ class Poll<Result extends { readonly kind: string }, Decision> {
     return this.#evaluation !== null && this.#quorum.peers.isLate(id);
   }
 
-  #recordHealth({ voter: { id }, answer, error }: VoterReply<Result>, tookMs: number): boolean {
+  #recordHealth({ voter: { id }, result, error }: VoterReply<Result>, tookMs: number): boolean {
     // The request was never sent, so the failure is not the voter's.
     if (isUpstreamSubrequestLimit(error)) return false;
     const { peers, attempts, foundEmpty, foundBack } = this.#quorum;
     const nowMs = attempts.clock();
-    const hasVoted = answer !== null && hasVote(answer);
-    if (hasVoted && peers.isAway(id, nowMs)) foundBack(id);
-    if (hasVoted) peers.answered(id, tookMs, nowMs);
+    const hasVoted = result !== null && hasVote(result);
+    if (hasVoted && peers.isUnavailable(id, nowMs)) foundBack(id);
+    if (hasVoted) peers.succeeded(id, tookMs, nowMs);
     else peers.failed(id, nowMs);
-    if (answer?.kind === "empty") foundEmpty(id);
+    if (result?.kind === "empty") foundEmpty(id);
     return hasVoted;
   }
 
@@ -175,7 +175,7 @@ class Poll<Result extends { readonly kind: string }, Decision> {
     const isLast = replies.length === this.#calls.length;
     const all = isLast ? Promise.resolve(replies) : Promise.all(this.#calls).then(() => replies);
     if (!isLast) this.#quorum.outlast(all.catch(this.#reject));
-    this.#resolve({ verdict: this.#evaluation.verdict, all });
+    this.#resolve({ decision: this.#evaluation.decision, all });
   }
 }
 
@@ -186,12 +186,12 @@ export function hasVote({ kind }: { readonly kind: string }): boolean {
 
 async function callVoter<Result>(
   voter: Voter,
-  ask: (voter: Voter) => Promise<Result>,
+  send: (voter: Voter) => Promise<Result>,
 ): Promise<VoterReply<Result>> {
   try {
-    return { voter, answer: await ask(voter), error: null };
+    return { voter, result: await send(voter), error: null };
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
-    return { voter, answer: null, error };
+    return { voter, result: null, error };
   }
 }

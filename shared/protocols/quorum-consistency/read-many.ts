@@ -35,7 +35,7 @@ export interface ManyNames {
 
 type HeldValue = { readonly kind: "holds" } & Timed & Held<ReadValue | null>;
 type Decisions = readonly ReadDecision<HeldValue>[];
-type DecidedPoll<Decision> = { readonly kind: "answered"; readonly verdict: Decision };
+type DecidedPoll<Decision> = { readonly kind: "answered"; readonly decision: Decision };
 
 /**
  * Reads several keys linearizably.
@@ -50,17 +50,17 @@ export async function readMany(
   if (names.length === 0) return { values, differing, failure: null };
   const decisions = await queryUntilQuorum<ReadManyResult, Decisions>(quorum, {
     first: MAJORITY,
-    ask: (voter) => voter.readMany(names, valueBytes),
-    judge: (replies) => evaluateAll(quorum, names, replies),
+    send: (voter) => voter.readMany(names, valueBytes),
+    evaluate: (replies) => evaluateAll(quorum, names, replies),
   });
   const expired: ExpiredValue[] = [];
   for (const [at, name] of names.entries()) {
-    const verdict = decisions[at];
-    if (verdict?.kind !== "same") continue;
-    const { record, nowMs, epoch, ballot } = verdict.found;
+    const decision = decisions[at];
+    if (decision?.kind !== "same") continue;
+    const { record, nowMs, epoch, ballot } = decision.found;
     if (hasExpired(record?.version ?? null, nowMs)) expired.push({ name, epoch, ballot });
     else values.set(name, toFoundValue(record, nowMs));
-    if (verdict.differing.length > 0) differing.set(name, verdict.differing);
+    if (decision.differing.length > 0) differing.set(name, decision.differing);
   }
   const promised = await deleteExpired(quorum, expired);
   for (const [at, { name }] of expired.entries()) if (promised[at] === null) values.set(name, null);
@@ -75,22 +75,22 @@ function evaluateAll(
 ): Evaluation<DecidedPoll<Decisions> | RoundFailure> | null {
   const nowMs = attempts.clock();
   const evaluations = names.flatMap((_, at) => {
-    const nameReplies = replies.map((reply) => ({ ...reply, answer: resultAt(reply.answer, at) }));
+    const nameReplies = replies.map((reply) => ({ ...reply, result: resultAt(reply.result, at) }));
     const evaluation = evaluateReads<HeldValue>(nameReplies, voters.length, nowMs);
     return evaluation === null ? [] : [evaluation];
   });
   if (evaluations.length < names.length) return null;
-  const verdict = evaluations.map((evaluation) => evaluation.verdict);
-  if (verdict.every(({ kind }) => kind === "round-failed")) {
-    return { kind: "final", verdict: toRoundFailure(replies) };
+  const decision = evaluations.map((evaluation) => evaluation.decision);
+  if (decision.every(({ kind }) => kind === "round-failed")) {
+    return { kind: "final", decision: toRoundFailure(replies) };
   }
   const isFinal = evaluations.every(({ kind }) => kind === "final");
-  return { kind: isFinal ? "final" : "leaning", verdict: { kind: "answered", verdict } };
+  return { kind: isFinal ? "final" : "leaning", decision: { kind: "answered", decision } };
 }
 
-function resultAt(answer: ReadManyResult | null, at: number) {
-  if (answer?.kind !== "holds") return answer;
-  const { kind, nowMs, records } = answer;
+function resultAt(result: ReadManyResult | null, at: number) {
+  if (result?.kind !== "holds") return result;
+  const { kind, nowMs, records } = result;
   const held = records[at];
   return held === undefined ? null : { kind, nowMs, ...held };
 }
@@ -147,14 +147,14 @@ export async function readManyAny(
     Extract<ReadManyResult, { kind: "holds" }>
   >(quorum, {
     first: 1,
-    ask: (voter) => voter.readMany(names, valueBytes),
-    judge: (replies) => {
-      const answer = replies.at(-1)?.answer;
-      if (answer?.kind === "holds") {
-        return { kind: "final", verdict: { kind: "answered", verdict: answer } };
+    send: (voter) => voter.readMany(names, valueBytes),
+    evaluate: (replies) => {
+      const result = replies.at(-1)?.result;
+      if (result?.kind === "holds") {
+        return { kind: "final", decision: { kind: "answered", decision: result } };
       }
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: toRoundFailure(replies) } : null;
+      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
     },
   });
   return new Map(

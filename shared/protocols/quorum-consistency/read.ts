@@ -66,14 +66,14 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
   let isOver = false;
   for (let attempt = 0; attempt < readsMax; attempt += 1) {
     const startedMs = attempts.clock();
-    const verdict = await queryRecord(quorum, name);
-    if (verdict.kind === "round-failed") {
-      if (!verdict.isSilent || verdict.isFinal) break;
+    const decision = await queryRecord(quorum, name);
+    if (decision.kind === "round-failed") {
+      if (!decision.isSilent || decision.isFinal) break;
       await pauseAfterSilence(attempts, attempt);
       continue;
     }
-    const reading = await ensureMajority(quorum, name, verdict);
-    const { record, nowMs, epoch, ballot } = verdict.found;
+    const reading = await ensureMajority(quorum, name, decision);
+    const { record, nowMs, epoch, ballot } = decision.found;
     isOver = hasExpired(versionOf(record), nowMs);
     if (reading !== null) {
       const [promised = null] = isOver
@@ -87,12 +87,12 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
   }
   const keepUnchanged = (found: RecordHead, _ballot: string, nowMs: number | null) => {
     const left = leftMs(versionOf(found), nowMs);
-    return { record: null, answer: { record: found as VotedRecord, left } };
+    return { record: null, result: { record: found as VotedRecord, left } };
   };
-  const { answer, acks, wasChosen } = await agree(quorum, name, keepUnchanged, {
+  const { result, acks, wasChosen } = await agree(quorum, name, keepUnchanged, {
     withContent: true,
   });
-  const { record, left } = answer;
+  const { record, left } = result;
   // Stays positive even if one node's clock is past the expiry, because the quorum has decided that the value exists.
   const expiresInMs = left === null ? null : Math.max(1, left);
   // At least one of the acknowledging voters already held the record.
@@ -104,15 +104,15 @@ export async function read(quorum: Quorum, name: string): Promise<QuorumRead> {
 async function ensureMajority(
   quorum: Quorum,
   name: string,
-  verdict: Same<RecordReply> | Newest<RecordReply>,
+  decision: Same<RecordReply> | Newest<RecordReply>,
 ): Promise<QuorumRead | null> {
-  const found = present(verdict.found);
-  if (verdict.kind === "same") {
-    return { ...found, acks: MAJORITY, repaired: 0, differing: verdict.differing };
+  const found = present(decision.found);
+  if (decision.kind === "same") {
+    return { ...found, acks: MAJORITY, repaired: 0, differing: decision.differing };
   }
-  const acks = await repairRecord(quorum, name, verdict);
+  const acks = await repairRecord(quorum, name, decision);
   if (acks === null) return null;
-  return { ...found, acks, repaired: acks - verdict.holders.length, differing: NO_VOTERS };
+  return { ...found, acks, repaired: acks - decision.holders.length, differing: NO_VOTERS };
 }
 
 /**
@@ -132,22 +132,22 @@ async function repairRecord(
 
 /** Returns what the first responding node holds. That may be a stale record, or one that is never chosen. */
 export async function readAny(quorum: Quorum, name: string): Promise<ReadRecord> {
-  const { verdict } = await queryVoters<ReadResult, ReadRecord | RoundFailure>(quorum, {
+  const { decision } = await queryVoters<ReadResult, ReadRecord | RoundFailure>(quorum, {
     first: 1,
-    ask: (voter) => voter.read(name),
-    judge: (replies) => {
-      const answer = replies.at(-1)?.answer;
-      if (answer?.kind === "holds") return { kind: "final", verdict: present(answer) };
+    send: (voter) => voter.read(name),
+    evaluate: (replies) => {
+      const result = replies.at(-1)?.result;
+      if (result?.kind === "holds") return { kind: "final", decision: present(result) };
       const isLast = replies.length === quorum.voters.length;
-      return isLast ? { kind: "final", verdict: toRoundFailure(replies) } : null;
+      return isLast ? { kind: "final", decision: toRoundFailure(replies) } : null;
     },
   });
-  if ("reason" in verdict) {
-    const { reason } = verdict;
+  if ("reason" in decision) {
+    const { reason } = decision;
     const isNodeFailure = reason !== "deadline" && reason !== "subrequest_limit";
     throw new NoAgreement(isNodeFailure ? "too_few_nodes" : reason, "not_applied");
   }
-  return verdict;
+  return decision;
 }
 
 /** Returns a node's record, treating it as deleted if it has expired by that node's clock. */

@@ -54,7 +54,7 @@ export async function spread(quorum: Quorum, name: string): Promise<boolean> {
   const replies = await Promise.all(
     voters.map((voter) => attemptRead(attempts, () => voter.read(name))),
   );
-  const held = replies.flatMap((answer) => (answer.kind === "holds" ? [answer] : []));
+  const held = replies.flatMap((result) => (result.kind === "holds" ? [result] : []));
   const newest = held.toSorted((a, b) => (a.ballot < b.ballot ? 1 : -1))[0];
   if (newest === undefined || held.length < voters.length) return false;
   const behind = voters.filter((_, at) => held[at]?.ballot !== newest.ballot);
@@ -79,7 +79,7 @@ export async function renew(
   name: string,
   { withContent }: AgreeOptions = { withContent: true },
 ): Promise<boolean> {
-  const keepUnchanged = (found: RecordHead) => ({ record: toFullRecord(found), answer: null });
+  const keepUnchanged = (found: RecordHead) => ({ record: toFullRecord(found), result: null });
   const { missed } = await agree(quorum, name, keepUnchanged, {
     withContent,
     isDeletion: !withContent,

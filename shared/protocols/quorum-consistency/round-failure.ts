@@ -72,14 +72,14 @@ type AnyResult =
 export function toRoundFailure(replies: readonly VoterReply<AnyResult>[]): RoundFailure {
   let [ballot, epoch] = [NO_BALLOT, NO_BALLOT];
   let [silent, slow, rejected, foreign, expired] = [0, 0, 0, 0, 0];
-  for (const { answer, error } of replies) {
+  for (const { result, error } of replies) {
     if (error !== null && isFinal(error)) rejected += 1;
     if (error?.fault === "timeout") slow += 1;
-    if (answer === null || answer.kind === "empty") silent += 1;
-    else if (answer.kind === "foreign") foreign += 1;
-    else if (answer.kind === "expired") expired += 1;
-    else if (answer.kind === "preempted") ballot = later(ballot, answer.ballot);
-    else if ("epoch" in answer && answer.epoch !== undefined) epoch = later(epoch, answer.epoch);
+    if (result === null || result.kind === "empty") silent += 1;
+    else if (result.kind === "foreign") foreign += 1;
+    else if (result.kind === "expired") expired += 1;
+    else if (result.kind === "preempted") ballot = later(ballot, result.ballot);
+    else if ("epoch" in result && result.epoch !== undefined) epoch = later(epoch, result.epoch);
   }
   if (replies.some(({ error }) => isUpstreamSubrequestLimit(error))) {
     const reason = "subrequest_limit";

@@ -62,12 +62,12 @@ export async function prepare(
   name: string,
   options: PrepareRequest,
 ): Promise<Promised | Absent | RoundFailure> {
-  const { verdict } = await queryVoters<PrepareResult, Promises>(quorum, {
+  const { decision } = await queryVoters<PrepareResult, Promises>(quorum, {
     first: MAJORITY,
-    ask: (voter) => sendPrepare(quorum, voter, name, options),
-    judge: (replies) => evaluatePromises(replies, quorum.voters.length),
+    send: (voter) => sendPrepare(quorum, voter, name, options),
+    evaluate: (replies) => evaluatePromises(replies, quorum.voters.length),
   });
-  return verdict.kind === "promised" ? { ...verdict, ballot: options.ballot } : verdict;
+  return decision.kind === "promised" ? { ...decision, ballot: options.ballot } : decision;
 }
 
 async function sendPrepare(
@@ -76,44 +76,44 @@ async function sendPrepare(
   name: string,
   { withTime: needsTime = false, isDeletion = false, ...options }: PrepareRequest,
 ): Promise<PrepareResult> {
-  const askedAtMs = clock();
-  const withTime = needsTime || peers.aheadMs(voter.id, askedAtMs) === null;
+  const sentAtMs = clock();
+  const withTime = needsTime || peers.aheadMs(voter.id, sentAtMs) === null;
   const { epoch, ballot, withContent, needsRecord } = options;
   const request = { epoch, ballot, withContent, needsRecord, withTime, isDeletion };
-  const answer = await voter.prepare(name, request);
-  if (answer.kind === "promised") recordVoterTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
-  return answer;
+  const result = await voter.prepare(name, request);
+  if (result.kind === "promised") recordVoterTime(peers, voter, result.nowMs, [sentAtMs, clock()]);
+  return result;
 }
 
 function recordVoterTime(
   peers: VoterHealth,
   { id }: Voter,
   nowMs: number | null,
-  [askedAtMs, answeredAtMs]: readonly [number, number],
+  [sentAtMs, receivedAtMs]: readonly [number, number],
 ): void {
-  if (nowMs !== null) peers.toldTime(id, { nowMs, askedAtMs, answeredAtMs });
+  if (nowMs !== null) peers.recordTime(id, { nowMs, sentAtMs, receivedAtMs });
 }
 
 function evaluatePromises(
   replies: readonly VoterReply<PrepareResult>[],
   voters: number,
 ): Evaluation<Promises> | null {
-  const usable = replies.flatMap(({ answer }) =>
-    answer?.kind === "promised" || answer?.kind === "absent" ? [answer] : [],
+  const usable = replies.flatMap(({ result }) =>
+    result?.kind === "promised" || result?.kind === "absent" ? [result] : [],
   );
-  const epoch = usable.reduce((latest, answer) => later(latest, answer.epoch), "");
-  const current = usable.filter((answer) => answer.epoch === epoch);
-  const valid = current.flatMap((answer) => (answer.kind === "promised" ? [answer] : []));
+  const epoch = usable.reduce((latest, result) => later(latest, result.epoch), "");
+  const current = usable.filter((result) => result.epoch === epoch);
+  const valid = current.flatMap((result) => (result.kind === "promised" ? [result] : []));
   if (current.length - valid.length >= MAJORITY) {
-    return { kind: "final", verdict: { kind: "absent" } };
+    return { kind: "final", decision: { kind: "absent" } };
   }
   const [first, second] = valid;
   if (first !== undefined && second !== undefined) {
-    return { kind: "final", verdict: { kind: "promised", epoch, ...pickNewest(first, second) } };
+    return { kind: "final", decision: { kind: "promised", epoch, ...pickNewest(first, second) } };
   }
   // Fail now. The next round uses a higher ballot, and gets this voter's promise too.
-  if (replies.some(({ answer }) => answer?.kind === "preempted")) {
-    return { kind: "final", verdict: toRoundFailure(replies) };
+  if (replies.some(({ result }) => result?.kind === "preempted")) {
+    return { kind: "final", decision: toRoundFailure(replies) };
   }
   return unfinished(replies, voters, valid.length);
 }
@@ -140,9 +140,9 @@ function unfinished(
   inFavour: number,
 ): Evaluation<RoundFailure> | null {
   const open = voters - replies.length;
-  if (inFavour + open < MAJORITY) return { kind: "final", verdict: toRoundFailure(replies) };
-  const votes = replies.filter(({ answer }) => answer !== null && hasVote(answer)).length;
-  return votes === MAJORITY ? { kind: "leaning", verdict: toRoundFailure(replies) } : null;
+  if (inFavour + open < MAJORITY) return { kind: "final", decision: toRoundFailure(replies) };
+  const votes = replies.filter(({ result }) => result !== null && hasVote(result)).length;
+  return votes === MAJORITY ? { kind: "leaning", decision: toRoundFailure(replies) } : null;
 }
 
 /**
@@ -176,30 +176,31 @@ export async function accept(
   held = 0,
 ): Promise<Accepted | RoundFailure> {
   const { voters } = quorum;
-  const { verdict, all } = await queryVoters<
+  const { decision, all } = await queryVoters<
     AcceptResult,
     RoundFailure | Pick<Accepted, "kind" | "acks" | "failures">
   >(quorum, {
     first: voters.length,
-    ask: (voter) => sendAccept(quorum, voter, name, proposed),
-    judge: (replies) => {
-      const acks = held + replies.filter(({ answer }) => answer?.kind === "accepted").length;
+    send: (voter) => sendAccept(quorum, voter, name, proposed),
+    evaluate: (replies) => {
+      const acks = held + replies.filter(({ result }) => result?.kind === "accepted").length;
       const failures = held + replies.length - acks;
-      if (acks >= MAJORITY) return { kind: "final", verdict: { kind: "accepted", acks, failures } };
+      if (acks >= MAJORITY)
+        return { kind: "final", decision: { kind: "accepted", acks, failures } };
       return unfinished(replies, voters.length, acks);
     },
   });
-  if (verdict.kind === "round-failed") {
-    if (verdict.reason !== "subrequest_limit") return verdict;
+  if (decision.kind === "round-failed") {
+    if (decision.reason !== "subrequest_limit") return decision;
     return {
-      ...verdict,
+      ...decision,
       isUnsent: (await all).every(({ error }) => isUpstreamSubrequestLimit(error)),
     };
   }
   const missed = all.then((replies) =>
-    replies.filter(({ answer }) => answer?.kind !== "accepted").map(({ voter }) => voter),
+    replies.filter(({ result }) => result?.kind !== "accepted").map(({ voter }) => voter),
   );
-  return { ...verdict, missed };
+  return { ...decision, missed };
 }
 
 async function sendAccept(
@@ -208,16 +209,16 @@ async function sendAccept(
   name: string,
   { ballot, epoch, record, expiresAtMs }: Proposed,
 ): Promise<AcceptResult> {
-  const askedAtMs = clock();
-  const aheadMs = peers.aheadMs(voter.id, askedAtMs) ?? 0;
-  const answer = await voter.accept(name, {
+  const sentAtMs = clock();
+  const aheadMs = peers.aheadMs(voter.id, sentAtMs) ?? 0;
+  const result = await voter.accept(name, {
     ballot,
     epoch,
     record,
     expiresAtMs: expiresAtMs === null ? null : expiresAtMs + aheadMs,
   });
-  if (answer.kind === "accepted" || answer.kind === "expired") {
-    recordVoterTime(peers, voter, answer.nowMs, [askedAtMs, clock()]);
+  if (result.kind === "accepted" || result.kind === "expired") {
+    recordVoterTime(peers, voter, result.nowMs, [sentAtMs, clock()]);
   }
-  return answer;
+  return result;
 }

@@ -29,8 +29,8 @@ const CLOCK_KEPT_MS = 10_000;
 export interface VoterTime {
   /** The voter's time, read at some point between sending the request and receiving the reply. */
   readonly nowMs: number;
-  readonly askedAtMs: number;
-  readonly answeredAtMs: number;
+  readonly sentAtMs: number;
+  readonly receivedAtMs: number;
 }
 
 export class VoterHealth {
@@ -89,11 +89,11 @@ export class VoterHealth {
   }
 
   /** Whether the voter has been silent for at least `AWAY_MS`. */
-  isAway(voter: string, nowMs: number): boolean {
+  isUnavailable(voter: string, nowMs: number): boolean {
     return nowMs - (this.#silentSinceMs.get(voter) ?? nowMs) >= AWAY_MS;
   }
 
-  answered(voter: string, tookMs: number, nowMs: number): void {
+  succeeded(voter: string, tookMs: number, nowMs: number): void {
     this.#usualMs ??= tookMs;
     if (tookMs > this.timeoutMs) this.failed(voter, nowMs);
     else this.#late.delete(voter);
@@ -117,11 +117,11 @@ export class VoterHealth {
       : null;
   }
 
-  toldTime(voter: string, { nowMs, askedAtMs, answeredAtMs }: VoterTime): void {
-    const [leastMs, mostMs] = [nowMs - answeredAtMs, nowMs - askedAtMs];
-    const known = this.aheadMs(voter, answeredAtMs) ?? leastMs;
+  recordTime(voter: string, { nowMs, sentAtMs, receivedAtMs }: VoterTime): void {
+    const [leastMs, mostMs] = [nowMs - receivedAtMs, nowMs - sentAtMs];
+    const known = this.aheadMs(voter, receivedAtMs) ?? leastMs;
     // A slow reply is less precise than an earlier fast one, so keep the earlier estimate unless a clock was changed.
     const aheadMs = known >= leastMs && known <= mostMs ? known : leastMs;
-    this.#clocks.set(voter, { aheadMs, atMs: answeredAtMs });
+    this.#clocks.set(voter, { aheadMs, atMs: receivedAtMs });
   }
 }

@@ -54,7 +54,7 @@ export interface ListNames {
   readonly prefix: string;
   /** The last name of the previous page, or empty for the first page. */
   readonly after: string;
-  readonly most: number;
+  readonly limit: number;
 }
 
 export type ListResult =

@@ -65,9 +65,9 @@ function decidedBy(
   const { condition } = request;
   const newest = chosen.history.at(-1) ?? NO_BALLOT;
   // The new version is irrelevant here, because a new record would need another round anyway.
-  const { record, answer } = applyWrite(chosen, newest, request, nowMs);
+  const { record, result } = applyWrite(chosen, newest, request, nowMs);
   const isOutdated = condition.kind === "version" && condition.version < newest;
-  return record === null || (isOutdated && request.isBrief) ? answer : null;
+  return record === null || (isOutdated && request.isBrief) ? result : null;
 }
 
 type ExpiringWrite = QuorumWrite & { readonly expiresAtMs: number };
@@ -83,19 +83,19 @@ export function applyWrite(
   nowMs: number,
 ): Change<RecordWritten> {
   const version = versionOf(found);
-  const verdict = evaluateWrite(
+  const decision = evaluateWrite(
     { version, ops: found.ops },
     request,
     Math.min(nowMs, request.expiresAtMs),
   );
-  assert(verdict.kind !== "expired", "only voters refuse a write that is late");
-  switch (verdict.kind) {
+  assert(decision.kind !== "expired", "only voters refuse a write that is late");
+  switch (decision.kind) {
     case "answered":
-      return { record: null, answer: verdict.written };
+      return { record: null, result: decision.written };
     case "refused": {
-      const answer = verdict.written;
-      if (!isRetryable(request) || found.content === "withheld") return { record: null, answer };
-      return { record: { ...found, content: found.content, ops: verdict.ops }, answer };
+      const result = decision.written;
+      if (!isRetryable(request) || found.content === "withheld") return { record: null, result };
+      return { record: { ...found, content: found.content, ops: decision.ops }, result };
     }
     case "accepted": {
       const effect =
@@ -104,12 +104,12 @@ export function applyWrite(
       const record: VotedRecord = {
         content: request.content,
         history: historyWith(found.history, next),
-        ops: isRetryable(request) ? [...verdict.ops, known] : verdict.ops,
+        ops: isRetryable(request) ? [...decision.ops, known] : decision.ops,
       };
       if (request.content === null)
-        return { record, answer: { kind: "deleted", isReplayed: false } };
+        return { record, result: { kind: "deleted", isReplayed: false } };
       const isCreated = version === null;
-      return { record, answer: { kind: "written", version: next, isCreated, isReplayed: false } };
+      return { record, result: { kind: "written", version: next, isCreated, isReplayed: false } };
     }
   }
 }

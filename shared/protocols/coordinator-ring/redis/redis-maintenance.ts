@@ -89,7 +89,7 @@ export function redisMaintenance(parts: RedisNodes): RingMaintenance {
   const nodes = redisNodes(parts);
   return {
     ...nodes,
-    told: (node, partitions) =>
+    partitionStatus: (node, partitions) =>
       runStatus(redisOf(node), partitions.map(keysOf(node).partition), [], options()),
     ...admission(parts),
     async list(node, request) {

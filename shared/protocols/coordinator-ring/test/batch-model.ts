@@ -10,13 +10,13 @@ type Replies<Method extends "readAll" | "range"> = Awaited<ReturnType<RingNodes[
 
 export function readAll(
   model: NodeModel,
-  asks: readonly ReadRequest[],
+  requests: readonly ReadRequest[],
   bytesMax: number,
 ): Replies<"readAll"> {
   let bytes = 0;
-  return asks.map((ask) => {
-    const reply = model.read(ask);
-    if (reply.kind !== "read" || !ask.isWhole) return reply;
+  return requests.map((request) => {
+    const reply = model.read(request);
+    if (reply.kind !== "read" || !request.isWhole) return reply;
     const records = reply.records.map((record) => {
       const { value } = record;
       if (value === null) return record;
@@ -30,19 +30,19 @@ export function readAll(
   });
 }
 
-export function range(model: NodeModel, ask: RangeRequest): Replies<"range"> {
+export function range(model: NodeModel, request: RangeRequest): Replies<"range"> {
   const replies: Replies<"range">[number][] = [];
-  let left = ask.limit;
-  for (const [at, partition] of ask.partitions.entries()) {
+  let left = request.limit;
+  for (const [at, partition] of request.partitions.entries()) {
     const listed = model.list({ ...partition, after: "", limit: Number.POSITIVE_INFINITY });
     if (listed.kind !== "listed") {
       replies.push(listed);
       continue;
     }
-    const from = at === 0 ? ask.fromFirst : ask.from;
+    const from = at === 0 ? request.fromFirst : request.from;
     const isInside = (member: string) =>
       (member > from.slice(1) || (from.startsWith("[") && member === from.slice(1))) &&
-      member < ask.to.slice(1);
+      member < request.to.slice(1);
     const names = listed.entries.map(({ key }) => indexMember(key));
     const members = names.filter(isInside).slice(0, left);
     replies.push({ kind: "listed", members });

@@ -60,7 +60,7 @@ class Pair {
   }
 
   /** Makes one random call to both. Returns [call, real reply, model's reply]. */
-  async ask(): Promise<readonly [string, unknown, unknown]> {
+  async request(): Promise<readonly [string, unknown, unknown]> {
     const { upTo, pick } = this.#seededRandom;
     this.#turn += 1;
     if (upTo(12) === 0) this.#epoch += 1;
@@ -119,7 +119,7 @@ class Pair {
       to: pick("(u", "(t9 x"),
       limit: 1 + upTo(4),
     };
-    const ask = pick(
+    const request = pick(
       ...Array(6).fill(async () => {
         const reply = await real.write(NODE, write);
         if (reply.kind === "applied" && reply.record.value !== null) {
@@ -145,7 +145,8 @@ class Pair {
           await real.promise(NODE, { partitions }),
           model.promise(NODE, { partitions }),
         ] as const,
-      async () => ["told", await real.told(NODE, [0, 9]), model.told([0, 9])] as const,
+      async () =>
+        ["told", await real.partitionStatus(NODE, [0, 9]), model.partitionStatus([0, 9])] as const,
       async () => ["list", await real.list(NODE, list), model.list(list)] as const,
       async () =>
         ["complete", (await real.complete(NODE, [at]))[0], model.complete([at])[0]] as const,
@@ -153,22 +154,22 @@ class Pair {
         const found = model.read({ partition, epoch: 99, keys, isWhole: false });
         const given = found.kind === "read" ? found.records : [];
         const same = given.map((record, at) => ({ key: keys[at] as (typeof keys)[0], record }));
-        const ask = { ...at, expiresAtMs, records: same };
-        return ["collect", await real.collect(NODE, ask), model.collect(ask)] as const;
+        const request = { ...at, expiresAtMs, records: same };
+        return ["collect", await real.collect(NODE, request), model.collect(request)] as const;
       },
       async () => {
         const { identity } = await real.identify(NODE, `nonce${this.#turn}`);
         model.nodeIdentity ??= identity;
         const other = { ...identity, createdAt: identity.createdAt - pick(0, 0, 0, 1) };
-        const ask = { partitions, identity: other, expiresAtMs };
-        return ["admit", await real.admit(NODE, ask), model.admit(ask)] as const;
+        const request = { partitions, identity: other, expiresAtMs };
+        return ["admit", await real.admit(NODE, request), model.admit(request)] as const;
       },
       async () => {
-        const ask = { ...at, epoch: epoch - pick(0, 1, 1, 1) };
-        return ["forget", await real.forget(NODE, ask), model.forget(ask)] as const;
+        const request = { ...at, epoch: epoch - pick(0, 1, 1, 1) };
+        return ["forget", await real.forget(NODE, request), model.forget(request)] as const;
       },
     );
-    return await ask();
+    return await request();
   }
 
   /** The model's marks that Redis lacks. Redis may have more, which are outdated. */
@@ -197,7 +198,7 @@ describe("the model of a node", () => {
     const compare = async (seed: number) => {
       const pair = new Pair(seed);
       for (let turn = 0; turn < 150; turn += 1) {
-        const [what, real, model] = await pair.ask();
+        const [what, real, model] = await pair.request();
         expect(withoutNow(real), `${what}, seed ${seed}, turn ${turn}`).toEqual(withoutNow(model));
         const kind = (real as { readonly kind?: string }).kind ?? "";
         kinds.set(`${what} ${kind}`, (kinds.get(`${what} ${kind}`) ?? 0) + 1);

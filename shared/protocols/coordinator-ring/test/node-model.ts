@@ -58,16 +58,16 @@ export class NodeModel {
     this.nodeIdentity = null;
   }
 
-  write(ask: WriteRequest): WriteReply {
-    const meta = this.raised(ask);
+  write(request: WriteRequest): WriteReply {
+    const meta = this.raised(request);
     if ("kind" in meta) return meta;
-    const record = this.recordOf(ask.partition, ask.key);
-    const isSettled = meta.complete === ask.epoch || record.ballot.epoch === ask.epoch;
+    const record = this.recordOf(request.partition, request.key);
+    const isSettled = meta.complete === request.epoch || record.ballot.epoch === request.epoch;
     if (!isSettled) return { kind: "unsettled" };
     const { endsAtMs, ops } = expiryOf(record);
     const isOver = endsAtMs !== null && this.#clock() >= endsAtMs;
     const version = isOver ? null : (record.value?.version ?? null);
-    const verdict = evaluateWrite({ version, ops: parseOps(ops) }, ask, this.#clock());
+    const verdict = evaluateWrite({ version, ops: parseOps(ops) }, request, this.#clock());
     if (verdict.kind === "expired") return verdict;
     if (verdict.kind === "answered") return { kind: "judged", written: verdict.written };
     if (verdict.kind === "refused") {
@@ -75,60 +75,61 @@ export class NodeModel {
       const value = isEnding ? null : record.value;
       const entry = value && endsAtMs !== null ? expiring(value.version, endsAtMs) : "";
       const ordered =
-        isEnding || this.isKeptByAll(ask)
-          ? { ballot: this.nextBallot(meta, ask.epoch), atMs: this.#clock() }
+        isEnding || this.isKeptByAll(request)
+          ? { ballot: this.nextBallot(meta, request.epoch), atMs: this.#clock() }
           : record;
       const left = { ...ordered, value, ops: entry + opsText(verdict.ops) };
-      this.put(ask.partition, ask.key, left);
+      this.put(request.partition, request.key, left);
       return { kind: "judged", written: verdict.written };
     }
-    const ballot = this.nextBallot(meta, ask.epoch);
+    const ballot = this.nextBallot(meta, request.epoch);
     const value =
-      ask.content === null
+      request.content === null
         ? null
-        : { ...ask.content, version: `${ballot.epoch}-${ballot.counter}-${ask.partition}` };
+        : { ...request.content, version: `${ballot.epoch}-${ballot.counter}-${request.partition}` };
     const effect = value === null ? "deleted" : version === null ? "created" : "updated";
-    const remembered = opsText([...verdict.ops, knownOp(ask, effect, value?.version ?? null)]);
+    const remembered = opsText([...verdict.ops, knownOp(request, effect, value?.version ?? null)]);
     const entry =
-      ask.ttlMs === undefined
+      request.ttlMs === undefined
         ? ""
-        : expiring(value?.version ?? "", Math.floor(this.#clock()) + ask.ttlMs);
+        : expiring(value?.version ?? "", Math.floor(this.#clock()) + request.ttlMs);
     const next = { ballot, value, ops: entry + remembered, atMs: this.#clock() };
-    this.put(ask.partition, ask.key, next);
+    this.put(request.partition, request.key, next);
     return { kind: "applied", record: next, isCreated: effect === "created" };
   }
 
-  accept(ask: RecordsRequest): Reply<"accept"> {
-    const meta = this.raised(ask);
+  accept(request: RecordsRequest): Reply<"accept"> {
+    const meta = this.raised(request);
     if ("kind" in meta) return meta;
-    const ballotOf = (key: RingKey) => this.recordOf(ask.partition, key).ballot;
-    const newer = ask.records.filter(({ key, record }) => {
+    const ballotOf = (key: RingKey) => this.recordOf(request.partition, key).ballot;
+    const newer = request.records.filter(({ key, record }) => {
       return compareBallots(record.ballot, ballotOf(key)) > 0;
     });
     const isNew = newer.some(({ key }) => ballotOf(key).epoch === 0);
-    if (isNew && this.#clock() > ask.expiresAtMs) return this.expired();
-    for (const { key, record } of newer) this.put(ask.partition, key, record);
+    if (isNew && this.#clock() > request.expiresAtMs) return this.expired();
+    for (const { key, record } of newer) this.put(request.partition, key, record);
     return { kind: "held" };
   }
 
-  settle(ask: RecordsRequest): Reply<"settle"> {
-    const meta = this.raised(ask);
+  settle(request: RecordsRequest): Reply<"settle"> {
+    const meta = this.raised(request);
     if ("kind" in meta) return meta;
-    if (this.#clock() > ask.expiresAtMs) return this.expired();
-    for (const { key, record } of ask.records) {
-      const own = this.recordOf(ask.partition, key);
-      if (own.ballot.epoch === ask.epoch) continue;
-      const knows = meta.complete === ask.epoch || compareBallots(own.ballot, record.ballot) >= 0;
+    if (this.#clock() > request.expiresAtMs) return this.expired();
+    for (const { key, record } of request.records) {
+      const own = this.recordOf(request.partition, key);
+      if (own.ballot.epoch === request.epoch) continue;
+      const knows =
+        meta.complete === request.epoch || compareBallots(own.ballot, record.ballot) >= 0;
       const newest = knows ? own : record;
-      const ballot = this.nextBallot(meta, ask.epoch);
-      this.put(ask.partition, key, { ...newest, ballot, atMs: this.#clock() });
+      const ballot = this.nextBallot(meta, request.epoch);
+      this.put(request.partition, key, { ...newest, ballot, atMs: this.#clock() });
     }
     return { kind: "settled" };
   }
 
-  read(ask: ReadRequest): Reply<"read"> {
-    const { partition, epoch, keys, isWhole } = ask;
-    const meta = this.served(ask);
+  read(request: ReadRequest): Reply<"read"> {
+    const { partition, epoch, keys, isWhole } = request;
+    const meta = this.served(request);
     if (meta === undefined) return { kind: "absent" };
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     const records = keys.map((key) => {
@@ -155,7 +156,7 @@ export class NodeModel {
     });
   }
 
-  told(partitions: readonly number[]): Reply<"told"> {
+  partitionStatus(partitions: readonly number[]): Reply<"told"> {
     return partitions.map((partition) => {
       const meta = this.partitions.get(partition);
       if (meta === undefined) return null;
@@ -187,9 +188,9 @@ export class NodeModel {
     return "admitted";
   }
 
-  list(ask: ListRequest): Reply<"list"> {
-    const { partition, epoch, after, limit } = ask;
-    const meta = this.served(ask);
+  list(request: ListRequest): Reply<"list"> {
+    const { partition, epoch, after, limit } = request;
+    const meta = this.served(request);
     if (meta === undefined) return { kind: "absent" };
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     const records = this.records.get(partition);
@@ -210,29 +211,29 @@ export class NodeModel {
     return { marks, cursor: null, unmarked: null };
   }
 
-  refresh(ask: InPartition): Reply<"refresh"> {
-    const meta = this.raised(ask);
+  refresh(request: InPartition): Reply<"refresh"> {
+    const meta = this.raised(request);
     return "kind" in meta ? meta : { kind: "refreshed" };
   }
 
-  complete(asks: readonly InPartition[]): Reply<"complete"> {
-    return asks.map((ask) => {
-      const meta = this.raised(ask);
+  complete(requests: readonly InPartition[]): Reply<"complete"> {
+    return requests.map((request) => {
+      const meta = this.raised(request);
       if ("kind" in meta) return meta;
-      meta.complete = ask.epoch;
+      meta.complete = request.epoch;
       return { kind: "completed" };
     });
   }
 
-  collect(ask: RecordsRequest): Reply<"collect"> {
-    const meta = this.raised(ask);
+  collect(request: RecordsRequest): Reply<"collect"> {
+    const meta = this.raised(request);
     if ("kind" in meta) return meta;
-    if (this.#clock() > ask.expiresAtMs) return this.expired();
-    for (const { key, record } of ask.records) {
-      const own = this.recordOf(ask.partition, key);
+    if (this.#clock() > request.expiresAtMs) return this.expired();
+    for (const { key, record } of request.records) {
+      const own = this.recordOf(request.partition, key);
       const isGone = own.value === null || expiryOf(own).endsAtMs !== null;
       if (isGone && compareBallots(own.ballot, record.ballot) === 0) {
-        this.put(ask.partition, key, { ...NOTHING, ops: own.ops });
+        this.put(request.partition, key, { ...NOTHING, ops: own.ops });
       }
     }
     return { kind: "collected" };
@@ -264,9 +265,9 @@ export class NodeModel {
     return meta !== undefined && meta.promised >= minEpoch ? meta : undefined;
   }
 
-  protected raised(ask: InPartition): Partition | NodeRejection {
-    const { epoch } = ask;
-    const meta = this.served(ask);
+  protected raised(request: InPartition): Partition | NodeRejection {
+    const { epoch } = request;
+    const meta = this.served(request);
     if (meta === undefined) return { kind: "absent" };
     if (epoch < meta.promised) return { kind: "stale", epoch: meta.promised };
     meta.promised = epoch;

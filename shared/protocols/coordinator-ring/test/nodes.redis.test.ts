@@ -17,7 +17,7 @@ describe("a node in Redis", () => {
     const node = redisMaintenance({ keysOf: nodeKeys(`plain-${Date.now()}`), redisOf: () => port });
     const at = { partition: 0, epoch: 1 };
     await node.identity(NODE);
-    await node.told(NODE, [0]);
+    await node.partitionStatus(NODE, [0]);
     await node.read(NODE, { ...at, keys: KEYS, isWhole: true });
     await node.list(NODE, { ...at, after: "", limit: 10 });
     await node.forget(NODE, at);
@@ -41,7 +41,7 @@ describe("a node in Redis", () => {
     const again = await node.identify(NODE, "first");
     expect(again.identity).not.toEqual(identity);
     expect(await node.admit(NODE, admission)).toBe("refused");
-    expect(await node.told(NODE, [0])).toEqual([null]);
+    expect(await node.partitionStatus(NODE, [0])).toEqual([null]);
   });
 
   /** A node that leads partition 0. */

@@ -85,7 +85,7 @@ function heldValue(parts: readonly RedisReply[]): Held<ReadValue | null> {
 
 export const runList = defineScript<
   string[],
-  [members: string, prefix: string, after: string, most: number],
+  [members: string, prefix: string, after: string, limit: number],
   ListResult
 >(listSource, (reply) => {
   const [kind, epoch, born, ...names] = list(reply);
@@ -155,7 +155,7 @@ const isOne = (reply: RedisReply) => integer(reply) === 1;
 export const runAdmit = defineScript<string[], string[], boolean>(admitSource, isOne);
 export const runCollect = defineScript<string[], string[], boolean>(collectSource, isOne);
 export const runRelist = defineScript<string[], string[], boolean>(relistSource, isOne);
-export const runHint = defineScript<[hints: string], [name: string, most: number], boolean>(
+export const runHint = defineScript<[hints: string], [name: string, limit: number], boolean>(
   withClock(hintSource),
   isOne,
 );
@@ -163,7 +163,7 @@ export const runBallots = defineScript<string[], [], readonly string[]>(ballotsS
   list(reply).map(text),
 );
 
-export const runDeleted = defineScript<string[], [beforeMs: number, most: number], Deleted>(
+export const runDeleted = defineScript<string[], [beforeMs: number, limit: number], Deleted>(
   deletedSource,
   (reply) => {
     const [nextAt, names, expired] = list(reply);

@@ -176,7 +176,7 @@ export class RedisNode implements Node {
   }
 
   /** Checks whether the node has its data. Costs two commands, whereas `standing` reads the epoch of every stripe. */
-  look(): Promise<Probed> {
+  probe(): Promise<Probed> {
     return runProbe(this.#redis, markKeys(this.#keys), [this.#members], this.#options);
   }
 

@@ -45,7 +45,7 @@ export async function chaosRun(
   const history = new History<KeyValueCall, KeyValueAnswer>(world.clock);
   const isRough = world.chance(0.8);
   if (isRough) {
-    const some = (most: number) => (world.chance(0.5) ? world.random() * most : 0);
+    const some = (limit: number) => (world.chance(0.5) ? world.random() * limit : 0);
     cluster.network.conditions = {
       lostRequest: some(0.15),
       lostResponse: some(0.15),

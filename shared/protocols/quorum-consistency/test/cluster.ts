@@ -56,44 +56,44 @@ export class Cluster {
 
   #node(process: Process, id: string, node: ModelNode): Node {
     const nowMs = () => this.world.clock() + (this.aheadMs.get(id) ?? 0);
-    const ask = <Answer>(action: () => Answer): Promise<Answer> => {
+    const send = <Result>(action: () => Result): Promise<Result> => {
       if (this.requests >= this.requestsMax) return Promise.reject(subrequestLimitError("redis"));
       this.requests += 1;
       return this.network.call({ from: process.name, to: id, timeoutMs: this.timeoutMs, action });
     };
     return {
       id,
-      read: (name) => ask(() => node.read(MEMBERS, name, nowMs())),
-      readMany: (names) => ask(() => node.readMany(MEMBERS, names, nowMs())),
-      list: (asked) => ask(() => node.list(MEMBERS, asked)),
-      deleteExpired: (values) => ask(() => node.deleteExpired(MEMBERS, values, nowMs())),
-      prepare: (name, asked) =>
-        ask(() => {
-          const answer = node.prepare(MEMBERS, name, asked, nowMs());
+      read: (name) => send(() => node.read(MEMBERS, name, nowMs())),
+      readMany: (names) => send(() => node.readMany(MEMBERS, names, nowMs())),
+      list: (request) => send(() => node.list(MEMBERS, request)),
+      deleteExpired: (values) => send(() => node.deleteExpired(MEMBERS, values, nowMs())),
+      prepare: (name, request) =>
+        send(() => {
+          const result = node.prepare(MEMBERS, name, request, nowMs());
           this.onPrepared(process, id);
-          return answer;
+          return result;
         }),
-      accept: (name, asked) => ask(() => node.accept(MEMBERS, name, asked, nowMs())),
-      standing: () => ask(() => node.standing(MEMBERS)),
-      join: (nonce) => ask(() => node.join(nonce, nowMs())),
-      admit: (candidate, epoch) => ask(() => node.admit(MEMBERS, candidate, epoch)),
-      begin: (epoch) => ask(() => node.begin(MEMBERS, epoch)),
-      names: (stripe, after, most) => ask(() => node.names(stripe, after, most)),
-      ballots: (names) => ask(() => node.ballots(names)),
-      hint: (other, name) => ask(() => node.hint(other, name)),
+      accept: (name, request) => send(() => node.accept(MEMBERS, name, request, nowMs())),
+      standing: () => send(() => node.standing(MEMBERS)),
+      join: (nonce) => send(() => node.join(nonce, nowMs())),
+      admit: (candidate, epoch) => send(() => node.admit(MEMBERS, candidate, epoch)),
+      begin: (epoch) => send(() => node.begin(MEMBERS, epoch)),
+      names: (stripe, after, limit) => send(() => node.names(stripe, after, limit)),
+      ballots: (names) => send(() => node.ballots(names)),
+      hint: (other, name) => send(() => node.hint(other, name)),
       hints: (other) =>
-        ask(() => {
+        send(() => {
           const pending = node.hints.get(other)?.size ?? 0;
           return { pending, oldestAtMs: null, isOverflowed: false };
         }),
-      hinted: (other, most) => ask(() => [...(node.hints.get(other) ?? [])].slice(0, most)),
+      hinted: (other, limit) => send(() => [...(node.hints.get(other) ?? [])].slice(0, limit)),
       forget: (other, names) =>
-        ask(() => {
+        send(() => {
           for (const name of names) node.hints.get(other)?.delete(name);
         }),
-      deleted: (beforeMs, most) => ask(() => node.deleted(beforeMs, most)),
-      relist: () => ask(() => {}),
-      collect: (name, ballot) => ask(() => node.collect(MEMBERS, name, ballot)),
+      deleted: (beforeMs, limit) => send(() => node.deleted(beforeMs, limit)),
+      relist: () => send(() => {}),
+      collect: (name, ballot) => send(() => node.collect(MEMBERS, name, ballot)),
     };
   }
 }

@@ -19,7 +19,7 @@ describe("a key that was deleted with a fencing token", () => {
       const op = { id: `op${++ids}`, body: "", nonce: "" };
       const condition = { kind: "none", fence: { lock: "jobs/l", number } } as const;
       const quorum = cluster.quorum(process, 5_000);
-      return (await write(quorum, "k", { content, op, condition })).answer.kind;
+      return (await write(quorum, "k", { content, op, condition })).result.kind;
     };
     const collectAfter = async (ms: number) => {
       await world.sleep(ms);

@@ -54,11 +54,11 @@ describe("ten isolates that replace the same version from 250 ms away", () => {
   it("have one winner, and all learn their outcome within one attempt", async ({ expect }) => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const { world, fromColdIsolate, put } = clusterAt(250, seed);
-      const { answer } = await world.run(put("first"));
-      const version = answer.kind === "written" ? answer.version : "";
+      const { result } = await world.run(put("first"));
+      const version = result.kind === "written" ? result.version : "";
       const racing = Array.from({ length: 10 }, async (_, at) => {
         await world.sleep(world.between(0, 50));
-        return (await put(`w${at}`, { kind: "version", version })).answer.kind;
+        return (await put(`w${at}`, { kind: "version", version })).result.kind;
       });
       const kinds = await world.run(Promise.all(racing));
       expect(kinds.toSorted()).toEqual([...Array(9).fill("refused"), "written"]);
@@ -71,11 +71,11 @@ describe("ten isolates that replace the same version from 250 ms away", () => {
 describe("a preempted write with the caller's own idempotency key", () => {
   it("gets the same rejection when it is retried", async ({ expect }) => {
     const { world, put } = clusterAt(20);
-    const { answer } = await world.run(put("first"));
-    const version = answer.kind === "written" ? answer.version : "";
+    const { result } = await world.run(put("first"));
+    const version = result.kind === "written" ? result.version : "";
     const race = async () => {
       const writes = ["x", "y"].map((id) => put(id, { kind: "version", version }, false));
-      return (await world.run(Promise.all(writes))).map((agreed) => agreed.answer);
+      return (await world.run(Promise.all(writes))).map((agreed) => agreed.result);
     };
     const answers = await race();
     await world.run(put("later"));

@@ -17,21 +17,21 @@ function newCluster() {
   const process = cluster.process("p");
   const quorum = () => cluster.quorum(process, 5_000);
   let ids = 0;
-  const ask = async (asked: Pick<RecordWrite, "content" | "ttlMs">, condition: Precondition) => {
+  const send = async (asked: Pick<RecordWrite, "content" | "ttlMs">, condition: Precondition) => {
     const op = { id: `op${++ids}`, body: "", nonce: "" };
-    return (await write(quorum(), "k", { ...asked, condition, op })).answer;
+    return (await write(quorum(), "k", { ...asked, condition, op })).result;
   };
   const put = (text: string, ttlMs?: number, condition: Precondition = { kind: "none" }) => {
     const expiry = ttlMs === undefined ? {} : { ttlMs };
-    return ask({ content: { valueBase64: text, contentType: "" }, ...expiry }, condition);
+    return send({ content: { valueBase64: text, contentType: "" }, ...expiry }, condition);
   };
   const get = async () => (await read(quorum(), "k")).record.content?.valueBase64 ?? null;
   /** The nodes that a call does not reach. */
   const without = async <Result>(node: string, call: () => Promise<Result>): Promise<Result> => {
     cluster.network.stop(node);
-    const result = await call();
+    const returned = await call();
     cluster.network.start(node);
-    return result;
+    return returned;
   };
   return { world, cluster, quorum, put, get, without };
 }

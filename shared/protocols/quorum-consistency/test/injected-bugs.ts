@@ -27,19 +27,19 @@ import { type Register, register } from "./workload.ts";
 
 /** Returns the newest of the first two replies, and repairs nothing. */
 async function newest(quorum: Quorum, name: string): Promise<Held<VotedRecord>> {
-  const { verdict } = await queryVoters(quorum, {
+  const { decision } = await queryVoters(quorum, {
     first: MAJORITY,
-    ask: (voter) => voter.read(name),
-    judge: (replies: readonly VoterReply<ReadResult>[]) => {
-      const held = replies.flatMap(({ answer }) => (answer?.kind === "holds" ? [answer] : []));
+    send: (voter) => voter.read(name),
+    evaluate: (replies: readonly VoterReply<ReadResult>[]) => {
+      const held = replies.flatMap(({ result }) => (result?.kind === "holds" ? [result] : []));
       const isEnough = held.length >= MAJORITY;
       if (!isEnough && replies.length < quorum.voters.length) return null;
       const [found = null] = held.toSorted((a, b) => (a.ballot < b.ballot ? 1 : -1));
-      return { kind: "final", verdict: isEnough ? found : null };
+      return { kind: "final", decision: isEnough ? found : null };
     },
   });
-  if (verdict === null) throw new NoAgreement("too_few_nodes", "not_applied");
-  return verdict;
+  if (decision === null) throw new NoAgreement("too_few_nodes", "not_applied");
+  return decision;
 }
 
 const readNewest: Register["read"] = async (quorum, name) => (await newest(quorum, name)).record;
@@ -49,8 +49,8 @@ const readByClocks: Register["read"] = (quorum, name) => {
   const voters = quorum.voters.map((voter) => ({
     ...voter,
     read: async (key: string) => {
-      const answer = await voter.read(key);
-      return answer.kind === "holds" ? { ...answer, ...present(answer) } : answer;
+      const result = await voter.read(key);
+      return result.kind === "holds" ? { ...result, ...present(result) } : result;
     },
   }));
   return register.read({ ...quorum, voters }, name);
@@ -64,16 +64,16 @@ const writeUnpromised =
     const found = await newest(quorum, name);
     const ballot = newBallot(clock, random, isAboveFound ? found.ballot : NO_BALLOT);
     const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
-    const { record, answer } = applyWrite(found.record, ballot, write, clock());
-    if (record === null) return answer;
+    const { record, result } = applyWrite(found.record, ballot, write, clock());
+    if (record === null) return result;
     const proposed = { ballot, epoch: found.epoch, record, expiresAtMs: write.expiresAtMs };
     const accepted = await accept(quorum, name, proposed);
-    if (accepted.kind === "accepted") return answer;
+    if (accepted.kind === "accepted") return result;
     throw new NoAgreement("contended", "unknown");
   };
 
 /** The same quorum, but `change` is applied to every promise. */
-function withPromises(quorum: Quorum, change: (answer: PrepareResult) => PrepareResult): Quorum {
+function withPromises(quorum: Quorum, change: (result: PrepareResult) => PrepareResult): Quorum {
   const voters = quorum.voters.map(
     (voter): Voter => ({
       ...voter,
@@ -84,10 +84,10 @@ function withPromises(quorum: Quorum, change: (answer: PrepareResult) => Prepare
 }
 
 /** Removes from a record the list of the writes that led to it. */
-function withoutHistory(answer: PrepareResult): PrepareResult {
-  if (answer.kind !== "promised") return answer;
-  const { record } = answer;
-  return { ...answer, record: { ...record, history: [NO_BALLOT, ...record.history.slice(-1)] } };
+function withoutHistory(result: PrepareResult): PrepareResult {
+  if (result.kind !== "promised") return result;
+  const { record } = result;
+  return { ...result, record: { ...record, history: [NO_BALLOT, ...record.history.slice(-1)] } };
 }
 
 class Refusal extends Error {
@@ -101,16 +101,16 @@ class Refusal extends Error {
 /** Returns a rejection as soon as the newest record is seen. */
 const refuseEarly: Register["write"] = async (quorum, name, asked) => {
   const { deadline, clock } = quorum.attempts;
-  const look = (answer: PrepareResult) => {
-    if (answer.kind !== "promised") return answer;
-    const version = versionOf(answer.record);
+  const look = (result: PrepareResult) => {
+    if (result.kind !== "promised") return result;
+    const version = versionOf(result.record);
     const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
-    const { answer: written } = applyWrite(answer.record, "", write, clock());
+    const { result: written } = applyWrite(result.record, "", write, clock());
     if (written.kind === "refused" && version !== null) throw new Refusal(written);
-    return answer;
+    return result;
   };
   try {
-    return (await write(withPromises(quorum, look), name, asked)).answer;
+    return (await write(withPromises(quorum, look), name, asked)).result;
   } catch (error) {
     if (error instanceof Refusal) return error.written;
     throw error;
@@ -130,7 +130,7 @@ const hurry: Register["write"] = async (quorum, name, asked) => {
       return Promise.race([voter.prepare(key, wanted), late]);
     },
   }));
-  return (await write({ ...quorum, voters }, name, asked)).answer;
+  return (await write({ ...quorum, voters }, name, asked)).result;
 };
 
 class Amnesiac extends ModelNode {
@@ -180,7 +180,7 @@ export const WRONG = {
     register: {
       ...register,
       write: async (quorum, name, asked) =>
-        (await write(withPromises(quorum, withoutHistory), name, asked)).answer,
+        (await write(withPromises(quorum, withoutHistory), name, asked)).result,
     },
   },
   "a refusal because of a record that no majority holds": {

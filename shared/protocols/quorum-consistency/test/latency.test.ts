@@ -77,7 +77,7 @@ describe("latency", () => {
     const written = writers.map((name) =>
       write(cluster.quorum(cluster.process(name), DEADLINE_MS), "hot", asked(name)),
     );
-    const answers = (await world.run(Promise.all(written))).map(({ answer }) => answer);
+    const answers = (await world.run(Promise.all(written))).map(({ result }) => result);
     expect(answers.every(({ kind }) => kind === "written")).toBe(true);
   });
 });

@@ -30,7 +30,7 @@ async function twoCreations(
     const op = { id: process.name, body: "", nonce: "" };
     const condition = { kind: "absent" } as const;
     const quorum = cluster.quorum(process, DEADLINE_MS);
-    return (await write(quorum, "key", { content, condition, op })).answer;
+    return (await write(quorum, "key", { content, condition, op })).result;
   };
   // The first caller's ballot stays the highest, and only a and b have seen it.
   first.setClock(DEADLINE_MS);

@@ -63,27 +63,27 @@ export class ModelNode {
 
   readMany(members: string, names: readonly string[], nowMs: number): ReadManyResult {
     const answers = names.map((name) => this.read(members, name, nowMs));
-    const held = answers.flatMap((answer) => (answer.kind === "holds" ? [answer] : []));
+    const held = answers.flatMap((result) => (result.kind === "holds" ? [result] : []));
     const records = held.map(({ epoch, ballot, record }) => {
       const version = versionOf(record) ?? "";
       const value = record.content && { version, ...record.content };
       return { epoch: bornIn(epoch), ballot, record: value };
     });
-    const told = held.some((answer) => answer.nowMs !== null) ? nowMs : null;
-    return answers.find(hasNoVote) ?? { kind: "holds", nowMs: told, records };
+    const reportedMs = held.some((result) => result.nowMs !== null) ? nowMs : null;
+    return answers.find(hasNoVote) ?? { kind: "holds", nowMs: reportedMs, records };
   }
 
-  list(members: string, { prefix, after, most }: ListNames): ListResult {
+  list(members: string, { prefix, after, limit }: ListNames): ListResult {
     const mark = this.#markOf(members, after);
     if ("kind" in mark) return mark;
     const stripe = after === "" ? 0 : stripeOf(after);
     const names: string[] = [];
-    for (let at = stripe; at < STRIPES && names.length < most; at += 1) {
+    for (let at = stripe; at < STRIPES && names.length < limit; at += 1) {
       const ofStripe = this.names(at, at === stripe ? after : "", Number.POSITIVE_INFINITY);
       names.push(...ofStripe.filter((name) => name.startsWith(prefix)));
     }
     const { epoch, born } = mark;
-    return { kind: "lists", epoch, born, names: names.slice(0, most) };
+    return { kind: "lists", epoch, born, names: names.slice(0, limit) };
   }
 
   prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareResult {
@@ -182,11 +182,11 @@ export class ModelNode {
     return true;
   }
 
-  names(stripe: number, after: string, most: number): readonly string[] {
+  names(stripe: number, after: string, limit: number): readonly string[] {
     const names = [...this.registers].flatMap(([name, { accepted }]) =>
       accepted !== NO_BALLOT && stripeOf(name) === stripe && name > after ? [name] : [],
     );
-    return names.sort().slice(0, most);
+    return names.sort().slice(0, limit);
   }
 
   ballots(names: readonly string[]): readonly string[] {
@@ -198,10 +198,10 @@ export class ModelNode {
     this.hints.set(node, hints.add(name));
   }
 
-  deleted(beforeMs: number, most: number): Deleted {
+  deleted(beforeMs: number, limit: number): Deleted {
     const [names, expired] = [this.#deletedAtMs, this.#endsAtMs].map((atMs) => {
       const inOrder = [...atMs].sort(([, one], [, other]) => one - other);
-      const due = inOrder.filter(([, ms]) => ms <= beforeMs).slice(0, most);
+      const due = inOrder.filter(([, ms]) => ms <= beforeMs).slice(0, limit);
       return { due: due.map(([name]) => name), next: inOrder.slice(due.length, due.length + 1) };
     });
     const next = [names, expired].flatMap((found) => found?.next.map(([, ms]) => ms) ?? []);
@@ -266,5 +266,5 @@ export class ModelNode {
 }
 
 const bornIn = (epoch: string) => epoch.split(" ")[0] ?? "";
-const hasNoVote = (answer: ReadResult): answer is NoVote => answer.kind !== "holds";
+const hasNoVote = (result: ReadResult): result is NoVote => result.kind !== "holds";
 const doesExpire = (record: VotedRecord) => leftMs(versionOf(record), 0) !== null;

@@ -59,7 +59,7 @@ describe("a record that one node received and the other lost during a call", () 
   });
 
   it("is listed", async ({ expect }) => {
-    const all = { prefix: "", after: "", most: 10 };
+    const all = { prefix: "", after: "", limit: 10 };
     expect((await whileRecovering((quorum) => listNames(quorum, all))).names).toEqual(["k"]);
   });
 });

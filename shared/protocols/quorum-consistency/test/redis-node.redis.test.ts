@@ -38,8 +38,8 @@ const recordOf = (
 
 describe("a node in Redis", () => {
   /** Both replies must include or omit the time, but the times may differ. */
-  const timeless = (expect: ExpectStatic, answer: object) =>
-    "nowMs" in answer && answer.nowMs !== null ? { ...answer, nowMs: expect.any(Number) } : answer;
+  const timeless = (expect: ExpectStatic, result: object) =>
+    "nowMs" in result && result.nowMs !== null ? { ...result, nowMs: expect.any(Number) } : result;
 
   it("withholds a value above the limit of a read", async ({ expect }) => {
     const member = { id: "a", keys: keysOfNew(), members: MEMBERS };
@@ -62,9 +62,9 @@ describe("a node in Redis", () => {
 
   it("responds to 5,000 random calls as the model does", async ({ expect }) => {
     const random = seededRandom(7);
-    const upTo = (most: number) => Math.floor(random() * (most + 1));
+    const upTo = (limit: number) => Math.floor(random() * (limit + 1));
     const seen = new Set<string>();
-    const note = (answer: { readonly kind: string }) => seen.add(answer.kind);
+    const note = (result: { readonly kind: string }) => seen.add(result.kind);
     for (let story = 0; story < 50; story += 1) {
       const [node, model] = [newNode(), new ModelNode("a")];
       let newest = 10;
@@ -82,22 +82,22 @@ describe("a node in Redis", () => {
         } else if (dealt < 6) {
           const [withContent, withTime] = [upTo(1) === 0, upTo(1) === 0];
           const asked = { epoch, ballot, withContent, needsRecord: upTo(3) === 0, withTime };
-          const answer = await node.prepare("k", asked);
-          note(answer);
-          expect(answer).toEqual(timeless(expect, model.prepare(MEMBERS, "k", asked, nowMs)));
+          const result = await node.prepare("k", asked);
+          note(result);
+          expect(result).toEqual(timeless(expect, model.prepare(MEMBERS, "k", asked, nowMs)));
         } else if (dealt < 10) {
           const endsAtMs = [null, nowMs + 60_000, nowMs - 60_000][upTo(2)] ?? null;
           const record = recordOf(upTo(2) === 0 ? null : `v${turn}`, ballot, endsAtMs);
           const expiresAtMs = [null, nowMs + 60_000, nowMs - 60_000][upTo(2)] ?? null;
-          const answer = await node.accept("k", { epoch, ballot, expiresAtMs, record });
-          note(answer);
+          const result = await node.accept("k", { epoch, ballot, expiresAtMs, record });
+          note(result);
           const expected = model.accept(
             MEMBERS,
             "k",
             { epoch, ballot, expiresAtMs, record },
             nowMs,
           );
-          expect(answer).toEqual(timeless(expect, expected));
+          expect(result).toEqual(timeless(expect, expected));
         } else {
           // Later than every deletion until now, and earlier than the values that have not expired.
           const soonMs = nowMs + 30_000;
@@ -121,11 +121,11 @@ describe("a node in Redis", () => {
 
   it("reads and lists many records as the model does", async ({ expect }) => {
     const random = seededRandom(3);
-    const upTo = (most: number) => Math.floor(random() * (most + 1));
+    const upTo = (limit: number) => Math.floor(random() * (limit + 1));
     const [node, model] = [newNode(), new ModelNode("a")];
     const names = Array.from({ length: 150 }, (_, at) => `${upTo(1) === 0 ? "t" : "u"}:${at}`);
     expect(await node.readMany(names, 1)).toEqual({ kind: "empty" });
-    expect(await node.list({ prefix: "", after: "", most: 1 })).toEqual({ kind: "empty" });
+    expect(await node.list({ prefix: "", after: "", limit: 1 })).toEqual({ kind: "empty" });
     await admitted(node, ballotOf(1));
     model.vote(MEMBERS, ballotOf(1));
     for (const name of names) {
@@ -142,7 +142,7 @@ describe("a node in Redis", () => {
       expect(await node.readMany(some, 1_000)).toEqual(expected);
       const prefix = ["t:", "u:1", ""][upTo(2)] ?? "";
       const after = some.find((name) => name.startsWith(prefix)) ?? "";
-      const asked = { prefix, after: upTo(2) === 0 ? "" : after, most: 1 + upTo(50) };
+      const asked = { prefix, after: upTo(2) === 0 ? "" : after, limit: 1 + upTo(50) };
       expect(await node.list(asked)).toEqual(model.list(MEMBERS, asked));
     }
   });
@@ -180,13 +180,13 @@ describe("a node in Redis", () => {
     const node = newNode(keys);
     await admitted(node, ballotOf(1));
     const kind = { withContent: false, needsRecord: true, withTime: false };
-    const ask = { epoch: ballotOf(1), ballot: ballotOf(2), ...kind };
-    await node.prepare("k", ask);
+    const send = { epoch: ballotOf(1), ballot: ballotOf(2), ...kind };
+    await node.prepare("k", send);
     expect(await redis.command(["EXISTS", keys.record("k")])).toBe(0);
-    await node.prepare("k", { ...ask, needsRecord: false });
+    await node.prepare("k", { ...send, needsRecord: false });
     expect(await redis.command(["PTTL", keys.record("k")])).toBeGreaterThan(86_000_000);
-    const record = recordOf("v", ask.ballot);
-    await node.accept("k", { ...ask, expiresAtMs: null, record });
+    const record = recordOf("v", send.ballot);
+    await node.accept("k", { ...send, expiresAtMs: null, record });
     expect(await redis.command(["PTTL", keys.record("k")])).toBe(-1);
   });
 

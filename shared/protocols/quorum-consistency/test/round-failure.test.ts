@@ -13,10 +13,10 @@ const voter = {} as Voter;
 
 function failed(fault: UpstreamFault): VoterReply<ReadResult> {
   const error = new UpstreamError({ dependency: "redis", fault, outcome: "not_applied" });
-  return { voter, answer: null, error };
+  return { voter, result: null, error };
 }
 
-const empty: VoterReply<ReadResult> = { voter, answer: { kind: "empty" }, error: null };
+const empty: VoterReply<ReadResult> = { voter, result: { kind: "empty" }, error: null };
 
 describe("a round without a majority", () => {
   it("blames the deadline, not the nodes, when they may only be slow", ({ expect }) => {

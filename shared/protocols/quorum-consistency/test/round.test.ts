@@ -14,9 +14,9 @@ describe("a round", () => {
     cluster.network.stop("c");
     cluster.nodes.get("b")?.begin("a b c", "1");
     const quorum = cluster.quorum(cluster.process("p"), 5_000);
-    const ask = (ballot: string, epoch: string) =>
+    const send = (ballot: string, epoch: string) =>
       prepare(quorum, "k", { epoch, ballot, withContent: false, needsRecord: false });
-    expect(await world.run(ask("1", ""))).toMatchObject({ kind: "round-failed", epoch: "1" });
-    expect(await world.run(ask("2", "1"))).toMatchObject({ kind: "promised", epoch: "1" });
+    expect(await world.run(send("1", ""))).toMatchObject({ kind: "round-failed", epoch: "1" });
+    expect(await world.run(send("2", "1"))).toMatchObject({ kind: "promised", epoch: "1" });
   });
 });

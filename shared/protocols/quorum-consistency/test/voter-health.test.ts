@@ -10,7 +10,7 @@ const START_MS = 1_000_000;
 function acquainted() {
   const peers = new VoterHealth();
   const random = seededRandom(1);
-  for (let at = 0; at < 90; at += 1) peers.answered(VOTERS[at % 3]?.id ?? "", USUAL_MS, START_MS);
+  for (let at = 0; at < 90; at += 1) peers.succeeded(VOTERS[at % 3]?.id ?? "", USUAL_MS, START_MS);
   const orderAt = (nowMs: number) =>
     peers
       .inOrder(VOTERS, nowMs, random)
@@ -30,12 +30,12 @@ describe("the order in which voters are queried", () => {
 
   it("ends with a late voter, which one call per second retries", ({ expect }) => {
     const { peers, orderAt } = acquainted();
-    peers.answered("b", 200, START_MS);
+    peers.succeeded("b", 200, START_MS);
     const orders = (nowMs: number) => Array.from({ length: 9 }, () => orderAt(nowMs).indexOf("b"));
     expect(orders(START_MS + 999)).toEqual(Array(9).fill(2));
     expect(orders(START_MS + 1_000)).toEqual([0, ...Array(8).fill(2)]);
     expect(orders(START_MS + 1_999)).toEqual(Array(9).fill(2));
-    peers.answered("b", USUAL_MS, START_MS + 2_000);
+    peers.succeeded("b", USUAL_MS, START_MS + 2_000);
     expect(orders(START_MS + 2_000)).not.toEqual(Array(9).fill(2));
   });
 });
@@ -44,18 +44,18 @@ describe("the time after which a voter is late", () => {
   it("follows the usual round-trip time, within its bounds", ({ expect }) => {
     const { peers } = acquainted();
     expect(peers.timeoutMs).toBeCloseTo(3 * USUAL_MS, 0);
-    for (let at = 0; at < 90; at += 1) peers.answered("a", 60, START_MS);
+    for (let at = 0; at < 90; at += 1) peers.succeeded("a", 60, START_MS);
     expect(peers.timeoutMs).toBeCloseTo(180, -1);
-    for (let at = 0; at < 90; at += 1) peers.answered("a", 350, START_MS);
+    for (let at = 0; at < 90; at += 1) peers.succeeded("a", 350, START_MS);
     expect(peers.timeoutMs).toBeCloseTo(350 + 300, -1);
-    for (let at = 0; at < 900; at += 1) peers.answered("a", 0, START_MS);
+    for (let at = 0; at < 900; at += 1) peers.succeeded("a", 0, START_MS);
     expect(peers.timeoutMs).toBe(10);
   });
 
   it("hardly changes when one of three needs 200 ms", ({ expect }) => {
     const { peers } = acquainted();
     for (let at = 0; at < 900; at += 1) {
-      for (const { id } of VOTERS) peers.answered(id, id === "b" ? 200 : USUAL_MS, START_MS);
+      for (const { id } of VOTERS) peers.succeeded(id, id === "b" ? 200 : USUAL_MS, START_MS);
     }
     expect(peers.timeoutMs).toBeLessThan(30);
   });
@@ -64,11 +64,11 @@ describe("the time after which a voter is late", () => {
 describe("a voter that counts as unavailable", () => {
   it("has not responded for ten seconds, however often it was queried", ({ expect }) => {
     const { peers } = acquainted();
-    const isAwayAfter = (ms: number) => peers.isAway("b", START_MS + ms);
+    const isAwayAfter = (ms: number) => peers.isUnavailable("b", START_MS + ms);
     peers.failed("b", START_MS);
     peers.failed("b", START_MS + 9_000);
     expect([isAwayAfter(9_999), isAwayAfter(10_000)]).toEqual([false, true]);
-    peers.answered("b", 200, START_MS + 10_000);
+    peers.succeeded("b", 200, START_MS + 10_000);
     expect(isAwayAfter(60_000)).toBe(false);
   });
 });
@@ -79,20 +79,20 @@ describe("the clock of a voter", () => {
   }) => {
     const peers = new VoterHealth();
     const aheadMs = 5_000;
-    const answer = (askedAtMs: number, tookMs: number, ahead = aheadMs) =>
-      peers.toldTime("a", {
-        nowMs: askedAtMs + tookMs / 2 + ahead,
-        askedAtMs,
-        answeredAtMs: askedAtMs + tookMs,
+    const result = (sentAtMs: number, tookMs: number, ahead = aheadMs) =>
+      peers.recordTime("a", {
+        nowMs: sentAtMs + tookMs / 2 + ahead,
+        sentAtMs,
+        receivedAtMs: sentAtMs + tookMs,
       });
     expect(peers.aheadMs("a", START_MS)).toBeNull();
-    answer(START_MS, 400);
+    result(START_MS, 400);
     expect(peers.aheadMs("a", START_MS + 400)).toBe(aheadMs - 200);
-    answer(START_MS + 500, 2);
-    answer(START_MS + 600, 400);
+    result(START_MS + 500, 2);
+    result(START_MS + 600, 400);
     expect(peers.aheadMs("a", START_MS + 1_000)).toBe(aheadMs - 1);
     expect(peers.aheadMs("a", START_MS + 11_000)).toBeNull();
-    answer(START_MS + 2_000, 2, -aheadMs);
+    result(START_MS + 2_000, 2, -aheadMs);
     expect(peers.aheadMs("a", START_MS + 2_002)).toBe(-aheadMs - 1);
   });
 });

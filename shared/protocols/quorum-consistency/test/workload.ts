@@ -29,9 +29,9 @@ export interface Register {
 export const register: Register = {
   read: async (quorum, name) => (await read(quorum, name)).record,
   async write(quorum, name, asked) {
-    const { answer, missed } = await write(quorum, name, { ...asked, isBrief: true });
+    const { result, missed } = await write(quorum, name, { ...asked, isBrief: true });
     void missed.then((voters) => handOff(quorum.voters, name, voters));
-    return answer;
+    return result;
   },
 };
 
@@ -118,9 +118,9 @@ async function answered(
       }
       const op = { id, body: repeats > 0 ? "b" : "", nonce: String(repeat) };
       const written = await subject.write(quorum, key, { ...recordWriteOf(call), op });
-      const answer = answerOf(written);
-      if (answer === null) break;
-      pending.ended(answer);
+      const result = answerOf(written);
+      if (result === null) break;
+      pending.ended(result);
       return written.kind === "written" || written.kind === "refused" ? written.version : null;
     } catch (error) {
       if (!(error instanceof NoAgreement)) throw error;

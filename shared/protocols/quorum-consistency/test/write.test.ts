@@ -14,7 +14,7 @@ describe("a write that requires the key to exist", () => {
     const put = async (id: string, condition: Precondition, body = "") => {
       const content = { valueBase64: id, contentType: "" };
       const op = { id, body, nonce: "" };
-      return (await write(cluster.quorum(process, 2_000), "k", { content, op, condition })).answer;
+      return (await write(cluster.quorum(process, 2_000), "k", { content, op, condition })).result;
     };
     return { world, cluster, put };
   };
