@@ -40,7 +40,7 @@ import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
 import { VOTERS } from "../../shared/protocols/quorum-consistency/voters.ts";
 import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
-type MaintainedNode = Node & Pick<RedisNode, "look" | "resign" | "discard">;
+type MaintainedNode = Node & Pick<RedisNode, "probe" | "resign" | "discard">;
 
 interface KeeperQuorum extends MaintenanceQuorum {
   readonly voters: readonly MaintainedNode[];

@@ -35,7 +35,7 @@ export async function listKeys(
   const { names, next } = await listNames(quorum, {
     prefix: tenantKey(tenant, prefix),
     after: after === null ? "" : tenantKey(tenant, after),
-    most: limit,
+    limit,
   });
   const page = await readPage(quorum, { names, next }, valueBytes);
   return { ...page, next: page.next === null ? null : stripTenant(page.next) };

@@ -115,9 +115,9 @@ export async function queryShards<TQuery extends SlotQuery, TResult extends Slot
   while (left.length > 0) {
     const replies = (await early) ?? (await send(map, left));
     early = null;
-    const judged = replies.flatMap((reply) => evaluateGroup(session, map, reply));
+    const evaluated = replies.flatMap((reply) => evaluateGroup(session, map, reply));
     const again: PendingQuery<TQuery>[] = [];
-    for (const { pending, freshness, result } of judged) {
+    for (const { pending, freshness, result } of evaluated) {
       results.set(pending.query, result);
       isReset ||= freshness === "reset";
       if (freshness === "behind") again.push({ ...pending, from: "primary" });
@@ -125,7 +125,7 @@ export async function queryShards<TQuery extends SlotQuery, TResult extends Slot
     }
     left = again;
     const refetches = left.reduce((most, pending) => Math.max(most, pending.refetches), 0);
-    if (judged.every(({ freshness }) => freshness !== "moved")) continue;
+    if (evaluated.every(({ freshness }) => freshness !== "moved")) continue;
     const pauseMs = pauseBeforeMs(refetches - 1);
     if (attempts.deadline.remainingMs() <= RETRY_TIME_MIN_MS + pauseMs) break;
     if (pauseMs > 0) await pauseTogether(context, pauseMs);
@@ -218,7 +218,7 @@ interface GroupReply<TQuery, TResult> {
 async function queryGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
   context: ShardingContext,
   group: Group<TQuery>,
-  execute: QueryRequest<TQuery, TResult>["ask"],
+  execute: QueryRequest<TQuery, TResult>["execute"],
 ): Promise<GroupReply<TQuery, TResult>> {
   const { shard, replica, pending } = group;
   const queries = pending.map(({ query }) => query);
@@ -251,16 +251,16 @@ function evaluateGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
   }
   return replies.flatMap((shardReply, index) => {
     const item = group.pending[index];
-    return item === undefined ? [] : [judged(session, map, group, item, shardReply)];
+    return item === undefined ? [] : [evaluateReply(session, map, group, item, shardReply)];
   });
 }
 
 /** Decides whether the reply may be returned to the client and, if so, records it in the session. */
-function judged<TQuery extends SlotQuery, TResult extends SlotReply>(
+function evaluateReply<TQuery extends SlotQuery, TResult extends SlotReply>(
   session: Session,
   map: ShardMap,
   { shard, replica }: Pick<Group<TQuery>, "shard" | "replica">,
-  pending: Group<TQuery>["wanted"][number],
+  pending: Group<TQuery>["pending"][number],
   shardReply: TResult,
 ): CheckedResult<TQuery, TResult> {
   const role = replica === null ? "primary" : "replica";

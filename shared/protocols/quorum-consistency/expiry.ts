@@ -42,19 +42,19 @@ export function withoutContent<Head extends RecordHead>(record: Head): Head & { 
 }
 
 /** Returns the time on the slowest clock, so that a single fast clock cannot expire a value early. */
-export function earliestMs(replyList: readonly Timed[]): number | null {
-  const times = timesIn(replyList);
+export function earliestMs(replies: readonly Timed[]): number | null {
+  const times = timesIn(replies);
   return times.length === 0 ? null : Math.min(...times);
 }
 
 /** Returns the time on the fastest clock, so that a value lives at least as long as its writer requested. */
-export function latestMs(replyList: readonly Timed[]): number | null {
-  const times = timesIn(replyList);
+export function latestMs(replies: readonly Timed[]): number | null {
+  const times = timesIn(replies);
   return times.length === 0 ? null : Math.max(...times);
 }
 
-function timesIn(replyList: readonly Timed[]): readonly number[] {
-  return replyList.flatMap(({ nowMs }) => (nowMs === null ? [] : [nowMs]));
+function timesIn(replies: readonly Timed[]): readonly number[] {
+  return replies.flatMap(({ nowMs }) => (nowMs === null ? [] : [nowMs]));
 }
 
 /**
@@ -83,7 +83,8 @@ export async function deleteExpired(
     send: (voter) => voter.deleteExpired(values),
     evaluate: (replies) => {
       const decision = values.map((_, at) => promisedIn(replies, at));
-      const isFinal = replies.length === voters.length || decision.every((one) => one === null);
+      const isFinal =
+        replies.length === voters.length || decision.every((promised) => promised === null);
       if (isFinal) return { kind: "final", decision };
       const votes = replies.filter(({ result }) => result?.kind === "deleted").length;
       return votes < MAJORITY ? null : { kind: "leaning", decision };

@@ -50,7 +50,10 @@ type MethodResult<Method extends keyof RingMaintenance> = Awaited<
   ReturnType<RingMaintenance[Method]>
 >;
 
-const runStatus = defineScript<string[], Args, MethodResult<"told">>(statusSource, decodeStatuses);
+const runStatus = defineScript<string[], Args, MethodResult<"partitionStatus">>(
+  statusSource,
+  decodeStatuses,
+);
 const runProbe = defineScript<[string], Args, MethodResult<"identity">>(probeSource, (reply) =>
   nullable(reply, (found) => parseIdentity(text(found))),
 );

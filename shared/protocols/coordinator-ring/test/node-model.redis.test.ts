@@ -146,7 +146,11 @@ class Pair {
           model.promise(NODE, { partitions }),
         ] as const,
       async () =>
-        ["told", await real.partitionStatus(NODE, [0, 9]), model.partitionStatus([0, 9])] as const,
+        [
+          "partitionStatus",
+          await real.partitionStatus(NODE, [0, 9]),
+          model.partitionStatus([0, 9]),
+        ] as const,
       async () => ["list", await real.list(NODE, list), model.list(list)] as const,
       async () =>
         ["complete", (await real.complete(NODE, [at]))[0], model.complete([at])[0]] as const,

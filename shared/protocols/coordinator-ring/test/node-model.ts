@@ -156,7 +156,7 @@ export class NodeModel {
     });
   }
 
-  partitionStatus(partitions: readonly number[]): Reply<"told"> {
+  partitionStatus(partitions: readonly number[]): Reply<"partitionStatus"> {
     return partitions.map((partition) => {
       const meta = this.partitions.get(partition);
       if (meta === undefined) return null;

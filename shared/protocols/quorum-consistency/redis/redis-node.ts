@@ -114,11 +114,11 @@ export class RedisNode implements Node {
     );
   }
 
-  list({ prefix, after, most }: ListNames): Promise<ListResult> {
+  list({ prefix, after, limit }: ListNames): Promise<ListResult> {
     const from = after === "" ? 0 : stripeOf(after);
     const stripes = Array.from({ length: STRIPES - from }, (_, at) => this.#keys.names(from + at));
     const keys = [this.#keys.mark(0), ...stripes];
-    const args: [string, string, string, number] = [this.#members, prefix, after, most];
+    const args: [string, string, string, number] = [this.#members, prefix, after, limit];
     return this.#limited(() => runList(this.#redis, keys, args, this.#options));
   }
 
@@ -224,8 +224,8 @@ export class RedisNode implements Node {
     return { pending: integer(pending), oldestAtMs, isOverflowed: overflow !== null };
   }
 
-  hinted(node: string, most: number): Promise<readonly string[]> {
-    return this.#list("ZRANGE", this.#keys.hints(node), 0, most - 1);
+  hinted(node: string, limit: number): Promise<readonly string[]> {
+    return this.#list("ZRANGE", this.#keys.hints(node), 0, limit - 1);
   }
 
   async forget(node: string, names: readonly string[]): Promise<void> {
@@ -233,8 +233,8 @@ export class RedisNode implements Node {
     await this.#redis.command(["ZREM", this.#keys.hints(node), ...names], this.#options);
   }
 
-  deleted(beforeMs: number, most: number): Promise<Deleted> {
-    const args = [Math.floor(beforeMs), most] as const;
+  deleted(beforeMs: number, limit: number): Promise<Deleted> {
+    const args = [Math.floor(beforeMs), limit] as const;
     return runDeleted(this.#redis, deletedKeys(this.#keys), [...args], this.#options);
   }
 
