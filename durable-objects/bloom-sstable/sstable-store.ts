@@ -288,7 +288,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
   }
 
   async #run<Result>(
-    ask: (store: LsmStore) => Promise<Result>,
+    work: (store: LsmStore) => Promise<Result>,
     kind?: "write",
   ): Promise<OrDamaged<Result>> {
     if (!this.#registry.isDone) {
@@ -301,7 +301,7 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       return { kind: "corrupt", place: this.#store, isClosed: true };
     }
     try {
-      return { kind: "answered", answer: await ask(this.#store) };
+      return { kind: "answered", answer: await work(this.#store) };
     } catch (error) {
       if (error instanceof Corrupt) {
         return { kind: "corrupt", place: error.place, isClosed: false };

@@ -136,9 +136,9 @@ export class Committer {
    * Adds `mayHaveForgotten` to a rejection: an earlier attempt may have been applied and then evicted from the
    * idempotency cache.
    */
-  #flagIfForgotten<Result extends Committed>(answer: Result): Result {
-    if (answer instanceof Corrupt || answer.kind !== "refused") return answer;
-    return { ...answer, mayHaveForgotten: this.#recent.mayHaveForgotten() };
+  #flagIfForgotten<Result extends Committed>(committed: Result): Result {
+    if (committed instanceof Corrupt || committed.kind !== "refused") return committed;
+    return { ...committed, mayHaveForgotten: this.#recent.mayHaveForgotten() };
   }
 
   hasSeenBatch(op: Op): boolean {

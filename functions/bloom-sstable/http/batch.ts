@@ -40,15 +40,17 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
     const message = `must be at most ${VALUE_BYTES_MAX} bytes`;
     return invalid("bad_body", [{ at: `body.operations.${tooLarge}.put.value`, message }]);
   }
-  const hasConditions = parsed.some((one) => one.condition !== undefined);
+  const hasConditions = parsed.some((item) => item.condition !== undefined);
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : await fingerprint(sent);
   const condition = hasConditions ? body : "";
   const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY_PREFIX) ?? false;
   const fence = fenceOf(call);
-  const operations = parsed.map((one): BatchOperation => {
-    return fence === null ? one : { ...one, condition: { kind: "none", ...one.condition, fence } };
+  const operations = parsed.map((item): BatchOperation => {
+    return fence === null
+      ? item
+      : { ...item, condition: { kind: "none", ...item.condition, fence } };
   });
   const isExpiring = operations.some(({ content }) => content?.ttlMs !== undefined);
   const written = await writeUntilKnown(call, (stub, expiresAtMs) => {
