@@ -18,7 +18,7 @@ import { workForOneAlarm } from "./compaction/alarm-budget.ts";
 import { Corrupt, type CorruptLocation } from "./corruption.ts";
 import { LsmStore } from "./lsm-store.ts";
 import { dropDamagedRows } from "./rows/damaged-rows.ts";
-import { objectSql } from "./rows/object-sql.ts";
+import { objectSql } from "./rows/sql.ts";
 import { DEFAULT_SIZES, R2_SIZES } from "./size-settings.ts";
 import { collectStats, type StoreStats } from "./stats.ts";
 import { cachedTables, type PartCounts } from "./storage/cached-tables.ts";

@@ -6,7 +6,7 @@
  *
  * The text is ASCII, so a changed byte never moves the second copy. Earlier versions stored one copy.
  */
-import { crc32c } from "../table/crc32c.ts";
+import { crc32c } from "../table/checksum.ts";
 
 const ENCODER = new TextEncoder();
 const CHECKSUM_SIZE = 8;

@@ -15,8 +15,8 @@ import {
 import { Corrupt, type CorruptLocation } from "../corruption.ts";
 import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-text.ts";
 import { MIRRORED_COLUMNS, MirroredRows } from "./mirrored-rows.ts";
-import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
+import { pagedRows } from "./sql.ts";
 
 /** How many batches with an Idempotency-Key are remembered. The oldest are deleted first. */
 const BATCHES_MAX = 1_000_000;

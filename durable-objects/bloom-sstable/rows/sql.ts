@@ -3,6 +3,30 @@
  * The SQLite operations that the store needs. Statements between two awaits are committed together or not at all.
  * `atomically` also rolls back its statements if one of them fails.
  */
+
+/** The lowest possible SQLite rowid. */
+const FIRST_PLACE = "-9223372036854775808";
+
+/**
+ * Reads rows in pages, ordered by the integer column `place`, because they may not all fit into an isolate's memory.
+ *
+ * `place` is read as text. A damaged number may be too large for a JavaScript number, which would cause the same page
+ * to be read forever.
+ *
+ * @param query reads the next page, and must end with `WHERE … > CAST(? AS INTEGER) ORDER BY … LIMIT ?`
+ */
+export function* pagedRows<Row extends { readonly place: string }>(
+  sql: Sql,
+  query: string,
+  rowsAtOnce: number,
+): Generator<Row> {
+  for (let after: string | undefined = FIRST_PLACE; after !== undefined; ) {
+    const rows: readonly Row[] = sql.all(query, after, rowsAtOnce);
+    yield* rows;
+    after = rows.at(-1)?.place;
+  }
+}
+
 export type SqlValue = string | number | Uint8Array<ArrayBuffer>;
 
 export interface Sql {
@@ -11,4 +35,21 @@ export interface Sql {
   atomically(work: () => void): void;
   /** The size of the database, without its free pages. */
   sizeBytes(): number;
+}
+
+/** Adapts a Durable Object's SQLite database to `Sql`. */
+export function objectSql(storage: DurableObjectStorage): Sql {
+  const { sql } = storage;
+  return {
+    run(statement, ...bindings) {
+      sql.exec(statement, ...bindings);
+    },
+    all<Row>(query: string, ...bindings: readonly SqlValue[]) {
+      return sql.exec(query, ...bindings).toArray() as Row[];
+    },
+    atomically(work) {
+      storage.transactionSync(work);
+    },
+    sizeBytes: () => sql.databaseSize,
+  };
 }

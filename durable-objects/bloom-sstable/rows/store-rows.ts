@@ -21,8 +21,8 @@ import { checksummedText, isIntact, parseChecksummedText } from "./checksummed-t
 import { FencingTokenRows } from "./fencing-token-rows.ts";
 import { type Copied, deserializeOps, OpRows, serializeOps } from "./idempotency-rows.ts";
 import type { MirroredRows } from "./mirrored-rows.ts";
-import { pagedRows } from "./paged-rows.ts";
 import type { Sql } from "./sql.ts";
+import { pagedRows } from "./sql.ts";
 import { type LogRow, readLogRow, sizeOfLogRow } from "./wal-row.ts";
 
 /** A compaction in progress. */

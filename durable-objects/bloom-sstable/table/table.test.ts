@@ -3,7 +3,7 @@ import { bloomFilter, FALSE_POSITIVE_RATE, mayContain } from "./bloom-filter.ts"
 import { byteKey, endOfPrefix, textOfKey } from "./byte-key.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
-import { crc32c } from "./crc32c.ts";
+import { crc32c } from "./checksum.ts";
 import { LOST } from "./entry.ts";
 import { TableWriter } from "./table.ts";
 

@@ -6,8 +6,7 @@ import { dropDamagedRows } from "../rows/damaged-rows.ts";
 import type { Sql } from "../rows/sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
-import { sealed, unsealed } from "../table/checksum.ts";
-import { crc32c } from "../table/crc32c.ts";
+import { crc32c, sealed, unsealed } from "../table/checksum.ts";
 import { answerOf, cellsOf, damage, filled, LOGGED } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 

@@ -2,7 +2,7 @@ import { runInDurableObject } from "cloudflare:test";
 import { env } from "cloudflare:workers";
 import { describe, it } from "vitest";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import { objectSql } from "../rows/object-sql.ts";
+import { objectSql } from "../rows/sql.ts";
 import { migratingTables, r2Tables } from "../storage/r2-tables.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";

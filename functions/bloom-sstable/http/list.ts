@@ -1,14 +1,45 @@
 import type * as z from "zod";
 import type { Listed, ListQuery } from "../../../durable-objects/bloom-sstable/sstable-store.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import { keyCursor, keyIn, type Order } from "../../http/key-value/key-cursor.ts";
 import { skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
 import { jsonOrBytes } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
+import type { StoreRef } from "../store-calls.ts";
 import { callRequestStore, getStoreRef, type StoreCall } from "./call-store.ts";
-import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
 import { toJsonValue } from "./json-value.ts";
 import { reject } from "./problems.ts";
 import type { LIST } from "./schema.ts";
+
+// The position at which the next page of a listing starts (see `key-cursor.ts`). A legacy cursor is just the key, and
+// is valid only if the store has an entry for that key.
+
+export interface Cursor {
+  /** The last key of the previous page. */
+  readonly key: string;
+  readonly isLegacy: boolean;
+}
+
+/** Identifies a listing: its store and its direction. */
+export interface ListRef extends StoreRef {
+  readonly isReversed: boolean;
+}
+
+function encodeCursor(list: ListRef, key: string): string {
+  return keyCursor(listName(list), key, listOrder(list));
+}
+
+/**
+ * A cursor for the opposite direction is treated as a legacy cursor, and is then rejected because no store has such a
+ * key.
+ */
+function decodeCursor(list: ListRef, text: string): Cursor {
+  const key = keyIn(listName(list), text, listOrder(list));
+  return { key: key ?? text, isLegacy: key === null };
+}
+
+const listName = ({ tenant, store }: StoreRef) => `${tenant}/${store}`;
+const listOrder = ({ isReversed }: ListRef): Order => (isReversed ? "2" : "1");
 
 /** A sentinel page, which means that the store has no entry for a legacy cursor's key. */
 const BAD_CURSOR: Listed = { items: [], next: null };
