@@ -33,7 +33,7 @@ describe("a database that was replaced under the same id", () => {
     const list = (fixture: Fixture) => {
       const quorum = fixture.quorum({ deadlineMs: 500 });
       const voters = quorum.voters.filter(({ id }) => id !== "node-2");
-      return listNames({ ...quorum, voters }, { prefix: "", after: "", most: 10 });
+      return listNames({ ...quorum, voters }, { prefix: "", after: "", limit: 10 });
     };
     expect((await list(after)).names).toEqual(["created"]);
     await expect(list(before)).rejects.toThrow("not_applied");
