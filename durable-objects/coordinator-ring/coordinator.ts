@@ -44,12 +44,12 @@ import {
 } from "./membership-changes.ts";
 import { nextWakeupMs } from "./next-wakeup.ts";
 import { isReturning, recordAddresses, reinstateNodes } from "./node-addresses.ts";
-import { failureMessage } from "./node-calls.ts";
 import { NodeHealthMonitor } from "./node-health.ts";
 import { type Recovered, recover, type UnresponsiveNodes } from "./recovery.ts";
 import { createLedger } from "./ring-rows.ts";
 import { syncedNodes } from "./ring-state.ts";
 import type { PartitionRow, RoundParts, Sweep } from "./round-context.ts";
+import { failureMessage } from "./round-context.ts";
 import { withMissed } from "./sync-partitions.ts";
 import { withDeleted } from "./tombstone-sweep.ts";
 

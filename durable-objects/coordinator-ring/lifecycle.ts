@@ -23,9 +23,9 @@ import {
   newRow,
   planBootstrap,
 } from "./bootstrap.ts";
-import { orNull } from "./node-calls.ts";
 import { prepareConfiguration } from "./prepare-configuration.ts";
 import type { RingRows } from "./ring-rows.ts";
+import { orNull } from "./round-context.ts";
 
 export interface CoordinatorParts {
   readonly rows: RingRows;

@@ -12,10 +12,10 @@ import {
   QUORUM,
   withPromises,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
-import { orNull } from "./node-calls.ts";
 import { type Health, nextStep, type Reason, type Step, URGENT } from "./partition-plan.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import type { PartitionRow, Published, RoundParts } from "./round-context.ts";
+import { orNull } from "./round-context.ts";
 import { copyRound } from "./sync-partitions.ts";
 import { sweepAtMs, sweepRound } from "./tombstone-sweep.ts";
 

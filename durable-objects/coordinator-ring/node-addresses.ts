@@ -10,9 +10,9 @@
  */
 import { nodesOf, withPromises } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
-import { orNull } from "./node-calls.ts";
 import type { NodeRow, RingRows } from "./ring-rows.ts";
 import { createLedger } from "./ring-rows.ts";
+import { orNull } from "./round-context.ts";
 
 /** Stores the configured addresses. Returns whether a node's address has changed. */
 export function recordAddresses({ rows, configured, clock }: CoordinatorParts): boolean {

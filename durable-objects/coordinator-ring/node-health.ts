@@ -8,8 +8,8 @@ import { isFull } from "../../shared/redis/even-if-full.ts";
 import { afterProbe, nodeTimeoutMs } from "./failure-detector.ts";
 import type { CoordinatorParts } from "./lifecycle.ts";
 import { inspect } from "./maintenance-round.ts";
-import { failureMessage } from "./node-calls.ts";
 import { createLedger } from "./ring-rows.ts";
+import { failureMessage } from "./round-context.ts";
 
 /** A round probes the nodes if the last probe is at least this old. */
 export const PROBE_EVERY_MS = 1_000;

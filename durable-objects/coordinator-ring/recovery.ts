@@ -15,10 +15,10 @@ import {
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
 import type { NodePartitionStatus } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { newRow } from "./bootstrap.ts";
-import { orNull } from "./node-calls.ts";
 import { type Change, prepareConfiguration } from "./prepare-configuration.ts";
 import { isLost } from "./ring-state.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
+import { orNull } from "./round-context.ts";
 
 export interface Recovered {
   readonly kind: "recovered";

@@ -2,6 +2,8 @@
  * @module
  * The context of a coordinator round: the partition rows, the ledger that stores them, and the nodes.
  */
+
+import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Configuration } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import type { RingMaintenance } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import type { PartitionState, Reason, Target } from "./partition-plan.ts";
@@ -89,4 +91,27 @@ export interface RoundParts extends CopyParts {
   readonly sweeps: Map<number, Sweep>;
   /** Whether the round has time left to copy more data. */
   readonly hasTime: () => boolean;
+}
+
+// Calls to nodes that may not respond. Any error other than an UpstreamError is a bug and is rethrown.
+
+/** Returns the result of a call to a node, or null if the node fails to respond. */
+export async function orNull<Result>(call: () => Promise<Result>): Promise<Result | null> {
+  try {
+    return await call();
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    return null;
+  }
+}
+
+/** Returns the error message of a failed call to a node, or null if the call succeeds. */
+export async function failureMessage(call: () => Promise<unknown>): Promise<string | null> {
+  try {
+    await call();
+    return null;
+  } catch (error) {
+    if (!(error instanceof UpstreamError)) throw error;
+    return error.message;
+  }
 }

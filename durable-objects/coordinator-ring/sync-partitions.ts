@@ -12,8 +12,8 @@ import {
   QUORUM,
 } from "../../shared/protocols/coordinator-ring/configuration.ts";
 import { EMPTY_DIGEST } from "../../shared/protocols/coordinator-ring/digest.ts";
-import { orNull } from "./node-calls.ts";
 import type { PartitionRow, RoundParts } from "./round-context.ts";
+import { orNull } from "./round-context.ts";
 import { type Copied, copyPage } from "./sync-page.ts";
 
 export interface Pass {

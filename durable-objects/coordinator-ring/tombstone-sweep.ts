@@ -15,8 +15,8 @@ import { nodesOf } from "../../shared/protocols/coordinator-ring/configuration.t
 import { removalDelayMs } from "../../shared/protocols/coordinator-ring/expiry.ts";
 import type { RingKey } from "../../shared/protocols/coordinator-ring/node-interface.ts";
 import { indexMember } from "../../shared/protocols/coordinator-ring/partition.ts";
-import { orNull } from "./node-calls.ts";
 import type { Backfill, PartitionRow, RoundParts, Sweep } from "./round-context.ts";
+import { orNull } from "./round-context.ts";
 import {
   assertAccepted,
   callTo,

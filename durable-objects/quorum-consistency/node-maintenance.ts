@@ -29,6 +29,7 @@ import {
   type MaintenanceQuorum,
 } from "../../shared/protocols/quorum-consistency/recover-node.ts";
 import type { RedisNode } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
+import { VOTERS } from "../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import {
   handOff,
   type RepairProgress,
@@ -37,7 +38,6 @@ import {
 } from "../../shared/protocols/quorum-consistency/repair.ts";
 import { isOutOfSubrequests } from "../../shared/protocols/quorum-consistency/round-failure.ts";
 import { STRIPES } from "../../shared/protocols/quorum-consistency/stripe.ts";
-import { VOTERS } from "../../shared/protocols/quorum-consistency/voters.ts";
 import type { MaintenanceRows, Operation } from "./maintenance-rows.ts";
 
 type MaintainedNode = Node & Pick<RedisNode, "probe" | "resign" | "discard">;

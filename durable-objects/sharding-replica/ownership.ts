@@ -13,9 +13,12 @@ import {
   join,
   leave,
 } from "../../shared/protocols/hash-ring/assignment.ts";
-import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import {
+  placeOf,
+  type ShardMap,
+  SLOTS,
+} from "../../shared/protocols/sharding-replica/shard-map.ts";
 import type { Mark } from "../../shared/protocols/sharding-replica/slot-marks.ts";
-import { SLOTS } from "../../shared/protocols/sharding-replica/slots.ts";
 
 /** Number of configured shards that get slots on the first start. Other shards get slots when an operator adds them. */
 const INITIAL_MEMBERS = 3;

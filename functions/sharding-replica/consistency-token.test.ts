@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { SEQUENCES_PER_MS } from "../../shared/protocols/sharding-replica/sequence.ts";
-import { STRIPES } from "../../shared/protocols/sharding-replica/slots.ts";
+import { STRIPES } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { parseSession, SESSION_CHARACTERS_MAX, Session } from "./consistency-token.ts";
 
 const NOW = 1_800_000_000_000 * SEQUENCES_PER_MS;

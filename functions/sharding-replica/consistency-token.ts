@@ -28,7 +28,7 @@ import {
   SEQUENCES_PER_MS,
   timeOfSequence,
 } from "../../shared/protocols/sharding-replica/sequence.ts";
-import { STRIPES } from "../../shared/protocols/sharding-replica/slots.ts";
+import { STRIPES } from "../../shared/protocols/sharding-replica/shard-map.ts";
 
 export const SESSION_CHARACTERS_MAX = 2_048;
 

@@ -19,8 +19,8 @@ import {
   placeOf,
   type ShardMap,
   type SlotOwner,
+  stripeOf,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Session } from "./consistency-token.ts";
 import {

@@ -3,13 +3,29 @@
  * The state of the shards: which databases respond, and how far replicas lag behind their primary.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import { timeOfSequence } from "../../shared/protocols/sharding-replica/sequence.ts";
 import type { MappedShard, ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
-
+import { integer, list } from "../../shared/redis/reply.ts";
+import { defineScript } from "../../shared/redis/script.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { connectPrimary, keysOf, type ShardingContext } from "./context.ts";
-import { lastSequences } from "./redis/sequences.ts";
+import sequencesSource from "./redis/sequences.lua";
+
+/** Reads the last sequence of each stripe from a primary or a replica. It is 0 for a stripe without writes. */
+function lastSequences(
+  redis: RedisPort,
+  keys: ShardKeys,
+  timeoutMs: number,
+): Promise<readonly number[]> {
+  return runSequences(redis, keys.stripes(), [], { timeoutMs });
+}
+
+const runSequences = defineScript<readonly string[], [], readonly number[]>(
+  sequencesSource,
+  (reply) => list(reply).map(integer),
+);
 
 export interface StoreState {
   readonly state: "up" | "down";

@@ -23,8 +23,8 @@ import {
   type MappedShard,
   placeOf,
   type ShardMap,
+  stripeOf,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
-import { stripeOf } from "../../shared/protocols/sharding-replica/slots.ts";
 import type { Session } from "./consistency-token.ts";
 import {
   connectPrimary,

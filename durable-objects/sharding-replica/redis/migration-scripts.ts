@@ -8,12 +8,12 @@ import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditio
 import { memberIn, withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
+import { stripeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import {
   type Mark,
   type MarkState,
   parseMark,
 } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
-import { stripeOf } from "../../../shared/protocols/sharding-replica/slots.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import { SLOTS } from "../../../shared/protocols/sharding-replica/slots.ts";
+import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { Script } from "../../../shared/redis/port.ts";
 import { MovingSlots, type Plant } from "./moving-slots.ts";
 

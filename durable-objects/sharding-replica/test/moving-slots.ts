@@ -4,7 +4,7 @@
  * directory a seed chooses what happens: requests of callers, late copies of earlier calls, a crash of the directory
  * before or after a call, a lost call, a lost reply, or a rollback.
  */
-import { toMember } from "../../../functions/sharding-replica/stored-key.ts";
+import { toMember } from "../../../functions/sharding-replica/redis/records.ts";
 import { createFixture, type Fixture } from "../../../functions/sharding-replica/test/fixture.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";

@@ -6,6 +6,7 @@ import type { RingCoordinator } from "../../../durable-objects/coordinator-ring/
 import type { Config } from "../../../shared/config/config.ts";
 import { storeNodes } from "../../../shared/config/databases.ts";
 import { growingTimeout } from "../../../shared/kernel/attempts.ts";
+import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import type { RingClient } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
 import {
@@ -22,10 +23,44 @@ import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore } from "../../runtime/deps.ts";
 import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import { sharedObjectRead } from "../../runtime/shared-object-read.ts";
 import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
 import { type MapSource, type MapText, RingMapCache } from "../ring-map.ts";
-import { checkTokens } from "./check-tokens.ts";
+
+// Detects wrong tokens on nodes that a request never reaches. Without a map, a request reaches no node at all, and a
+// failed write stops at the leader.
+
+const PING_MS = 500;
+
+/** An isolate's secrets never change, so it pings only once. */
+const checked = new WeakSet<Deps["isolate"]>();
+
+/**
+ * Pings every node if the coordinator could not create the ring, or if one node has rejected its token.
+ *
+ * @throws UpstreamError if the tokens prevent the ring from working
+ */
+async function checkTokens(deps: Deps, { texts }: MapText): Promise<void> {
+  const { isolate } = deps;
+  if (texts.length > 0 && rejectedTokens(isolate).nodes.length === 0) return;
+  if (!checked.has(isolate)) {
+    checked.add(isolate);
+    const databases = new Set(storeNodes(deps.config)?.map(({ database }) => database));
+    await Promise.allSettled(
+      [...databases].map((name) =>
+        deps.redisNamed(name).command(["PING"], { timeoutMaxMs: PING_MS }),
+      ),
+    );
+  }
+  if (texts.length > 0 || !rejectedTokens(isolate).isFatal) return;
+  throw new UpstreamError({
+    dependency: "redis",
+    fault: "refused",
+    storeCode: "WRONGPASS",
+    outcome: "not_applied",
+  });
+}
 
 type CoordinatorStub = Pick<
   DurableObjectStub<RingCoordinator>,

@@ -8,7 +8,7 @@
  * unless the store can be told to withhold a large one. Then many parallel reads fit in a cold isolate too.
  */
 import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts";
-import { ValueTooLarge } from "../../../shared/protocols/records/value-too-large.ts";
+import { ValueTooLarge } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../endpoint.ts";
 import { VALUE_BYTES_MAX } from "./body.ts";
 import { RequestMemory } from "./memory-limit.ts";

@@ -1,7 +1,7 @@
 import { env } from "cloudflare:workers";
 import { describe, inject, it } from "vitest";
 import * as z from "zod";
-import { ValueTooLarge } from "../../../shared/protocols/records/value-too-large.ts";
+import { ValueTooLarge } from "../../../shared/protocols/records/write-types.ts";
 import { endpoint } from "../endpoint.ts";
 import { json } from "../reply.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";

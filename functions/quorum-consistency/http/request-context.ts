@@ -11,15 +11,15 @@ import { after } from "../../../shared/kernel/time.ts";
 import { COLLECT_AFTER_MS } from "../../../shared/protocols/quorum-consistency/collect-tombstones.ts";
 import type { Quorum } from "../../../shared/protocols/quorum-consistency/query-voters.ts";
 import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
-import { NODE_TIMEOUT_MS } from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
-import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
-import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
-import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
 import {
   createVoterFactory,
   type MakeVoters,
+  NODE_TIMEOUT_MS,
   VOTERS,
-} from "../../../shared/protocols/quorum-consistency/voters.ts";
+} from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
+import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
+import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
+import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";

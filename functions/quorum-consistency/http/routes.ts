@@ -11,9 +11,9 @@ import {
   readAny,
 } from "../../../shared/protocols/quorum-consistency/read.ts";
 import { versionOf } from "../../../shared/protocols/quorum-consistency/record.ts";
+import { VOTERS } from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.ts";
-import { VOTERS } from "../../../shared/protocols/quorum-consistency/voters.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { StoredRecord } from "../../../shared/protocols/records/write-types.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";

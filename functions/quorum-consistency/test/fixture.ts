@@ -20,10 +20,10 @@ import type { Agreed } from "../../../shared/protocols/quorum-consistency/agree.
 import { newBallot } from "../../../shared/protocols/quorum-consistency/ballot.ts";
 import { read } from "../../../shared/protocols/quorum-consistency/read.ts";
 import type { MaintenanceQuorum } from "../../../shared/protocols/quorum-consistency/recover-node.ts";
+import { createVoterFactory } from "../../../shared/protocols/quorum-consistency/redis/redis-node.ts";
 import { handOff } from "../../../shared/protocols/quorum-consistency/repair.ts";
 import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-failure.ts";
 import { VoterHealth } from "../../../shared/protocols/quorum-consistency/voter-health.ts";
-import { createVoterFactory } from "../../../shared/protocols/quorum-consistency/voters.ts";
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { Precondition, RecordWritten } from "../../../shared/protocols/records/write-types.ts";
 import { text } from "../../../shared/redis/reply.ts";

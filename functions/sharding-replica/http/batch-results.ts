@@ -4,7 +4,9 @@
  * only.
  */
 import type * as z from "zod";
+import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
+import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
 import {
   type ListReply,
   type ReadItem,
@@ -14,6 +16,24 @@ import type { ListPosition, NamePage } from "../list.ts";
 import type { ShardReadResult } from "../read.ts";
 import type { Written } from "../write.ts";
 import type { MsetReply } from "./schema.ts";
+
+// Encodes the start of the next page as `<slot>.<last listed member of the slot>`, inside the cursor format that all
+// key listings share.
+
+const PLACE = /^(\d{1,4})\.(.*)$/;
+
+/** @param prefix the prefix of the listed members, including the tenant */
+export function encodeCursor(prefix: string, { slot, after }: ListPosition): string {
+  return keyCursor(listingName(prefix), `${slot}.${after}`);
+}
+
+/** Returns null if the text is not a cursor of this listing. */
+export function decodeCursor(prefix: string, text: string): ListPosition | null {
+  const [, slot, after = ""] = PLACE.exec(keyIn(listingName(prefix), text) ?? "") ?? [];
+  return slot !== undefined && Number(slot) < SLOTS ? { slot: Number(slot), after } : null;
+}
+
+const listingName = (prefix: string) => `sharding-replica/${prefix}`;
 
 export type WrittenItem = z.output<typeof MsetReply>["items"][number];
 export type ListItem = z.output<typeof ListReply>["items"][number];

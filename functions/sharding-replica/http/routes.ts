@@ -18,11 +18,16 @@ import { DataLost } from "../directory-calls.ts";
 import { BEGIN, findPage, type ListPosition, type ShardPageRequest } from "../list.ts";
 import type { UnservedResult } from "../query-shards.ts";
 import { type ReadResults, readAll, type ShardReadResult } from "../read.ts";
-import { NO_VALUES } from "../redis/records.ts";
-import { toMember } from "../stored-key.ts";
+import { NO_VALUES, toMember } from "../redis/records.ts";
 import { type Written, writeAll } from "../write.ts";
-import { type ListItem, toListItems, toReadItem, toWrittenItem } from "./batch-results.ts";
-import { decodeCursor, encodeCursor } from "./cursor.ts";
+import {
+  decodeCursor,
+  encodeCursor,
+  type ListItem,
+  toListItems,
+  toReadItem,
+  toWrittenItem,
+} from "./batch-results.ts";
 import { KEY_SPECS, LIST, MGET, MSET } from "./endpoints.ts";
 import { explainDataLost, problem } from "./problems.ts";
 import { createContext } from "./request-context.ts";

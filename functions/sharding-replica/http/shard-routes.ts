@@ -7,8 +7,8 @@ import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { json } from "../../http/reply.ts";
 import { callDirectory, DataLost } from "../directory-calls.ts";
+import { toMember } from "../redis/records.ts";
 import { shardStates } from "../shard-states.ts";
-import { toMember } from "../stored-key.ts";
 import {
   ADD_SHARD,
   BOOTSTRAP,

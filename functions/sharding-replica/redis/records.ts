@@ -18,10 +18,14 @@ import type { Content, RecordWritten } from "../../../shared/protocols/records/w
 import { withExpiring } from "../../../shared/protocols/sharding-replica/expiring.ts";
 import type { ShardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { sequenceOf, TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { WRITE_ATTEMPT_MS_MAX } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import {
+  slotOf,
+  WRITE_ATTEMPT_MS_MAX,
+} from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Mark, parseMark } from "../../../shared/protocols/sharding-replica/slot-marks.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
+import { tenantKey } from "../../../shared/redis/keys.ts";
 import type { RedisPort, RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
@@ -188,4 +192,10 @@ function parseRead(reply: RedisReply): ShardRead {
           },
     expiry: expiresAt === undefined ? null : { atMs: integer(expiresAt), nowMs: integer(now) },
   };
+}
+
+/** Returns the name under which the shards store a tenant's key, and the key's slot. */
+export function toMember(tenant: string, key: string): Member {
+  const member = tenantKey(tenant, key);
+  return { member, slot: slotOf(member) };
 }

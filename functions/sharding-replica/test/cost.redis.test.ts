@@ -7,7 +7,7 @@ import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-coun
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { BEGIN, findPage } from "../list.ts";
 import { readAll } from "../read.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { writeAll } from "../write.ts";
 import { contentOf, createFixture, type Isolate, newOp, newSession } from "./fixture.ts";
 

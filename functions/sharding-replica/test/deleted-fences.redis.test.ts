@@ -7,7 +7,7 @@ import {
   SEQUENCES_PER_MS,
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

@@ -8,7 +8,7 @@ import {
 } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { readAll } from "../read.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { createFixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

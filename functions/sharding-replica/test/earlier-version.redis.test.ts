@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;

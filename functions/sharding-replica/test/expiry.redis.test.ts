@@ -6,7 +6,7 @@ import { FENCES_KEPT_MS } from "../../../shared/protocols/records/write-conditio
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { TOMBSTONE_MS } from "../../../shared/protocols/sharding-replica/sequence.ts";
 import { parseSession, Session } from "../consistency-token.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { clockedRedis } from "./clocked-redis.ts";
 import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 

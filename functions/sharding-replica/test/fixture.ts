@@ -16,7 +16,7 @@ import { Session } from "../consistency-token.ts";
 import { type CachedMap, LATENCY_CACHE, MAP_CACHE, type ShardingContext } from "../context.ts";
 import type { ReadFrom } from "../query-shards.ts";
 import { readAll, type ShardReadResult } from "../read.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { type Written, writeAll } from "../write.ts";
 
 export interface FixtureParts {

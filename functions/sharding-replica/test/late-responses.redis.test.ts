@@ -5,7 +5,7 @@ import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

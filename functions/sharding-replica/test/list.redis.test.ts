@@ -7,8 +7,7 @@ import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts
 import { stripTenant } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
 import { BEGIN, findPage, type ListPosition } from "../list.ts";
-import { writeRecords } from "../redis/records.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember, writeRecords } from "../redis/records.ts";
 import { clockedRedis } from "./clocked-redis.ts";
 import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 

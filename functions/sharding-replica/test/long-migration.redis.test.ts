@@ -5,7 +5,7 @@ import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { createFixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b"].map((id) => ({ id, primary: id, replicas: [] }));

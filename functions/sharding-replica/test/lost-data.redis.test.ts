@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useBareRedis, useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

@@ -7,8 +7,7 @@ import {
   SEQUENCES_PER_MS,
   TOMBSTONE_MS,
 } from "../../../shared/protocols/sharding-replica/sequence.ts";
-import { writeRecords } from "../redis/records.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember, writeRecords } from "../redis/records.ts";
 import { createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 
 const SHARDS = ["a", "b", "c", "d"].map((id) => ({ id, primary: "main", replicas: [] }));

@@ -7,7 +7,7 @@ import { UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors
 import { sleep } from "../../../shared/kernel/time.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
 import type { RedisPort, Script } from "../../../shared/redis/port.ts";
-import { toMember } from "../stored-key.ts";
+import { toMember } from "../redis/records.ts";
 import { writeAll } from "../write.ts";
 import { contentOf, createFixture, type Fixture, newOp, newSession } from "./fixture.ts";
 

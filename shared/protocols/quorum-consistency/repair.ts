@@ -14,8 +14,8 @@ import type { Node } from "./node-interface.ts";
 import type { Quorum } from "./query-voters.ts";
 import type { RecordHead } from "./record.ts";
 import type { MaintenanceQuorum } from "./recover-node.ts";
+import { type ScanCursors, scanStripe } from "./recover-node.ts";
 import { isOutOfSubrequests, NoAgreement } from "./round-failure.ts";
-import { type ScanCursors, scanStripe } from "./stripe-keys.ts";
 import type { Voter } from "./voter.ts";
 
 /**

@@ -3,6 +3,11 @@
  * The request to write one key, and its possible results. All patterns that store bytes under keys share these types.
  */
 
+/** A read was given a size limit, and the value exceeds it. The store has not sent the value. */
+export class ValueTooLarge extends Error {
+  override readonly name = "ValueTooLarge";
+}
+
 /** The bytes of a value as base64 (RFC 4648, section 4), and their type. */
 export interface Content {
   readonly valueBase64: string;

@@ -4,7 +4,7 @@
  * database, and a promoted replica has everything under the same names as before.
  */
 import { storeKey } from "../../redis/keys.ts";
-import { STRIPES, stripeOf } from "./slots.ts";
+import { STRIPES, stripeOf } from "./shard-map.ts";
 
 const PATTERN = "sharding-replica";
 

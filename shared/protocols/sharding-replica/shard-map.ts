@@ -3,6 +3,26 @@
  * The shard map, from which Workers learn which shard owns which slot. The ShardDirectory object produces it. If a
  * Worker's copy is stale, the marks on the shards (`slot-marks.ts`) reject its requests.
  */
+import { hash32 } from "../../kernel/encoding/hash32.ts";
+
+// Every key belongs to one of a fixed number of slots. Slots, not keys, move between shards (as in Redis Cluster).
+
+export const SLOTS = 1_024;
+
+/**
+ * How many hashes hold the state of a shard's slots. With several hashes a write locks only one of them (Upstash docs,
+ * "Key locking").
+ */
+export const STRIPES = 64;
+
+/** @param member a tenant's key (`tenantKey`) */
+export function slotOf(member: string): number {
+  return hash32(member) % SLOTS;
+}
+
+export function stripeOf(slot: number): number {
+  return slot % STRIPES;
+}
 
 /** How long a Worker may use a map before it fetches a new one. */
 export const MAP_TTL_MS = 5_000;

@@ -23,14 +23,15 @@ import forgetSource from "./drop-partition.lua";
 import marksSource from "./list-marks.lua";
 import completeSource from "./mark-recovered.lua";
 import { recordKeys } from "./node-keys.ts";
-import { partitionScript, recordScript } from "./partition-script.ts";
 import statusSource from "./partition-status.lua";
 import probeSource from "./probe.lua";
 import {
   configurationArgs,
   epochArgs,
   NODE_TIMEOUT_MS,
+  partitionScript,
   type RedisNodes,
+  recordScript,
   redisNodes,
 } from "./redis-nodes.ts";
 import refreshSource from "./refresh-marks.lua";

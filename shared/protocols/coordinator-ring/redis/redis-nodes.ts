@@ -9,7 +9,7 @@ import { withClock } from "../../../redis/clock.ts";
 import { evenIfFull } from "../../../redis/even-if-full.ts";
 import type { RedisArgument, RedisCallOptions, RedisPort } from "../../../redis/port.ts";
 import { list } from "../../../redis/reply.ts";
-import { defineScript } from "../../../redis/script.ts";
+import { defineScript, joinedSource } from "../../../redis/script.ts";
 import { conditionArgs, conditionalScript } from "../../records/conditional-script.ts";
 import { FENCES_KEPT_MS } from "../../records/write-conditions.ts";
 import { configurationText, minEpochOf } from "../configuration.ts";
@@ -27,8 +27,9 @@ import { indexMember } from "../partition.ts";
 import acceptSource from "./accept.lua";
 import expirySource from "./expiry.lua";
 import rangeSource from "./list-keys.lua";
+import marksSource from "./marks.lua";
 import { type NodeKeys, recordKeys } from "./node-keys.ts";
-import { partitionScript, recordScript } from "./partition-script.ts";
+import partitionSource from "./partition.lua";
 import promiseSource from "./promise.lua";
 import readSource from "./read.lua";
 import settleSource from "./recover-key.lua";
@@ -236,4 +237,14 @@ function recordArgs({ key, record: { ballot, value, ops, atMs } }: KeyedRecord):
     ops,
     atMs,
   ];
+}
+
+/** Prepends `partition.lua` to a script, for `defineScript`. */
+export function partitionScript(source: string): string {
+  return partitionSource + source.slice(source.indexOf("\n") + 1);
+}
+
+/** Prepends `partition.lua`, `expiry.lua` and `marks.lua` to a script. */
+export function recordScript(source: string): string {
+  return partitionScript(joinedSource(expirySource, marksSource, source));
 }

@@ -7,8 +7,8 @@ import { withClock } from "../../../redis/clock.ts";
 import type { RedisReply } from "../../../redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../redis/reply.ts";
 import { defineScript } from "../../../redis/script.ts";
-import { ValueTooLarge } from "../../records/value-too-large.ts";
 import { type KnownOp, parseOps } from "../../records/write-conditions.ts";
+import { ValueTooLarge } from "../../records/write-types.ts";
 import type { Deleted, Probed, Standing } from "../node-interface.ts";
 import type { VotedRecord } from "../record.ts";
 import type {

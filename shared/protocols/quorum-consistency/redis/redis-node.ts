@@ -6,6 +6,7 @@
  * could then agree on an old record.
  */
 
+import type { StoreNode } from "../../../config/databases.ts";
 import { UpstreamError } from "../../../kernel/errors.ts";
 import { evenIfFull } from "../../../redis/even-if-full.ts";
 import { listMembers } from "../../../redis/members.ts";
@@ -27,7 +28,14 @@ import type {
   ReadManyResult,
   ReadResult,
 } from "../voter.ts";
-import { deletedKeys, expiringKey, markKeys, type NodeKeys, recordKeys } from "./node-keys.ts";
+import {
+  deletedKeys,
+  expiringKey,
+  markKeys,
+  type NodeKeys,
+  nodeKeys,
+  recordKeys,
+} from "./node-keys.ts";
 import {
   runAccept,
   runAdmit,
@@ -45,6 +53,31 @@ import {
   runReadMany,
   runRelist,
 } from "./node-scripts.ts";
+
+export const VOTERS = 3;
+
+/** Creates the voters for one request, with that request's connection to each database. */
+export type MakeVoters = (
+  redisNamed: (database: string) => RedisPort,
+  options?: RedisNodeOptions,
+) => readonly RedisNode[];
+
+/**
+ * Returns a factory for the first three nodes with the role `voter`. Their IDs form the member set, which each node
+ * stores and checks.
+ */
+export function createVoterFactory(instance: string, nodes: readonly StoreNode[]): MakeVoters {
+  const voters = nodes.filter(({ role }) => role === "voter").slice(0, VOTERS);
+  const members = voters
+    .map(({ id }) => id)
+    .sort()
+    .join(" ");
+  const parts = voters.map(({ id, database }) => {
+    return { database, member: { id, members, keys: nodeKeys(instance, id) } };
+  });
+  return (redisNamed, options) =>
+    parts.map(({ database, member }) => new RedisNode(member, redisNamed(database), options));
+}
 
 /** How long a node may take to respond before it counts as failed. */
 export const NODE_TIMEOUT_MS = 300;

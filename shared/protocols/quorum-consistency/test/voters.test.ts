@@ -1,6 +1,6 @@
 import { it } from "vitest";
 import type { RedisPort } from "../../../redis/port.ts";
-import { createVoterFactory } from "../voters.ts";
+import { createVoterFactory } from "../redis/redis-node.ts";
 
 it("only the first three voters are used", ({ expect }) => {
   const nodes = ["d", "spare", "b", "c", "a"].map(
