@@ -32,7 +32,7 @@ export function acquireLoaderLease(
   item: ItemRef,
   { token, expired, timeoutMs }: LoaderLeaseRequest,
 ): Promise<LeaseResult> {
-  return runLease(
+  return runLoaderLease(
     redis,
     [dataKey(item), leaseKey(item)],
     [token, LOADER_LEASE_MS, GRANT_TTL_MS, "absent", LOADER_LEASE_MS_MAX, expired],
@@ -40,7 +40,7 @@ export function acquireLoaderLease(
   );
 }
 
-const runLease = defineScript<
+const runLoaderLease = defineScript<
   [data: string, lease: string],
   [
     token: string,
