@@ -6,7 +6,7 @@
  * The check reads the topic's stats, so it runs only once per `ACKS_PER_CHECK` acknowledgements, after the response.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
-import { warnOnce } from "../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { readConfig } from "../../shared/redis/cached-config.ts";
 import { type StreamsContext, topicConfig } from "./context.ts";
 import type { Group } from "./group-config.ts";

@@ -14,7 +14,7 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import type { Timeouts } from "../../shared/kernel/store-calls/store-link.ts";
-import { warnOnce } from "../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { isTokenRejected } from "../../shared/redis/classify-error.ts";
 import { keepAliveFor } from "../runtime/wait-until.ts";

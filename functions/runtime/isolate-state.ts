@@ -10,7 +10,7 @@ import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { expandScopes } from "../../shared/config/scopes-and-tenants.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Clock, Random, Sleep } from "../../shared/kernel/time.ts";
-import { warnOnce } from "../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { delivery } from "../http/metrics/delivery.ts";
 import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";

@@ -1,5 +1,5 @@
 import type { Config } from "../../shared/config/config.ts";
-import type { SessionSecret } from "../../shared/config/session-secrets.ts";
+import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 
 /** What this deployment signs with, newest first. @throws NotConfigured when there is none that can be used */

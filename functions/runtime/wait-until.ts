@@ -7,7 +7,7 @@
  */
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
-import { warnOnce } from "../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../shared/kernel/warnings.ts";
 
 export type WaitUntil = (work: Promise<unknown>) => void;
 

@@ -3,7 +3,7 @@
  * What every operation needs for one request: the stores, the signing secrets and the policy. Also the results that
  * several operations share: no session, and the successor of a rotated cookie.
  */
-import type { SessionSecret } from "../../shared/config/session-secrets.ts";
+import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret } from "../../shared/config/signatures.ts";
 import type { Attempts, Written } from "../../shared/kernel/attempts.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";

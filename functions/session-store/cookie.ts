@@ -8,7 +8,7 @@
  * everything before the MAC. So a Worker rejects a forged cookie without a call to Redis, and finds the keys of the
  * session and of its user in the cookie itself. Only the token is secret.
  */
-import type { SessionSecret } from "../../shared/config/session-secrets.ts";
+import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret, isTimingSafeEqual, mac } from "../../shared/config/signatures.ts";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { SessionName } from "./redis/keys.ts";

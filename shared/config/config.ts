@@ -30,7 +30,7 @@ import {
   type StoresConfig,
   type StoresFaults,
 } from "./redis-stores.ts";
-import { readCookieDomain, SESSION_SECRETS, type SessionSecret } from "./session-secrets.ts";
+import { readCookieDomain, SESSION_SECRETS, type SessionSecret } from "./session-settings.ts";
 import { type LimitStoreChoice, readLimitStore } from "./store-choice.ts";
 import { type Webhook, Webhooks } from "./webhooks.ts";
 

@@ -6,7 +6,7 @@ import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { utf8ToBytes } from "@noble/hashes/utils.js";
 import { toBase64Url } from "../kernel/encoding/base64.ts";
-import type { SessionSecret } from "./session-secrets.ts";
+import type { SessionSecret } from "./session-settings.ts";
 
 export function findSecret(secrets: readonly SessionSecret[], kid: string): string | null {
   return secrets.find((secret) => secret.kid === kid)?.secret ?? null;

@@ -4,7 +4,7 @@
  */
 import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { StreamsContext } from "../context.ts";
 import { limitDifferences } from "../topic-config.ts";
 import { putTopic } from "../topics.ts";

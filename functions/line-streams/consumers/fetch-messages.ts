@@ -5,7 +5,7 @@
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import type { StreamsContext } from "../context.ts";

@@ -11,7 +11,7 @@ import { type Message, retryDelayMs } from "../../../shared/client/consumer/poll
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { Settlement } from "../acknowledge.ts";
 import type { MessageFetcher } from "./fetch-messages.ts";
 import type { ConsumedMessage } from "./registry.ts";

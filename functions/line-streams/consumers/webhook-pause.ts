@@ -4,7 +4,7 @@
  * pause is persisted, so it survives a restart. It ends early when the webhook's `url` or `revision` changes.
  */
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { ConsumerDefinition } from "./registry.ts";
 import { GONE_ADVICE } from "./webhook.ts";
 

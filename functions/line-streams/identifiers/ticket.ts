@@ -10,7 +10,7 @@
  * instance, topic and group, which the ticket does not contain. A ticket can therefore be verified without a store, and
  * is valid for no other subscription.
  */
-import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
+import type { SessionSecret } from "../../../shared/config/session-settings.ts";
 import { findSecret, isTimingSafeEqual, mac } from "../../../shared/config/signatures.ts";
 import { fromBase64Url, toBase64Url } from "../../../shared/kernel/encoding/base64.ts";
 import type { GroupName } from "../context.ts";

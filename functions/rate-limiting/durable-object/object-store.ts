@@ -9,7 +9,7 @@ import type { LimitStoreChoice } from "../../../shared/config/store-choice.ts";
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { hash32 } from "../../../shared/kernel/encoding/hash32.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type {
   CallOf,
   ExpectedPolicy,

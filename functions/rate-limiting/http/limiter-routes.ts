@@ -5,7 +5,7 @@
  * Checks, reservations and settlements use the counters of the middleware's policy functions. Reading, listing and resetting
  * also reach the counters of its lists.
  */
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { type Endpoint, endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
 import { check } from "../check.ts";

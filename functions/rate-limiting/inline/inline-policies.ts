@@ -5,7 +5,7 @@
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
   type GivenDefinition,

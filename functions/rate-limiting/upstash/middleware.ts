@@ -5,7 +5,7 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
-import { throttledWarning } from "../../../shared/kernel/warn-once.ts";
+import { throttledWarning } from "../../../shared/kernel/warnings.ts";
 import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
 import type { AnyEnv } from "../../http/hono/any-env.ts";
 import { checkCallbacks } from "../../http/hono/check-callbacks.ts";

@@ -10,7 +10,7 @@
  *    ends: otherwise it would reappear after a sign-out.
  */
 import type { Config } from "../../../shared/config/config.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { SessionAccess } from "../context.ts";
 import {
   type CookieContext,

@@ -5,7 +5,7 @@ import {
   valueOrNull,
   type WorkerEnv,
 } from "../../../shared/config/read-binding.ts";
-import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-secrets.ts";
+import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-settings.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { executionContextOf } from "../../http/hono/execution-context.ts";
 import { watcher } from "../../http/hono/monitoring-hook.ts";

@@ -1,7 +1,7 @@
 import { isOrigin, parseOrigins } from "../../../shared/config/origins.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { partNames } from "../../../shared/config/split-variables.ts";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 
 const known = new WeakMap<WorkerEnv, readonly string[]>();
 

@@ -5,7 +5,7 @@
  * Only `index.ts` may import this module. Bundlers then drop it, with the patch, from an app that does not use `signIn`.
  */
 import type { Context } from "hono";
-import { warnOnce } from "../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { beginWithMiddleware } from "../../http/hono/router-patch.ts";
 import type { SessionAccess } from "../context.ts";
 import { DEVICE, DEVICE_CHARACTERS_MAX, DEVICE_RULE } from "../lifetime-policy.ts";

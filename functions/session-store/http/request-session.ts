@@ -5,7 +5,7 @@
  */
 import type { Context } from "hono";
 import { allowsLanHttp, parseOrigins } from "../../../shared/config/origins.ts";
-import { readCookieDomain } from "../../../shared/config/session-secrets.ts";
+import { readCookieDomain } from "../../../shared/config/session-settings.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/writable-headers.ts";

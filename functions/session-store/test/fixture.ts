@@ -3,7 +3,7 @@
  * The test isolate with the secrets and the policy of sessions. Work after a reply waits until a test asks for it.
  */
 
-import type { SessionSecret } from "../../../shared/config/session-secrets.ts";
+import type { SessionSecret } from "../../../shared/config/session-settings.ts";
 import {
   createIsolate,
   type Isolate,

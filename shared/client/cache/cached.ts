@@ -7,7 +7,7 @@
  */
 
 import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
-import { throttledWarning } from "../../kernel/warn-once.ts";
+import { throttledWarning } from "../../kernel/warnings.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHED_MS, CACHED_MS_MAX, FORGOTTEN_MAX } from "../limits.ts";

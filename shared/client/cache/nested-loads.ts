@@ -6,7 +6,7 @@
  * without Node.js compatibility lack it, so there a long wait is logged instead.
  */
 import { isolateWide } from "../../kernel/isolate-wide.ts";
-import { warnOnce } from "../../kernel/warn-once.ts";
+import { warnOnce } from "../../kernel/warnings.ts";
 
 /** A loader that is nested this often in its own id is recursive. */
 const DEPTH_MAX = 8;

@@ -8,7 +8,7 @@
  * older service would ignore it.
  */
 
-import { warnOnce } from "../../kernel/warn-once.ts";
+import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { REFRESH_MS, REFRESH_RETRY_MS, STORED_MAX, TRUSTED_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";

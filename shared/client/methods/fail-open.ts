@@ -9,7 +9,7 @@ import {
   type RoundTripEstimator,
   roundTripEstimator,
 } from "../../kernel/store-calls/round-trip-time.ts";
-import { throttledWarning } from "../../kernel/warn-once.ts";
+import { throttledWarning } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { OPEN_MS } from "../limits.ts";
 import { isUnavailable } from "../problem.ts";

@@ -3,7 +3,7 @@
  * Options that a method does not know, and that never reach the service's validation. JavaScript callers pass them, often in
  * code that was written for Workers KV, Redis or Deno KV.
  */
-import { warnOnce } from "../../kernel/warn-once.ts";
+import { warnOnce } from "../../kernel/warnings.ts";
 import { KvError } from "../problem.ts";
 
 /** Our options for expiry and conditions, with what other stores call them. Ignoring one would store the wrong thing. */

@@ -3,7 +3,7 @@
  * Stores the definitions of a topic and its groups. An earlier send may already have created the topic with another number of
  * partitions. That cannot change, and must not stop the topic from getting its retention, so it is logged.
  */
-import { warnOnce } from "../../kernel/warn-once.ts";
+import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher } from "../methods/invoke.ts";

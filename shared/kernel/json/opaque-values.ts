@@ -5,7 +5,7 @@
  * At the top level, such a value is a mistake and causes an error. When nested, it may be irrelevant to the program, so
  * only its path is logged. A nested one is serialized as `{}`, so a value is searched only if its JSON contains `{}`.
  */
-import { warnOnce } from "../warn-once.ts";
+import { warnOnce } from "../warnings.ts";
 
 /** Maximum number of warnings per value, because paths may contain IDs and so be unbounded. */
 const WARNINGS_MAX = 10;

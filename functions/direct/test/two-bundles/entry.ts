@@ -1,7 +1,7 @@
 /** A Worker's own entry around the output of a framework. The test bundles `site.ts` separately. */
 import { Hono } from "hono";
 import { UpstreamError } from "../../../../shared/kernel/errors.ts";
-import { warnOnce } from "../../../../shared/kernel/warn-once.ts";
+import { warnOnce } from "../../../../shared/kernel/warnings.ts";
 import { RequestMemory } from "../../../http/request/memory-limit.ts";
 import { consumers } from "../../../line-streams/consumers/index.ts";
 import { monitoring } from "../../../monitoring/index.ts";

@@ -4,7 +4,7 @@ import { rateLimit } from "../../../rate-limiting/index.ts";
 import { session, signInOrThrow } from "../../../session-store/index.ts";
 
 export { UpstreamError } from "../../../../shared/kernel/errors.ts";
-export { warnOnce } from "../../../../shared/kernel/warn-once.ts";
+export { warnOnce } from "../../../../shared/kernel/warnings.ts";
 export { RequestMemory } from "../../../http/request/memory-limit.ts";
 export { leaderboard } from "../../../leaderboard/index.ts";
 export { LockLost, LockRefused, MessageLost, patterns, Refused } from "../../index.ts";
