@@ -1,8 +1,7 @@
 import { backupRoutes } from "./backup-routes.ts";
 import { bloomSstableRoutes } from "./bloom-sstable/http/routes.ts";
 import { storeTenants } from "./bloom-sstable/tenants.ts";
-import { cacheAsideRoutes } from "./cache-aside/http/routes.ts";
-import { itemTenants } from "./cache-aside/http/tenants.ts";
+import { cacheAsideRoutes, itemTenants } from "./cache-aside/http/routes.ts";
 import { coordinatorRingRoutes } from "./coordinator-ring/http/routes.ts";
 import { distributedLockRoutes } from "./distributed-lock/http/routes.ts";
 import { baseApp } from "./http/base-app.ts";

@@ -15,9 +15,8 @@ import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { CacheEntry } from "./entry.ts";
 import { expectHit, lookUp } from "./lookup.ts";
 import { POLLS_MAX, type ReadContext, waitForLoader } from "./read.ts";
-import { dropEntry, fillItem, type Grant, releaseItem } from "./redis/cache.ts";
+import { acquireLoaderLease, dropEntry, fillItem, type Grant, releaseItem } from "./redis/cache.ts";
 import type { ItemRef } from "./redis/keys.ts";
-import { acquireLoaderLease } from "./redis/loader-lease.ts";
 
 /** Placeholder version for loaded values, which have none. A null version would mark the entry as a missing item. */
 const VERSION = "0";

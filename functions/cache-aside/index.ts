@@ -1,8 +1,7 @@
 import { cacheAsideApi } from "../../shared/client/patterns/cache-aside.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { pattern } from "../http/mountable-routes.ts";
-import { cacheAsideRoutes } from "./http/routes.ts";
-import { itemTenants } from "./http/tenants.ts";
+import { cacheAsideRoutes, itemTenants } from "./http/routes.ts";
 
 export type { Caller, MountOptions } from "../http/request/principal.ts";
 

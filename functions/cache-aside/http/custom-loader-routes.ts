@@ -5,18 +5,59 @@
 import * as z from "zod";
 import { hasScope } from "../../../shared/config/scopes-and-tenants.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import { type Call, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
+import { isScanCursor, SCAN_START, scanKeys } from "../../../shared/redis/scan.ts";
+import { type Call, type Endpoint, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { TTL_MS_MAX } from "../../http/key-value/expiry.ts";
+import { SCAN_PAGE, SCAN_REQUESTS_MAX, scanPage } from "../../http/key-value/skip-empty-pages.ts";
 import { json, jsonText } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
-import { queryInteger } from "../../http/request/names.ts";
+import { NextNames, pageCursor, queryInteger } from "../../http/request/names.ts";
 import { pollLoaded, storeLoaded, waitForLoaded } from "../custom-loader.ts";
-import { GRANT_TTL_MS, type Grant } from "../redis/cache.ts";
-import type { ItemRef } from "../redis/keys.ts";
-import { LOADER_LEASE_MS, LOADER_LEASE_MS_MAX, renewLoaderLease } from "../redis/loader-lease.ts";
-import { CacheId } from "./cache-id.ts";
+import {
+  GRANT_TTL_MS,
+  type Grant,
+  LOADER_LEASE_MS,
+  LOADER_LEASE_MS_MAX,
+  renewLoaderLease,
+} from "../redis/cache.ts";
+import { dataKey, type ItemRef } from "../redis/keys.ts";
 import { reject } from "./problems.ts";
 import { createReadContext } from "./request-context.ts";
+import { CacheId } from "./schema.ts";
+
+// Lists the ids of the values that `kv.cached` has stored. There is no index, so it scans Redis.
+
+const KEYS_PER_STEP = 1_000;
+
+const LIST_LOADED = {
+  operation: "cache-aside.list-loaded",
+  summary: "List the ids of the cached values that callers have loaded themselves",
+  scope: "read",
+  mutates: false,
+  query: z.strictObject({ cursor: pageCursor(isScanCursor) }),
+  replies: {
+    200: {
+      description: SCAN_PAGE,
+      schema: z.object({ ids: z.array(z.string()), cursor: NextNames }),
+    },
+  },
+  problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
+} as const satisfies EndpointSpec;
+
+export const listLoadedRoute: Endpoint = endpoint("GET /loaded", LIST_LOADED, async (call) => {
+  const { config, redis, attempts } = call.deps;
+  const { tenant } = call.principal;
+  const prefix = dataKey({ instance: config.instance, tenant, id: "", kind: "loaded" });
+  const step = async (cursor: string | null) => {
+    const from = cursor ?? (call.query.cursor || SCAN_START);
+    const { keys, next } = await attemptRead(attempts, (timeoutMs) =>
+      scanKeys(redis, { from, glob: `${prefix}*`, count: KEYS_PER_STEP }, { timeoutMs }),
+    );
+    return { items: keys.map((key) => decodeURIComponent(key.slice(prefix.length))), next };
+  };
+  const { items, next } = await scanPage(attempts.deadline, step, SCAN_REQUESTS_MAX);
+  return json({ ids: items, cursor: next }, 200);
+});
 
 const TTL_MS_DEFAULT = 60_000;
 

@@ -13,9 +13,10 @@ import { empty, json, jsonText } from "../../http/reply.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
 import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
+import type { TenantSource } from "../../runtime/tenant-source.ts";
 import type { CacheEntry } from "../entry.ts";
 import { expectMiss } from "../lookup.ts";
-import { listItems } from "../postgres/item-list.ts";
+import { listItems, listItemTenants } from "../postgres/item-list.ts";
 import { TOO_MANY_OPS } from "../postgres/items.ts";
 import { readItem, type Source } from "../read.ts";
 import { readItems } from "../read-many.ts";
@@ -24,8 +25,7 @@ import type { ItemRef } from "../redis/keys.ts";
 import { readStats } from "../stats.ts";
 import { type Invalidation, type WriteOutcome, write } from "../write.ts";
 import { MGET_SIZE, PAGE_SIZE, serializeItems, serializePage } from "./batch-responses.ts";
-import { loadedRoutes } from "./custom-loader-routes.ts";
-import { listLoadedRoute } from "./list-loaded-route.ts";
+import { listLoadedRoute, loadedRoutes } from "./custom-loader-routes.ts";
 import { explainOutdatedTables, invalidationPending, reject } from "./problems.ts";
 import {
   createAfterReply,
@@ -34,6 +34,16 @@ import {
   getIsolateState,
 } from "./request-context.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
+
+/** The tenants that have items. */
+export const itemTenants: TenantSource = async (deps, after) => {
+  const { databaseUrl, instance } = deps.config;
+  if (databaseUrl === null) return null;
+  const names = await attemptRead(deps.attempts, (timeoutMs) =>
+    listItemTenants(getCacheStores(deps).postgres, { instance, after }, timeoutMs),
+  );
+  return { names, next: names.at(-1) ?? null };
+};
 
 export const cacheAsideRoutes = explaining(explainOutdatedTables, [
   endpoint("GET /items", LIST_ITEMS, async (call) => {
