@@ -1,6 +1,6 @@
 /**
  * @module
- * The context of a coordinator round: the partition rows, the ledger that stores them, and the nodes.
+ * The context of a coordinator round: the partition rows, the ledger that stores them, and calls to the nodes.
  */
 
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -93,9 +93,10 @@ export interface RoundParts extends CopyParts {
   readonly hasTime: () => boolean;
 }
 
-// Calls to nodes that may not respond. Any error other than an UpstreamError is a bug and is rethrown.
-
-/** Returns the result of a call to a node, or null if the node fails to respond. */
+/**
+ * Returns the result of a call to a node, or null if the node fails to respond. Any error other than an UpstreamError
+ * is a bug and is rethrown.
+ */
 export async function orNull<Result>(call: () => Promise<Result>): Promise<Result | null> {
   try {
     return await call();

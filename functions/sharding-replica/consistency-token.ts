@@ -17,8 +17,9 @@
  *
  * The token is the base64url encoding of these fields. Numbers are varints, with the low seven bits first.
  *
- *     format byte | epoch of the map | highest sequence | for each primary: incarnation | count of stripes, or
- *     PRIMARY_ONLY | for each stripe: stripe byte | highest sequence - its sequence
+ *     format byte | epoch of the map | highest sequence
+ *     for each primary: incarnation | count of stripes, or PRIMARY_ONLY
+ *       for each stripe: stripe byte | highest sequence - its sequence
  *
  * A sequence encodes a timestamp. If the highest sequence belongs to no stripe, it encodes the latest expiry seen.
  */

@@ -13,20 +13,6 @@ import { NotConfigured } from "../http/problems/not-configured.ts";
 import { connectPrimary, keysOf, type ShardingContext } from "./context.ts";
 import sequencesSource from "./redis/sequences.lua";
 
-/** Reads the last sequence of each stripe from a primary or a replica. It is 0 for a stripe without writes. */
-function lastSequences(
-  redis: RedisPort,
-  keys: ShardKeys,
-  timeoutMs: number,
-): Promise<readonly number[]> {
-  return runSequences(redis, keys.stripes(), [], { timeoutMs });
-}
-
-const runSequences = defineScript<readonly string[], [], readonly number[]>(
-  sequencesSource,
-  (reply) => list(reply).map(integer),
-);
-
 export interface StoreState {
   readonly state: "up" | "down";
   /**
@@ -108,3 +94,17 @@ export function computeLagMs(
   const newest = replica.reduce((highest, sequence) => Math.max(highest, sequence), 0);
   return Math.max(1, Math.round(nowMs - timeOfSequence(newest)));
 }
+
+/** Reads the last sequence of each stripe from a primary or a replica. It is 0 for a stripe without writes. */
+function lastSequences(
+  redis: RedisPort,
+  keys: ShardKeys,
+  timeoutMs: number,
+): Promise<readonly number[]> {
+  return runSequences(redis, keys.stripes(), [], { timeoutMs });
+}
+
+const runSequences = defineScript<readonly string[], [], readonly number[]>(
+  sequencesSource,
+  (reply) => list(reply).map(integer),
+);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Builds the per-key items in responses to `mget`, `mset` and listings. Each item reports the result of its own key
- * only.
+ * Builds the responses to `mget`, `mset` and listings: the items, each of which reports the result of its own key
+ * only, and the cursor of a listing.
  */
 import type * as z from "zod";
 import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
@@ -16,24 +16,6 @@ import type { ListPosition, NamePage } from "../list.ts";
 import type { ShardReadResult } from "../read.ts";
 import type { Written } from "../write.ts";
 import type { MsetReply } from "./schema.ts";
-
-// Encodes the start of the next page as `<slot>.<last listed member of the slot>`, inside the cursor format that all
-// key listings share.
-
-const PLACE = /^(\d{1,4})\.(.*)$/;
-
-/** @param prefix the prefix of the listed members, including the tenant */
-export function encodeCursor(prefix: string, { slot, after }: ListPosition): string {
-  return keyCursor(listingName(prefix), `${slot}.${after}`);
-}
-
-/** Returns null if the text is not a cursor of this listing. */
-export function decodeCursor(prefix: string, text: string): ListPosition | null {
-  const [, slot, after = ""] = PLACE.exec(keyIn(listingName(prefix), text) ?? "") ?? [];
-  return slot !== undefined && Number(slot) < SLOTS ? { slot: Number(slot), after } : null;
-}
-
-const listingName = (prefix: string) => `sharding-replica/${prefix}`;
 
 export type WrittenItem = z.output<typeof MsetReply>["items"][number];
 export type ListItem = z.output<typeof ListReply>["items"][number];
@@ -91,3 +73,22 @@ function toEvaluatedItem(
   }
   return { key, status: written.kind === "mismatch" ? 422 : 503, outcome: "not_applied" };
 }
+
+/**
+ * The start of the next page, as `<slot>.<last listed member of the slot>`. It is wrapped in the cursor format that all
+ * key listings share.
+ */
+const PLACE = /^(\d{1,4})\.(.*)$/;
+
+/** @param prefix the prefix of the listed members, including the tenant */
+export function encodeCursor(prefix: string, { slot, after }: ListPosition): string {
+  return keyCursor(listingName(prefix), `${slot}.${after}`);
+}
+
+/** Returns null if the text is not a cursor of this listing. */
+export function decodeCursor(prefix: string, text: string): ListPosition | null {
+  const [, slot, after = ""] = PLACE.exec(keyIn(listingName(prefix), text) ?? "") ?? [];
+  return slot !== undefined && Number(slot) < SLOTS ? { slot: Number(slot), after } : null;
+}
+
+const listingName = (prefix: string) => `sharding-replica/${prefix}`;

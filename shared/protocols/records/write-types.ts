@@ -1,12 +1,7 @@
 /**
  * @module
- * The request to write one key, and its possible results. All patterns that store bytes under keys share these types.
+ * The types that all key-value patterns share: a stored record, the request to write one, and the possible results.
  */
-
-/** A read was given a size limit, and the value exceeds it. The store has not sent the value. */
-export class ValueTooLarge extends Error {
-  override readonly name = "ValueTooLarge";
-}
 
 /** The bytes of a value as base64 (RFC 4648, section 4), and their type. */
 export interface Content {
@@ -94,4 +89,9 @@ export type RecordWritten =
 /** Whether the write changed nothing because of the state of the record. */
 export function isRejection({ kind }: { readonly kind: string }): boolean {
   return kind === "refused" || kind === "stale_fence" || kind === "too_many_fences";
+}
+
+/** A read was given a size limit, and the value exceeds it. The store has not sent the value. */
+export class ValueTooLarge extends Error {
+  override readonly name = "ValueTooLarge";
 }

@@ -5,8 +5,7 @@
  */
 import { hash32 } from "../../kernel/encoding/hash32.ts";
 
-// Every key belongs to one of a fixed number of slots. Slots, not keys, move between shards (as in Redis Cluster).
-
+/** Every key belongs to one of these slots. Slots, not keys, move between shards (as in Redis Cluster). */
 export const SLOTS = 1_024;
 
 /**

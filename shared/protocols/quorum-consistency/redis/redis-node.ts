@@ -54,31 +54,6 @@ import {
   runRelist,
 } from "./node-scripts.ts";
 
-export const VOTERS = 3;
-
-/** Creates the voters for one request, with that request's connection to each database. */
-export type MakeVoters = (
-  redisNamed: (database: string) => RedisPort,
-  options?: RedisNodeOptions,
-) => readonly RedisNode[];
-
-/**
- * Returns a factory for the first three nodes with the role `voter`. Their IDs form the member set, which each node
- * stores and checks.
- */
-export function createVoterFactory(instance: string, nodes: readonly StoreNode[]): MakeVoters {
-  const voters = nodes.filter(({ role }) => role === "voter").slice(0, VOTERS);
-  const members = voters
-    .map(({ id }) => id)
-    .sort()
-    .join(" ");
-  const parts = voters.map(({ id, database }) => {
-    return { database, member: { id, members, keys: nodeKeys(instance, id) } };
-  });
-  return (redisNamed, options) =>
-    parts.map(({ database, member }) => new RedisNode(member, redisNamed(database), options));
-}
-
 /** How long a node may take to respond before it counts as failed. */
 export const NODE_TIMEOUT_MS = 300;
 /**
@@ -326,4 +301,29 @@ export class RedisNode implements Node {
       typeof entry === "number" ? String(entry) : text(entry),
     );
   }
+}
+
+export const VOTERS = 3;
+
+/** Creates the voters for one request, with that request's connection to each database. */
+export type MakeVoters = (
+  redisNamed: (database: string) => RedisPort,
+  options?: RedisNodeOptions,
+) => readonly RedisNode[];
+
+/**
+ * Returns a factory for the first three nodes with the role `voter`. Their IDs form the member set, which each node
+ * stores and checks.
+ */
+export function createVoterFactory(instance: string, nodes: readonly StoreNode[]): MakeVoters {
+  const voters = nodes.filter(({ role }) => role === "voter").slice(0, VOTERS);
+  const members = voters
+    .map(({ id }) => id)
+    .sort()
+    .join(" ");
+  const parts = voters.map(({ id, database }) => {
+    return { database, member: { id, members, keys: nodeKeys(instance, id) } };
+  });
+  return (redisNamed, options) =>
+    parts.map(({ database, member }) => new RedisNode(member, redisNamed(database), options));
 }
