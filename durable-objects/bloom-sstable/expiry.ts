@@ -18,7 +18,7 @@ export class Expiry {
   constructor(rows: StoreRows, clock: () => number) {
     this.#rows = rows;
     this.#clock = clock;
-    this.#latestMs = rows.facts.expiredMs ?? 0;
+    this.#latestMs = rows.metadata.expiredMs ?? 0;
   }
 
   /** Returns the store's time, which never goes back. A read calls this before it looks up its keys. */
@@ -37,7 +37,7 @@ export class Expiry {
   /** Persists the entry's expiry. Call this before reporting to a caller that the key does not exist. */
   recordExpiry(entry: StoreEntry | null): void {
     const untilMs = entry?.content?.untilMs ?? 0;
-    if (untilMs > (this.#rows.facts.expiredMs ?? 0))
+    if (untilMs > (this.#rows.metadata.expiredMs ?? 0))
       this.#rows.updateMetadata({ expiredMs: this.#latestMs });
   }
 }

@@ -290,7 +290,7 @@ export class LsmStore {
 
   /** Returns the stored tables that are not in the manifest, and can therefore be deleted. */
   async #findOrphans(): Promise<readonly string[]> {
-    const outputs = this.#rows.facts.compaction?.outputs ?? [];
+    const outputs = this.#rows.metadata.compaction?.outputs ?? [];
     const { levels, pins } = this.#state;
     const inUse = new Set([...levels.flat(), ...pins.retired, ...outputs].map(({ id }) => id));
     const tables = await this.#parts.storage.list();

@@ -48,7 +48,7 @@ const ratio = (a: number, b: number): number | null => (b === 0 ? null : a / b);
 export function collectStats(store: LsmStore, l2: StoreStats["cache"]["l2"]): StoreStats {
   const { state, rows, account, stalls } = store.parts;
   const { filter, blocks, blocksRead, finds } = state.reader.counts;
-  const { userBytes, storedBytes, compactions, damage } = rows.facts;
+  const { userBytes, storedBytes, compactions, damage } = rows.metadata;
   const bytes = state.levels.map(sizeOfLevel);
   const deepest = bytes.findLast((size) => size > 0) ?? 0;
   const absent = filter.negatives + filter.falsePositives;

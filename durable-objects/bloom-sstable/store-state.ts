@@ -70,7 +70,7 @@ export class StoreState {
     this.#account = account;
     this.#levels = rows.levels();
     this.#tableBytes = sizeOf(this.#levels);
-    this.#sequence = rows.facts.flushedSequence;
+    this.#sequence = rows.metadata.flushedSequence;
     for (const row of rows.log()) {
       // Copied, because the entry is a view of the row: one entry would keep the whole row in memory.
       for (const entry of entriesOfLogRow(row, this.#sequence)) this.#put(ownEntry(entry));

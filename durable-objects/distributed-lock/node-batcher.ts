@@ -1,8 +1,7 @@
 /**
  * @module
- * Sends steps to one node in batches. Steps that arrive while requests are in flight are combined into the next
- * request, so a space with a hundred busy locks needs no more connections than a space with one. `batch-scheduler.ts`
- * decides when to send.
+ * Sends steps to the nodes in batches, so that a space with a hundred busy locks needs no more connections than a space
+ * with one. Each node has a `NodeBatcher`, and the `BatchScheduler` that they share decides when to send.
  */
 
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -16,15 +15,16 @@ import {
   type StepResult,
 } from "./lock-node.ts";
 
-// Schedules batches of pending steps, and sends them to all nodes simultaneously. Steps that arrive while requests are
-// in flight wait briefly for those requests to finish and are then sent together, so a busy space needs few requests.
-//
-// Sending simultaneously matters for other Redlock clients: after a split vote, some of them hold on to the single node
-// that they won, and then never acquire the other nodes.
-
 /** The longest time that a step waits for its batch to be sent. */
 const GATHER_MS_MAX = 10;
 
+/**
+ * Schedules batches of pending steps, and sends them to all nodes simultaneously. Steps that arrive while requests are
+ * in flight wait briefly for those requests to finish and are then sent together, so a busy space needs few requests.
+ *
+ * Sending simultaneously matters for other Redlock clients: after a split vote, some of them hold on to the single node
+ * that they won, and then never acquire the other nodes.
+ */
 export class BatchScheduler {
   readonly #after: After;
   readonly #senders: (() => void)[] = [];

@@ -1,7 +1,7 @@
 /**
  * @module
- * The Durable Object that aggregates the metrics of all isolates. The class is a thin shell: `counter-totals.ts` sums,
- * `health-state.ts` evaluates health, and `counter-rows.ts` persists.
+ * The Durable Object that aggregates the metrics of all isolates. The class is a thin shell: `ledger.ts` sums,
+ * `health-state.ts` evaluates health, and `ledger-rows.ts` persists.
  *
  * Isolates count in memory and deliver numbered batches after a response has been sent (`functions/http/metrics/`), so
  * no request waits for the hub. The hub never calls a store itself. It handles a few hundred deliveries a second, which

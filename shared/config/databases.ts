@@ -98,17 +98,15 @@ export function storeShards({
   }));
 }
 
-// Detects a database that is listed as several nodes, shards or replicas. Such a setup works, because each entry has
-// its own keys, but it has less redundancy and capacity than the list suggests.
-
 interface ListedDatabase {
   readonly id: string;
   readonly url: string;
 }
 
 /**
- * Returns a warning for each database that is listed more than once. Warnings omit the URL, because `/health/ready` is
- * public.
+ * Returns a warning for each database that is listed as several nodes, shards or replicas. Such a setup works, because
+ * each entry has its own keys, but it has less redundancy and capacity than the list suggests. Warnings omit the URL,
+ * because `/health/ready` is public.
  */
 export function duplicateDatabaseWarnings({ redisNodes, redisShards }: StoresConfig): string[] {
   const servers = (redisShards ?? []).flatMap(({ id, primary, replicas }) => [

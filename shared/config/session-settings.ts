@@ -1,6 +1,8 @@
+/**
+ * @module
+ * The settings of the session cookie: its domain and its signing secrets.
+ */
 import { defineRule, type Rule, type Setting, textSetting } from "./read-binding.ts";
-
-// `SESSION_COOKIE_DOMAIN`: the domain whose subdomains share the session cookie.
 
 /**
  * Browsers ignore a leading dot, but it is customary. The last label must start with a letter, which rules out IP
@@ -13,6 +15,9 @@ const CookieDomain = /* @__PURE__ */ defineRule<string>((value) => {
   return data ? { data } : { message: "it must be a domain such as shop.example" };
 });
 
+/**
+ * `SESSION_COOKIE_DOMAIN`: the domain whose subdomains share the session cookie.
+ */
 export function readCookieDomain(env: unknown): Setting<string> {
   return textSetting(Object(env), "SESSION_COOKIE_DOMAIN", CookieDomain);
 }

@@ -1,12 +1,10 @@
 /**
  * @module
- * Warnings about configuration mistakes. Such a mistake affects every request, so each warning is logged only once per
- * isolate.
+ * Logs warnings that would otherwise repeat for every request. A configuration mistake is logged once per isolate
+ * (`warnOnce`), and an outage once per interval (`throttledWarning`).
  */
 import { isolateWide } from "./isolate-wide.ts";
 import type { Clock } from "./time.ts";
-
-// Warnings about an outage. An outage affects every request, so only one warning per interval is logged.
 
 const WARNING_INTERVAL_MS = 10_000;
 

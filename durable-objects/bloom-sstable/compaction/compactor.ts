@@ -71,14 +71,14 @@ export class Compactor {
   }
 
   get hasWork(): boolean {
-    const { compaction, damage, whole } = this.#parts.rows.facts;
+    const { compaction, damage, whole } = this.#parts.rows.metadata;
     return (
       damage === null && (compaction ?? whole ?? this.#due() ?? this.#nextCollectionStep()) !== null
     );
   }
 
   get isCollecting(): boolean {
-    const { damage, compaction } = this.#parts.rows.facts;
+    const { damage, compaction } = this.#parts.rows.metadata;
     if (damage !== null) return false;
     // The next step of a pass depends on the outputs of its running compaction.
     return (compaction !== null && this.#pass !== null) || this.#nextCollectionStep() !== null;
@@ -87,7 +87,7 @@ export class Compactor {
   /** When expiring values will next trigger a compaction, or null if they never will. */
   get nextExpiryMs(): number | null {
     const { rows, state } = this.#parts;
-    return rows.facts.damage === null ? nextExpiryMs(state.levels) : null;
+    return rows.metadata.damage === null ? nextExpiryMs(state.levels) : null;
   }
 
   /**
@@ -113,7 +113,7 @@ export class Compactor {
   async step(): Promise<void> {
     const { rows } = this.#parts;
     if (!this.hasWork) return;
-    const running = rows.facts.compaction ?? this.#begin();
+    const running = rows.metadata.compaction ?? this.#begin();
     if (running === null) return;
     try {
       await this.#advance(this.#fitToFreeSpace(running));
@@ -135,7 +135,7 @@ export class Compactor {
     const newer = flushed.filter((id) => running.inputs.includes(id)).slice(0, -1);
     if (newer.length === 0) return running;
     const compaction = { ...running, inputs: running.inputs.filter((id) => !newer.includes(id)) };
-    const { whole } = rows.facts;
+    const { whole } = rows.metadata;
     rows.updateMetadata({ compaction, whole: whole && { ...whole, level: 0, after: "" } });
     this.#pass &&= { ...this.#pass, level: 0, after: "" };
     return compaction;
@@ -204,12 +204,12 @@ export class Compactor {
   }
 
   get #dropsDamage(): boolean {
-    return this.#parts.rows.facts.whole?.dropsDamage ?? false;
+    return this.#parts.rows.metadata.whole?.dropsDamage ?? false;
   }
 
   #due(): Compaction | null {
     const { state, rows, expiry, headroom, settings } = this.#parts;
-    const { compactedTo } = rows.facts;
+    const { compactedTo } = rows.metadata;
     // Level 0 may hold several copies of a key, which a store that is short of space cannot afford.
     const sizes = headroom.isShort ? { ...settings, flushedMax: 1 } : settings;
     return (
@@ -237,7 +237,7 @@ export class Compactor {
   #begin(): RunningCompaction | null {
     const { rows, state, expiry } = this.#parts;
     const due = this.#due() ?? this.#advancePass();
-    const { whole } = rows.facts;
+    const { whole } = rows.metadata;
     const planned =
       due === null && whole !== null
         ? nextFullCompactionStep(state.levels, whole, expiry.nowMs())
@@ -281,7 +281,7 @@ export class Compactor {
     inputs: readonly TableMeta[],
     outputs: readonly TableMeta[],
   ): void {
-    const { compactedTo, compactions } = this.#parts.rows.facts;
+    const { compactedTo, compactions } = this.#parts.rows.metadata;
     this.#install({ level, inputs }, outputs, {
       compaction: null,
       compactedTo: { ...compactedTo, [from]: inputs[0]?.lastKey ?? "" },
@@ -298,7 +298,7 @@ export class Compactor {
     const { rows, state } = this.#parts;
     const retired = inputs.filter((table) => !outputs.includes(table));
     const written = outputs.filter((table) => !inputs.includes(table));
-    const storedBytes = rows.facts.storedBytes + sizeOfLevel(written);
+    const storedBytes = rows.metadata.storedBytes + sizeOfLevel(written);
     const ids = inputs.map(({ id }) => id);
     rows.compacted(level, ids, outputs, { ...progress, storedBytes });
     state.compacted(withCompacted(state.levels, { level, inputs }, outputs), retired);

@@ -36,7 +36,7 @@ export function checkMirroredRows(
   rows: StoreRows,
   after: string,
 ): { readonly corrupt: readonly CorruptLocation[]; readonly after: string | null } {
-  const [first, second] = rows.twins;
+  const [first, second] = rows.mirroredTables;
   const begin = `${second.table}${SEPARATOR}`;
   const mirrored = after.startsWith(begin) ? second : first;
   const { corrupt, last } = mirrored.check(after.slice(mirrored.table.length + 1));
@@ -74,7 +74,7 @@ export function dropDamagedRows(sql: Sql): void {
   deleteDamagedMetadata(sql);
   const rows = new StoreRows(sql);
   const [lost, fillers]: [LogRow[], LogRow[]] = [[], []];
-  let previousSequence = rows.facts.flushedSequence;
+  let previousSequence = rows.metadata.flushedSequence;
   const fillTo = (lastSequence: number) => {
     if (lastSequence > previousSequence)
       fillers.push(emptyLogRow({ previousSequence, lastSequence }));

@@ -44,7 +44,7 @@ export class Headroom {
   constructor(parts: HeadroomParts) {
     this.#parts = parts;
     this.#capacityBytes =
-      parts.rows.facts.capacityBytes ?? ASSUMED_SHARE * parts.settings.reserveBytes;
+      parts.rows.metadata.capacityBytes ?? ASSUMED_SHARE * parts.settings.reserveBytes;
   }
 
   /** Whether the last measurement found the reserve in use. */

@@ -122,7 +122,7 @@ export class StoreRows {
     this.#repairRowNumbers();
   }
 
-  get facts(): StoreMetadata {
+  get metadata(): StoreMetadata {
     return this.#metadata;
   }
 

@@ -125,7 +125,7 @@ describe("a store that is closed", () => {
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: false });
     await store.lsm.work();
-    expect(store.lsm.parts.rows.facts.compaction?.outputs.length).toBeGreaterThan(0);
+    expect(store.lsm.parts.rows.metadata.compaction?.outputs.length).toBeGreaterThan(0);
     damage(store.sql, "facts", "facts", 0);
     const next = withoutDamage(store);
     await next.lsm.removeOrphans();

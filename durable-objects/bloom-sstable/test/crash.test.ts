@@ -78,7 +78,7 @@ describe("a store that crashes", () => {
       mortal.revive();
       const next = store.restarted();
       await next.lsm.removeOrphans();
-      const outputs = next.lsm.parts.rows.facts.compaction?.outputs ?? [];
+      const outputs = next.lsm.parts.rows.metadata.compaction?.outputs ?? [];
       const known = [...next.lsm.tables(), ...outputs].map(({ id }) => id);
       const tables = await next.storage.list();
       expect(tables.toSorted(), `crash at ${crashAt}`).toEqual(known.toSorted());
@@ -171,7 +171,7 @@ describe("a damaged block", () => {
     expect(await store.get("key-9")).toBe("b".repeat(500));
     store.lsm.compactAll({ dropsDamage: false });
     await store.rest();
-    expect(store.lsm.parts.rows.facts.damage?.table).toBe(newest?.id);
+    expect(store.lsm.parts.rows.metadata.damage?.table).toBe(newest?.id);
     expect(store.lsm.tables().length).toBe(2);
     await store.lsm.flush();
     store.lsm.compactAll({ dropsDamage: true });
@@ -198,6 +198,6 @@ describe("a damaged block", () => {
     expect((await store.lsm.verify("")).corrupt).toEqual([]);
     expect(await store.get("key-0")).toBeNull();
     expect(await store.get("key-9")).toBe("a".repeat(500));
-    expect(store.lsm.parts.rows.facts.whole).toBeNull();
+    expect(store.lsm.parts.rows.metadata.whole).toBeNull();
   });
 });

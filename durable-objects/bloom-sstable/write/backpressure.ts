@@ -151,7 +151,7 @@ export class Backpressure {
   }
 
   #stalled(): Stalled {
-    const damage = this.#compactionLag() >= 1 ? this.#parts.rows.facts.damage : null;
+    const damage = this.#compactionLag() >= 1 ? this.#parts.rows.metadata.damage : null;
     return { kind: "stalled", retryAfterMs: STALLED_MS, damage };
   }
 

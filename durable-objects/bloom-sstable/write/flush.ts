@@ -46,10 +46,10 @@ export async function flush({ memtable, through }: Frozen, parts: FlushParts): P
   });
   const copied = await rows.ops.copy(committer.remembered(), () => sleep(0));
   const { userBytes, loggedBytes } = committer.takeBytes();
-  const { facts } = rows;
+  const { metadata } = rows;
   rows.flushed(meta, through, copied, {
-    userBytes: facts.userBytes + userBytes,
-    storedBytes: facts.storedBytes + loggedBytes + meta.sizeBytes,
+    userBytes: metadata.userBytes + userBytes,
+    storedBytes: metadata.storedBytes + loggedBytes + meta.sizeBytes,
   });
   state.flushed(withFlushed(state.levels, meta));
 }

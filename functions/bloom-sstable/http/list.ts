@@ -11,9 +11,10 @@ import { toJsonValue } from "./json-value.ts";
 import { reject } from "./problems.ts";
 import type { LIST } from "./schema.ts";
 
-// The position at which the next page of a listing starts (see `key-cursor.ts`). A legacy cursor is just the key, and
-// is valid only if the store has an entry for that key.
-
+/**
+ * The position at which the next page of a listing starts (see `key-cursor.ts`). A legacy cursor is just the key, and
+ * is valid only if the store has an entry for that key.
+ */
 export interface Cursor {
   /** The last key of the previous page. */
   readonly key: string;

@@ -11,7 +11,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
     "attempts batching/ bounded-cache deadline encoding/ idempotency isolate-wide once store-calls/ time.ts",
   "shared/redis": "cached-config keys pipeline reply rest-api routing script upstash",
   "shared/config":
-    "config.ts databases exported-objects location-hint main-redis rate-limit-store read-binding redis-stores session-secrets signatures split-variables",
+    "config.ts databases exported-objects location-hint main-redis read-binding redis-stores session-settings signatures split-variables store-choice",
   "shared/client":
     "cache/ call.ts header-check json-of methods/ new-id patterns/cache-aside patterns/leaderboard request.ts routes",
   "functions/direct": "call-endpoint patterns",

@@ -57,9 +57,6 @@ export function roundedJson(text: string): string {
   return JSON.stringify(JSON.parse(text));
 }
 
-// Reads responses without changing their numbers, for programs that write back what they have read. The client itself
-// rounds as `JSON.parse` does.
-
 /** The subset of `Response` that this module uses. */
 interface JsonResponse {
   readonly headers: { get(name: string): string | null };
@@ -79,7 +76,10 @@ export async function readableTwice<Reply extends JsonResponse>(response: Reply)
   return response;
 }
 
-/** Parses a result's JSON body again, this time preserving its numbers. */
+/**
+ * Parses a result's JSON body again, this time preserving its numbers. This is for programs that write back what they
+ * have read, because the client itself rounds as `JSON.parse` does.
+ */
 export async function exactData<Data>(result: {
   readonly data: Data;
   readonly response: JsonResponse;
