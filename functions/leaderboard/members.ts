@@ -8,9 +8,13 @@ import { RESULT_MARGIN_MS, workerOperationId } from "../../shared/kernel/idempot
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import { type LeaderboardContext, withDay } from "./context.ts";
 import { everyRankingId } from "./open-rankings.ts";
+import {
+  type RemoveResult,
+  runRemoveMember,
+  runSetMetadata,
+  type SetMetadataResult,
+} from "./redis/board-scripts.ts";
 import { ALL_TIME, boardKeys } from "./redis/keys.ts";
-import { type RemoveResult, runRemoveMember } from "./redis/remove-member-script.ts";
-import { runSetMetadata, type SetMetadataResult } from "./redis/set-metadata-script.ts";
 
 /**
  * Replaces a member's metadata, which all windows share. One round trip.

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { compareElements } from "./rank-among.ts";
+import { compareElements } from "./read-ranking.ts";
 
 describe("members with equal scores", () => {
   it("are in the order of their UTF-8 bytes, as in Redis", ({ expect }) => {

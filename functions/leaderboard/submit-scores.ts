@@ -17,9 +17,8 @@ import { type CallerOperation, createOperation } from "../../shared/kernel/idemp
 import type { Board } from "./board-config.ts";
 import { type LeaderboardContext, type NoSuchBoard, rememberBoard, withBoard } from "./context.ts";
 import { closedRankingIds, openRankings } from "./open-rankings.ts";
-import { fingerprint } from "./redis/fingerprint.ts";
 import { boardKeys } from "./redis/keys.ts";
-import { type SubmitOutcome, sendSubmit } from "./redis/submit-script.ts";
+import { fingerprint, type SubmitOutcome, sendSubmit } from "./redis/submit-script.ts";
 import type { Submission } from "./submission/submission.ts";
 
 /**

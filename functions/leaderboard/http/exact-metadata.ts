@@ -5,6 +5,43 @@
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { SubmissionInput } from "../submission/submission.ts";
 
+// Detects non-integer scores that `JSON.parse` rounds to integers, such as 9007199254740990.5 and 1e-400. This requires
+// checking the body's source text whenever it contains a fraction or an exponent.
+
+/** The reviver's third argument (ECMA-262, JSON.parse source text access). */
+interface Source {
+  readonly source?: string;
+}
+
+const FRACTION_OR_EXPONENT = /\d[.eE]/;
+
+/**
+ * Returns the indexes of the submissions whose score was not sent as an integer.
+ *
+ * @param bodyText one submission, or an object with several in `scores`. Its shape must already be validated
+ */
+export function findNonIntegerScores(bodyText: string): number[] {
+  if (!FRACTION_OR_EXPONENT.test(bodyText)) return [];
+  const sourceTexts = new Map<unknown, string>();
+  const body = JSON.parse(bodyText, function (this: unknown, key, value: unknown, at?: Source) {
+    if (key === "score" && at?.source !== undefined) sourceTexts.set(this, at.source);
+    return value;
+  }) as { readonly scores?: readonly unknown[] };
+  const submissions = body.scores ?? [body];
+  return submissions.flatMap((submission, index) =>
+    isWhole(sourceTexts.get(submission) ?? "0") ? [] : [index],
+  );
+}
+
+/** Whether the text of a JSON number denotes an integer, as `1.50e1` does. */
+export function isWhole(number: string): boolean {
+  const [, whole = "", fraction = "", exponent = "0"] =
+    /^-?(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(number) ?? [];
+  const digits = (whole + fraction).replace(/0+$/, "");
+  const trailingZeros = whole.length + fraction.length - digits.length;
+  return digits === "" || Number(exponent) + trailingZeros >= fraction.length;
+}
+
 /**
  * Replaces the submissions' metadata with an exact parse of the body, which is one submission or an object with several
  * in `scores`.

@@ -13,13 +13,13 @@ import {
   TimeZone,
 } from "../../http/request/names.ts";
 import { MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
+import { decodePosition } from "../board-list.ts";
 import { PERIODS } from "../open-rankings.ts";
 import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../read-ranking.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import { METADATA_BYTES_MAX } from "../submission/metadata.ts";
 import { RESTORE_MODES } from "../submission/restore.ts";
+import { METADATA_BYTES_MAX } from "../submission/submission.ts";
 import { WINDOWS } from "../time-windows.ts";
-import { decodePosition } from "./boards-cursor.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 
 /** Maximum number of scores in a batch. */

@@ -8,7 +8,7 @@ import { idempotencyMismatch, invalid } from "../../http/problems/common-problem
 import { Refusal } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import type { SubmitResult } from "../redis/submit-result.ts";
+import type { SubmitResult } from "../redis/submit-script.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
 import { type RestoreResult, restoreScores } from "../submission/restore.ts";
 import {
@@ -19,8 +19,7 @@ import {
 } from "../submission/submission.ts";
 import { type Ambiguous, type Submitted, submitScores } from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
-import { withExactMetadata } from "./exact-metadata.ts";
-import { findNonIntegerScores } from "./integer-score-check.ts";
+import { findNonIntegerScores, withExactMetadata } from "./exact-metadata.ts";
 import { reject } from "./problems.ts";
 import { createContext } from "./request-context.ts";
 

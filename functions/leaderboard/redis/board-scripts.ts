@@ -10,7 +10,49 @@ import { type Board, parseBoard } from "../board-config.ts";
 import type { NoSuchBoard } from "../context.ts";
 import clearSource from "./clear-board.lua";
 import createSource from "./create-board.lua";
+import removeSource from "./remove-member.lua";
+import setSource from "./set-metadata.lua";
 import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
+
+export type RemoveResult = { readonly kind: "removed" } | NoSuchBoard;
+
+export const runRemoveMember = defineScript<
+  [operation: string, board: string, metadata: string, members: string, ...rankings: string[]],
+  [
+    member: string,
+    expiresAtMs: number,
+    answerUntilMs: number,
+    day: number,
+    ...idsThenDefinition: string[],
+  ],
+  RemoveResult | OtherDay | Expired
+>(withClock(removeSource), (reply) => {
+  const [kind] = list(reply);
+  if (kind === "removed" || kind === "no_such_board") return { kind };
+  return otherDayOrExpired(reply);
+});
+
+export interface SetMetadataResult {
+  /** `metadata_full`: the store has no room for more metadata of this board. */
+  readonly kind: "replaced" | "no_such_board" | "no_such_member" | "metadata_full";
+}
+
+export const runSetMetadata = defineScript<
+  [operation: string, board: string, metadata: string, members: string, ranking: string],
+  [member: string, metadata: string, expiresAtMs: number, answerUntilMs: number],
+  SetMetadataResult | Expired
+>(withClock(setSource), (reply) => {
+  const [kind] = list(reply);
+  switch (kind) {
+    case "replaced":
+    case "no_such_board":
+    case "no_such_member":
+    case "metadata_full":
+      return { kind };
+    default:
+      return expired(reply);
+  }
+});
 
 export interface CreateResult {
   /** `differs`: a board with this name exists with a different configuration. */

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { fingerprint } from "./fingerprint.ts";
+import { fingerprint } from "./submit-script.ts";
 
 describe("fingerprints", () => {
   it("differ when members, scores, metadata or their order differ", ({ expect }) => {

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { MalformedReply } from "../../../shared/redis/reply.ts";
-import { parseStoredResult } from "./submit-result.ts";
+import { parseStoredResult } from "./submit-script.ts";
 
 describe("stored submit results", () => {
   it("contain the result of every score, in request order", ({ expect }) => {

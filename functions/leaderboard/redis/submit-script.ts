@@ -3,21 +3,52 @@
  * Typed wrapper for the submit script, which lays out its KEYS and ARGV.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
+import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import { type Operation, RESULT_MARGIN_MS } from "../../../shared/kernel/idempotency.ts";
+import { roundedJson } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
-import { integer, list, text } from "../../../shared/redis/reply.ts";
+import { integer, list, MalformedReply, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, type Mode, parseBoard } from "../board-config.ts";
 import type { Ranking } from "../open-rankings.ts";
-import { flipForOrder } from "../score-encoding.ts";
+import { flipForOrder, type Order } from "../score-encoding.ts";
 import type { Submission } from "../submission/submission.ts";
 import { formatDaySpan } from "../time-windows.ts";
 import adoptSource from "./adopt-board.lua";
 import type { BoardKeys } from "./keys.ts";
 import { type Correction, decodeCorrection } from "./stale-config.ts";
 import submitSource from "./submit.lua";
-import { parseStoredResult, type StoredResult } from "./submit-result.ts";
+
+/**
+ * Members that can be stored verbatim, because they are short and contain no space. This is part of the stored format,
+ * so it must not follow changes to `PLAIN_NAME`.
+ */
+const PLAIN_MEMBER = /^[A-Za-z0-9._~:@-]{1,128}$/;
+
+/**
+ * Distinguishes different submits that use the same idempotency key. Contains no space. A fingerprint is stored for a
+ * day with every submit, so it is short: plain text for a single score of a member with a plain name, and a hash
+ * otherwise.
+ */
+export function fingerprint(submissions: readonly Submission[]): string {
+  const [first] = submissions;
+  const isShort = first !== undefined && submissions.length === 1 && first.metadata === null;
+  if (isShort && PLAIN_MEMBER.test(first.member)) return `${first.member}=${first.score}`;
+  return shortHash(
+    submissions
+      .map(
+        ({ member, score, metadata }) =>
+          `${escapeMember(member)} ${score} ${metadata === null ? "" : roundedJson(metadata)}`,
+      )
+      .join("\n"),
+  );
+}
+
+/** Escapes spaces, so that a space always marks the end of the member. */
+function escapeMember(member: string): string {
+  return member.replaceAll("%", "%25").replaceAll(" ", "%20");
+}
 
 export type SubmitOutcome =
   /** `isReplay`: this is the stored result of an earlier request with the same idempotency key. */
@@ -128,3 +159,51 @@ const runSubmit = defineScript<
   const outcome = { ...parseStoredResult(text(storedResult)), isReplay: integer(isReplay) === 1 };
   return board ? { kind: "adopted", board: parseBoard(text(board)), outcome } : outcome;
 });
+
+// The result of a submission, as it is stored for retries.
+//
+//     done <order> <applied> <previous or n> <score> <rank> <total>;...
+//     score_range <which>
+//     board_full
+//     board_full metadata
+//
+// Scores are in their stored form (`score-encoding.ts`). The order is stored with them, because a copy of the request
+// may arrive after the board has been recreated with the opposite order.
+
+export interface SubmitResult {
+  /** False if the mode is `best` and the all-time score is already as good or better. */
+  readonly applied: boolean;
+  readonly previous: number | null;
+  readonly score: number;
+  readonly rank: number;
+  readonly total: number;
+}
+
+export type StoredResult =
+  | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
+  /** An increment would take the score out of range. `which` is the index of that submission. */
+  | { readonly kind: "score_range"; readonly which: number }
+  | { readonly kind: "board_full" }
+  /** The store has no room for more metadata of this board. */
+  | { readonly kind: "metadata_full" };
+
+/** @throws MalformedReply if the text is not a stored result */
+export function parseStoredResult(text: string): StoredResult {
+  const [kind, detail, ...rest] = text.split(" ");
+  if (kind === "board_full") return { kind: detail === "metadata" ? "metadata_full" : kind };
+  if (kind === "score_range") return { kind, which: integer(detail) };
+  if (kind !== "done" || (detail !== "desc" && detail !== "asc")) throw new MalformedReply();
+  const results = rest.join(" ").split(";");
+  return { kind, results: results.map((result) => parseSubmitResult(result, detail)) };
+}
+
+function parseSubmitResult(text: string, order: Order): SubmitResult {
+  const [applied, previous, score, rank, total] = text.split(" ");
+  return {
+    applied: applied === "1",
+    previous: previous === "n" ? null : flipForOrder(integer(previous), order),
+    score: flipForOrder(integer(score), order),
+    rank: integer(rank),
+    total: integer(total),
+  };
+}

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { encodeMetadata, METADATA_BYTES_MAX } from "./metadata.ts";
+import { encodeMetadata, METADATA_BYTES_MAX } from "./submission.ts";
 
 describe("metadata", () => {
   it("is kept as the JSON text of the value", ({ expect }) => {

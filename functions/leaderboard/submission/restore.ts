@@ -15,9 +15,8 @@ import {
   type PeriodRef,
   type Ranking,
 } from "../open-rankings.ts";
-import { fingerprint } from "../redis/fingerprint.ts";
 import { ALL_TIME, boardKeys } from "../redis/keys.ts";
-import { type SubmitOutcome, sendSubmit } from "../redis/submit-script.ts";
+import { fingerprint, type SubmitOutcome, sendSubmit } from "../redis/submit-script.ts";
 import { confirmMissingWindow, type NoSuchWindow } from "../resolve-ranking.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 import { toDay } from "../time-windows.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { BoardDefinition } from "../board-config.ts";
-import type { SubmitResult } from "../redis/submit-result.ts";
+import type { SubmitResult } from "../redis/submit-script.ts";
 
 export interface OracleEntry {
   readonly member: string;
