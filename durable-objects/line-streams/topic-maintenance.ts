@@ -25,8 +25,8 @@ import {
   topicKeys,
 } from "../../shared/protocols/line-streams/keys.ts";
 import { CONSUMERS_MAX, PENDING_MAX } from "../../shared/protocols/line-streams/limits.ts";
-import { trimmingSource } from "../../shared/protocols/line-streams/pending-limit.ts";
 import { runReassign } from "../../shared/protocols/line-streams/reassign.ts";
+import { trimmingSource } from "../../shared/protocols/line-streams/script-parts.ts";
 import { withClock } from "../../shared/redis/clock.ts";
 import { evenIfFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";

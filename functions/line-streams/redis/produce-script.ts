@@ -1,5 +1,5 @@
 import type { Expired } from "../../../shared/kernel/attempts.ts";
-import { trimmingSource } from "../../../shared/protocols/line-streams/pending-limit.ts";
+import { trimmingSource } from "../../../shared/protocols/line-streams/script-parts.ts";
 import { type Stale, staleOrExpired } from "../../../shared/redis/cached-config.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";

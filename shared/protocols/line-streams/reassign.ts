@@ -7,8 +7,8 @@ import { type Stale, staleOrExpired } from "../../redis/cached-config.ts";
 import { withClock } from "../../redis/clock.ts";
 import { integer, list } from "../../redis/reply.ts";
 import { defineScript } from "../../redis/script.ts";
-import { withPendingLimit } from "./pending-limit.ts";
 import reassignSource from "./reassign.lua";
+import { withPendingLimit } from "./script-parts.ts";
 
 /**
  * A placeholder consumer that holds messages which were taken from one consumer and not given to another. Real consumer
