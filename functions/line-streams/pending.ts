@@ -4,9 +4,10 @@
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { NOBODY } from "../../shared/protocols/line-streams/reassign.ts";
-import type { Stale } from "../../shared/redis/cached-config.ts";
+import { type Stale, staleOrExpired } from "../../shared/redis/cached-config.ts";
 import type { RedisReply } from "../../shared/redis/port.ts";
-import { integer, MalformedReply, text } from "../../shared/redis/reply.ts";
+import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
+import { defineScript } from "../../shared/redis/script.ts";
 import {
   type GroupName,
   getTopicKeys,
@@ -17,8 +18,22 @@ import {
 import { decodeConsumer, encodeConsumer } from "./identifiers/consumer-name.ts";
 import { type Cursor, encodeCursor, isCursorOf } from "./identifiers/cursor.ts";
 import type { MessagePosition } from "./message-id.ts";
-import { runPending } from "./redis/pending-script.ts";
+import pendingSource from "./redis/pending.lua";
+import { toRows } from "./redis/reply-rows.ts";
 import { listPartitions } from "./topic-config.ts";
+
+/** Reads unacknowledged messages, ordered by partition and id. */
+const runPending = defineScript<
+  [group: string, ...partitions: string[]],
+  [group: string, name: string, consumer: string, limit: number, from: string],
+  { readonly kind: "found"; readonly rows: readonly RedisReply[][] } | Stale
+>(pendingSource, (reply) => {
+  const [kind, flat] = list(reply);
+  if (kind === "pending") return { kind: "found", rows: toRows(list(flat), 5) };
+  const correction = staleOrExpired(reply);
+  if (correction.kind === "expired") throw new MalformedReply();
+  return correction;
+});
 
 export const PENDING_PAGE_MAX = 1_000;
 

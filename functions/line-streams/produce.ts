@@ -41,8 +41,13 @@ import {
 } from "./context.ts";
 import { fingerprintMessages, isDelayed, isRetryOf, type NewMessage } from "./delayed-retry.ts";
 import { type MessagePosition, parseProducedAt } from "./message-id.ts";
-import { type Cancelled, runCancel, runDelay } from "./redis/delayed/delay-script.ts";
-import { type Appended, runProduce } from "./redis/produce-script.ts";
+import {
+  type Appended,
+  type Cancelled,
+  runCancel,
+  runDelay,
+  runProduce,
+} from "./redis/produce-script.ts";
 import {
   hasLimits,
   isGuess,

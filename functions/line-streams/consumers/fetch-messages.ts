@@ -3,6 +3,8 @@
  * The consumer group behind a push consumer: stores its definition, fetches its messages and settles them.
  */
 import type { Message } from "../../../shared/client/consumer/poll-loop.ts";
+import { partitionsWarning } from "../../../shared/client/patterns/topic-definition.ts";
+import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -15,8 +17,8 @@ import { serializeMessage } from "../http/message-json.ts";
 import type { Receipt } from "../identifiers/receipt.ts";
 import { type Delivery, fetchMessages, REPORT_NEXT_DUE } from "../poll.ts";
 import { withConsumerSlot } from "../reassignments.ts";
-import { readTopic } from "../topics.ts";
-import { defineTopic } from "./define-topic.ts";
+import { limitDifferences } from "../topic-config.ts";
+import { putTopic, readTopic } from "../topics.ts";
 import { KeyLimit } from "./key-concurrency.ts";
 import { type ConsumerDefinition, getTopicOptions } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
@@ -272,4 +274,31 @@ export class MessageFetcher {
       await this.#host.nextAlarm();
     }
   }
+}
+
+// Stores the topic definition that comes with a push consumer. A conflict is logged, and never stops delivery.
+
+/**
+ * Stores the topic definition of a push consumer. A conflict is logged, and never stops delivery. Returns false if the
+ * topic does not exist and the tenant has reached its topic limit.
+ */
+async function defineTopic(
+  context: StreamsContext,
+  name: string,
+  { partitions, maxLength, retentionMs, revision }: TopicOptions,
+): Promise<boolean> {
+  const limits = { maxLength: maxLength ?? null, retentionMs: retentionMs ?? null };
+  let put = await putTopic(context, name, { ...limits, partitions }, revision);
+  if (put.kind === "differs") {
+    warnOnce(partitionsWarning(name, partitions));
+    put = await putTopic(context, name, limits, revision);
+  }
+  if (put.kind === "too_many_topics") return false;
+  // The stored limits win if their revision is equal or higher, as after a rollback.
+  if (limitDifferences(put.topic, limits).length > 0) {
+    warnOnce(
+      `The topic "${name}" keeps its stored limits. Raise its revision above ${put.topic.definitionRevision} to change them.`,
+    );
+  }
+  return true;
 }

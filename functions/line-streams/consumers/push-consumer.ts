@@ -29,7 +29,7 @@ import { CONSUMER, MessageFetcher } from "./fetch-messages.ts";
 import { Handler } from "./handler.ts";
 import { listConsumers } from "./registry.ts";
 import type { ConsumedGroup, WakeupResult } from "./schedule-wakeup.ts";
-import { WebhookPause } from "./webhook-pause.ts";
+import { WebhookPause } from "./webhook.ts";
 
 interface StoredState {
   readonly of: ConsumedGroup;

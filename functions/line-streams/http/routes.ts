@@ -48,8 +48,7 @@ import {
 } from "./problems.ts";
 import { parseMessages, toDelayedJson, toSentJson } from "./produce-body.ts";
 import { createContext, createContextWithDeadline } from "./request-context.ts";
-import { decodeEventId } from "./sse-resume-id.ts";
-import { resume, streamEvents } from "./subscribe.ts";
+import { decodeEventId, resume, streamEvents } from "./subscribe.ts";
 import { getTicket, issueTicket } from "./tickets.ts";
 
 export const lineStreamsRoutes = [

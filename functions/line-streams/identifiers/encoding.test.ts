@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { encodeGroup, parseGroup } from "../group-config.ts";
-import { decodeEventId, encodeEventId } from "../http/sse-resume-id.ts";
+import { decodeEventId, encodeEventId } from "../http/subscribe.ts";
 import { messageId, parseMessageId, parseProducedAt } from "../message-id.ts";
 import { encodeLimits, parseTopic, partitionOfKey } from "../topic-config.ts";
 import { decodeCursor, encodeCursor, isCursorOf } from "./cursor.ts";

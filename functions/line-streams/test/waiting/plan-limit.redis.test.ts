@@ -1,7 +1,6 @@
 import { describe, inject, it } from "vitest";
 import { consume } from "../../consume.ts";
-import { decodeEventId } from "../../http/sse-resume-id.ts";
-import { resume, streamEvents } from "../../http/subscribe.ts";
+import { decodeEventId, resume, streamEvents } from "../../http/subscribe.ts";
 import { ACK, createCalls, GROUP, payloadsOf } from "../calls.ts";
 import { createFixture } from "../fixture.ts";
 import { invocation, SUBREQUESTS_MAX } from "./invocation.ts";
