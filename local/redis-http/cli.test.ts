@@ -50,12 +50,12 @@ describe("the command line of redis-http", () => {
     );
     const url = await printed(/^UPSTASH_REDIS_REST_URL=(http:\S+)$/m);
     const token = await printed(/^UPSTASH_REDIS_REST_TOKEN=(\S{20,})$/m);
-    const ask = async (path: string, bearer: string) => {
+    const sendHttp = async (path: string, bearer: string) => {
       const headers = { authorization: `Bearer ${bearer}` };
       return (await fetch(`${url}${path}`, { headers })).json();
     };
-    expect(await ask("/set/k/v", token)).toEqual({ result: "OK" });
-    expect(await ask("/get/k", "r")).toEqual({ result: "v" });
+    expect(await sendHttp("/set/k/v", token)).toEqual({ result: "OK" });
+    expect(await sendHttp("/get/k", "r")).toEqual({ result: "v" });
     expect(text.out).not.toContain("hidden");
     // npm forwards the signal that the terminal has already sent. It may arrive at any point in the shutdown.
     const again = setInterval(() => child.kill("SIGINT"), 1);

@@ -20,7 +20,7 @@ export interface FixtureResponse {
   json(): unknown;
 }
 
-export interface Asked {
+export interface FixtureRequest {
   readonly method?: string;
   readonly path?: string;
   readonly headers?: Readonly<Record<string, string>>;
@@ -35,7 +35,7 @@ export interface Fixture {
   readonly redis: Redis;
   readonly server: { readonly port: number; readonly pid: number; kill(): Promise<void> };
   /** Sends a plain HTTP request, with `command` as its JSON body if given. */
-  ask(asked: Asked): Promise<FixtureResponse>;
+  sendHttp(asked: FixtureRequest): Promise<FixtureResponse>;
   command(...command: readonly unknown[]): Promise<FixtureResponse>;
   /** The SDK with its default options, except for retries, which would hide what is being tested. */
   client(name?: string): RestClient;
@@ -61,14 +61,14 @@ export async function startFixture(
   const url = http.nodes.get(NODE)?.url ?? "";
   const redis = new Redis({ host: "127.0.0.1", port: server.port, lazyConnect: true });
   redis.on("error", () => undefined);
-  const ask = (asked: Asked) => request(url, asked);
+  const sendHttp = (asked: FixtureRequest) => request(url, asked);
   return {
     url,
     http,
     redis,
     server,
-    ask,
-    command: (...command) => ask({ body: JSON.stringify(command) }),
+    sendHttp,
+    command: (...command) => sendHttp({ body: JSON.stringify(command) }),
     client: (name) =>
       new RestClient({
         url: name === undefined ? url : `${url}/~${name}`,
@@ -84,7 +84,7 @@ export async function startFixture(
   };
 }
 
-async function request(url: string, asked: Asked): Promise<FixtureResponse> {
+async function request(url: string, asked: FixtureRequest): Promise<FixtureResponse> {
   const { method = "POST", path = "/", headers = {}, body, token = TOKEN } = asked;
   const response = await fetch(`${url}${path}`, {
     method,

@@ -79,10 +79,10 @@ describe("scripts through redis-http", () => {
       expect(await run("EVALSHA", sha, 1, "n")).toEqual(result(2));
       const body = JSON.stringify([["EVALSHA", sha, 1, "n"]]);
       for (const path of ["/pipeline", "/multi-exec"]) {
-        const response = await fixture.ask({ path, body });
+        const response = await fixture.sendHttp({ path, body });
         expect(response.json()).toEqual([result(path === "/pipeline" ? 3 : 4)]);
       }
-      const raw = await fixture.ask({
+      const raw = await fixture.sendHttp({
         body: JSON.stringify(["SCRIPT", "LOAD", script]),
         headers: { "upstash-response-format": "resp2" },
       });
@@ -116,7 +116,7 @@ describe("scripts through redis-http", () => {
         "LOAD",
         `${FLAGGED}return ${index}`,
       ]);
-      await fixture.ask({ path: "/pipeline", body: JSON.stringify(loads) });
+      await fixture.sendHttp({ path: "/pipeline", body: JSON.stringify(loads) });
       expect(await run("EVALSHA", sha, 1, "n")).toEqual(
         error("NOSCRIPT No matching script. Please use EVAL."),
       );

@@ -25,17 +25,17 @@ describe("redis-http without its Redis", () => {
   it("reports immediately that nothing was sent, for each kind of request, and never hangs", async ({
     expect,
   }) => {
-    const { command, ask, server } = await setUp();
+    const { command, sendHttp, server } = await setUp();
     await command("SET", "k", "1");
     await server.kill();
     const startedMs = performance.now();
     const pair = '[["SET","k","1"],["GET","k"]]';
     const responses = [
       await command("GET", "k"),
-      await ask({ path: "/pipeline", body: pair }),
-      await ask({ path: "/multi-exec", body: pair }),
-      await ask({ body: '["PING"]', headers: { "upstash-response-format": "resp2" } }),
-      await ask({ path: "/subscribe/c", headers: { accept: "text/event-stream" } }),
+      await sendHttp({ path: "/pipeline", body: pair }),
+      await sendHttp({ path: "/multi-exec", body: pair }),
+      await sendHttp({ body: '["PING"]', headers: { "upstash-response-format": "resp2" } }),
+      await sendHttp({ path: "/subscribe/c", headers: { accept: "text/event-stream" } }),
       await command("WAIT", 0, 0),
     ];
     expect(performance.now() - startedMs).toBeLessThan(ANSWERED_WITHIN_MS);
@@ -68,17 +68,17 @@ describe("redis-http without its Redis", () => {
     expect,
   }) => {
     const fixture = await setUp();
-    const { command, ask, server, redis } = fixture;
+    const { command, sendHttp, server, redis } = fixture;
     await command("PING");
-    await ask({ body: '["PING"]', headers: { "upstash-response-format": "resp2" } });
+    await sendHttp({ body: '["PING"]', headers: { "upstash-response-format": "resp2" } });
     redis.disconnect();
     fixture.http.resetCounters();
     process.kill(server.pid, "SIGSTOP");
     const lost = Promise.all([
       command("INCR", "n"),
-      ask({ path: "/pipeline", body: '[["INCR","n"]]' }),
-      ask({ path: "/multi-exec", body: '[["INCR","n"]]' }),
-      ask({ body: '["INCR","n"]', headers: { "upstash-response-format": "resp2" } }),
+      sendHttp({ path: "/pipeline", body: '[["INCR","n"]]' }),
+      sendHttp({ path: "/multi-exec", body: '[["INCR","n"]]' }),
+      sendHttp({ body: '["INCR","n"]', headers: { "upstash-response-format": "resp2" } }),
     ]);
     await sent(fixture, 4);
     await server.kill();
@@ -160,14 +160,14 @@ describe("redis-http without its Redis", () => {
       ],
     });
     onTestFinished(() => http.close());
-    const ask = async (id: string, path: string) => {
+    const sendHttp = async (id: string, path: string) => {
       const headers = { authorization: "Bearer t" };
       const response = await fetch(`${http.nodes.get(id)?.url}${path}`, { headers });
       return { status: response.status, text: await response.text() };
     };
-    expect(await ask("parts", "/set/k/0")).toMatchObject({ status: 200 });
-    expect(await ask("url", "/get/k")).toEqual({ status: 200, text: '{"result":null}' });
-    const wrong = await ask("wrong", "/get/k");
+    expect(await sendHttp("parts", "/set/k/0")).toMatchObject({ status: 200 });
+    expect(await sendHttp("url", "/get/k")).toEqual({ status: 200, text: '{"result":null}' });
+    const wrong = await sendHttp("wrong", "/get/k");
     expect(wrong.status).toBe(503);
     expect(wrong.text).toContain("WRONGPASS");
     expect(wrong.text).not.toContain("guess");

@@ -59,20 +59,20 @@ describe("values through redis-http", () => {
     it(`writes ${name} from a body, and reads it back in base64, alone and in batches`, async ({
       expect,
     }) => {
-      if (value.length > 0) await fixture.ask({ path: "/set/k", body: value });
+      if (value.length > 0) await fixture.sendHttp({ path: "/set/k", body: value });
       else await fixture.command("SET", "k", "");
       expect(isExpected(await fixture.redis.getBuffer("k"))).toBe(true);
       const get = JSON.stringify([["GET", "k"]]);
-      const single = await fixture.ask({ body: '["GET","k"]', headers: BASE64 });
+      const single = await fixture.sendHttp({ body: '["GET","k"]', headers: BASE64 });
       expect(isExpected(decoded(single))).toBe(true);
-      const byPath = await fixture.ask({ method: "GET", path: "/get/k", headers: BASE64 });
+      const byPath = await fixture.sendHttp({ method: "GET", path: "/get/k", headers: BASE64 });
       expect(isExpected(decoded(byPath))).toBe(true);
       for (const path of ["/pipeline", "/multi-exec"]) {
-        const batch = await fixture.ask({ path, body: get, headers: BASE64 });
+        const batch = await fixture.sendHttp({ path, body: get, headers: BASE64 });
         const [slot] = batch.json() as [{ result: string }];
         expect(isExpected(Buffer.from(slot.result, "base64"))).toBe(true);
       }
-      const nested = await fixture.ask({ body: '["MGET","none","k"]', headers: BASE64 });
+      const nested = await fixture.sendHttp({ body: '["MGET","none","k"]', headers: BASE64 });
       const [, item = ""] = (nested.json() as { result: (string | null)[] }).result;
       expect(isExpected(Buffer.from(item ?? "", "base64"))).toBe(true);
     });
@@ -93,9 +93,9 @@ describe("values through redis-http", () => {
     expect,
   }) => {
     const encoded = [...EVERY_BYTE].map((byte) => `%${byte.toString(16).padStart(2, "0")}`);
-    await fixture.ask({ method: "GET", path: `/set/${encoded.join("")}/${encoded.join("")}` });
+    await fixture.sendHttp({ method: "GET", path: `/set/${encoded.join("")}/${encoded.join("")}` });
     expect(await fixture.redis.getBuffer(Buffer.from(EVERY_BYTE))).toEqual(Buffer.from(EVERY_BYTE));
-    await fixture.ask({ method: "GET", path: "/set/empty/" });
+    await fixture.sendHttp({ method: "GET", path: "/set/empty/" });
     expect(await fixture.redis.get("empty")).toBe("");
   });
 
@@ -119,7 +119,7 @@ describe("values through redis-http", () => {
     expect,
   }) => {
     const body = new Uint8Array([...Buffer.from('["SET","k","'), 0xff, ...Buffer.from('"]')]);
-    const answer = await fixture.ask({ body });
+    const answer = await fixture.sendHttp({ body });
     expect([answer.status, answer.json()]).toEqual([
       400,
       { error: "ERR failed to parse command: the body is not UTF-8" },

@@ -12,16 +12,16 @@ describe("access to redis-http", () => {
   });
 
   const pipeline = (commands: unknown, headers: Record<string, string> = {}) =>
-    fixture.ask({ path: "/pipeline", body: JSON.stringify(commands), headers });
+    fixture.sendHttp({ path: "/pipeline", body: JSON.stringify(commands), headers });
   const transaction = (commands: unknown) =>
-    fixture.ask({ path: "/multi-exec", body: JSON.stringify(commands) });
+    fixture.sendHttp({ path: "/multi-exec", body: JSON.stringify(commands) });
 
   describe("tokens", () => {
     it("rejects a wrong or missing token with a 401 in JSON, and applies nothing", async ({
       expect,
     }) => {
       for (const token of ["", "wrong"]) {
-        const response = await fixture.ask({ token, body: '["SET","a","1"]' });
+        const response = await fixture.sendHttp({ token, body: '["SET","a","1"]' });
         expect(response.status).toBe(401);
         expect(response.json()).toEqual({
           error: expect.stringMatching(/^WRONGPASS invalid or missing auth token/),
@@ -31,7 +31,7 @@ describe("access to redis-http", () => {
     });
 
     it("takes the token from the query without treating it as an argument", async ({ expect }) => {
-      const response = await fixture.ask({
+      const response = await fixture.sendHttp({
         token: "",
         path: "/set/a/1?_token=standard-token&EX=100",
         method: "GET",
@@ -44,7 +44,7 @@ describe("access to redis-http", () => {
       expect,
     }) => {
       const readOnly = (...command: unknown[]) =>
-        fixture.ask({ token: READ_ONLY_TOKEN, body: JSON.stringify(command) });
+        fixture.sendHttp({ token: READ_ONLY_TOKEN, body: JSON.stringify(command) });
       await fixture.redis.set("a", "1");
       expect((await readOnly("GET", "a")).json()).toEqual({ result: "1" });
       expect((await readOnly("EVAL_RO", "return redis.call('GET','a')", 0)).json()).toEqual({
@@ -79,9 +79,9 @@ describe("access to redis-http", () => {
         ["SET", "a", "2"],
       ]);
       const token = READ_ONLY_TOKEN;
-      const slots = await fixture.ask({ token, path: "/pipeline", body });
+      const slots = await fixture.sendHttp({ token, path: "/pipeline", body });
       expect(slots.json()).toEqual([{ result: null }, { error: expect.stringMatching(/^NOPERM/) }]);
-      const whole = await fixture.ask({ token, path: "/multi-exec", body });
+      const whole = await fixture.sendHttp({ token, path: "/multi-exec", body });
       expect(whole.json()).toEqual({ error: expect.stringMatching(/^NOPERM/) });
       expect(whole.status).toBe(400);
     });
@@ -90,14 +90,14 @@ describe("access to redis-http", () => {
   describe("browsers", () => {
     it("may call from any origin, as with Upstash", async ({ expect }) => {
       const origin = "http://localhost:3000";
-      const preflight = await fixture.ask({
+      const preflight = await fixture.sendHttp({
         method: "OPTIONS",
         token: "",
         headers: { origin, "access-control-request-headers": "authorization" },
       });
       expect(preflight.status).toBe(200);
       expect(preflight.headers.get("access-control-allow-headers")).toBe("authorization");
-      const response = await fixture.ask({ body: '["PING"]', headers: { origin } });
+      const response = await fixture.sendHttp({ body: '["PING"]', headers: { origin } });
       expect(response.headers.get("access-control-allow-origin")).toBe(origin);
     });
   });
@@ -115,7 +115,7 @@ describe("access to redis-http", () => {
         ["GET", "a"],
         ["GET", "b"],
       ]);
-      await fixture.ask({ token: "wrong", body: '["GET","a"]' });
+      await fixture.sendHttp({ token: "wrong", body: '["GET","a"]' });
       expect(fixture.http.counters()).toEqual({
         main: { requests: 4, commands: 5, scripts: 1 },
       });

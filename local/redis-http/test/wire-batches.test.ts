@@ -13,9 +13,9 @@ describe("batches through redis-http", () => {
   });
 
   const pipeline = (commands: unknown, headers: Record<string, string> = {}) =>
-    fixture.ask({ path: "/pipeline", body: JSON.stringify(commands), headers });
+    fixture.sendHttp({ path: "/pipeline", body: JSON.stringify(commands), headers });
   const transaction = (commands: unknown) =>
-    fixture.ask({ path: "/multi-exec", body: JSON.stringify(commands) });
+    fixture.sendHttp({ path: "/multi-exec", body: JSON.stringify(commands) });
 
   describe("pipelines", () => {
     it("returns 200 with one result per command, and a failing command does not affect the others", async ({
@@ -64,7 +64,7 @@ describe("batches through redis-http", () => {
         ],
       ];
       for (const [body, error] of wrong) {
-        const response = await fixture.ask({ path: "/pipeline", body });
+        const response = await fixture.sendHttp({ path: "/pipeline", body });
         expect([body, response.status, response.json()]).toEqual([body, 400, { error }]);
       }
       expect(await fixture.redis.dbsize()).toBe(0);

@@ -14,9 +14,9 @@ describe("replies of redis-http", () => {
   const BASE64 = { "upstash-encoding": "base64" };
   const base64 = (text: string) => Buffer.from(text).toString("base64");
   const pipeline = (commands: unknown, headers: Record<string, string> = {}) =>
-    fixture.ask({ path: "/pipeline", body: JSON.stringify(commands), headers });
+    fixture.sendHttp({ path: "/pipeline", body: JSON.stringify(commands), headers });
   const transaction = (commands: unknown) =>
-    fixture.ask({ path: "/multi-exec", body: JSON.stringify(commands) });
+    fixture.sendHttp({ path: "/multi-exec", body: JSON.stringify(commands) });
 
   describe("replies", () => {
     it("encodes every string at every depth in base64, except a bare OK", async ({ expect }) => {
@@ -104,11 +104,14 @@ describe("replies of redis-http", () => {
       const tokens = await Promise.all([
         fixture.command("SET", "a", "1"),
         fixture.command("EVAL", "return 1", 0),
-        fixture.ask({
+        fixture.sendHttp({
           body: '["GET","a"]',
           headers: { "upstash-sync-token": "" },
         }),
-        fixture.ask({ body: '["GET","a"]', headers: { "upstash-sync-token": "from-elsewhere" } }),
+        fixture.sendHttp({
+          body: '["GET","a"]',
+          headers: { "upstash-sync-token": "from-elsewhere" },
+        }),
         pipeline([["GET", "a"]]),
         transaction([["GET", "a"]]),
       ]);
@@ -153,7 +156,7 @@ describe("replies of redis-http", () => {
     });
 
     it("returns 400 for a failed command", async ({ expect }) => {
-      const response = await fixture.ask({ body: '["NOSUCH"]', headers: RESP2 });
+      const response = await fixture.sendHttp({ body: '["NOSUCH"]', headers: RESP2 });
       expect(response.status).toBe(400);
       expect(response.text).toMatch(/^-ERR unknown command/);
     });
@@ -166,7 +169,7 @@ describe("replies of redis-http", () => {
         { body, headers: { "upstash-response-format": "resp3" } },
         { body, headers: { "upstash-encoding": "hex" } },
       ]) {
-        const response = await fixture.ask(asked);
+        const response = await fixture.sendHttp(asked);
         expect([response.status, response.json()]).toEqual([
           400,
           { error: expect.stringMatching(/^ERR /) },

@@ -26,21 +26,21 @@ describe("requests to redis-http", () => {
   describe("the path form", () => {
     it("takes a command from the path with each method", async ({ expect }) => {
       for (const method of ["GET", "POST", "PUT"]) {
-        const response = await fixture.ask({ method, path: `/set/a%2Fb/${method}/EX/100` });
+        const response = await fixture.sendHttp({ method, path: `/set/a%2Fb/${method}/EX/100` });
         expect(response.json()).toEqual({ result: "OK" });
         expect(await fixture.redis.get("a/b")).toBe(method);
       }
-      const head = await fixture.ask({ method: "HEAD", path: "/incr/n" });
+      const head = await fixture.sendHttp({ method: "HEAD", path: "/incr/n" });
       expect([head.status, head.text]).toEqual([200, ""]);
       expect(await fixture.redis.get("n")).toBe("1");
     });
 
     it("orders the arguments as path, body, query", async ({ expect }) => {
-      const response = await fixture.ask({ path: "/set/a?EX=100&NX", body: "va lue" });
+      const response = await fixture.sendHttp({ path: "/set/a?EX=100&NX", body: "va lue" });
       expect(response.json()).toEqual({ result: "OK" });
       expect(await fixture.redis.get("a")).toBe("va lue");
       expect(await fixture.redis.ttl("a")).toBeGreaterThan(90);
-      expect((await fixture.ask({ path: "/set/a?NX", body: "other" })).json()).toEqual({
+      expect((await fixture.sendHttp({ path: "/set/a?NX", body: "other" })).json()).toEqual({
         result: null,
       });
     });
@@ -48,13 +48,13 @@ describe("requests to redis-http", () => {
     it("takes a value of 1 MiB from the path", async ({ expect }) => {
       const value = "€".repeat(350_000);
       const path = `/set/a/${encodeURIComponent(value)}`;
-      const response = await fixture.ask({ method: "GET", path });
+      const response = await fixture.sendHttp({ method: "GET", path });
       expect(response.json()).toEqual({ result: "OK" });
       expect((await fixture.redis.get("a")) === value).toBe(true);
     });
 
     it("rejects invalid percent-encoding with 400", async ({ expect }) => {
-      const response = await fixture.ask({ method: "GET", path: "/set/a/%zz" });
+      const response = await fixture.sendHttp({ method: "GET", path: "/set/a/%zz" });
       expect([response.status, response.json()]).toEqual([
         400,
         { error: "ERR the URL is not valid percent-encoding" },
@@ -65,7 +65,7 @@ describe("requests to redis-http", () => {
   describe("requests", () => {
     it("returns a 405 in JSON for other methods", async ({ expect }) => {
       for (const method of ["DELETE", "PATCH"]) {
-        const response = await fixture.ask({ method, path: "/get/a" });
+        const response = await fixture.sendHttp({ method, path: "/get/a" });
         expect([response.status, response.json()]).toEqual([
           405,
           { error: expect.stringMatching(/^ERR method not allowed/) },
@@ -75,7 +75,7 @@ describe("requests to redis-http", () => {
 
     it("requires no content type", async ({ expect }) => {
       for (const type of ["text/plain", "application/x-www-form-urlencoded", "application/json"]) {
-        const response = await fixture.ask({
+        const response = await fixture.sendHttp({
           body: '["ECHO","hi"]',
           headers: { "content-type": type },
         });
@@ -85,7 +85,7 @@ describe("requests to redis-http", () => {
 
     it("turns numbers and booleans into strings, as they were written", async ({ expect }) => {
       const body = '["RPUSH","l",1,1.10,true,false,9007199254740993,-0.0,1e3]';
-      expect((await fixture.ask({ body })).json()).toEqual({ result: 7 });
+      expect((await fixture.sendHttp({ body })).json()).toEqual({ result: 7 });
       expect(await fixture.redis.lrange("l", 0, -1)).toEqual([
         "1",
         "1.10",
@@ -140,9 +140,9 @@ describe("requests to redis-http", () => {
       expect,
     }) => {
       const limit = 10 * 1024 * 1024;
-      const fits = await fixture.ask({ path: "/set/a", body: "x".repeat(limit) });
+      const fits = await fixture.sendHttp({ path: "/set/a", body: "x".repeat(limit) });
       expect(fits.json()).toEqual({ result: "OK" });
-      const response = await fixture.ask({ path: "/set/a", body: "x".repeat(limit + 1) });
+      const response = await fixture.sendHttp({ path: "/set/a", body: "x".repeat(limit + 1) });
       expect([response.status, response.json()]).toEqual([
         413,
         {

@@ -54,7 +54,7 @@ describe("event streams", () => {
     expect(await next()).toBe("data: subscribe,chat,1");
     await fixture.command("PUBLISH", "chat", "hello, you");
     expect(await next()).toBe("data: message,chat,hello, you");
-    await fixture.ask({ path: "/publish/chat/by%20path" });
+    await fixture.sendHttp({ path: "/publish/chat/by%20path" });
     expect(await next()).toBe("data: message,chat,by path");
   });
 
@@ -99,7 +99,7 @@ describe("event streams", () => {
   });
 
   it("rejects an invalid stream request", async ({ expect }) => {
-    const answer = await fixture.ask({ path: "/subscribe/chat" });
+    const answer = await fixture.sendHttp({ path: "/subscribe/chat" });
     expect([answer.status, answer.json()]).toEqual([
       400,
       { error: "ERR SUBSCRIBE needs the header Accept: text/event-stream" },
