@@ -2,7 +2,7 @@
  * @module
  * Bootstraps the directory, and recovers after a shard has lost its data.
  *
- * The owners are decided and saved first, then the shards are notified, then the Workers. So the directory can crash at
+ * The owners are decided and saved first, then the shards are notified, then the Workers, so the directory can crash at
  * any point and resume from there.
  */
 import type { StoreShard } from "../../shared/config/databases.ts";
