@@ -8,7 +8,7 @@ import type { StoreShard } from "../../shared/config/databases.ts";
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { Clock, Sleep } from "../../shared/kernel/time.ts";
 import { shardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
-import { placeOf, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot, type ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import { isFull } from "../../shared/redis/even-if-full.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import type { Sql } from "../sql.ts";
@@ -156,7 +156,9 @@ export class Directory {
     const reply = await this.map();
     if (reply.kind === "data_lost") return reply;
     const configured = this.#parts.shards.find(({ id }) => id === shard);
-    const members = new Set(reply.map.owners.map((_, slot) => placeOf(reply.map, slot).shard.id));
+    const members = new Set(
+      reply.map.owners.map((_, slot) => locateSlot(reply.map, slot).shard.id),
+    );
     if (rows.runningMigration() !== null) return { kind: "migration_running" };
     if (kind === "join" && members.has(shard)) return { kind: "already_member" };
     if (configured === undefined || (kind === "leave" && !members.has(shard))) {

@@ -14,7 +14,7 @@ import {
   leave,
 } from "../../shared/protocols/hash-ring/assignment.ts";
 import {
-  placeOf,
+  locateSlot,
   type ShardMap,
   SLOTS,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
@@ -82,7 +82,7 @@ export function planMoves(
   kind: "join" | "leave",
   shard: string,
 ): readonly SlotMove[] {
-  const before: Assignment = map.owners.map((_, slot) => placeOf(map, slot).shard.id);
+  const before: Assignment = map.owners.map((_, slot) => locateSlot(map, slot).shard.id);
   const after = kind === "join" ? join(before, shard) : leave(before, shard);
   return after.flatMap((target, slot) => {
     const source = before[slot] ?? target;

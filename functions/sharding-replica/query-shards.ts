@@ -15,8 +15,8 @@ import { attemptRead, RETRY_TIME_MIN_MS } from "../../shared/kernel/attempts.ts"
 import { isUpstreamSubrequestLimit, UpstreamError } from "../../shared/kernel/errors.ts";
 import type { ShardKeys } from "../../shared/protocols/sharding-replica/keys.ts";
 import {
+  locateSlot,
   type MappedShard,
-  placeOf,
   type ShardMap,
   type SlotOwner,
   stripeOf,
@@ -187,7 +187,7 @@ function byStore<TQuery extends SlotQuery>(
   const chosen = new Map<string, string | null>();
   const groups = new Map<string, Group<TQuery>>();
   for (const pending of left) {
-    const place = placeOf(map, pending.query.slot);
+    const place = locateSlot(map, pending.query.slot);
     const { shard, slot } = place;
     const choose = (from: "replica" | "any") => {
       const replica = chosen.get(shard.id) ?? chooseReplica(context, shard, from);

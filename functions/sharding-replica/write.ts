@@ -20,8 +20,8 @@ import type {
   RecordWritten,
 } from "../../shared/protocols/records/write-types.ts";
 import {
+  locateSlot,
   type MappedShard,
-  placeOf,
   type ShardMap,
   stripeOf,
 } from "../../shared/protocols/sharding-replica/shard-map.ts";
@@ -116,7 +116,7 @@ interface ShardGroup {
 function byShard(map: ShardMap, writes: readonly MemberWrite[]): readonly ShardGroup[] {
   const groups = new Map<string, { shard: MappedShard; writes: MemberWrite[] }>();
   for (const write of writes) {
-    const { shard } = placeOf(map, write.slot);
+    const { shard } = locateSlot(map, write.slot);
     const group = groups.get(shard.id) ?? { shard, writes: [] };
     groups.set(shard.id, group);
     group.writes.push(write);

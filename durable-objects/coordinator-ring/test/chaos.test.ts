@@ -13,7 +13,7 @@ import { registerModel } from "../../../shared/histories/register-model.ts";
 import { type ChaosOptions, CLOCK_STEP_MS, runChaos } from "./chaos-ring.ts";
 import {
   FAR_CLOCKS,
-  FORGETS_REFUSALS,
+  FORGETS_REJECTIONS,
   type Known,
   PLANTED,
   PLANTED_EXPIRY,
@@ -24,8 +24,8 @@ import {
 
 const LONG_RUN_MS = 4 * 3_600_000;
 const STEPS_MAX = 200_000;
-/** A seed that exposes `FORGETS_REFUSALS`. */
-const REFUSED_AGAIN = 23;
+/** A seed that exposes `FORGETS_REJECTIONS`. */
+const REJECTED_AGAIN = 23;
 
 /** Every run includes the seeds that expose the planted bugs, so it would find each of those bugs in the real code. */
 function seedsOf(count: number, known: readonly number[]): readonly number[] {
@@ -44,10 +44,10 @@ async function judged(seed: number, planted: Planted = {}, options?: ChaosOption
   const ran = await runChaos(seed, setImmediate, planted, options);
   const { history, epochs, isSettled, contradictions } = ran;
   const operations = withExpiries(history.operations(), apartMs);
-  const verdict = checkLinearizable(registerModel, operations, { stepsMax: STEPS_MAX });
+  const result = checkLinearizable(registerModel, operations, { stepsMax: STEPS_MAX });
   const answered = operations.filter(({ ended }) => ended !== null).length;
   const late = outlived(operations, apartMs);
-  return { verdict, epochs, isSettled, answered, contradictions, late };
+  return { verdict: result, epochs, isSettled, answered, contradictions, late };
 }
 
 describe("a simulated ring with many failures", () => {
@@ -71,8 +71,8 @@ describe("a simulated ring with many failures", () => {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     for (let seed = 1; seed <= RUNS / 3; seed += 1) {
-      const { verdict } = await judged(seed, FAR_CLOCKS);
-      expect(verdict, `seed ${seed}`).toEqual({ kind: "linearizable" });
+      const { verdict: result } = await judged(seed, FAR_CLOCKS);
+      expect(result, `seed ${seed}`).toEqual({ kind: "linearizable" });
     }
   });
 
@@ -80,19 +80,19 @@ describe("a simulated ring with many failures", () => {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     for (const seed of seedsOf(RUNS / 2, seedsIn(PLANTED_MOVES))) {
-      const { verdict, isSettled } = await judged(seed, {}, { hasMoves: true });
-      expect([verdict, isSettled], `seed ${seed}`).toEqual([{ kind: "linearizable" }, true]);
+      const { verdict: result, isSettled } = await judged(seed, {}, { hasMoves: true });
+      expect([result, isSettled], `seed ${seed}`).toEqual([{ kind: "linearizable" }, true]);
     }
   });
 
   it("returns the original result for a retried write, whichever node leads", {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
-    for (const seed of seedsOf(RUNS / 3, [REFUSED_AGAIN])) {
-      const { contradictions, verdict } = await judged(seed, {}, { hasRepeats: true });
+    for (const seed of seedsOf(RUNS / 3, [REJECTED_AGAIN])) {
+      const { contradictions, verdict: result } = await judged(seed, {}, { hasRepeats: true });
       expect(contradictions, `seed ${seed}`).toEqual([]);
       // Retries are not in the history, so the checker would detect a retry that took effect.
-      expect(verdict, `seed ${seed}`).toEqual({ kind: "linearizable" });
+      expect(result, `seed ${seed}`).toEqual({ kind: "linearizable" });
     }
   });
 
@@ -102,8 +102,8 @@ describe("a simulated ring with many failures", () => {
     const seeds = seedsOf(RUNS, seedsIn(PLANTED_EXPIRY));
     for (const seed of seeds) {
       const clocks = seed % 2 === 0 ? {} : STEPPING_CLOCKS;
-      const { verdict, late, isSettled } = await judged(seed, clocks, { hasExpiry: true });
-      expect([verdict, late, isSettled], `seed ${seed}`).toEqual([
+      const { verdict: result, late, isSettled } = await judged(seed, clocks, { hasExpiry: true });
+      expect([result, late, isSettled], `seed ${seed}`).toEqual([
         { kind: "linearizable" },
         null,
         true,
@@ -115,13 +115,13 @@ describe("a simulated ring with many failures", () => {
     timeout: LONG_RUN_MS,
   }, async ({ expect }) => {
     const shows = async (storm: number) => {
-      const ran = await runChaos(storm, setImmediate, FORGETS_REFUSALS, { hasRepeats: true });
+      const ran = await runChaos(storm, setImmediate, FORGETS_REJECTIONS, { hasRepeats: true });
       return ran.contradictions.length > 0;
     };
     const found = await findingSeeds(
       "a refusal that only its leader remembers",
       shows,
-      REFUSED_AGAIN,
+      REJECTED_AGAIN,
     );
     expect(found.first).not.toBeNull();
   });
@@ -134,8 +134,8 @@ describe("a simulated ring with many failures", () => {
     for (const [name, { seed, planted }] of Object.entries<Known>(all)) {
       it(`finds a planted bug: ${name}`, { timeout: LONG_RUN_MS }, async ({ expect }) => {
         const shows = async (storm: number) => {
-          const { verdict, late } = await judged(storm, planted, options);
-          return verdict.kind === "violation" || late !== null;
+          const { verdict: result, late } = await judged(storm, planted, options);
+          return result.kind === "violation" || late !== null;
         };
         expect((await findingSeeds(name, shows, seed)).first).not.toBeNull();
       });

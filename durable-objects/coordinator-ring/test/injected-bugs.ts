@@ -75,7 +75,7 @@ class KeepsOldBallots extends NodeModel {
   }
 }
 
-class ForgetsRefusals extends NodeModel {
+class ForgetsRejections extends NodeModel {
   override isKeptByAll(): boolean {
     return false;
   }
@@ -108,7 +108,7 @@ class IgnoresMinEpoch extends NodeModel {
 const nodeOf = (Model: typeof NodeModel): Planted => ({ node: (clock) => new Model(clock) });
 
 /** Only a retry of a rejected write exposes this bug. */
-export const FORGETS_REFUSALS = nodeOf(ForgetsRefusals);
+export const FORGETS_REJECTIONS = nodeOf(ForgetsRejections);
 
 /** Clocks that differ by more than a deadline: a write may have expired on one node and not on another. */
 export const FAR_CLOCKS: Planted = { clockStepMs: 3_000, collectAfterMs: 30_000 };

@@ -7,7 +7,7 @@ import {
 } from "../../../shared/protocols/coordinator-ring/write.ts";
 import type { Simulation } from "../../../shared/testing/simulation/simulation.ts";
 
-const REPEATED_SHARE = 0.5;
+const RETRIED_SHARE = 0.5;
 const PAUSE_MS_MAX = 600;
 
 /** Retries some writes with the same `Idempotency-Key`. A retry must change nothing, and return the original result. */
@@ -26,7 +26,7 @@ export class Repeats {
     original: RingWritten["written"],
   ): Promise<void> {
     const world = this.#world;
-    if (original.kind === "ambiguous" || !world.chance(REPEATED_SHARE)) return;
+    if (original.kind === "ambiguous" || !world.chance(RETRIED_SHARE)) return;
     await world.sleep(world.between(0, PAUSE_MS_MAX));
     const op = { ...write.op, nonce: "again" };
     try {

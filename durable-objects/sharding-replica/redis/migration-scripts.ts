@@ -52,11 +52,11 @@ export async function mark(
   { epoch, state, after, reached = 0 }: NewMark,
 ): Promise<ReadonlyMap<number, Mark | null>> {
   const stripes = [...new Set(slots.map(stripeOf))];
-  const slotsOf = (stripe: number) => slots.filter((slot) => stripeOf(slot) === stripe).join(" ");
+  const toSlots = (stripe: number) => slots.filter((slot) => stripeOf(slot) === stripe).join(" ");
   return await runMark(
     evenIfFull(redis),
     stripes.map((stripe) => keys.stripe(stripe)),
-    [epoch, state, after.join(" "), reached, ...stripes.map(slotsOf)],
+    [epoch, state, after.join(" "), reached, ...stripes.map(toSlots)],
   );
 }
 
@@ -183,7 +183,7 @@ export function importRecords(
 
 const runImport = defineScript<string[], (string | number)[], ReadonlySet<number>>(
   withExpiring(importSource),
-  slotsOf,
+  toSlots,
 );
 
 /** Deletes records. Returns the slots whose mark is not `gone` of this epoch; nothing is deleted there. */
@@ -198,7 +198,7 @@ export function removeRecords(
 
 const runRemove = defineScript<string[], (string | number)[], ReadonlySet<number>>(
   removeSource,
-  slotsOf,
+  toSlots,
 );
 
 /**
@@ -217,7 +217,7 @@ export function pruneRecords(
 
 const runPrune = defineScript<string[], (string | number)[], ReadonlySet<number>>(
   pruneSource,
-  slotsOf,
+  toSlots,
 );
 
 /** Removes entries from the expiry index, unless they still match their records. */
@@ -235,7 +235,7 @@ export function removeLeftovers(
 
 const runLeftovers = defineScript<string[], string[], null>(leftoversSource, () => null);
 
-function slotsOf(reply: RedisReply): ReadonlySet<number> {
+function toSlots(reply: RedisReply): ReadonlySet<number> {
   return new Set(list(reply).map(integer));
 }
 

@@ -7,7 +7,7 @@
 import { toMember } from "../../../functions/sharding-replica/redis/records.ts";
 import { createFixture, type Fixture } from "../../../functions/sharding-replica/test/fixture.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort, Script } from "../../../shared/redis/port.ts";
 import type { Sql } from "../../sql.ts";
 import { ROLLBACK_MS } from "../migrate.ts";
@@ -72,7 +72,7 @@ export class MovingSlots {
     if (reply.kind !== "map") return reply.kind;
     const { map } = reply;
     const moves = slots.map((slot) => {
-      const source = placeOf(map, slot).shard.id;
+      const source = locateSlot(map, slot).shard.id;
       return { slot, source, target: source === "a" ? "b" : "a" };
     });
     const id = crypto.randomUUID();

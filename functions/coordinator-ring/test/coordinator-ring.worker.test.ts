@@ -29,8 +29,8 @@ describe("a key on the ring", () => {
     expect(read.headers.get("Kv-Epoch")).toMatch(/^\d+$/);
     expect(read.headers.get("Kv-Node")).toMatch(/^node-[123]$/);
     expect((await call(`${K}/a`, { headers: { "If-None-Match": tag } })).status).toBe(304);
-    const refused = await put("a", "2", { "If-None-Match": "*" });
-    expect([refused.code, refused.headers.get("ETag")]).toEqual(["precondition_failed", tag]);
+    const rejected = await put("a", "2", { "If-None-Match": "*" });
+    expect([rejected.code, rejected.headers.get("ETag")]).toEqual(["precondition_failed", tag]);
     expect((await put("a", "2", { "If-Match": tag })).status).toBe(200);
     expect((await put("a", "3", { "If-Match": tag })).code).toBe("precondition_failed");
     expect((await call(`${K}/a`, { method: "DELETE" })).status).toBe(204);
@@ -226,7 +226,7 @@ describe("the ring", () => {
   });
 
   it("explains to an operator why a change is rejected", async ({ expect }) => {
-    const refusals = [
+    const rejections = [
       [await post("/nodes", { id: "node-1" }), 409, "already_member"],
       [await post("/nodes", { id: "elsewhere" }), 422, "unknown_node"],
       [await call(`${RING}/nodes/node-1`, { method: "DELETE" }), 422, "would_lose_quorum"],
@@ -235,7 +235,7 @@ describe("the ring", () => {
       [await post("/bootstrap", {}), 400, "bad_body"],
       [await post("/recover", {}), 400, "bad_body"],
     ] as const;
-    for (const [answer, status, code] of refusals) {
+    for (const [answer, status, code] of rejections) {
       expect([answer.status, answer.code]).toEqual([status, code]);
     }
   });

@@ -60,8 +60,8 @@ describe("a call costs what docs/costs.md says:", () => {
     const condition = { kind: "exists" } as const;
     const cost = { trips: 2, requests: 5, commands: 23 };
     expect(await write("conditional", "2", { condition })).toEqual(cost);
-    const refused = { trips: 1, requests: 2, commands: 6 };
-    expect(await write("never", "1", { condition })).toEqual(refused);
+    const rejected = { trips: 1, requests: 2, commands: 6 };
+    expect(await write("never", "1", { condition })).toEqual(rejected);
   });
 
   it("a delete", async ({ expect }) => {

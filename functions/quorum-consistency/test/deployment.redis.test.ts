@@ -67,15 +67,15 @@ async function count(key: string, isOver: () => boolean) {
   return { wentBack, acknowledged };
 }
 
-const refuse = (node: (typeof NODES)[number]) => nodes.faults.add({ target: node, kind: "refuse" });
+const reject = (node: (typeof NODES)[number]) => nodes.faults.add({ target: node, kind: "refuse" });
 
 describe("the whole Worker on three nodes", () => {
   it("completes a write that only one of the responding nodes has", async ({ expect }) => {
     await until(() => service.isWhole("first"));
-    refuse("node-3");
+    reject("node-3");
     expect((await service.put("first", "2")).status).toBe(200);
     nodes.faults.clear();
-    refuse("node-1");
+    reject("node-1");
     expect(await service.get("first")).toMatchObject({ status: 200, text: "2", repaired: 1 });
     nodes.faults.clear();
     expect((await service.put("first", "1")).status).toBe(200);
@@ -113,7 +113,7 @@ describe("the whole Worker on three nodes", () => {
       expect(acknowledged).toBeGreaterThan(0);
     }
     // The node votes again: it forms a majority with node-3.
-    refuse("node-2");
+    reject("node-2");
     await until(async () => (await service.get("kept-1")).text === "1");
     await until(async () => (await service.put("kept-1", "2")).status === 200);
     nodes.faults.clear();
@@ -123,8 +123,8 @@ describe("the whole Worker on three nodes", () => {
     expect,
   }) => {
     await until(() => service.isWhole("first"));
-    refuse("node-2");
-    refuse("node-3");
+    reject("node-2");
+    reject("node-3");
     const written = await inTime(1_250, service.put("first", "2", 1_000));
     expect([written.status, written.code, written.outcome]).toEqual([
       503,
@@ -159,7 +159,7 @@ describe("the whole Worker on three nodes", () => {
       (await ready()).includes("2 of the 3 quorum-consistency nodes have lost their data"),
     );
     expect((await service.put("first", "4", 1_000)).code).toBe("too_few_nodes");
-    refuse("node-3");
+    reject("node-3");
     const begun = await service.call("POST", "/bootstrap", '{"discard":true}');
     expect(begun.status).toBe(202);
     const operation = `/operations/${JSON.parse(begun.text).operation}`;

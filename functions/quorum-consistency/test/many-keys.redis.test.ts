@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterEach(() => mend());
 
-const refuse = (target: string) => nodes.faults.add({ target, kind: "refuse" });
+const reject = (target: string) => nodes.faults.add({ target, kind: "refuse" });
 
 async function mend(): Promise<void> {
   nodes.faults.clear();
@@ -28,7 +28,7 @@ async function mend(): Promise<void> {
 
 /** Writes a key that one node misses, without storing a hint. */
 async function putWithout(node: string, key: string, value: string): Promise<void> {
-  refuse(node);
+  reject(node);
   await (await fixture.write(key, value)).missed;
   await mend();
 }
@@ -45,7 +45,7 @@ describe("several keys", () => {
       await putWithout(other, "b", "new");
       await fixture.put("gone", null);
       await sleep(5);
-      refuse(away);
+      reject(away);
       const names = ["a", "never", "b", "gone", "c", "expired"];
       const { values } = await readMany(fixture.quorum(), { names, valueBytes: BYTES_MAX });
       const found = names.map((name) => atob(values.get(name)?.valueBase64 ?? ""));
@@ -93,7 +93,7 @@ describe("a listing of keys", () => {
     let turn = 0;
     const pages = await pagesOf({}, async () => {
       await mend();
-      refuse(NODES[turn++ % NODES.length] ?? "");
+      reject(NODES[turn++ % NODES.length] ?? "");
     });
     await mend();
     expect(pages.flat().toSorted()).toEqual(keys.toSorted());
@@ -130,7 +130,7 @@ describe("a listing of keys", () => {
     for (const key of keys) await fixture.put(tenantKey("differing", key), "x".repeat(600));
     const [[first = ""] = []] = await pagesOf({ tenant: "differing", limit: 1 });
     await putWithout("node-1", tenantKey("differing", first), "small");
-    refuse("node-3");
+    reject("node-3");
     const pages = await pagesOf({ tenant: "differing", valueBytes: 1_000 });
     expect(pages.flat().toSorted()).toEqual(keys);
   });
@@ -141,7 +141,7 @@ describe("a listing of keys", () => {
     const [keys = []] = await pagesOf({ tenant: "late" });
     await putWithout("node-1", tenantKey("late", keys[1] ?? ""), "2");
     const page = async () => {
-      refuse("node-3");
+      reject("node-3");
       // The nodes respond to the first read, and to nothing after that.
       for (const target of ["node-1", "node-2"])
         nodes.faults.add({ target, kind: "refuse", skip: 2 });

@@ -26,7 +26,7 @@ afterEach(async () => {
   await fixture.reached();
 });
 
-const refuse = (...targets: readonly string[]) => {
+const reject = (...targets: readonly string[]) => {
   for (const target of targets) nodes.faults.add({ target, kind: "refuse" });
 };
 
@@ -35,7 +35,7 @@ describe("while nodes fail", () => {
     expect,
   }) => {
     await fixture.put("hinted", "1");
-    refuse("node-3");
+    reject("node-3");
     await fixture.put("hinted", "2");
     await fixture.put("created", "1");
     expect(await fixture.get("hinted")).toBe("2");
@@ -49,7 +49,7 @@ describe("while nodes fail", () => {
 
   it("a replay of hints that fails keeps the remaining hints", async ({ expect }) => {
     const keys = Array.from({ length: 6 }, (_, at) => `rest-${at}`);
-    refuse("node-3");
+    reject("node-3");
     for (const key of keys) await fixture.put(key, "1");
     nodes.faults.clear();
     await fixture.reached();
@@ -63,7 +63,7 @@ describe("while nodes fail", () => {
 
   it("a replay of hints that runs out of time keeps the remaining hints", async ({ expect }) => {
     const keys = ["late-1", "late-2", "late-3"];
-    refuse("node-3");
+    reject("node-3");
     for (const key of keys) await fixture.put(key, "1");
     nodes.faults.clear();
     await fixture.reached();
@@ -86,7 +86,7 @@ describe("while nodes fail", () => {
     expect,
   }) => {
     await fixture.put("few", "1");
-    refuse("node-2", "node-3");
+    reject("node-2", "node-3");
     const put = inTime(1_250, fixture.put("few", "2", { deadlineMs: 1_000 }));
     await expect(put).rejects.toMatchObject({ reason: "too_few_nodes", outcome: "not_applied" });
     await expect(inTime(2_250, fixture.get("few"))).rejects.toMatchObject({
@@ -118,7 +118,7 @@ describe("while nodes fail", () => {
   }) => {
     await fixture.put("abandoned", "1");
     await fixture.put("gone", "1");
-    refuse("node-3");
+    reject("node-3");
     await fixture.put("abandoned", "2");
     nodes.faults.clear();
     await fixture.reached();
@@ -198,7 +198,7 @@ describe("the keeper", () => {
   it("pauses while a node responds but accepts no records", async ({ expect }) => {
     await fixture.put("full", "1");
     await fixture.settle();
-    refuse("node-3");
+    reject("node-3");
     await fixture.put("full", "2");
     nodes.faults.clear();
     await fixture.reached();
@@ -214,7 +214,7 @@ describe("the keeper", () => {
   it("does not delete all keys while a node is unavailable", async ({ expect }) => {
     await fixture.put("kept", "1");
     await fixture.settle();
-    refuse("node-3");
+    reject("node-3");
     const operation = fixture.keeper.begin("bootstrap", "");
     await fixture.keeper.round().catch(() => {});
     expect(await fixture.get("kept")).toBe("1");

@@ -3,7 +3,7 @@
  * The HTTP routes for inspecting and managing the shards.
  */
 import type { Overview } from "../../../durable-objects/sharding-replica/directory.ts";
-import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { json } from "../../http/reply.ts";
 import { callDirectory, DataLost } from "../directory-calls.ts";
@@ -51,7 +51,7 @@ export const shardRoutes = [
     const { map, moving } = await fetchOverview(context);
     const { slot } = toMember(context.tenant, call.query.key);
     const target = moving.find((move) => move.slot === slot)?.target;
-    const shard = placeOf(map, slot).shard.id;
+    const shard = locateSlot(map, slot).shard.id;
     return json({ slot, shard, ...(target === undefined ? {} : { migratingTo: target }) }, 200);
   }),
   endpoint("POST /shards", ADD_SHARD, (call) => start(call, "join", call.body.id)),

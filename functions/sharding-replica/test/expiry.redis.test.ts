@@ -83,8 +83,8 @@ describe("a value that expires", () => {
       { kind: "exists" },
       { kind: "version", version: String(version) },
     ] as const) {
-      const refused = { written: { kind: "refused", version: null } };
-      expect(await worker.put(newSession(), "k", "2", { condition })).toMatchObject(refused);
+      const rejected = { written: { kind: "refused", version: null } };
+      expect(await worker.put(newSession(), "k", "2", { condition })).toMatchObject(rejected);
       expect(await worker.textOf(newSession(), "k")).toBeNull();
     }
     const created = { written: { kind: "written", isCreated: true } };

@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot, MAP_TTL_MS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
@@ -66,7 +66,7 @@ describe("a migration that is rolled back", () => {
     const reply = await directory.map();
     const slotOf = (key: string) => toMember("test", key).slot;
     const isMoved = (key: string) =>
-      reply.kind === "map" && placeOf(reply.map, slotOf(key)).shard.id === "d";
+      reply.kind === "map" && locateSlot(reply.map, slotOf(key)).shard.id === "d";
     // Slots are switched in their order.
     const [key = ""] = KEYS.filter(isMoved).sort((a, b) => slotOf(a) - slotOf(b));
     const worker = fixture.isolate();

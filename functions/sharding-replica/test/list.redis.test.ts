@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { startReplicatedShards } from "../../../local/testing/replicated-shards.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
 import type { Session } from "../consistency-token.ts";
 import { BEGIN, findPage, type ListPosition } from "../list.ts";
@@ -91,7 +91,7 @@ describe("a listing of keys", () => {
     const { member, slot } = toMember("tes", "t:key/1");
     const reply = await fixture.directory.map();
     if (reply.kind !== "map") throw new Error(reply.kind);
-    const keys = shardKeys(fixture.instance, placeOf(reply.map, slot).shard.id);
+    const keys = shardKeys(fixture.instance, locateSlot(reply.map, slot).shard.id);
     await writeRecords(redis, keys, {
       writes: [{ member, slot, content: contentOf("1") }],
       conditions: { op: newOp(), condition: { kind: "none" }, expiresAtMs: nowMs + 60_000 },
@@ -110,7 +110,7 @@ describe("a listing of keys", () => {
     const reply = await fixture.directory.map();
     if (reply.kind !== "map") throw new Error(reply.kind);
     const slot = 7;
-    const keys = shardKeys(fixture.instance, placeOf(reply.map, slot).shard.id);
+    const keys = shardKeys(fixture.instance, locateSlot(reply.map, slot).shard.id);
     const write = (from: number, count: number) => {
       const content = contentOf("1");
       return writeRecords(redis, keys, {

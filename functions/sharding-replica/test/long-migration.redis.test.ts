@@ -3,7 +3,7 @@ import { DirectoryRows } from "../../../durable-objects/sharding-replica/rows.ts
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { toMember } from "../redis/records.ts";
 import { createFixture, newSession } from "./fixture.ts";
@@ -45,7 +45,7 @@ describe("a migration that outlasts the tombstones of its source", () => {
       });
       const worker = fixture.isolate();
       const reply = await fixture.directory.map();
-      const source = reply.kind === "map" ? placeOf(reply.map, SLOT).shard.id : "";
+      const source = reply.kind === "map" ? locateSlot(reply.map, SLOT).shard.id : "";
       const deleteAndForget = async () => {
         const keys = shardKeys(fixture.instance, source);
         deleted.push(...KEYS.filter((_, index) => index % 3 === 0));

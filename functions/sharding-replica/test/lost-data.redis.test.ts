@@ -2,7 +2,7 @@ import { beforeEach, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { useBareRedis, useDirectRedis } from "../../../local/testing/use-test-stores.ts";
 import { shardKeys } from "../../../shared/protocols/sharding-replica/keys.ts";
-import { MAP_TTL_MS, placeOf } from "../../../shared/protocols/sharding-replica/shard-map.ts";
+import { locateSlot, MAP_TTL_MS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { toMember } from "../redis/records.ts";
 import { createFixture, type Fixture, newSession } from "./fixture.ts";
 
@@ -20,7 +20,7 @@ beforeEach(() => {
 async function shardOf(key: string): Promise<string> {
   const reply = await fixture.directory.map();
   if (reply.kind !== "map") throw new Error(reply.kind);
-  return placeOf(reply.map, toMember("test", key).slot).shard.id;
+  return locateSlot(reply.map, toMember("test", key).slot).shard.id;
 }
 
 /** Deletes all data of a shard. */
@@ -92,7 +92,7 @@ describe("a directory that comes back empty", () => {
     if (before.kind !== "map" || moved.kind !== "map" || after.kind !== "map") throw new Error();
     expect(after.map.epoch).toBeGreaterThan(moved.map.epoch);
     const ownersOf = ({ map }: typeof after) =>
-      map.owners.map((_, slot) => placeOf(map, slot).shard.id);
+      map.owners.map((_, slot) => locateSlot(map, slot).shard.id);
     expect(ownersOf(after)).toEqual(ownersOf(moved));
     expect(ownersOf(after)).not.toEqual(ownersOf(before));
     for (const key of KEYS) expect(await fixture.isolate().textOf(newSession(), key)).toBe(key);

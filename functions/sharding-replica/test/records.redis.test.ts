@@ -85,10 +85,10 @@ describe("a write", () => {
     const session = newSession();
     const op = newOp();
     const condition = { kind: "exists" } as const;
-    const refused = { written: { kind: "refused", version: null } };
-    expect(await worker.put(session, "cond", "1", { op, condition })).toMatchObject(refused);
+    const rejected = { written: { kind: "refused", version: null } };
+    expect(await worker.put(session, "cond", "1", { op, condition })).toMatchObject(rejected);
     await worker.put(session, "cond", "2");
-    expect(await worker.put(session, "cond", "1", { op, condition })).toMatchObject(refused);
+    expect(await worker.put(session, "cond", "1", { op, condition })).toMatchObject(rejected);
     expect(await worker.textOf(session, "cond")).toBe("2");
   });
 

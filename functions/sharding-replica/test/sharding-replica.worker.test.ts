@@ -49,9 +49,9 @@ describe("a key over HTTP", () => {
     const again = await call("PUT", path, { body: "1", headers: once });
     expect([first.status, again.status, again.text]).toEqual([201, 201, first.text]);
     expect(again.headers.get("Idempotency-Replayed")).toBe("true");
-    const refused = await call("PUT", path, { body: "2", headers: { "If-Match": '"other"' } });
-    expect(refused).toMatchObject({ status: 412, body: { outcome: "not_applied" } });
-    expect(refused.headers.get("ETag")).toBe(`"${first.body.version}"`);
+    const rejected = await call("PUT", path, { body: "2", headers: { "If-Match": '"other"' } });
+    expect(rejected).toMatchObject({ status: 412, body: { outcome: "not_applied" } });
+    expect(rejected.headers.get("ETag")).toBe(`"${first.body.version}"`);
   });
 
   it("reports its remaining TTL, and expires after that", async ({ expect }) => {
@@ -65,8 +65,8 @@ describe("a key over HTTP", () => {
     const unless = { "If-None-Match": "*" };
     expect((await call("PUT", path, { body: "2", headers: unless })).status).toBe(201);
     expect(await leftMs()).toBeNull();
-    const refused = await call("PUT", `${path}?ttlMs=0`, { body: "3" });
-    expect([refused.status, refused.body.code]).toEqual([400, "bad_query"]);
+    const rejected = await call("PUT", `${path}?ttlMs=0`, { body: "3" });
+    expect([rejected.status, rejected.body.code]).toEqual([400, "bad_query"]);
   });
 
   it("is not written under a lower fencing token than before", async ({ expect }) => {
@@ -146,8 +146,8 @@ describe("many keys over HTTP", () => {
     expect(read.body.items[0].expiresInMs).toBeGreaterThan(0);
     expect(read.body.items[1]).not.toHaveProperty("expiresInMs");
     const body = { items: [{ key: brief, valueBase64: "MQ==", ttlMs: 0.5 }] };
-    const refused = await call("POST", "/mset", { body });
-    expect([refused.status, refused.body.code]).toEqual([400, "bad_body"]);
+    const rejected = await call("POST", "/mset", { body });
+    expect([rejected.status, rejected.body.code]).toEqual([400, "bad_body"]);
   });
 
   it("get the status 413 when the response is full, and must not contain a key twice", async ({
@@ -164,8 +164,8 @@ describe("many keys over HTTP", () => {
     expect(read.text.length).toBeLessThanOrEqual(4 * 1024 * 1024);
     expect(statuses).toEqual([...Array(12).fill(200), 413, 413]);
     const twice = [1, 2].map(() => ({ key: "k", valueBase64: "" }));
-    const refused = await call("POST", "/mset", { body: { items: twice } });
-    expect([refused.status, refused.body.code]).toEqual([400, "bad_body"]);
+    const rejected = await call("POST", "/mset", { body: { items: twice } });
+    expect([rejected.status, rejected.body.code]).toEqual([400, "bad_body"]);
   });
 
   it("are rejected if a key has no UTF-8 form", async ({ expect }) => {

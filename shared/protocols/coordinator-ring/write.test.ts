@@ -137,12 +137,12 @@ describe("a write whose condition is not met", () => {
 
 describe("a ring whose databases allow no further commands", () => {
   it("fails immediately, unless enough nodes are left", async ({ expect }) => {
-    const refuse = async () => {
-      const refused = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
-      throw new UpstreamError({ ...refused, storeCode: "MAX_REQUESTS" });
+    const reject = async () => {
+      const rejected = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
+      throw new UpstreamError({ ...rejected, storeCode: "MAX_REQUESTS" });
     };
     const usedUp = (isUsedUp: (node: string) => boolean) =>
-      client(2_000, { nodes: { ...nodes, read: refuse, write: refuse }, isUsedUp });
+      client(2_000, { nodes: { ...nodes, read: reject, write: reject }, isUsedUp });
     const startedMs = nowMs;
     await expect(
       put(

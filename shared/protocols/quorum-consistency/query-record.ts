@@ -62,8 +62,8 @@ export function evaluateReads<RecordReply extends RecordReplyHead>(
   // A voter in an earlier epoch may have been replaced. A full round updates it, or finds that it has no vote.
   const epoch = holding.reduce((latest, result) => later(latest, result.epoch), "");
   const held = holding.filter((result) => result.epoch === epoch);
-  const same = held.find((one, at) =>
-    held.some(({ ballot }, to) => to > at && ballot === one.ballot),
+  const same = held.find((candidate, at) =>
+    held.some(({ ballot }, to) => to > at && ballot === candidate.ballot),
   );
   if (same !== undefined) {
     const differing = replies.length === MAJORITY ? NO_VOTERS : differingFrom(same, replies, nowMs);
@@ -74,7 +74,9 @@ export function evaluateReads<RecordReply extends RecordReplyHead>(
     return { kind: "final", decision: { kind: "same", found, differing } };
   }
   if (held.length >= MAJORITY) {
-    const found = held.reduce((newest, one) => (one.ballot > newest.ballot ? one : newest));
+    const found = held.reduce((newest, candidate) =>
+      candidate.ballot > newest.ballot ? candidate : newest,
+    );
     const holders = replies.flatMap(({ voter, result }) => (result === found ? [voter] : []));
     return { kind: "leaning", decision: { kind: "newest", found, holders } };
   }

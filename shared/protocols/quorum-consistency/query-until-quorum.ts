@@ -18,11 +18,11 @@ export async function queryUntilQuorum<Result extends { readonly kind: string },
   const { attempts } = quorum;
   let reason: RoundFailure["reason"] = "deadline";
   for (let polls = 1; ; polls += 1) {
-    const { decision } = await queryVoters(quorum, query);
-    if (decision.kind === "answered") return decision.decision;
+    const { decision: outcome } = await queryVoters(quorum, query);
+    if (outcome.kind === "answered") return outcome.decision;
     const isTimeOver = attempts.deadline.remainingMs() <= 0;
-    reason = reasonAfter(reason, decision, isTimeOver);
-    if (decision.isFinal || polls === POLLS_MAX || isTimeOver) {
+    reason = reasonAfter(reason, outcome, isTimeOver);
+    if (outcome.isFinal || polls === POLLS_MAX || isTimeOver) {
       throw new NoAgreement(reason, "not_applied");
     }
     await pauseAfterSilence(attempts, polls);

@@ -22,7 +22,7 @@ const LATE_MARGIN_MS_MAX = 300;
 /** After this time, one call tries a late voter first again. */
 const TRY_AFTER_MS = 1_000;
 /** A voter that has not responded for this long has probably missed writes. */
-const AWAY_MS = 10_000;
+const UNAVAILABLE_MS = 10_000;
 /** How long a measured clock offset stays valid. */
 const CLOCK_KEPT_MS = 10_000;
 
@@ -88,9 +88,9 @@ export class VoterHealth {
     return this.#late.has(voter);
   }
 
-  /** Whether the voter has been silent for at least `AWAY_MS`. */
+  /** Whether the voter has been silent for at least `UNAVAILABLE_MS`. */
   isUnavailable(voter: string, nowMs: number): boolean {
-    return nowMs - (this.#silentSinceMs.get(voter) ?? nowMs) >= AWAY_MS;
+    return nowMs - (this.#silentSinceMs.get(voter) ?? nowMs) >= UNAVAILABLE_MS;
   }
 
   succeeded(voter: string, tookMs: number, nowMs: number): void {

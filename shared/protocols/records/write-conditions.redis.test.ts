@@ -107,8 +107,8 @@ describe("the write conditions in Redis", () => {
       expect(parseOps(ops ?? "")).toEqual(model.ops);
       await redis.command(["DEL", key]);
     }
-    const refusals = ["expired", "mismatch", "refused", "stale_fence", "too_many_fences"];
-    const kinds = ["deleted", "done", ...refusals, "too_many_ops", "written"];
+    const rejections = ["expired", "mismatch", "refused", "stale_fence", "too_many_fences"];
+    const kinds = ["deleted", "done", ...rejections, "too_many_ops", "written"];
     expect([...seen.keys()].sort()).toEqual(kinds);
   });
 

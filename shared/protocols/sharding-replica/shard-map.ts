@@ -56,7 +56,7 @@ export interface SlotOwner {
   readonly since: number;
 }
 
-export function placeOf(map: ShardMap, slot: number): SlotOwner {
+export function locateSlot(map: ShardMap, slot: number): SlotOwner {
   const shard = map.shards[map.owners[slot] ?? -1];
   if (shard === undefined) throw new RangeError(`slot ${slot} has no shard`);
   return { slot, shard, since: map.since[slot] ?? 0 };

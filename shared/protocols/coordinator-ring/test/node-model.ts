@@ -67,10 +67,10 @@ export class NodeModel {
     const { endsAtMs, ops } = expiryOf(record);
     const isOver = endsAtMs !== null && this.#clock() >= endsAtMs;
     const version = isOver ? null : (record.value?.version ?? null);
-    const verdict = evaluateWrite({ version, ops: parseOps(ops) }, request, this.#clock());
-    if (verdict.kind === "expired") return verdict;
-    if (verdict.kind === "answered") return { kind: "judged", written: verdict.written };
-    if (verdict.kind === "refused") {
+    const decision = evaluateWrite({ version, ops: parseOps(ops) }, request, this.#clock());
+    if (decision.kind === "expired") return decision;
+    if (decision.kind === "answered") return { kind: "judged", written: decision.written };
+    if (decision.kind === "refused") {
       const isEnding = isOver && this.isEndStored();
       const value = isEnding ? null : record.value;
       const entry = value && endsAtMs !== null ? expiring(value.version, endsAtMs) : "";
@@ -78,9 +78,9 @@ export class NodeModel {
         isEnding || this.isKeptByAll(request)
           ? { ballot: this.nextBallot(meta, request.epoch), atMs: this.#clock() }
           : record;
-      const left = { ...ordered, value, ops: entry + opsText(verdict.ops) };
+      const left = { ...ordered, value, ops: entry + opsText(decision.ops) };
       this.put(request.partition, request.key, left);
-      return { kind: "judged", written: verdict.written };
+      return { kind: "judged", written: decision.written };
     }
     const ballot = this.nextBallot(meta, request.epoch);
     const value =
@@ -88,7 +88,7 @@ export class NodeModel {
         ? null
         : { ...request.content, version: `${ballot.epoch}-${ballot.counter}-${request.partition}` };
     const effect = value === null ? "deleted" : version === null ? "created" : "updated";
-    const remembered = opsText([...verdict.ops, knownOp(request, effect, value?.version ?? null)]);
+    const remembered = opsText([...decision.ops, knownOp(request, effect, value?.version ?? null)]);
     const entry =
       request.ttlMs === undefined
         ? ""

@@ -102,8 +102,8 @@ describe("a node in Redis", () => {
     expect(await ttlMs()).toBeGreaterThan(100_000);
     const deleted = await write("delete", "none", null);
     expect(await ttlMs()).toBe(-1);
-    const refused = await write("late", "exists", "b2xk");
-    expect(refused).toMatchObject({ written: { kind: "refused" } });
+    const rejected = await write("late", "exists", "b2xk");
+    expect(rejected).toMatchObject({ written: { kind: "refused" } });
     const records = deleted.kind === "applied" ? [{ key, record: deleted.record }] : [];
     await node.collect(NODE, { ...at, expiresAtMs, records });
     expect(await node.list(NODE, { ...at, after: "", limit: 9 })).toMatchObject({ entries: [] });
@@ -111,6 +111,6 @@ describe("a node in Redis", () => {
     expect(await write("create", "none", "bmV3")).toMatchObject({ isCreated: true });
     expect(await ttlMs()).toBe(-1);
     // A late copy of the message.
-    expect(await write("late", "exists", "b2xk")).toEqual(refused);
+    expect(await write("late", "exists", "b2xk")).toEqual(rejected);
   });
 });

@@ -77,9 +77,9 @@ describe("a preempted write with the caller's own idempotency key", () => {
       const writes = ["x", "y"].map((id) => put(id, { kind: "version", version }, false));
       return (await world.run(Promise.all(writes))).map((agreed) => agreed.result);
     };
-    const answers = await race();
+    const replies = await race();
     await world.run(put("later"));
-    expect(await race()).toEqual(answers);
+    expect(await race()).toEqual(replies);
   });
 });
 

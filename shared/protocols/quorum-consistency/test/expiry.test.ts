@@ -17,9 +17,9 @@ function newCluster() {
   const process = cluster.process("p");
   const quorum = () => cluster.quorum(process, 5_000);
   let ids = 0;
-  const send = async (asked: Pick<RecordWrite, "content" | "ttlMs">, condition: Precondition) => {
+  const send = async (request: Pick<RecordWrite, "content" | "ttlMs">, condition: Precondition) => {
     const op = { id: `op${++ids}`, body: "", nonce: "" };
-    return (await write(quorum(), "k", { ...asked, condition, op })).result;
+    return (await write(quorum(), "k", { ...request, condition, op })).result;
   };
   const put = (text: string, ttlMs?: number, condition: Precondition = { kind: "none" }) => {
     const expiry = ttlMs === undefined ? {} : { ttlMs };
@@ -87,9 +87,9 @@ describe("a value that expires", () => {
       const version = written.kind === "written" ? written.version : "";
       expect(await put("2", 100, { kind: "absent" })).toMatchObject({ kind: "refused", version });
       await world.sleep(200);
-      const refused = { kind: "refused", version: null };
-      expect(await put("2", 100, { kind: "exists" })).toMatchObject(refused);
-      expect(await put("2", 100, { kind: "version", version })).toMatchObject(refused);
+      const rejected = { kind: "refused", version: null };
+      expect(await put("2", 100, { kind: "exists" })).toMatchObject(rejected);
+      expect(await put("2", 100, { kind: "version", version })).toMatchObject(rejected);
       const created = { kind: "written", isCreated: true };
       expect(await put("2", 100, { kind: "absent" })).toMatchObject(created);
       await world.sleep(200);
@@ -114,7 +114,7 @@ describe("a value that expires", () => {
         await put("1", TTL_MS);
         // A proposer got promises and never proceeded, like a writer whose condition is not met.
         const ballot = newBallot(world.clock, world.random, "");
-        const asked = {
+        const request = {
           epoch: "",
           ballot,
           withContent: false,
@@ -122,7 +122,7 @@ describe("a value that expires", () => {
           withTime: false,
         };
         const promised = isPromised ? quorum().voters.slice(1) : [];
-        for (const voter of promised) await voter.prepare("k", asked);
+        for (const voter of promised) await voter.prepare("k", request);
         const readers = Array.from({ length: 600 }, (_, reader) => {
           const process = cluster.process(`reader-${reader}`);
           return at(reader, () => read(cluster.quorum(process, 1_000), "k"));

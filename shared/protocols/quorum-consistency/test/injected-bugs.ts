@@ -59,11 +59,11 @@ const readByClocks: Register["read"] = (quorum, name) => {
 /** Writes without getting promises from the nodes. */
 const writeUnpromised =
   (isAboveFound: boolean): Register["write"] =>
-  async (quorum, name, asked) => {
+  async (quorum, name, request) => {
     const { clock, random, deadline } = quorum.attempts;
     const found = await newest(quorum, name);
     const ballot = newBallot(clock, random, isAboveFound ? found.ballot : NO_BALLOT);
-    const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
+    const write = { ...request, expiresAtMs: deadline.expiresAtMs };
     const { record, result } = applyWrite(found.record, ballot, write, clock());
     if (record === null) return result;
     const proposed = { ballot, epoch: found.epoch, record, expiresAtMs: write.expiresAtMs };
@@ -77,7 +77,7 @@ function withPromises(quorum: Quorum, change: (result: PrepareResult) => Prepare
   const voters = quorum.voters.map(
     (voter): Voter => ({
       ...voter,
-      prepare: async (name, asked) => change(await voter.prepare(name, asked)),
+      prepare: async (name, request) => change(await voter.prepare(name, request)),
     }),
   );
   return { ...quorum, voters };
@@ -99,18 +99,18 @@ class Refusal extends Error {
 }
 
 /** Returns a rejection as soon as the newest record is seen. */
-const refuseEarly: Register["write"] = async (quorum, name, asked) => {
+const rejectEarly: Register["write"] = async (quorum, name, request) => {
   const { deadline, clock } = quorum.attempts;
   const look = (result: PrepareResult) => {
     if (result.kind !== "promised") return result;
     const version = versionOf(result.record);
-    const write = { ...asked, expiresAtMs: deadline.expiresAtMs };
+    const write = { ...request, expiresAtMs: deadline.expiresAtMs };
     const { result: written } = applyWrite(result.record, "", write, clock());
     if (written.kind === "refused" && version !== null) throw new Refusal(written);
     return result;
   };
   try {
-    return (await write(withPromises(quorum, look), name, asked)).result;
+    return (await write(withPromises(quorum, look), name, request)).result;
   } catch (error) {
     if (error instanceof Refusal) return error.written;
     throw error;
@@ -118,7 +118,7 @@ const refuseEarly: Register["write"] = async (quorum, name, asked) => {
 };
 
 /** Does not wait for a late voter, but assumes that it has promised the ballot and holds nothing. */
-const hurry: Register["write"] = async (quorum, name, asked) => {
+const hurry: Register["write"] = async (quorum, name, request) => {
   const { attempts, peers } = quorum;
   const voters = quorum.voters.map((voter) => ({
     ...voter,
@@ -130,7 +130,7 @@ const hurry: Register["write"] = async (quorum, name, asked) => {
       return Promise.race([voter.prepare(key, wanted), late]);
     },
   }));
-  return (await write({ ...quorum, voters }, name, asked)).result;
+  return (await write({ ...quorum, voters }, name, request)).result;
 };
 
 class Amnesiac extends ModelNode {
@@ -148,9 +148,9 @@ class Forgetful extends ModelNode {
     return super.read(members, name, nowMs);
   }
 
-  override prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareResult {
+  override prepare(members: string, name: string, request: Prepare, nowMs: number): PrepareResult {
     this.#forget(name, nowMs);
-    return super.prepare(members, name, asked, nowMs);
+    return super.prepare(members, name, request, nowMs);
   }
 
   #forget(name: string, nowMs: number): void {
@@ -161,10 +161,10 @@ class Forgetful extends ModelNode {
 
 /** Ignores epochs. Only one run in a thousand finds this, so `lost-promise.test.ts` tests it directly. */
 export class Timeless extends ModelNode {
-  override accept(members: string, name: string, asked: Accept, nowMs: number): AcceptResult {
+  override accept(members: string, name: string, request: Accept, nowMs: number): AcceptResult {
     const held = this.read(members, name, nowMs);
-    const epoch = held.kind === "holds" ? held.epoch : asked.epoch;
-    return super.accept(members, name, { ...asked, epoch }, nowMs);
+    const epoch = held.kind === "holds" ? held.epoch : request.epoch;
+    return super.accept(members, name, { ...request, epoch }, nowMs);
   }
 }
 
@@ -179,12 +179,12 @@ export const WRONG = {
   "a write that is proposed again although it was applied": {
     register: {
       ...register,
-      write: async (quorum, name, asked) =>
-        (await write(withPromises(quorum, withoutHistory), name, asked)).result,
+      write: async (quorum, name, request) =>
+        (await write(withPromises(quorum, withoutHistory), name, request)).result,
     },
   },
   "a refusal because of a record that no majority holds": {
-    register: { ...register, write: refuseEarly },
+    register: { ...register, write: rejectEarly },
   },
   "a write that does not wait for the promise of a late voter": {
     register: { ...register, write: hurry },

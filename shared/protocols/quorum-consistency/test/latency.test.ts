@@ -8,7 +8,7 @@ import { Cluster, NODES } from "./cluster.ts";
 
 const DEADLINE_MS = 2_000;
 
-const asked = (id: string): Omit<RecordWrite, "key"> => ({
+const request = (id: string): Omit<RecordWrite, "key"> => ({
   content: { valueBase64: id, contentType: "" },
   condition: { kind: "none" },
   op: { id, body: "", nonce: "" },
@@ -31,7 +31,7 @@ async function paceOf(seed: number, slowMs: number) {
       const key = `key-${world.between(1, 50)}`;
       const startedMs = world.clock();
       const kind = world.chance(0.2) ? "write" : "read";
-      if (kind === "write") await write(quorum, key, asked(`${name}-${call}`));
+      if (kind === "write") await write(quorum, key, request(`${name}-${call}`));
       else await read(quorum, key);
       times[kind].push(world.clock() - startedMs);
     }
@@ -64,7 +64,7 @@ describe("latency", () => {
         for (const node of NODES) cluster.network.heal("client", node);
       });
       const quorum = cluster.quorum(cluster.process("client"), DEADLINE_MS);
-      await world.run(Promise.all([write(quorum, "key", asked("w")), mended]));
+      await world.run(Promise.all([write(quorum, "key", request("w")), mended]));
       // In the worst case a round began just before.
       expect(world.clock() - startedMs).toBeLessThan(1_000 + 300 + 200);
     }
@@ -75,9 +75,9 @@ describe("latency", () => {
     const cluster = new Cluster(world);
     const writers = Array.from({ length: 32 }, (_, at) => `w${at}`);
     const written = writers.map((name) =>
-      write(cluster.quorum(cluster.process(name), DEADLINE_MS), "hot", asked(name)),
+      write(cluster.quorum(cluster.process(name), DEADLINE_MS), "hot", request(name)),
     );
-    const answers = (await world.run(Promise.all(written))).map(({ result }) => result);
-    expect(answers.every(({ kind }) => kind === "written")).toBe(true);
+    const replies = (await world.run(Promise.all(written))).map(({ result }) => result);
+    expect(replies.every(({ kind }) => kind === "written")).toBe(true);
   });
 });

@@ -62,15 +62,15 @@ export class ModelNode {
   }
 
   readMany(members: string, names: readonly string[], nowMs: number): ReadManyResult {
-    const answers = names.map((name) => this.read(members, name, nowMs));
-    const held = answers.flatMap((result) => (result.kind === "holds" ? [result] : []));
+    const replies = names.map((name) => this.read(members, name, nowMs));
+    const held = replies.flatMap((result) => (result.kind === "holds" ? [result] : []));
     const records = held.map(({ epoch, ballot, record }) => {
       const version = versionOf(record) ?? "";
       const value = record.content && { version, ...record.content };
       return { epoch: bornIn(epoch), ballot, record: value };
     });
     const reportedMs = held.some((result) => result.nowMs !== null) ? nowMs : null;
-    return answers.find(hasNoVote) ?? { kind: "holds", nowMs: reportedMs, records };
+    return replies.find(hasNoVote) ?? { kind: "holds", nowMs: reportedMs, records };
   }
 
   list(members: string, { prefix, after, limit }: ListNames): ListResult {
@@ -86,31 +86,31 @@ export class ModelNode {
     return { kind: "lists", epoch, born, names: names.slice(0, limit) };
   }
 
-  prepare(members: string, name: string, asked: Prepare, nowMs: number): PrepareResult {
+  prepare(members: string, name: string, request: Prepare, nowMs: number): PrepareResult {
     const mark = this.#markOf(members, name);
     if ("kind" in mark) return mark;
-    if (asked.epoch > mark.epoch) {
-      if (this.#isReplacedIn(asked.epoch, mark)) return { kind: "foreign" };
-      mark.epoch = asked.epoch;
+    if (request.epoch > mark.epoch) {
+      if (this.#isReplacedIn(request.epoch, mark)) return { kind: "foreign" };
+      mark.epoch = request.epoch;
     }
     const held = this.#held(name, mark);
-    if (asked.needsRecord && held.ballot === NO_BALLOT)
+    if (request.needsRecord && held.ballot === NO_BALLOT)
       return { kind: "absent", epoch: mark.epoch };
     const promised = this.#promised(name, mark);
-    if (asked.ballot <= promised) return { kind: "preempted", ballot: promised };
+    if (request.ballot <= promised) return { kind: "preempted", ballot: promised };
     const { accepted, record } = this.registers.get(name) ?? { accepted: NO_BALLOT, record: null };
-    this.registers.set(name, { promised: asked.ballot, accepted, record });
-    const timed = { nowMs: asked.withTime || doesExpire(held.record) ? nowMs : null };
-    if (asked.withContent || held.record.content === null) {
+    this.registers.set(name, { promised: request.ballot, accepted, record });
+    const timed = { nowMs: request.withTime || doesExpire(held.record) ? nowMs : null };
+    if (request.withContent || held.record.content === null) {
       return { kind: "promised", ...timed, ...held };
     }
     return { kind: "promised", ...timed, ...held, record: { ...held.record, content: "withheld" } };
   }
 
-  accept(members: string, name: string, asked: Accept, nowMs: number): AcceptResult {
+  accept(members: string, name: string, request: Accept, nowMs: number): AcceptResult {
     const mark = this.#markOf(members, name);
     if ("kind" in mark) return mark;
-    const { epoch, ballot, expiresAtMs, record } = asked;
+    const { epoch, ballot, expiresAtMs, record } = request;
     if (mark.epoch !== epoch) return { kind: "epoch_over", epoch: mark.epoch };
     const register = this.registers.get(name);
     if (register?.accepted === ballot) return { kind: "accepted", nowMs: null };

@@ -30,7 +30,7 @@ async function whileRecovering<Result>(call: (quorum: Quorum) => Promise<Result>
       ? {
           ...node,
           read: (name) => admitted.then(() => node.read(name)),
-          list: (asked) => admitted.then(() => node.list(asked)),
+          list: (request) => admitted.then(() => node.list(request)),
         }
       : node,
   );

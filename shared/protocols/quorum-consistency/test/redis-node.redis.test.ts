@@ -81,10 +81,10 @@ describe("a node in Redis", () => {
           expect(await node.read("k")).toEqual(expected);
         } else if (dealt < 6) {
           const [withContent, withTime] = [upTo(1) === 0, upTo(1) === 0];
-          const asked = { epoch, ballot, withContent, needsRecord: upTo(3) === 0, withTime };
-          const result = await node.prepare("k", asked);
+          const request = { epoch, ballot, withContent, needsRecord: upTo(3) === 0, withTime };
+          const result = await node.prepare("k", request);
           note(result);
-          expect(result).toEqual(timeless(expect, model.prepare(MEMBERS, "k", asked, nowMs)));
+          expect(result).toEqual(timeless(expect, model.prepare(MEMBERS, "k", request, nowMs)));
         } else if (dealt < 10) {
           const endsAtMs = [null, nowMs + 60_000, nowMs - 60_000][upTo(2)] ?? null;
           const record = recordOf(upTo(2) === 0 ? null : `v${turn}`, ballot, endsAtMs);
@@ -131,10 +131,10 @@ describe("a node in Redis", () => {
     for (const name of names) {
       const [ballot, nowMs] = [ballotOf(2 + upTo(9)), Date.now()];
       const record = recordOf([null, "v"][upTo(1)] ?? null, ballot, [null, nowMs][upTo(1)]);
-      const asked = { epoch: ballotOf(1), ballot, expiresAtMs: null, record };
+      const request = { epoch: ballotOf(1), ballot, expiresAtMs: null, record };
       if (upTo(9) === 0) continue;
-      await node.accept(name, asked);
-      model.accept(MEMBERS, name, asked, nowMs);
+      await node.accept(name, request);
+      model.accept(MEMBERS, name, request, nowMs);
     }
     for (let turn = 0; turn < 100; turn += 1) {
       const some = Array.from({ length: 1 + upTo(20) }, () => names[upTo(149)] ?? "");
@@ -142,8 +142,8 @@ describe("a node in Redis", () => {
       expect(await node.readMany(some, 1_000)).toEqual(expected);
       const prefix = ["t:", "u:1", ""][upTo(2)] ?? "";
       const after = some.find((name) => name.startsWith(prefix)) ?? "";
-      const asked = { prefix, after: upTo(2) === 0 ? "" : after, limit: 1 + upTo(50) };
-      expect(await node.list(asked)).toEqual(model.list(MEMBERS, asked));
+      const request = { prefix, after: upTo(2) === 0 ? "" : after, limit: 1 + upTo(50) };
+      expect(await node.list(request)).toEqual(model.list(MEMBERS, request));
     }
   });
 
@@ -193,15 +193,15 @@ describe("a node in Redis", () => {
   it("lists names in pages, lists deleted records by age, and keeps hints", async ({ expect }) => {
     const node = newNode();
     await admitted(node, ballotOf(1));
-    const asked = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
-    await node.accept("k", { ...asked, record: recordOf("v", asked.ballot) });
+    const request = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
+    await node.accept("k", { ...request, record: recordOf("v", request.ballot) });
     const pages = await Promise.all([...Array(64).keys()].map((at) => node.names(at, "", 10)));
     expect(pages.flat()).toEqual(["k"]);
     const stripe = pages.findIndex((page) => page.length > 0);
     expect(await node.names(stripe, "k", 10)).toEqual([]);
     const ballot = ballotOf(3);
-    await node.accept("k", { ...asked, ballot, record: recordOf(null, ballot) });
-    await node.accept("l", { ...asked, ballot, record: recordOf(null, ballot) });
+    await node.accept("k", { ...request, ballot, record: recordOf(null, ballot) });
+    await node.accept("l", { ...request, ballot, record: recordOf(null, ballot) });
     const { names } = await node.deleted(Date.now() + 60_000, 10);
     expect([...names].sort()).toEqual(["k", "l"]);
     expect(await node.deleted(Date.now() + 60_000, 1)).toEqual({
@@ -243,8 +243,8 @@ describe("a node in Redis", () => {
     const keys = keysOfNew();
     const node = newNode(keys);
     await admitted(node, ballotOf(1));
-    const asked = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
-    await node.accept("k", { ...asked, record: recordOf("v", asked.ballot, 1) });
+    const request = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
+    await node.accept("k", { ...request, record: recordOf("v", request.ballot, 1) });
     expect(await redis.command(["EXISTS", keys.deleted(stripeOf("k"))])).toBe(0);
     expect(await node.deleted(Date.now(), 10)).toEqual({
       names: [],
@@ -259,25 +259,25 @@ describe("a node in Redis", () => {
     const keys = keysOfNew();
     const node = newNode(keys);
     await admitted(node, ballotOf(1));
-    const asked = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
-    await node.accept("k", { ...asked, record: recordOf("v", asked.ballot) });
+    const request = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
+    await node.accept("k", { ...request, record: recordOf("v", request.ballot) });
     // The state that the earlier version leaves.
     const [deleted, expiring] = [keys.deleted(stripeOf("k")), keys.expiring(stripeOf("k"))];
     for (const set of [deleted, expiring]) await redis.command(["ZADD", set, 1, "k"]);
     const listed = { names: ["k"], expired: ["k"], nextAtMs: null };
     expect(await node.deleted(Date.now(), 10)).toEqual(listed);
-    expect(await node.collect("k", asked.ballot)).toBe(false);
+    expect(await node.collect("k", request.ballot)).toBe(false);
     await node.relist(["k"]);
     expect(await node.deleted(Date.now(), 10)).toEqual({ names: [], expired: [], nextAtMs: null });
-    expect(await node.ballots(["k"])).toEqual([asked.ballot]);
+    expect(await node.ballots(["k"])).toEqual([request.ballot]);
   });
 
   it("counts a record with a fencing token as deleted a day later", async ({ expect }) => {
     const node = newNode();
     await admitted(node, ballotOf(1));
-    const asked = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
+    const request = { epoch: ballotOf(1), ballot: ballotOf(2), expiresAtMs: null };
     const ops = parseOps("jobs/l,,,9007199254740991,fenced,9;");
-    await node.accept("k", { ...asked, record: { ...recordOf(null, asked.ballot), ops } });
+    await node.accept("k", { ...request, record: { ...recordOf(null, request.ballot), ops } });
     expect(await node.deleted(Date.now() + FENCES_KEPT_MS - 60_000, 10)).toEqual({
       names: [],
       expired: [],

@@ -69,10 +69,10 @@ describe("a write that is preempted in every round", () => {
     const { voters, ...rest } = cluster.quorum(cluster.process("p"), 2_000);
     const outbid = voters.map((one) => ({
       ...one,
-      prepare(...[name, asked]: Parameters<Voter["prepare"]>) {
-        const promised = newBallot(world.clock, world.random, asked.ballot);
+      prepare(...[name, request]: Parameters<Voter["prepare"]>) {
+        const promised = newBallot(world.clock, world.random, request.ballot);
         cluster.nodes.get(one.id)?.registers.set(name, { promised, accepted: "", record: null });
-        return one.prepare(name, asked);
+        return one.prepare(name, request);
       },
     }));
     const content = { valueBase64: "1", contentType: "" };

@@ -22,14 +22,14 @@ export interface Register {
   write(
     quorum: MaintenanceQuorum,
     name: string,
-    asked: Omit<RecordWrite, "key">,
+    request: Omit<RecordWrite, "key">,
   ): Promise<RecordWritten>;
 }
 
 export const register: Register = {
   read: async (quorum, name) => (await read(quorum, name)).record,
-  async write(quorum, name, asked) {
-    const { result, missed } = await write(quorum, name, { ...asked, isBrief: true });
+  async write(quorum, name, request) {
+    const { result, missed } = await write(quorum, name, { ...request, isBrief: true });
     void missed.then((voters) => handOff(quorum.voters, name, voters));
     return result;
   },
@@ -118,7 +118,7 @@ async function answered(
       }
       const op = { id, body: repeats > 0 ? "b" : "", nonce: String(repeat) };
       const written = await subject.write(quorum, key, { ...recordWriteOf(call), op });
-      const result = answerOf(written);
+      const result = orNull(written);
       if (result === null) break;
       pending.ended(result);
       return written.kind === "written" || written.kind === "refused" ? written.version : null;
@@ -150,7 +150,7 @@ function recordWriteOf(
 }
 
 /** Null when nothing was changed and nothing learnt. */
-function answerOf(written: RecordWritten): KeyValueAnswer | null {
+function orNull(written: RecordWritten): KeyValueAnswer | null {
   switch (written.kind) {
     case "written":
       return { kind: "done", version: written.version, created: written.isCreated };

@@ -53,9 +53,9 @@ describe("a write that requires the key to exist", () => {
   }) => {
     const { world, put } = newCluster();
     const named = () => world.run(put("1", { kind: "exists" }, "body"));
-    const refused = await named();
-    expect(refused).toMatchObject({ kind: "refused" });
+    const rejected = await named();
+    expect(rejected).toMatchObject({ kind: "refused" });
     await world.run(put("2", { kind: "none" }));
-    expect(await named()).toEqual(refused);
+    expect(await named()).toEqual(rejected);
   });
 });
