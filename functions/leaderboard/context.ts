@@ -16,8 +16,8 @@ import {
 } from "../../shared/redis/cached-config.ts";
 import type { RedisCallOptions, RedisPort } from "../../shared/redis/port.ts";
 import { type Board, guessBoard, parseBoard, storedDefinition } from "./board-config.ts";
+import type { Correction, OtherDay } from "./redis/corrections.ts";
 import { type BoardSpace, boardKeys } from "./redis/keys.ts";
-import type { Correction, OtherDay } from "./redis/stale-config.ts";
 import { toDay } from "./time-windows.ts";
 
 /** The leaderboard's dependencies for one request. */

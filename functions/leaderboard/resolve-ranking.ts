@@ -13,9 +13,9 @@ import {
   withBoard,
 } from "./context.ts";
 import { chosenPeriod, chosenRankingId, type RankingChoice } from "./open-rankings.ts";
+import type { Correction } from "./redis/corrections.ts";
 import { type BoardKeys, boardKeys } from "./redis/keys.ts";
 import type { ReadResult } from "./redis/ranking-scripts.ts";
-import type { Correction } from "./redis/stale-config.ts";
 import { formatDaySpan, toDay } from "./time-windows.ts";
 
 /** One ranking of a board, resolved from the cached configuration. */

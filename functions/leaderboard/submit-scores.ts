@@ -19,7 +19,7 @@ import { type LeaderboardContext, type NoSuchBoard, rememberBoard, withBoard } f
 import { closedRankingIds, openRankings } from "./open-rankings.ts";
 import { boardKeys } from "./redis/keys.ts";
 import { fingerprint, type SubmitOutcome, sendSubmit } from "./redis/submit-script.ts";
-import type { Submission } from "./submission/submission.ts";
+import type { Submission } from "./submission.ts";
 
 /**
  * Maximum number of members per board, beyond which new members are rejected. A full board takes 110 to 730 MB in

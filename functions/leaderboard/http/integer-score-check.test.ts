@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
-import { findNonIntegerScores, isWhole } from "./exact-metadata.ts";
+import { findNonIntegerScores, isWhole } from "./exact-numbers.ts";
 
 describe("scores as they were sent", () => {
   it("count as integers in every notation of an integer", ({ expect }) => {

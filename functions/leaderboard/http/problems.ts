@@ -2,7 +2,7 @@ import { problemsOf } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import { type BoardDefinition, differences } from "../board-config.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission/submission.ts";
+import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 
 /** Responds with a problem specific to the leaderboard. */

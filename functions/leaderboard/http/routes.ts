@@ -26,7 +26,7 @@ import {
   readTop,
 } from "../read-ranking.ts";
 import type { NotReadable, PeriodEnd } from "../resolve-ranking.ts";
-import { validateMetadata } from "../submission/submission.ts";
+import { validateMetadata } from "../submission.ts";
 import type { Window } from "../time-windows.ts";
 import { decodeCursor } from "./cursor.ts";
 import {
@@ -44,7 +44,7 @@ import {
   SET_METADATA,
   TOP,
 } from "./endpoints.ts";
-import { parseExactMetadata } from "./exact-metadata.ts";
+import { parseExactMetadata } from "./exact-numbers.ts";
 import { describeDifferences, reject } from "./problems.ts";
 import { createContext, toDefinition } from "./request-context.ts";
 import { RANGE_DEFAULT } from "./schema.ts";

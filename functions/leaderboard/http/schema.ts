@@ -16,9 +16,9 @@ import { MODES, ORDERS, RANK_MODES, TIES } from "../board-config.ts";
 import { decodePosition } from "../board-list.ts";
 import { PERIODS } from "../open-rankings.ts";
 import { PAGE_ENTRIES_MAX, RADIUS_MAX, RANKS_MAX } from "../read-ranking.ts";
+import { RESTORE_MODES } from "../restore-scores.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import { RESTORE_MODES } from "../submission/restore.ts";
-import { METADATA_BYTES_MAX } from "../submission/submission.ts";
+import { METADATA_BYTES_MAX } from "../submission.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { CURSOR_CHARACTERS_MAX } from "./cursor.ts";
 

@@ -9,17 +9,17 @@ import { Refusal } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import type { SubmitResult } from "../redis/submit-script.ts";
+import { type RestoreResult, restoreScores } from "../restore-scores.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import { type RestoreResult, restoreScores } from "../submission/restore.ts";
 import {
   type InvalidSubmission,
   type Submission,
   type SubmissionInput,
   validateSubmission,
-} from "../submission/submission.ts";
+} from "../submission.ts";
 import { type Ambiguous, type Submitted, submitScores } from "../submit-scores.ts";
 import { RESTORE, SUBMIT, SUBMIT_BATCH } from "./endpoints.ts";
-import { findNonIntegerScores, withExactMetadata } from "./exact-metadata.ts";
+import { findNonIntegerScores, withExactMetadata } from "./exact-numbers.ts";
 import { reject } from "./problems.ts";
 import { createContext } from "./request-context.ts";
 

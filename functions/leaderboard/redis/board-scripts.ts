@@ -9,10 +9,10 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, parseBoard } from "../board-config.ts";
 import type { NoSuchBoard } from "../context.ts";
 import clearSource from "./clear-board.lua";
+import { type OtherDay, otherDayOrExpired } from "./corrections.ts";
 import createSource from "./create-board.lua";
 import removeSource from "./remove-member.lua";
 import setSource from "./set-metadata.lua";
-import { type OtherDay, otherDayOrExpired } from "./stale-config.ts";
 
 export type RemoveResult = { readonly kind: "removed" } | NoSuchBoard;
 

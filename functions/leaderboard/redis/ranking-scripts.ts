@@ -10,12 +10,12 @@ import { type Board, parseBoard } from "../board-config.ts";
 import type { RankingSlice } from "../entries.ts";
 import { isScore } from "../score-encoding.ts";
 import aroundSource from "./around.lua";
+import { type Correction, decodeCorrection } from "./corrections.ts";
 import memberScoresSource from "./member-scores.lua";
 import pageSource from "./page.lua";
 import amongSource from "./rank-among.lua";
 import ranksSource from "./ranks.lua";
 import readBoardSource from "./read-board.lua";
-import { type Correction, decodeCorrection } from "./stale-config.ts";
 
 /** The cached board or a guess, and the day (empty for the all-time ranking). */
 type Guard = [board: string, day: string];

@@ -13,11 +13,11 @@ import { defineScript } from "../../../shared/redis/script.ts";
 import { type Board, type Mode, parseBoard } from "../board-config.ts";
 import type { Ranking } from "../open-rankings.ts";
 import { flipForOrder, type Order } from "../score-encoding.ts";
-import type { Submission } from "../submission/submission.ts";
+import type { Submission } from "../submission.ts";
 import { formatDaySpan } from "../time-windows.ts";
 import adoptSource from "./adopt-board.lua";
+import { type Correction, decodeCorrection } from "./corrections.ts";
 import type { BoardKeys } from "./keys.ts";
-import { type Correction, decodeCorrection } from "./stale-config.ts";
 import submitSource from "./submit.lua";
 
 /**

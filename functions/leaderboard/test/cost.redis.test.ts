@@ -5,7 +5,7 @@ import { TIES } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { rankAmong, readAround, readRange, readRank, readRanks, readTop } from "../read-ranking.ts";
-import { restoreScores } from "../submission/restore.ts";
+import { restoreScores } from "../restore-scores.ts";
 import { getPeriod, toDay, WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, caller, createCalls, windowed } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture } from "./fixture.ts";

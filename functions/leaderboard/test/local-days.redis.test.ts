@@ -4,7 +4,7 @@ import type { BoardDefinition } from "../board-config.ts";
 import { resetBoard } from "../board-lifecycle.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { readRange } from "../read-ranking.ts";
-import { restoreScores } from "../submission/restore.ts";
+import { restoreScores } from "../restore-scores.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { createCalls, windowed } from "./calls.ts";
 import { createFixture } from "./fixture.ts";

@@ -9,7 +9,7 @@ import { decodeCursor } from "../http/cursor.ts";
 import { removeMember, setMetadata } from "../members.ts";
 import { chosenRankingId, openRankings, PERIODS, type RankingChoice } from "../open-rankings.ts";
 import { rankAmong, readAround, readRange, readRanks, readTop } from "../read-ranking.ts";
-import type { Submission } from "../submission/submission.ts";
+import type { Submission } from "../submission.ts";
 import { submitScores } from "../submit-scores.ts";
 import { toDay, WINDOWS } from "../time-windows.ts";
 import { createFixture, type Fixture } from "./fixture.ts";

@@ -5,7 +5,7 @@ import { type BoardDefinition, MODES, ORDERS, TIES } from "../board-config.ts";
 import { removeMember } from "../members.ts";
 import { PERIODS, type RankingChoice } from "../open-rankings.ts";
 import { readTop } from "../read-ranking.ts";
-import { restoreScores } from "../submission/restore.ts";
+import { restoreScores } from "../restore-scores.ts";
 import { WINDOWS } from "../time-windows.ts";
 import { ALL_TIME, createCalls, windowed } from "./calls.ts";
 import { createFixture } from "./fixture.ts";

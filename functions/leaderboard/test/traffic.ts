@@ -5,7 +5,7 @@
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
-import type { Submission } from "../submission/submission.ts";
+import type { Submission } from "../submission.ts";
 
 export interface LatenessOptions {
   readonly random: Random;

@@ -3,8 +3,8 @@
  * Validates a submitted score and converts it to its storable form.
  */
 
-import { LIMITS } from "../../../shared/limits.ts";
-import { isScore, SCORE_MAX } from "../score-encoding.ts";
+import { LIMITS } from "../../shared/limits.ts";
+import { isScore, SCORE_MAX } from "./score-encoding.ts";
 
 // The metadata that a caller can store with a score: one JSON value, stored as its `JSON.stringify` text. Whitespace is
 // dropped, and the last of several duplicate keys wins. Numbers are preserved as written (`http/exact-numbers.ts`).

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { decodePosition, encodePosition } from "../board-list.ts";
+import { decodePosition, encodePosition } from "./board-list.ts";
 
 const BIGGEST = "18446744073709551615";
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { withExactMetadata } from "./exact-metadata.ts";
+import { withExactMetadata } from "./exact-numbers.ts";
 
 describe("metadata with long integers", () => {
   it("is matched to its submission by position", ({ expect }) => {

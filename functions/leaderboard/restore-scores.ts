@@ -3,24 +3,24 @@
  * Restores the entries of a backup. Unlike a submit, which changes all open windows, a restore changes one ranking and
  * by default overwrites each score. Unchanged entries keep their places, so repeating a restore changes nothing.
  */
-import { attemptWrite, type Expired } from "../../../shared/kernel/attempts.ts";
-import { createOperation } from "../../../shared/kernel/idempotency.ts";
-import { decodedRead, integer, list } from "../../../shared/redis/reply.ts";
-import type { Board } from "../board-config.ts";
-import { type LeaderboardContext, type NoSuchBoard, withBoard } from "../context.ts";
+import { attemptWrite, type Expired } from "../../shared/kernel/attempts.ts";
+import { createOperation } from "../../shared/kernel/idempotency.ts";
+import { decodedRead, integer, list } from "../../shared/redis/reply.ts";
+import type { Board } from "./board-config.ts";
+import { type LeaderboardContext, type NoSuchBoard, withBoard } from "./context.ts";
 import {
   closedRankingIds,
   findPeriodRanking,
   openRankings,
   type PeriodRef,
   type Ranking,
-} from "../open-rankings.ts";
-import { ALL_TIME, boardKeys } from "../redis/keys.ts";
-import { fingerprint, type SubmitOutcome, sendSubmit } from "../redis/submit-script.ts";
-import { confirmMissingWindow, type NoSuchWindow } from "../resolve-ranking.ts";
-import { MEMBERS_MAX } from "../submit-scores.ts";
-import { toDay } from "../time-windows.ts";
+} from "./open-rankings.ts";
+import { ALL_TIME, boardKeys } from "./redis/keys.ts";
+import { fingerprint, type SubmitOutcome, sendSubmit } from "./redis/submit-script.ts";
+import { confirmMissingWindow, type NoSuchWindow } from "./resolve-ranking.ts";
 import type { Submission } from "./submission.ts";
+import { MEMBERS_MAX } from "./submit-scores.ts";
+import { toDay } from "./time-windows.ts";
 
 /** The period is neither the current nor the previous one of its window. */
 interface NoSuchPeriod {

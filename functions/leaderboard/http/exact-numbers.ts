@@ -3,7 +3,7 @@
  * Preserves numbers in metadata exactly as they were sent, such as the long ids that game platforms give to players.
  */
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
-import type { SubmissionInput } from "../submission/submission.ts";
+import type { SubmissionInput } from "../submission.ts";
 
 // Detects non-integer scores that `JSON.parse` rounds to integers, such as 9007199254740990.5 and 1e-400. This requires
 // checking the body's source text whenever it contains a fraction or an exponent.
