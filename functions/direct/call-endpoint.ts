@@ -29,6 +29,14 @@ export interface DirectScope {
   readonly principal: Principal;
 }
 
+export function findEndpoint(
+  endpoints: DirectScope["endpoints"],
+  route: string,
+): Endpoint | undefined {
+  const [, id = ""] = route.split("/", 2);
+  return endpoints.get(id)?.().get(route);
+}
+
 /** @throws the reason of `signal`, as soon as it is aborted */
 export async function callEndpoint(
   { endpoints, env, principal }: DirectScope,
@@ -36,9 +44,8 @@ export async function callEndpoint(
   deadlineMs: number,
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
-  const [, id = ""] = request.route.split("/", 2);
-  const endpoint = endpoints.get(id)?.().get(request.route);
-  if (endpoint === undefined) return { error: missingPattern(id) };
+  const endpoint = findEndpoint(endpoints, request.route);
+  if (endpoint === undefined) return { error: missingPattern(request.route.split("/")[1]) };
   // An abort ends the call at once, and cannot wait for the lookup.
   if (signal !== undefined) await findWaitUntil();
   signal?.throwIfAborted();

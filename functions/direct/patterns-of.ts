@@ -12,12 +12,13 @@ import type { Kv, PatternMembers, RequestApi } from "../../shared/client/pattern
 import { clock, fetch, random } from "../../shared/client/platform.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { once } from "../../shared/kernel/once.ts";
+import { traced } from "../../shared/kernel/trace-hook.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { isSubrequestProblem } from "../http/problems/store-limits.ts";
 import { type Caller, principalOf } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
-import { callEndpoint, outlivingRequest } from "./call-endpoint.ts";
+import { callEndpoint, findEndpoint, outlivingRequest } from "./call-endpoint.ts";
 import { missingMembers } from "./missing-patterns.ts";
 import { routeDispatcher } from "./request.ts";
 
@@ -90,6 +91,9 @@ export function serviceOf(
       // A retry would run in this same invocation, whose subrequests are used up.
       isFinal: isSubrequestProblem,
       perform: (request, deadlineMs, signal) => callEndpoint(scope, request, deadlineMs, signal),
+      // Never the route itself: a caller of `kv.request` may have put a key into it.
+      trace: (route, call) =>
+        traced(findEndpoint(endpoints, route)?.spec.operation ?? "unmatched", call),
     };
   };
 }

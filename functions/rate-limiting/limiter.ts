@@ -16,6 +16,7 @@ import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { after, type Clock, type Random, type Sleep } from "../../shared/kernel/time.ts";
+import { tracer } from "../../shared/kernel/trace-hook.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
@@ -92,6 +93,7 @@ function newLimiter(options: LimiterOptions): Limiter {
     access(timeoutMs) {
       const deadlineMs = Math.max(DEADLINE_MS, (timeoutMs ?? 0) + REFUSAL_MS);
       const [deadline, traffic] = [deadlineAfter(clock, deadlineMs), storeTraffic(clock)];
+      tracer.count?.(traffic);
       const attempts = { deadline, clock, random, sleep };
       const store =
         "objects" in place

@@ -7,6 +7,7 @@ import type { Context, Env, MiddlewareHandler } from "hono";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
+import { traced } from "../../shared/kernel/trace-hook.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
@@ -203,6 +204,8 @@ function policySource<E extends Env>({
   return () => fixed;
 }
 
+const CHECK = "rate-limiting.middleware";
+
 const CALLBACKS = ["access", "apiKey", "user", "address", "cost", "onLimited"] as const;
 
 /** What a request was charged. */
@@ -221,11 +224,14 @@ async function correct(
   const by = units - charged;
   if (by === 0 || policies.length === 0) return true;
   try {
-    const limiter = access();
-    const settled = policies.map((policy) =>
-      settleUsage(limiter, { policy, key, units: by }, null),
-    );
-    await Promise.all(settled);
+    await traced("rate-limiting.middleware-settle", async () => {
+      const limiter = access();
+      const settled = policies.map((policy) =>
+        settleUsage(limiter, { policy, key, units: by }, null),
+      );
+      await Promise.all(settled);
+      return undefined;
+    });
     return true;
   } catch (error) {
     if (error instanceof UpstreamError) return false;
@@ -270,7 +276,7 @@ function constantDecision(policies: readonly Policy[]): Decision | null {
 
 async function decide(c: Context, ask: () => ReturnType<typeof check>): Promise<Decided> {
   try {
-    const decision = await watched(c, { operation: "rate-limiting.middleware" }, ask);
+    const decision = await watched(c, { operation: CHECK }, () => traced(CHECK, ask));
     const { kind } = decision;
     assert(
       kind === "judged" || kind === "let_pass" || kind === "cost_too_high",

@@ -16,6 +16,7 @@ import {
   storeTraffic,
 } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
+import { tracer } from "../../shared/kernel/trace-hook.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { logFailure } from "../http/log.ts";
 import { UNMATCHED } from "../http/metrics/registry.ts";
@@ -137,6 +138,7 @@ class RequestDeps extends IsolateStores implements Deps {
     this.requestId = isolate.nextRequestId();
     this.waitUntil = request.waitUntil;
     this.#request = request;
+    tracer.count?.(this.traffic);
   }
 
   get config(): Config {

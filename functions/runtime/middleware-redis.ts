@@ -7,7 +7,10 @@ import { readMainRedis } from "../../shared/config/main-redis.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
-import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
+import {
+  type StoreTraffic,
+  storeTraffic,
+} from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type Clock, type Random, type Sleep, sleep } from "../../shared/kernel/time.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import {
@@ -24,6 +27,7 @@ export interface AppRedis {
   readonly forWork: (deadlineMs: number) => {
     readonly redis: RedisPort;
     readonly attempts: Attempts;
+    readonly traffic: StoreTraffic;
   };
 }
 
@@ -59,9 +63,10 @@ function connect(env: WorkerEnv): AppRedis {
   return {
     instance,
     forWork(deadlineMs) {
-      const deadline = deadlineAfter(clock, deadlineMs);
+      const [deadline, traffic] = [deadlineAfter(clock, deadlineMs), storeTraffic(clock)];
       return {
-        redis: database.port({ traffic: storeTraffic(clock), deadline }),
+        redis: database.port({ traffic, deadline }),
+        traffic,
         attempts: { deadline, ...PLATFORM },
       };
     },

@@ -11,15 +11,16 @@ import { warnOnce } from "../../shared/kernel/warnings.ts";
 
 export type WaitUntil = (work: Promise<unknown>) => void;
 
-interface WorkersModule {
+export interface WorkersModule {
   readonly waitUntil?: WaitUntil;
+  readonly tracing?: Tracing;
 }
 
 interface NodeProcess {
   getBuiltinModule(name: string): WorkersModule | undefined;
 }
 
-const MODULE = "cloudflare:workers";
+export const WORKERS_MODULE = "cloudflare:workers";
 
 /** Each import ends in a tick of its own, which would keep parallel calls from sharing a request. */
 const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
@@ -33,7 +34,7 @@ let found: WaitUntil | undefined;
  * @returns a promise if the lookup is still running. Await it before the request can end.
  */
 export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
-  found ??= builtin(MODULE)?.waitUntil;
+  found ??= builtinModule(WORKERS_MODULE)?.waitUntil;
   if (found === undefined) return findWaitUntil().then((waitUntil) => waitUntil(work));
   found(work);
   return undefined;
@@ -41,12 +42,13 @@ export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
 
 /** The result applies to whichever request calls it. Outside a Worker it does nothing: work continues by itself there. */
 export async function findWaitUntil(): Promise<WaitUntil> {
-  found ??= builtin(MODULE)?.waitUntil ?? (await importedWaitUntil());
+  found ??= builtinModule(WORKERS_MODULE)?.waitUntil ?? (await importedWaitUntil());
   return found;
 }
 
 async function importedWaitUntil(): Promise<WaitUntil> {
-  const waitUntil = (await sharedImport(MODULE, () => imported(MODULE)))?.waitUntil;
+  const waitUntil = (await sharedImport(WORKERS_MODULE, () => importedModule(WORKERS_MODULE)))
+    ?.waitUntil;
   if (waitUntil === undefined && "WebSocketPair" in globalThis) {
     warnOnce(
       "edge-kv-patterns cannot load waitUntil from cloudflare:workers, so work after the response may be cancelled: consumers start late, and a lock may stay held until it expires. Add the compatibility flag nodejs_compat.",
@@ -61,7 +63,7 @@ export async function keepAliveFor(ms: number): Promise<void> {
 }
 
 /** Needs Node.js compatibility, which most frameworks turn on. */
-function builtin(name: string): WorkersModule | undefined {
+export function builtinModule(name: string): WorkersModule | undefined {
   try {
     const process: NodeProcess | undefined = Reflect.get(globalThis, "process");
     return process?.getBuiltinModule(name);
@@ -71,7 +73,7 @@ function builtin(name: string): WorkersModule | undefined {
   }
 }
 
-async function imported(name: string): Promise<WorkersModule | undefined> {
+export async function importedModule(name: string): Promise<WorkersModule | undefined> {
   try {
     return await import(/* webpackIgnore: true */ /* @vite-ignore */ name);
   } catch {

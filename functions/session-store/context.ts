@@ -6,6 +6,7 @@
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret } from "../../shared/config/signatures.ts";
 import type { Attempts, Written } from "../../shared/kernel/attempts.ts";
+import type { TripCount } from "../../shared/kernel/trace-hook.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { type SessionCookie, sealCookie } from "./cookie.ts";
 import type { SessionPolicy } from "./lifetime-policy.ts";
@@ -16,6 +17,8 @@ import { successorOf } from "./tokens.ts";
 export interface SessionStores {
   readonly redis: RedisPort;
   readonly attempts: Attempts;
+  /** Counts the round trips of `redis`, for traces. */
+  readonly traffic?: TripCount | undefined;
 }
 
 export interface SessionAccess extends SessionStores {

@@ -1,3 +1,4 @@
+import { traced } from "../../shared/kernel/trace-hook.ts";
 import { type Cart, SessionCart } from "./cart.ts";
 import type { Change } from "./changes.ts";
 import type { SessionAccess } from "./context.ts";
@@ -119,7 +120,9 @@ export class CurrentSession {
       );
     }
     const rotated = await answeringFailures(() =>
-      rotateSession(this.#access(), this.#cookie, reason),
+      traced("session-store.middleware-rotate", () =>
+        rotateSession(this.#access(), this.#cookie, reason),
+      ),
     );
     if (rotated.kind !== "rotated") return rotated;
     this.#next = rotated.cookie;
@@ -151,7 +154,9 @@ export class CurrentSession {
   }
 
   async #end(): Promise<Ended["kind"]> {
-    const { kind } = await answeringFailures(() => endSession(this.#access(), this.#cookie));
+    const { kind } = await answeringFailures(() =>
+      traced("session-store.middleware-end", () => endSession(this.#access(), this.#cookie)),
+    );
     this.#isEnded = kind !== "left_behind";
     return kind;
   }
@@ -192,7 +197,9 @@ export class CurrentSession {
 
   async #update(options: UpdateOptions): Promise<Updated> {
     const cookie = this.#cookie;
-    const updated = await updateSession(this.#access(), cookie, options);
+    const updated = await traced("session-store.middleware-save", () =>
+      updateSession(this.#access(), cookie, options),
+    );
     if (updated.kind === "no_session" && !this.#isEnded) this.#lost = cookie;
     return updated;
   }

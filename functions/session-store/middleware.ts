@@ -6,6 +6,7 @@
 import type { Context, Env, MiddlewareHandler, Next } from "hono";
 import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
+import { traced, tracer } from "../../shared/kernel/trace-hook.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
@@ -213,7 +214,12 @@ function checkDeadline({ deadlineMs, access }: { deadlineMs?: unknown; access?: 
 
 async function read(c: Context, access: SessionAccess, cookie: SessionCookie) {
   const migrated = await migrateCookie(access, cookieContextOf(c), c.req.header("Cookie"));
-  const found = await watched(c, READ, () => readSession(access, cookie));
+  const found = await watched(c, READ, () =>
+    traced(READ.operation, () => {
+      tracer.count?.(access.traffic);
+      return readSession(access, cookie);
+    }),
+  );
   return found.kind === "session" ? { ...found, cookie: found.cookie ?? migrated } : found;
 }
 

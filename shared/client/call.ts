@@ -47,10 +47,17 @@ export interface Service {
     serviceMs: number,
     signal?: AbortSignal,
   ) => Promise<Answer>;
+  /** Runs a call of `route`, with all its attempts, in a span. */
+  readonly trace?: (route: Route, call: () => Promise<Answer>) => Promise<Answer>;
 }
 
 /** @throws the reason of `input.signal` as soon as it is aborted, and the errors of Next.js */
-export async function call(service: Service, route: Route, input: Input): Promise<Answer> {
+export function call(service: Service, route: Route, input: Input): Promise<Answer> {
+  const work = () => callWithRetries(service, route, input);
+  return service.trace?.(route, work) ?? work();
+}
+
+async function callWithRetries(service: Service, route: Route, input: Input): Promise<Answer> {
   const { signal } = input;
   const deadlineMs = input.deadlineMs ?? service.deadlineMs;
   const request = requestOf(service, route, input);

@@ -142,7 +142,7 @@ function forwardAbort(from: AbortSignal | undefined, to: AbortController): () =>
   return onAbort(from, () => to.abort(from?.reason));
 }
 
-export interface LockService extends Pick<Service, "perform"> {
+export interface LockService extends Pick<Service, "perform" | "trace"> {
   /** Address of the service, without `/distributed-lock`. */
   readonly url: string;
   readonly key: string | undefined;
@@ -361,9 +361,11 @@ async function sendOnce(
 ): Promise<LeaseResult> {
   const sentAtMs = service.clock();
   const request = requestOf(service, route, input);
-  const { data, error } = request
-    ? await send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, travelMs)
-    : badPath(route, input);
+  const work = async () =>
+    request
+      ? send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, travelMs)
+      : badPath(route, input);
+  const { data, error } = await (service.trace?.(route, work) ?? work());
   const { waitedMs = 0, expiresInMs = 0 } = Object(data);
   const endsAtMs = sentAtMs + waitedMs + expiresInMs;
   return { data: Object(data), error, endsAtMs, tookMs: service.clock() - sentAtMs };

@@ -7,6 +7,7 @@ import { partitionsWarning } from "../../../shared/client/patterns/topic-definit
 import type { TopicOptions } from "../../../shared/config/webhooks.ts";
 import { assert } from "../../../shared/kernel/assert.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
+import { type TracedResult, traced } from "../../../shared/kernel/trace-hook.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
@@ -198,7 +199,7 @@ export class MessageFetcher {
       waitMs: REPORT_NEXT_DUE,
       config: this.#assumedConfig,
     };
-    const found = await this.#send((context) =>
+    const found = await this.#send("line-streams.poll", (context) =>
       withConsumerSlot(context, fetchOptions, context.attempts, () =>
         fetchMessages(context, fetchOptions, context.attempts),
       ),
@@ -252,16 +253,29 @@ export class MessageFetcher {
 
   /** Like `settle`, but fails if no subrequest is left. */
   async settleOnce(message: Message, settlement: Settlement): Promise<void> {
-    await settle(this.#host.createContext(), this.#group, [this.getDelivery(message)], settlement);
+    await traced(`line-streams.${settlement.kind}`, () =>
+      settle(this.#host.createContext(), this.#group, [this.getDelivery(message)], settlement),
+    );
   }
 
   readonly #settleAll = (receipts: readonly Receipt[], settlement: Settlement) =>
-    this.#send((context) => settle(context, this.#group, receipts, settlement));
+    this.#send(`line-streams.${settlement.kind}`, (context) =>
+      settle(context, this.#group, receipts, settlement),
+    );
 
   /**
    * Sends a Redis request for the run. If the handlers have used up the subrequests, retries it after the next alarm.
    */
-  async #send<Reply>(request: (context: StreamsContext) => Promise<Reply>): Promise<Reply> {
+  #send<Reply extends TracedResult>(
+    operation: string,
+    request: (context: StreamsContext) => Promise<Reply>,
+  ): Promise<Reply> {
+    return traced(operation, () => this.#sendAcrossAlarms(request));
+  }
+
+  async #sendAcrossAlarms<Reply>(
+    request: (context: StreamsContext) => Promise<Reply>,
+  ): Promise<Reply> {
     for (let attempt = 1; ; attempt += 1) {
       const context = this.#host.createContext();
       try {

@@ -7,6 +7,7 @@
  * the topic's. That object only delivers messages, so it does not share its alarm with maintenance.
  */
 import { StreamMonitor } from "../../../durable-objects/line-streams/stream-monitor.ts";
+import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { PushConsumer } from "./push-consumer.ts";
 import { declare, type Handlers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
@@ -60,14 +61,17 @@ class DeliveringMonitor extends StreamMonitor implements ConsumerObject {
   readonly #pushConsumer = new PushConsumer(this.ctx, this.env);
 
   async expect(group: ConsumedGroup, forMs: number): Promise<WakeupResult> {
+    tracer.invoked?.(this);
     return await this.#pushConsumer.expect(group, forMs);
   }
 
   async wake(): Promise<void> {
+    tracer.invoked?.(this);
     await this.#pushConsumer.wake();
   }
 
   override async alarm(): Promise<void> {
+    tracer.invoked?.(this);
     await (this.#pushConsumer.hasGroup ? this.#pushConsumer.alarm() : super.alarm());
   }
 }

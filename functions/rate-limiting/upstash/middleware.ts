@@ -5,6 +5,7 @@
 import type { Context, Env, MiddlewareHandler } from "hono";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
+import { traced } from "../../../shared/kernel/trace-hook.ts";
 import { throttledWarning } from "../../../shared/kernel/warnings.ts";
 import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
 import type { AnyEnv } from "../../http/hono/any-env.ts";
@@ -178,14 +179,16 @@ function runSdk(
     warn(
       `upstashRateLimit: background work of the SDK failed, such as updating its IP deny list (${failureOf(error).message}).`,
     );
-  return watched(c, { operation: "rate-limiting.middleware" }, async () => {
+  const check = async () => {
     const result = await limit().catch((error: unknown) => {
       throw failureOf(error);
     });
     executionContextOf(c).waitUntil(result.pending.catch(onPendingFailure));
     if (result.reason === "timeout") throw timedOut();
     return result;
-  }).catch(failureOf);
+  };
+  const operation = "rate-limiting.middleware";
+  return watched(c, { operation }, () => traced(operation, check)).catch(failureOf);
 }
 
 function headersOf(

@@ -7,6 +7,7 @@ import {
 } from "../../../shared/config/read-binding.ts";
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-settings.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
+import { tracer } from "../../../shared/kernel/trace-hook.ts";
 import { executionContextOf } from "../../http/hono/execution-context.ts";
 import { watcher } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
@@ -44,8 +45,10 @@ export function envAccess(c: Context): SessionAccess {
 function accessOf(c: Context): SessionAccess {
   const env: WorkerEnv = c.env ?? {};
   const { instance, forWork } = appRedis(env);
+  const stores = forWork(Math.ceil(sessionDeadlines.get(c) ?? DEADLINE_MS));
+  tracer.count?.(stores.traffic);
   return {
-    ...forWork(Math.ceil(sessionDeadlines.get(c) ?? DEADLINE_MS)),
+    ...stores,
     instance,
     secrets: secretsOf(env),
     policy: SESSION_POLICY,

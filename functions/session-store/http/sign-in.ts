@@ -3,6 +3,7 @@
  * Creates a session in a route of any Hono app.
  */
 import type { Context } from "hono";
+import { traced } from "../../../shared/kernel/trace-hook.ts";
 import { watched } from "../../http/hono/monitoring-hook.ts";
 import { joinHeaders } from "../../http/hono/raw-response-headers.ts";
 import { isLoneHandler } from "../../http/hono/router-patch.ts";
@@ -102,7 +103,8 @@ export async function trySignIn(
   const isRisky = adopt && presentedCookie(c, access) !== null;
   if (isRisky && !isFromPageOf(c, origins)) return { kind: "bad_origin" };
   const what = { operation: "session-store.middleware-sign-in", trips: 1 };
-  return await answeringFailures(() => watched(c, what, () => begin(c, accessOf, options, adopt)));
+  const create = () => traced(what.operation, () => begin(c, accessOf, options, adopt));
+  return await answeringFailures(() => watched(c, what, create));
 }
 
 async function begin(

@@ -4,6 +4,7 @@
  */
 
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
+import { traced } from "../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import type { Operations } from "../api.ts";
@@ -175,7 +176,7 @@ export class Consumer {
     const signal = this.#held.get(message.receipt)?.lost.signal;
     if (!signal || signal.aborted) return false;
     try {
-      await work(message, signal);
+      await traced("line-streams.deliver", async () => void (await work(message, signal)));
     } catch (error) {
       await (retry ? retry(message, error) : this.#return(message, error));
       return false;

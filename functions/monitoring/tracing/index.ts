@@ -1,0 +1,34 @@
+/**
+ * @module
+ * `edge-kv-patterns/tracing`: named spans in Cloudflare's traces.
+ */
+import { tracer } from "../../../shared/kernel/trace-hook.ts";
+import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import { builtinModule, importedModule, WORKERS_MODULE } from "../../runtime/wait-until.ts";
+import { workersTracer } from "./workers-tracer.ts";
+
+/**
+ * Records a span for each library call, middleware check and consumer delivery, with its round trips, result and error
+ * code. A span never contains a key, value, name or error message.
+ *
+ * Call it once, at the top level of your Worker's entry. It does nothing in a runtime without Cloudflare's tracing API, such
+ * as Node.js.
+ *
+ * @example
+ * import { enableTracing } from "edge-kv-patterns/tracing";
+ *
+ * enableTracing();
+ */
+export function enableTracing(): void {
+  const workers = builtinModule(WORKERS_MODULE);
+  if (workers !== undefined) install(workers.tracing);
+  else void importedModule(WORKERS_MODULE).then((imported) => install(imported?.tracing));
+}
+
+/** Older runtimes have only a part of the API, or none of it. */
+function install(tracing: Tracing | undefined): void {
+  if (typeof tracing?.getActiveSpan === "function") Object.assign(tracer, workersTracer(tracing));
+  else if ("WebSocketPair" in globalThis) {
+    warnOnce("enableTracing() has no effect, because this runtime is too old. Update Wrangler.");
+  }
+}

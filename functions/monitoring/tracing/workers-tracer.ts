@@ -1,0 +1,146 @@
+/**
+ * @module
+ * Records spans with Cloudflare's tracing API.
+ *
+ * Invariants:
+ *
+ * 1. Work starts synchronously, and its caller gets the work's own promise. Tracing therefore moves no call to another
+ *    tick, and calls that are made together still share a request.
+ * 2. The runtime never sees a result or an error, only what `span-result.ts` derives from them. It would record the
+ *    message of an error that left a span's callback.
+ */
+import type { TracedResult, Tracer, TripCount } from "../../../shared/kernel/trace-hook.ts";
+import { ObjectInvocations } from "./object-invocations.ts";
+import { DELIVERY, describeError, describeResult, type SpanResult } from "./span-result.ts";
+
+interface Trips {
+  readonly stores: number;
+  readonly objects: number;
+}
+
+const NO_TRIPS: Trips = { stores: 0, objects: 0 };
+
+export function workersTracer(tracing: Tracing): Tracer {
+  /** The round trips of each open span so far. The runtime's active span serves as the async context. */
+  const open = new WeakMap<Span, SpanTrips>();
+  const invocations = new ObjectInvocations();
+
+  /** Starts a child of the active span `parent`, or of its successor. */
+  const enter = (name: string, parent: Span, callback: (span: Span) => unknown): void => {
+    const successor = invocations.successorOf(parent);
+    const start = () =>
+      tracing.enterSpan(name, (span) => {
+        invocations.addChild(successor ?? parent, span);
+        return callback(span);
+      });
+    if (successor === undefined) start();
+    else tracing.withActiveSpan(successor, start);
+  };
+
+  return {
+    count(traffic) {
+      const span = activeSpan(tracing);
+      if (span && traffic) open.get(span)?.add(traffic);
+    },
+
+    invoked(object) {
+      const root = activeSpan(tracing);
+      if (root && "withActiveSpan" in tracing) invocations.add(object, root);
+    },
+
+    span<Result extends TracedResult | undefined>(name: string, work: () => Promise<Result>) {
+      const parent = activeSpan(tracing);
+      if (parent === undefined) return work();
+      let pending: Promise<Result> | undefined;
+      enter(name, parent, async (span) => {
+        if (!span.isTraced) return;
+        const startedAtMs = Date.now();
+        const counted = new SpanTrips(name === DELIVERY ? NO_TRIPS : undefined);
+        const endChild = open.get(parent)?.startChild();
+        open.set(span, counted);
+        pending = started(work);
+        const result = await pending.then(
+          (value) => describeResult(name, value),
+          (error) => describeError(name, error),
+        );
+        open.delete(span);
+        const trips = counted.total();
+        if (trips !== undefined) endChild?.(trips);
+        if (invocations.successorOf(span) === undefined) return record(span, result, trips);
+        // The span was cut off with its trace, so a second one reports how the work ended.
+        enter(name, span, (last) => {
+          last.setAttribute("kv.duration_ms", Date.now() - startedAtMs);
+          record(last, result, trips);
+        });
+      });
+      return pending ?? work();
+    },
+  };
+}
+
+/** The runtime throws in the async context of another request, which old compatibility dates allow. */
+function activeSpan(tracing: Tracing): Span | undefined {
+  try {
+    return tracing.getActiveSpan();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Turns a synchronous error into a rejection, without the extra microtasks of an async function. */
+function started<Result>(work: () => Promise<Result>): Promise<Result> {
+  try {
+    return work();
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}
+
+function record(span: Span, { result, code, outcome }: SpanResult, trips: Trips | undefined): void {
+  span.setAttributes({
+    "kv.result": result,
+    "kv.error_code": code,
+    "kv.outcome": outcome,
+    "kv.trips": trips?.stores,
+    "kv.object_trips": trips?.objects,
+  });
+  // Older runtimes lack `setStatus`.
+  if (result === "failed" || result === "fail_open") span.setStatus?.({ code: "error" });
+}
+
+/** Adds up a span's own attempts and the longest chain of its children. Children that overlap count once. */
+class SpanTrips {
+  readonly #attempts: TripCount[] = [];
+  #children: Trips | undefined;
+
+  constructor(initial: Trips | undefined) {
+    this.#children = initial;
+  }
+
+  add(traffic: TripCount): void {
+    this.#attempts.push(traffic);
+  }
+
+  /** Returns the function that ends the child. */
+  startChild(): (trips: Trips) => void {
+    const before = this.#children ?? NO_TRIPS;
+    return ({ stores, objects }) => {
+      const longest = this.#children ?? NO_TRIPS;
+      this.#children = {
+        stores: Math.max(longest.stores, before.stores + stores),
+        objects: Math.max(longest.objects, before.objects + objects),
+      };
+    };
+  }
+
+  /** Undefined if nothing was counted, as with a Redis client of the app's own. */
+  total(): Trips | undefined {
+    return this.#attempts.reduce<Trips | undefined>(
+      ({ stores, objects } = NO_TRIPS, traffic) => ({
+        stores: stores + traffic.spent().trips,
+        objects: objects + traffic.objectTrips(),
+      }),
+      this.#children,
+    );
+  }
+}
