@@ -43,7 +43,7 @@ const CASES: readonly Case[] = [
     "moved",
   ],
   [
-    "the previous owner, before the directory was asked",
+    "the previous owner, before the map was refetched",
     [{ epoch: 10, state: "fenced" }, 200],
     { role: "primary" },
     "moved",

@@ -148,7 +148,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
     planted: { ...nodeOf(IgnoresMinEpoch), coordinator: withoutPromises },
   },
   "a node that accepts writes of an old leader": { seed: 268, planted: nodeOf(NoEpochCheck) },
-  "a new leader that does not ask the others for newer records": {
+  "a new leader that does not query the others for newer records": {
     seed: 20,
     planted: nodeOf(BelievesItself),
   },
@@ -162,7 +162,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
     seed: 235,
     planted: { reader: (nodes) => ({ ...nodes, accept: async () => ({ kind: "held" }) }) },
   },
-  "a read that asks only the leader": {
+  "a read that queries only the leader": {
     seed: 171,
     planted: {
       reader: (nodes) => ({
@@ -176,7 +176,7 @@ export const PLANTED: Readonly<Record<string, Known>> = {
       }),
     },
   },
-  "a refusal because of a record which only the leader has": {
+  "a rejection because of a record which only the leader has": {
     seed: 54,
     planted: {
       writer: (nodes) => ({
@@ -253,7 +253,7 @@ export const PLANTED_EXPIRY: Readonly<Record<string, Known>> = {
       }),
     },
   },
-  "a refusal because a value has expired, which its leader does not store": {
+  "a rejection because a value has expired, which its leader does not store": {
     seed: 140,
     planted: { ...STEPPING_CLOCKS, ...nodeOf(KeepsExpired) },
   },
