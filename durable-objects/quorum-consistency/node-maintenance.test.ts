@@ -92,12 +92,12 @@ describe("on the Free plan", () => {
       return { ...rest, voters: kept };
     };
     cluster.network.stop("c");
-    const asked = {
+    const options = {
       content: { valueBase64: "", contentType: "" },
       condition: { kind: "none" },
       op: { id: "w", body: "", nonce: "" },
     } as const;
-    await world.run(Promise.all(names.map((name) => write(quorum(), name, asked))));
+    await world.run(Promise.all(names.map((name) => write(quorum(), name, options))));
     await world.run(world.sleep(100));
     cluster.network.start("c");
     const rows = new MaintenanceRows(memorySql());

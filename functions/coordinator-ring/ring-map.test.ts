@@ -13,7 +13,7 @@ const mapOf = (epoch: number, leader: string, down: readonly string[] = []): Map
 let nowMs: number;
 let map: MapText | null;
 /** Calls to the coordinator: either a request `waited` for the response, or it arrived `later`. */
-let asked: string[];
+let calls: string[];
 /** The coordinator fails to receive reports. */
 let isDeaf: boolean;
 let source: MapSource;
@@ -22,11 +22,11 @@ let ring: RingMap;
 beforeEach(async () => {
   nowMs = 1_000_000;
   map = mapOf(1, "a");
-  asked = [];
+  calls = [];
   isDeaf = false;
   source = {
     map: async () => {
-      asked.push("waited");
+      calls.push("waited");
       if (map !== null) return map;
       throw new UpstreamError({
         dependency: "durable-object",
@@ -35,17 +35,17 @@ beforeEach(async () => {
       });
     },
     mapLater: (take) => {
-      asked.push("later");
+      calls.push("later");
       if (map !== null) take(map);
     },
     report: ({ node, news }, lost) => {
-      asked.push(`${news} ${node}`);
+      calls.push(`${news} ${node}`);
       if (isDeaf) lost();
     },
   };
   ring = new RingMapCache().mapFor(source, () => nowMs);
   await ring.configurationOf(0, 0);
-  asked = [];
+  calls = [];
 });
 
 const leader = async (beyond = 0) => (await ring.configurationOf(0, beyond)).leader;
@@ -56,7 +56,7 @@ describe("a cached map", () => {
       nowMs += 1_000;
       await leader();
     }
-    expect(asked).toEqual(["later", "later", "later", "later"]);
+    expect(calls).toEqual(["later", "later", "later", "later"]);
   });
 
   it("is refreshed first when a node rejected its epoch, the leader failed, or it is very old", async ({
@@ -71,7 +71,7 @@ describe("a cached map", () => {
     map = mapOf(4, "a");
     nowMs += 60_000;
     expect(await leader()).toBe("a");
-    expect(asked).toEqual(["waited", "silent b", "waited", "waited"]);
+    expect(calls).toEqual(["waited", "silent b", "waited", "waited"]);
   });
 
   it("is used while the coordinator is unavailable, and only one request waits for the coordinator", async ({
@@ -83,7 +83,7 @@ describe("a cached map", () => {
       nowMs += 100;
       expect(await leader()).toBe("a");
     }
-    expect(asked).toEqual(["silent b", "waited", "later", "later"]);
+    expect(calls).toEqual(["silent b", "waited", "later", "later"]);
     map = mapOf(2, "c");
     nowMs += 500;
     await leader();
@@ -106,15 +106,15 @@ describe("a failure report", () => {
   it("is not sent for a node that the coordinator knows to be down", async ({ expect }) => {
     map = mapOf(2, "a", ["c"]);
     await leader(1);
-    asked = [];
+    calls = [];
     for (const failure of ["behind", "silent"] as const) {
       ring.reportFailure(0, "c", failure);
       nowMs += 1_000;
       await leader();
     }
-    expect(asked).toEqual([]);
+    expect(calls).toEqual([]);
     ring.reportFailure(0, "c", "absent");
-    expect(asked).toEqual(["absent c"]);
+    expect(calls).toEqual(["absent c"]);
   });
 
   it("is sent periodically if that node still leads, because another node may have returned", async ({
@@ -122,12 +122,12 @@ describe("a failure report", () => {
   }) => {
     map = mapOf(2, "a", ["a", "b"]);
     await leader(1);
-    asked = [];
+    calls = [];
     for (let second = 0; second < 10; second += 1) {
       ring.reportFailure(0, "a", "silent");
       nowMs += 1_000;
     }
-    expect(asked).toEqual(["silent a", "silent a"]);
+    expect(calls).toEqual(["silent a", "silent a"]);
   });
 
   it("of a missed write is never lost: it is sent with the next map", async ({ expect }) => {
@@ -137,13 +137,13 @@ describe("a failure report", () => {
     ring.reportFailure(0, "c", "behind");
     // Too soon after the last one.
     ring.reportFailure(0, "c", "behind");
-    expect(asked).toEqual(["behind b", "behind c"]);
+    expect(calls).toEqual(["behind b", "behind c"]);
     nowMs += 5_000;
     await leader();
-    expect(asked.slice(2)).toEqual(["later", "behind b", "behind c"]);
+    expect(calls.slice(2)).toEqual(["later", "behind b", "behind c"]);
     nowMs += 5_000;
     await leader();
-    expect(asked.slice(5)).toEqual(["later"]);
+    expect(calls.slice(5)).toEqual(["later"]);
   });
 });
 
@@ -151,9 +151,9 @@ describe("a report", () => {
   it("is sent when a node responds that the coordinator considers down", async ({ expect }) => {
     map = mapOf(2, "a", ["c"]);
     await leader(1);
-    asked = [];
+    calls = [];
     for (const node of ["b", "c", "c"]) ring.reportResponse(0, node);
-    expect(asked).toEqual(["returned c"]);
+    expect(calls).toEqual(["returned c"]);
   });
 
   it("of tombstones is sent once per five minutes and partition", async ({ expect }) => {
@@ -161,6 +161,6 @@ describe("a report", () => {
       ring.reportDeleted(0);
       nowMs += 60_000;
     }
-    expect(asked).toEqual(["deleted ", "deleted "]);
+    expect(calls).toEqual(["deleted ", "deleted "]);
   });
 });

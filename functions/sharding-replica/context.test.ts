@@ -12,7 +12,7 @@ import {
 
 /** An isolate whose directory raises the epoch with each call. */
 function isolate() {
-  const state = { nowMs: 1_000_000, asked: 0 };
+  const state = { nowMs: 1_000_000, fetches: 0 };
   const later: ((context: ShardingContext) => Promise<unknown>)[] = [];
   const clock = () => state.nowMs;
   const context: ShardingContext = {
@@ -27,7 +27,7 @@ function isolate() {
     redisNamed: () => {
       throw new Error("no database is asked");
     },
-    fetchMap: async () => ({ epoch: ++state.asked, shards: [], owners: [], since: [] }),
+    fetchMap: async () => ({ epoch: ++state.fetches, shards: [], owners: [], since: [] }),
     maps: boundedCache<CachedMap>(MAP_CACHE),
     loads: boundedCache<number>(LATENCY_CACHE),
     afterReply: (work) => later.push(work),
@@ -45,10 +45,10 @@ describe("the cached shard map", () => {
     expect(await epochOf(context)).toBe(1);
     state.nowMs += 0.9 * MAP_TTL_MS;
     expect([await epochOf(context), await epochOf(context)]).toEqual([1, 1]);
-    expect([later.length, state.asked]).toEqual([1, 1]);
+    expect([later.length, state.fetches]).toEqual([1, 1]);
     await later[0]?.(context);
     state.nowMs += 0.5 * MAP_TTL_MS;
-    expect([await epochOf(context), state.asked]).toEqual([2, 2]);
+    expect([await epochOf(context), state.fetches]).toEqual([2, 2]);
   });
 
   it("is never used after it has expired, even if its refresh failed", async ({ expect }) => {

@@ -191,7 +191,7 @@ class ChaosRing {
         { only: { kind: "present" } },
         version === undefined ? {} : { only: { kind: "version", version } },
       ]);
-      const asked = world.pick<KeyValueCall>([
+      const invocation = world.pick<KeyValueCall>([
         { kind: "read" },
         { kind: "read" },
         { kind: "read" },
@@ -204,7 +204,7 @@ class ChaosRing {
       const seen = await this.#call(
         name,
         key,
-        asked.kind === "write" ? { ...asked, ttlMs } : asked,
+        invocation.kind === "write" ? { ...invocation, ttlMs } : invocation,
       );
       if (seen !== null) versions.set(key, seen);
     }

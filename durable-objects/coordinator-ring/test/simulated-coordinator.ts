@@ -56,7 +56,7 @@ export class SimulatedCoordinator {
   /** Wakes the coordinator. */
   #wake = () => {};
   /** A Worker has reported a failure. */
-  #isAsked = true;
+  #isRoundRequested = true;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -161,7 +161,7 @@ export class SimulatedCoordinator {
       const times = { collectAfterMs, deletedReportMs: DELETED_REPORT_MS, inMs };
       ledger.save(withDeleted(row, world.clock(), times));
     } else if (nodesOf(row.current).includes(node)) {
-      this.#isAsked = true;
+      this.#isRoundRequested = true;
       if (news === "behind" && !row.missed.includes(node)) ledger.save(withMissed(row, node));
     }
     this.#wake();
@@ -180,7 +180,7 @@ export class SimulatedCoordinator {
     if (life !== this.#life) throw new Died();
     const ledger = this.#createLedger(life);
     this.#ledger = ledger;
-    this.#isAsked = true;
+    this.#isRoundRequested = true;
     const maintenance = port("coordinator");
     let ids = 0;
     const parts: RoundParts = {
@@ -202,14 +202,14 @@ export class SimulatedCoordinator {
     let examinedAtMs = world.clock();
     for (;;) {
       const isOld = world.clock() - examinedAtMs >= PROBE_EVERY_MS;
-      if (this.#isAsked || this.#down.size > 0 || isOld) {
-        this.#isAsked = false;
+      if (this.#isRoundRequested || this.#down.size > 0 || isOld) {
+        this.#isRoundRequested = false;
         examinedAtMs = world.clock();
         await Promise.all(nodes.map((node) => this.#examine(parts, node)));
       }
       const isBusy = await runRound(parts);
       const { isStuck, sweepsAtMs } = remainingWork(parts);
-      const isOver = !isBusy && !isStuck && !this.#isAsked && this.#down.size === 0;
+      const isOver = !isBusy && !isStuck && !this.#isRoundRequested && this.#down.size === 0;
       await (isOver ? this.#rest(sweepsAtMs[0]) : world.sleep(ROUND_EVERY_MS));
       if (life !== this.#life) throw new Died();
     }

@@ -118,10 +118,10 @@ export class MovingSlots {
       script: async (...given) => {
         const fate = await this.#between(() => redis.script(...given));
         if (fate === "die_before") throw new Died();
-        if (fate === "lost") throw unanswered("not_applied");
+        if (fate === "lost") throw noResponseError("not_applied");
         const reply = await redis.script(...given);
         if (fate === "die_after") throw new Died();
-        if (fate === "unheard") throw unanswered("unknown");
+        if (fate === "unheard") throw noResponseError("unknown");
         return reply;
       },
     };
@@ -145,7 +145,7 @@ export class MovingSlots {
   }
 }
 
-function unanswered(outcome: "not_applied" | "unknown"): UpstreamError {
+function noResponseError(outcome: "not_applied" | "unknown"): UpstreamError {
   return new UpstreamError({ dependency: "redis", fault: "timeout", outcome });
 }
 

@@ -5,25 +5,25 @@ import { notifyKeeper, reportExpiry } from "./request-context.ts";
 
 describe("a report to the keeper", () => {
   it("is retried when no response arrives", async ({ expect }) => {
-    const told: number[] = [];
+    const reported: number[] = [];
     const attend = async (inMs: number) => {
-      told.push(inMs);
-      if (told.length === 1) throw new Error("The connection was lost.");
+      reported.push(inMs);
+      if (reported.length === 1) throw new Error("The connection was lost.");
     };
     const works: Promise<unknown>[] = [];
     const waitUntil = (work: Promise<unknown>) => works.push(work);
     const env = { QUORUM_KEEPER: { getByName: () => ({ attend }) } };
     notifyKeeper(createDepsFor()(env, { deadlineMs: 1_000, waitUntil }), "deleted");
     for (const work of works) await work;
-    expect(told).toEqual([COLLECT_AFTER_MS, COLLECT_AFTER_MS]);
+    expect(reported).toEqual([COLLECT_AFTER_MS, COLLECT_AFTER_MS]);
   });
 
   it("covers only the earliest expiry, because the keeper then finds the others", async ({
     expect,
   }) => {
-    const told: number[] = [];
+    const reported: number[] = [];
     const attend = async (inMs: number) => {
-      told.push(inMs - COLLECT_AFTER_MS);
+      reported.push(inMs - COLLECT_AFTER_MS);
     };
     const works: Promise<unknown>[] = [];
     const waitUntil = (work: Promise<unknown>) => works.push(work);
@@ -31,6 +31,6 @@ describe("a report to the keeper", () => {
     const deps = createDepsFor()(env, { deadlineMs: 1_000, waitUntil });
     for (const ttlMs of [60_000, 60_000, 90_000, 1_000, 5_000]) reportExpiry(deps, ttlMs);
     for (const work of works) await work;
-    expect(told).toEqual([60_000, 1_000]);
+    expect(reported).toEqual([60_000, 1_000]);
   });
 });

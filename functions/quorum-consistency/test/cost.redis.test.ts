@@ -98,8 +98,8 @@ describe("many keys cost what docs/costs.md says:", () => {
     const names = Array.from({ length: 10 }, (_, at) => `t:${at}`);
     for (const name of names) await fixture.put(name, "1");
     const quorum = (traffic: ReturnType<typeof storeTraffic>) => fixture.quorum({ traffic });
-    const asked = { names, valueBytes: 1_000 };
-    const read = () => costOf((traffic) => readMany(quorum(traffic), asked));
+    const request = { names, valueBytes: 1_000 };
+    const read = () => costOf((traffic) => readMany(quorum(traffic), request));
     const all = { tenant: "t", prefix: "", after: null, limit: 100, valueBytes: 1_000 };
     const list = () => costOf((traffic) => listKeys(quorum(traffic), all));
     // This loads the scripts on the nodes.

@@ -171,8 +171,8 @@ export class Fixture {
   async promiseOnly(id: string, key: string): Promise<void> {
     const voter = this.quorum().voters.find((node) => node.id === id);
     const ballot = newBallot(clock, Math.random, "");
-    const asked = { withContent: false, needsRecord: false, withTime: false };
-    await voter?.prepare(key, { epoch: "", ballot, ...asked });
+    const request = { withContent: false, needsRecord: false, withTime: false };
+    await voter?.prepare(key, { epoch: "", ballot, ...request });
   }
 
   /** Waits until every node responds again. */

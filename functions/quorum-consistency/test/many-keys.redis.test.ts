@@ -57,9 +57,9 @@ describe("several keys", () => {
   it("omit values beyond the size limit, but include all versions", async ({ expect }) => {
     const names = ["large-1", "large-2", "large-3"];
     for (const name of names) await fixture.put(name, "x".repeat(600));
-    const asked = { names, valueBytes: 1_000 };
-    const { values } = await readMany(fixture.quorum(), asked);
-    for (const read of [values, await readManyAny(fixture.quorum(), asked)]) {
+    const request = { names, valueBytes: 1_000 };
+    const { values } = await readMany(fixture.quorum(), request);
+    for (const read of [values, await readManyAny(fixture.quorum(), request)]) {
       const found = names.map((name) => read.get(name));
       expect(found.map((value) => value?.valueBase64?.length)).toEqual([800, 800, undefined]);
       expect(found.map((value) => value?.version)).not.toContain(undefined);
@@ -69,11 +69,11 @@ describe("several keys", () => {
 
 describe("a listing of keys", () => {
   /** The keys on each page, until the list ends. `between` runs after each page. */
-  const pagesOf = async (asked: Partial<ListKeys> = {}, between = async () => {}) => {
+  const pagesOf = async (request: Partial<ListKeys> = {}, between = async () => {}) => {
     const pages: (readonly string[])[] = [];
     for (let after: string | null = null; pages.length === 0 || after !== null; ) {
       const all = { tenant: "t", prefix: "", limit: LIMIT, valueBytes: BYTES_MAX };
-      const page = await listKeys(fixture.quorum(), { ...all, ...asked, after });
+      const page = await listKeys(fixture.quorum(), { ...all, ...request, after });
       pages.push(page.items.map(({ key }) => key));
       after = page.next;
       await between();

@@ -43,8 +43,8 @@ describe("what a warm call costs", () => {
     expect(await tripsOf(redis, writeMany)).toBe(1);
     const read = () => readAll(worker.request(), newSession(), MEMBERS, "replica");
     expect(await tripsOf(redis, read)).toBe(1);
-    const asked = { prefix: "test:", from: "replica", limit: 100, place: BEGIN } as const;
-    const list = () => findPage(worker.request(), newSession(), asked);
+    const pageRequest = { prefix: "test:", from: "replica", limit: 100, place: BEGIN } as const;
+    const list = () => findPage(worker.request(), newSession(), pageRequest);
     await list();
     // The first slots have too few keys for a page, so each shard is queried a second time.
     expect(await tripsOf(redis, list)).toBe(2);

@@ -31,11 +31,11 @@ export function createHttpCalls(worker: Fetcher, key: string) {
     });
     const text = new TextDecoder().decode(await reply.arrayBuffer());
     const isJson = reply.headers.get("Content-Type")?.includes("json") ?? false;
-    const said = isJson ? JSON.parse(text) : null;
+    const parsed = isJson ? JSON.parse(text) : null;
     const { status } = reply;
     const [pathname = path] = path.split("?");
-    checkDeclared(shardingReplicaRoutes, { method, path: pathname, status, body: said });
-    return { status, text, body: said, headers: reply.headers };
+    checkDeclared(shardingReplicaRoutes, { method, path: pathname, status, body: parsed });
+    return { status, text, body: parsed, headers: reply.headers };
   };
   return {
     call,

@@ -39,8 +39,8 @@ async function listed(own: Fixture, { session, prefix, limit = 20, meanwhile }: 
   const keys: string[] = [];
   let place: ListPosition | null = BEGIN;
   for (let number = 1; place !== null; number += 1) {
-    const asked = { prefix: `test:${prefix ?? ""}`, from: "replica", limit, place } as const;
-    const page = await findPage(own.isolate().request(), session ?? newSession(), asked);
+    const pageRequest = { prefix: `test:${prefix ?? ""}`, from: "replica", limit, place } as const;
+    const page = await findPage(own.isolate().request(), session ?? newSession(), pageRequest);
     if (page.kind !== "page") throw new Error(page.kind);
     if (page.members.length > limit) throw new Error("a page is too long");
     keys.push(...page.members.map(({ member }) => stripTenant(member)));

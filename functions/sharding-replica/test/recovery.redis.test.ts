@@ -111,8 +111,8 @@ async function writeEach(
 ): Promise<ReadonlySet<string>> {
   const context = worker.request({ deadlineMs });
   const writes = KEYS.map((key) => ({ ...toMember("test", key), content: contentOf("new") }));
-  const asked = { writes, op: newOp(), condition: { kind: "none" } } as const;
-  const written = await writeAll(context, newSession(), asked);
+  const batch = { writes, op: newOp(), condition: { kind: "none" } } as const;
+  const written = await writeAll(context, newSession(), batch);
   return new Set([...written.values()].map(({ kind }) => kind));
 }
 
@@ -265,8 +265,8 @@ describe("a slot that is stuck in its cutover", () => {
       const written = await worker.put(newSession(), key, "new", { deadlineMs: 1_000 });
       if (written.kind === "judged") continue;
       // The deadline may have left no time for the last attempt.
-      const told = written.kind === "failed" ? written.error : written;
-      expect(told).toMatchObject({ outcome: "unknown" });
+      const failure = written.kind === "failed" ? written.error : written;
+      expect(failure).toMatchObject({ outcome: "unknown" });
       // Both clocks round to milliseconds, so a timer can seem to fire up to 1 ms early.
       const tookMs = Date.now() + 1 - startedAtMs;
       expect(tookMs).toBeGreaterThanOrEqual(1_000 - WRITE_EXPIRY_MARGIN_MS);

@@ -102,8 +102,8 @@ describe("many keys over HTTP", () => {
     expect(written.body.items.map(({ status }: { status: number }) => status)).toEqual(
       keys.map(() => 201),
     );
-    const asked = [...keys, "not there", keys[0]];
-    const read = await call("POST", "/mget", { body: { keys: asked } });
+    const requested = [...keys, "not there", keys[0]];
+    const read = await call("POST", "/mget", { body: { keys: requested } });
     expect(read.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
     expect(read.body.items).toEqual([
       ...items.map((item, index) => ({
@@ -244,7 +244,7 @@ describe("shards over HTTP", () => {
   });
 
   it("reject an operator's impossible requests", async ({ expect }) => {
-    const asked: readonly [string, string, object | undefined, number, string][] = [
+    const requested: readonly [string, string, object | undefined, number, string][] = [
       ["POST", "/shards", { id: "shard-1" }, 409, "already_member"],
       ["POST", "/shards", { id: "nobody" }, 422, "unknown_shard"],
       ["DELETE", "/shards/shard-4", undefined, 422, "unknown_shard"],
@@ -253,7 +253,7 @@ describe("shards over HTTP", () => {
       ["GET", "/migrations/none", undefined, 404, "no_such_migration"],
       ["POST", "/migrations/none/rollback", undefined, 404, "no_such_migration"],
     ];
-    for (const [method, path, body, status, code] of asked) {
+    for (const [method, path, body, status, code] of requested) {
       const reply = await call(method, path, body === undefined ? {} : { body });
       expect([path, reply.status, reply.body.code]).toEqual([path, status, code]);
     }

@@ -65,8 +65,8 @@ class Nodes {
       },
       afterReply: () => {},
     };
-    const asked = { tenant: TENANT, prefix: "", after: null, limit: 100, ...range };
-    const { places, isLast } = await listKeys(client, asked);
+    const fullRange = { tenant: TENANT, prefix: "", after: null, limit: 100, ...range };
+    const { places, isLast } = await listKeys(client, fullRange);
     return { keys: places.map(({ key }) => key.key), isLast };
   }
 }

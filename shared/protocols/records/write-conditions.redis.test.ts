@@ -39,14 +39,14 @@ interface Model {
 }
 
 /** Does the same as the script, with `evaluateWrite` from TypeScript. */
-function modelled(model: Model, asked: ConditionalWrite, next: string | null, nowMs: number) {
-  const verdict = evaluateWrite(model, asked, nowMs);
+function modelled(model: Model, request: ConditionalWrite, next: string | null, nowMs: number) {
+  const verdict = evaluateWrite(model, request, nowMs);
   if (verdict.kind === "answered") return verdict.written;
   if (verdict.kind === "expired") return { kind: "expired" };
   model.ops = verdict.ops;
   if (verdict.kind === "refused") return verdict.written;
   const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
-  model.ops = [...verdict.ops, knownOp(asked, effect, next)];
+  model.ops = [...verdict.ops, knownOp(request, effect, next)];
   model.version = next;
   return null;
 }
@@ -92,10 +92,10 @@ describe("the write conditions in Redis", () => {
         };
         const expiresAtMs = Date.now() + pick(60_000, 60_000, 60_000, -120_000);
         const next = pick(`v${turn}`, `v${turn}`, null);
-        const asked = { op, condition, expiresAtMs };
+        const request = { op, condition, expiresAtMs };
         const effect = next === null ? "deleted" : model.version === null ? "created" : "updated";
-        const expected = modelled(model, asked, next, Date.now());
-        const reply = await write(redis, [key], [...conditionArgs(asked), effect, next ?? ""]);
+        const expected = modelled(model, request, next, Date.now());
+        const reply = await write(redis, [key], [...conditionArgs(request), effect, next ?? ""]);
         expect(reply).toEqual(
           expected?.kind === "expired" ? expect.objectContaining(expected) : expected,
         );
@@ -123,8 +123,8 @@ describe("the write conditions in Redis", () => {
       });
     const kept = (ops: readonly KnownOp[]) => {
       const op = { id: "new", body: "b", nonce: "n" };
-      const asked = { op, condition: { kind: "none" }, expiresAtMs: nowMs + 2_000 } as const;
-      const verdict = evaluateWrite({ version: "v", ops }, asked, nowMs);
+      const request = { op, condition: { kind: "none" }, expiresAtMs: nowMs + 2_000 } as const;
+      const verdict = evaluateWrite({ version: "v", ops }, request, nowMs);
       return verdict.kind === "accepted" ? verdict.ops : verdict;
     };
     const [over, underWay] = [nowMs + 58_999, nowMs + 59_000];
@@ -147,12 +147,12 @@ describe("the write conditions in Redis", () => {
     const retriedAfter = (others: number, body: string) => {
       const model: Model = { version: null, ops: [] };
       const send = (id: string, body: string, kind: "absent" | "none", atMs: number) => {
-        const asked = {
+        const request = {
           op: { id, body, nonce: "n" },
           condition: { kind },
           expiresAtMs: atMs + 2_000,
         };
-        return modelled(model, asked, id, atMs);
+        return modelled(model, request, id, atMs);
       };
       send("mine", "b", "absent", 0);
       for (let at = 0; at < others; at += 1) send(`other-${at}`, body, "none", 5_000);
@@ -176,14 +176,14 @@ describe("the write conditions in Redis", () => {
     const ops = Array.from({ length: REPEATS_MAX }, (_, at) => `w${at},,n,1,updated,v;`).join("");
     const key = `judge-${crypto.randomUUID()}`;
     await redis.command(["HSET", key, "version", "v", "ops", ops]);
-    const asked = {
+    const request = {
       op: { id: "mine", body: "b", nonce: "n" },
       condition: { kind: "absent" },
       expiresAtMs: Date.now() + 10_000,
     } as const;
     const replies = [
-      modelled({ version: "v", ops: parseOps(ops) }, asked, "next", Date.now()),
-      await write(redis, [key], [...conditionArgs(asked), "updated", "next"]),
+      modelled({ version: "v", ops: parseOps(ops) }, request, "next", Date.now()),
+      await write(redis, [key], [...conditionArgs(request), "updated", "next"]),
     ];
     expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
   });
@@ -198,8 +198,8 @@ describe("the write conditions in Redis", () => {
       });
     const kindOf = (effect: "refused" | "updated", kind: "exists" | "absent") => {
       const op = { id: "new", body: "", nonce: "" };
-      const asked = { op, condition: { kind }, expiresAtMs: nowMs + 2_000 };
-      const verdict = evaluateWrite({ version: "v", ops: full(effect) }, asked, nowMs);
+      const request = { op, condition: { kind }, expiresAtMs: nowMs + 2_000 };
+      const verdict = evaluateWrite({ version: "v", ops: full(effect) }, request, nowMs);
       return verdict.kind === "answered" ? verdict.written.kind : verdict.kind;
     };
     expect([kindOf("refused", "exists"), kindOf("refused", "absent")]).toEqual([
@@ -218,10 +218,10 @@ describe("the write conditions in Redis", () => {
     const ask = (at: number, number?: number) => {
       const op = { id: `${at}`, body: "b", nonce: "n" };
       const fence = number === undefined ? {} : { fence: { lock: "s/a", number } };
-      const asked = { op, condition: { ...none, ...fence }, expiresAtMs: at * 1_000_000 };
-      const verdict = evaluateWrite({ version: "v", ops }, asked, at * 1_000_000);
+      const request = { op, condition: { ...none, ...fence }, expiresAtMs: at * 1_000_000 };
+      const verdict = evaluateWrite({ version: "v", ops }, request, at * 1_000_000);
       if (verdict.kind !== "accepted") return verdict;
-      ops = [...verdict.ops, knownOp(asked, "updated", "v")];
+      ops = [...verdict.ops, knownOp(request, "updated", "v")];
       return "accepted";
     };
     expect(ask(0, 10)).toBe("accepted");

@@ -138,13 +138,13 @@ function trouble(cluster: Cluster, clients: readonly Process[]): void {
 /** A node loses its data just after it has made a promise. Its proposer is paused, and relies on the promise later. */
 function loseWhatCounted(cluster: Cluster, proposer: Process): void {
   const { world, network } = cluster;
-  const [lost, unasked] = world.pick([
+  const [lost, bypassed] = world.pick([
     ["a", "b"],
     ["b", "c"],
     ["c", "a"],
   ] as const);
   if (world.chance(0.5)) proposer.setClock(world.between(0, 5_000));
-  if (world.chance(0.5)) network.cut(proposer.name, unasked);
+  if (world.chance(0.5)) network.cut(proposer.name, bypassed);
   const fromMs = world.clock() + world.between(0, 200);
   cluster.onPrepared = (process, node) => {
     if (process !== proposer || node !== lost || world.clock() < fromMs) return;
@@ -152,7 +152,7 @@ function loseWhatCounted(cluster: Cluster, proposer: Process): void {
     proposer.pause(world.between(200, 1_800));
     world.after(0, () => {
       loseData(cluster, lost);
-      network.heal(proposer.name, unasked);
+      network.heal(proposer.name, bypassed);
     });
   };
 }
