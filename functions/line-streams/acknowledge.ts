@@ -28,7 +28,7 @@ import {
 import type { Group } from "./group-config.ts";
 import { encodeReceipt, type Receipt, type ReceiptStatus } from "./identifiers/receipt.ts";
 import { LETTERS_MAX } from "./poll.ts";
-import { runSettle } from "./redis/acknowledge-script.ts";
+import { runSettle } from "./redis/settle-scripts.ts";
 import { countAcks } from "./retention-warning.ts";
 
 /** Maximum number of receipts per call. */

@@ -47,7 +47,7 @@ import {
   runCancel,
   runDelay,
   runProduce,
-} from "./redis/produce-script.ts";
+} from "./redis/produce-scripts.ts";
 import {
   hasLimits,
   isGuess,

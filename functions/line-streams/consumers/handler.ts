@@ -13,7 +13,7 @@ import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
 import { after, type Clock, type Random } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { Settlement } from "../acknowledge.ts";
-import type { MessageFetcher } from "./fetch-messages.ts";
+import type { MessageFetcher } from "./message-fetcher.ts";
 import type { ConsumedMessage } from "./registry.ts";
 import type { ConsumedGroup } from "./schedule-wakeup.ts";
 import { type BudgetedCall, reportsSubrequestLimit } from "./subrequest-budget.ts";

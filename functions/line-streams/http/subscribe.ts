@@ -29,7 +29,7 @@ import {
 import { encodeConsumer } from "../identifiers/consumer-name.ts";
 import type { MessagePosition } from "../message-id.ts";
 import { type Delivery, type Messages, WAIT_MS_MAX } from "../poll.ts";
-import { type Resumed, runResume } from "../redis/acknowledge-script.ts";
+import { type Resumed, runResume } from "../redis/settle-scripts.ts";
 import { listPartitions } from "../topic-config.ts";
 import { serializeMessage } from "./message-json.ts";
 
