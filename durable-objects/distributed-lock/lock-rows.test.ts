@@ -74,7 +74,7 @@ describe("a space that knows as many resources as it can", () => {
   });
 });
 
-/** As an object wrote them that knew no places in line. */
+/** The rows of an earlier version that did not store queue positions. */
 const ROWS_WITHOUT_PLACES = `
   CREATE TABLE server (
     one INTEGER PRIMARY KEY CHECK (one = 1), object TEXT NOT NULL, fence INTEGER, waitsUntilMs INTEGER NOT NULL

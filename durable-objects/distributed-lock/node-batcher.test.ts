@@ -5,7 +5,7 @@ import { BatchScheduler, NodeBatcher } from "./node-batcher.ts";
 const DONE: StepResult = { isDone: true, leftMs: null, highest: 0 };
 const NODES = ["n1", "n2", "n3"];
 
-/** Three nodes that answer when the test says so. */
+/** Three nodes whose replies the test controls. */
 function threeNodes() {
   const sent: string[] = [];
   const answers: (() => void)[] = [];

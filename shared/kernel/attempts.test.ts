@@ -20,7 +20,7 @@ const LOST = failure("unreachable", "unknown");
 const LOADING = failure("refused", "not_applied", "LOADING");
 const OPEN = failure("circuit_open", "not_applied");
 
-/** A store that goes through a script of answers and repeats the last one. */
+/** A store that returns scripted replies in order, and then repeats the last one. */
 function store(...script: readonly (Reply | Expired | Error)[]) {
   const sent: WriteAttempt[] = [];
   const send = async (attempt: WriteAttempt) => {

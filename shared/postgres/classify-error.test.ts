@@ -10,7 +10,7 @@ const DEADLINE_MS = 600;
 
 const { postgres: stores } = useTestStores("postgres");
 
-/** Sends a write that Neon's proxy answers like this. Returns how it fails, and how many requests that took. */
+/** Sends a write to which Neon's proxy gives this response. Returns the failure and the number of requests. */
 async function writeTo(status: number, message: string) {
   const database = neonDatabase(stores.databaseUrl, Date.now);
   const deadline = deadlineAfter(Date.now, DEADLINE_MS);

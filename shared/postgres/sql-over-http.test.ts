@@ -9,7 +9,7 @@ const RESULT = { fields: [{ name: "one", dataTypeID: INTEGER }], rows: [["1"]] }
 const LOCAL = "postgres://user:password@127.0.0.1:7426/db";
 const REMOTE = "postgres://user:password@ep.eu.neon.example/db";
 
-/** The URL of each request. None leaves the process. */
+/** The URL of each request. No request leaves the process. */
 let requested: string[];
 
 beforeEach(() => {

@@ -5,20 +5,20 @@ import { type CachedConfig, withConfig } from "./cached-config.ts";
 import type { RedisPort } from "./port.ts";
 import { MalformedReply } from "./reply.ts";
 
-/** A configuration is a number from 1 on; this version cannot read anything else. */
+/** A configuration is a positive integer. This version cannot parse anything else. */
 function parse(text: string): number {
   const config = Number(text);
   if (!(config > 0)) throw new MalformedReply();
   return config;
 }
 
-/** A store with one configuration, and an isolate that has another one cached. */
+/** A store with one configuration, and an isolate that has cached a different one. */
 function cachedOver(stored: string | null, cachedConfig: number) {
   const { attempts } = slowWorld({ deadlineMs: 1_000 });
   const cache = boundedCache<number>({ entriesMax: 10, ttlMs: 60_000 });
   cache.set("k", cachedConfig, attempts.clock());
   const cached: CachedConfig<number> = { cache, key: "k", command: ["GET", "k"], parse };
-  // Not asked: the cache is filled, and `send` answers for the script.
+  // Never called: the cache is filled, and `send` stands in for the script.
   const redis = {} as RedisPort;
   const used: number[] = [];
   const call = () =>

@@ -11,7 +11,7 @@ const remove = defineScript<[string], [], number>(
   integer,
 );
 
-/** A Redis that does not know the flag. */
+/** A Redis that does not support the flag. */
 const withoutFlag: RedisPort = {
   command: (...call) => port.command(...call),
   script: (script, ...call) =>

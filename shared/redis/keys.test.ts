@@ -4,7 +4,7 @@ import { type KeySpace, storeKey, stripTenant, tenantKey } from "./keys.ts";
 
 const SPACE: KeySpace = { instance: "main", pattern: "leaderboard", node: null, tenant: "acme" };
 
-/** Text that contains what keys are made of more often than chance would have it. */
+/** Random text that is biased toward the special characters of keys. */
 const component = fc.oneof(
   fc.string({ unit: "binary" }),
   fc.string({ unit: fc.constantFrom(":", "-", "%", "2", "D", "3", "A", "a") }),

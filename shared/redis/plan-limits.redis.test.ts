@@ -15,7 +15,7 @@ const { redis: stores } = useTestStores("redis");
 
 const requests = () => Object.values(stores.http.counters())[0]?.requests ?? 0;
 
-/** A database whose clock stands still until the test moves it, and a write to it. */
+/** A database with a manual clock, and a function that writes to it. */
 function connect() {
   let nowMs = 0;
   const clock = () => nowMs;

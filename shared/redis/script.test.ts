@@ -8,7 +8,7 @@ import { defineScript } from "./script.ts";
 const WRITE = "#!lua flags=allow-key-locking\nreturn redis.call('INCR', KEYS[1])\n";
 const READ = "#!lua flags=no-writes,allow-key-locking\nreturn redis.call('GET', KEYS[1])\n";
 
-/** A port that answers every script with one reply and keeps what it was asked. */
+/** A port that returns the same reply for every script, and records its calls. */
 function portAnswering(reply: RedisReply) {
   const asked: { script: Script; keys: readonly string[]; args: readonly unknown[] }[] = [];
   const redis: RedisPort = {

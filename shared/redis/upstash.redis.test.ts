@@ -36,7 +36,7 @@ function connect({ url, token, isReplica = false, clock = Date.now }: ConnectOpt
   return { breaker: database.breaker, portFor, port: portFor(10_000).port };
 }
 
-/** Connects to a server that behaves as no Redis does. */
+/** Connects to a server that misbehaves in ways that Redis never does. */
 async function connectTo(behaviour: RequestListener) {
   const server = createServer(behaviour);
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -5,7 +5,7 @@ import { unsealed } from "./checksum.ts";
 import { type EntryContent, type KeyedEntry, LOST, Lost } from "./entry.ts";
 import { readIndex, TableWriter } from "./table.ts";
 
-/** What the version of commit 35b6d7b0 stored for `ENTRIES`, in hex. */
+/** The bytes that commit 35b6d7b0 stored for `ENTRIES`, in hex. */
 const EARLIER = {
   bytes:
     "02c0843dc2843d056170706c65c1843d010a746578742f706c61696e037265640470656172c2843d0017b0da66",

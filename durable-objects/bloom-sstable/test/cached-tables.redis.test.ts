@@ -49,7 +49,7 @@ const part = (text: string) => {
   return sealed(writer);
 };
 
-/** The cache is filled after the reader got its reply. */
+/** The cache is filled after the read has returned. */
 const untilKept = async (key: string) => {
   while ((await redis.command(["EXISTS", key])) === 0);
 };

@@ -153,7 +153,9 @@ describe("a store that is closed", () => {
 });
 
 describe("a store of an earlier version", () => {
-  /** Its texts have one copy, the level is only in its column, and the log has no second copy of the keys. */
+  /**
+   * Each value has only one copy, the level is stored only in its column, and the log has no second copy of the keys.
+   */
   function makeEarlier(sql: Sql): void {
     for (const { bytes, write } of cellsOf(sql, "wal", "bytes")) {
       const [, previousSequence = 0, , ...writes] = unsealed(bytes) ?? [];

@@ -10,7 +10,7 @@ import { TestStore } from "./store.ts";
 
 class Crash extends Error {}
 
-/** A process that crashes before its SQL statement number `crashAt`, and its data. */
+/** Creates a database whose process crashes before SQL statement number `crashAt`. */
 class Mortal {
   crashAt = Number.POSITIVE_INFINITY;
   statements = 0;
@@ -27,7 +27,7 @@ class Mortal {
 const KEYS = 12;
 const STEPS = 60;
 
-/** Sizes with which compactions take several steps through several levels. */
+/** Sizes that make compactions take several steps through several levels. */
 const SMALL: SizeSettings = {
   ...DEFAULT_SIZES,
   blockBytes: 40,

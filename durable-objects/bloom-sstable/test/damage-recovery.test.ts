@@ -114,7 +114,7 @@ describe("the log", () => {
       return store.lsm.writeBatch({ operations, op, expiresAtMs: Date.now() + 5_000 });
     };
     const small = Array.from({ length: 8 }, (_, at) => batch(`${at}`, ["a"], 120_000));
-    // As many bytes as fit into a request of 1 MiB with values in base64.
+    // The most bytes that fit into a 1 MiB request with base64 values.
     const keys = Array.from({ length: 1_000 }, (_, at) => `${at}`.padStart(512));
     const written = await Promise.all([...small, batch("large", keys, 380)]);
     expect(written.every(({ kind }) => kind === "written")).toBe(true);

@@ -7,7 +7,7 @@ import { TestStore } from "./store.ts";
 const START_MS = 1_000_000;
 const HOUR_MS = 60 * 60_000;
 
-/** A store with a clock that only the test moves. `called` counts how often it asked for its background work. */
+/** A store with a manual clock. `called` counts how often the store requested background work. */
 function stopped(settings: SizeSettings = DEFAULT_SIZES) {
   const time = { nowMs: START_MS, called: 0 };
   const onWork = () => {
@@ -17,7 +17,7 @@ function stopped(settings: SizeSettings = DEFAULT_SIZES) {
   return { time, store };
 }
 
-/** What each kind of read and condition says of a key. */
+/** The result of each kind of read and condition for a key. */
 async function seen(store: TestStore, key: string) {
   const { lsm } = store;
   const exists = await store.write({
@@ -54,7 +54,7 @@ describe("a value that expires", () => {
       await next.rest();
       return next;
     };
-    // The first version must not be "1", which `seen` asks for.
+    // The first version must not be "1", which `seen` uses in its condition.
     await store.put("b", null);
     for (const settled of [async () => again(), inTables, merged]) {
       await (await settled()).put("a", "old");
@@ -178,7 +178,7 @@ describe("the space of expired values", () => {
   };
   const text = "x".repeat(1_000);
 
-  /** Writes keys that begin with the time, as logs and events do, so that no later write touches an older table. */
+  /** Writes keys that start with a timestamp, like logs and events, so that no later write overlaps an older table. */
   async function filledUp(ttlOf: (at: number) => number | undefined) {
     const { time, store } = stopped(SMALL);
     let at = 0;

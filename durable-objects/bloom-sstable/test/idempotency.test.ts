@@ -201,7 +201,7 @@ describe("a repeated batch", () => {
       nowMs = ASKED.expiresAtMs + minutes * 60_000;
       const next = first.restarted({ clock: () => nowMs });
       expect(await again(next)).toEqual(copy);
-      // A Worker of another version says nothing about the time.
+      // A Worker of another version does not specify a retention.
       expect(await batch(next, "b")).toEqual(copy);
       nowMs += 1;
       expect(await again(next)).toMatchObject({ kind: "expired" });
@@ -226,7 +226,7 @@ describe("the conditions of a batch", () => {
     let nowMs = START_MS;
     const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
     await store.put("taken", "1");
-    // Remembered for longer, so that the refusal is still in memory when its time is over.
+    // This write is retained longer, so that the rejection is still in memory after it has expired.
     await ifAbsent(store, "taken", "late", START_MS + 600_000);
     const together = await Promise.all([
       ifAbsent(store, "taken", "once"),

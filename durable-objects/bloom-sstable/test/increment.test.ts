@@ -6,7 +6,7 @@ import { TestStore } from "./store.ts";
 function open() {
   const time = { nowMs: 1_000_000 };
   let store = new TestStore({ sql: nodeSql(), clock: () => time.nowMs });
-  /** Returns the new value, or why there is none. */
+  /** Returns the new value, or the reason for the failure. */
   const add = async (options: Partial<StoreIncrement> & { id?: string } = {}) => {
     const op = { id: options.id ?? crypto.randomUUID(), body: "b", nonce: "" };
     const defaults = { key: "n", by: 1, op, condition: { kind: "none" } } as const;

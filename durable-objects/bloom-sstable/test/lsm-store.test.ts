@@ -6,7 +6,7 @@ import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
 import { TestStore } from "./store.ts";
 
-/** `STEPS=1000000 npx vitest run durable-objects/bloom-sstable/test/lsm-store` for the long run. */
+/** For a long run: `STEPS=1000000 npx vitest run durable-objects/bloom-sstable/test/lsm-store` */
 const STEPS = Number(process.env["STEPS"] ?? 4_000);
 const KEYS = ["a", "a\0", "z/", "ü", "語", "😀"].flatMap((letter) =>
   Array.from({ length: 150 }, (_, at) => `${letter}${at}`),
@@ -41,7 +41,7 @@ function randomShape(random: Random): SizeSettings {
   };
 }
 
-/** Lets other work run. */
+/** Yields to other work. */
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 /** Slow storage, so that reads, flushes and compactions run at the same time. */

@@ -6,7 +6,7 @@ import { TestStore } from "./store.ts";
 
 const fails = () => Promise.reject(new Error("no answer"));
 
-/** Failing calls to the storage of the tables. */
+/** Tests of failing calls to the table storage. */
 const FAILURES: Record<string, (tables: TableStorage) => Partial<TableStorage>> = {
   "a deletion": () => ({ remove: fails }),
   "a list": () => ({ list: fails }),

@@ -36,7 +36,7 @@ describe("several keys", () => {
     await putAll(first, "old");
     await first.lsm.flush();
     for (const key of keys.slice(0, 10)) await first.put(key, "newer");
-    // Its caches are empty, so that it must read the table.
+    // The restarted store has empty caches, so it must read the table.
     const store = first.restarted();
     during = async () => {
       await putAll(store, "too new");

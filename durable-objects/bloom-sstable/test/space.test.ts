@@ -21,10 +21,12 @@ const SMALL: SizeSettings = {
   reserveBytes: 512 * KIB,
 };
 
-/** A store that works in the background only when it has asked for an alarm, and a caller who retries after it. */
+/**
+ * A store that does background work only after it has requested an alarm, and a caller that retries after the alarm.
+ */
 class Deployed {
   nowMs = 1_000_000;
-  /** Writes between two alarms. More of them leave more tables in level 0. */
+  /** Number of writes between two alarms. More writes leave more tables in level 0. */
   writesPerAlarm = 1;
   readonly sql = nodeSql();
   store: TestStore;
@@ -47,7 +49,7 @@ class Deployed {
     this.sql.all(`PRAGMA max_page_count = ${bytes / PAGE_BYTES}`);
   }
 
-  /** Lets the running flush end, and runs the alarm if one is set. */
+  /** Waits for the running flush, and runs the alarm if one is set. */
   async settle(): Promise<void> {
     await this.store.lsm.removeOrphans();
     if (!this.#isAlarmSet) return;
@@ -174,7 +176,7 @@ describe("a full store", () => {
       expect(await app.put("more", LARGE)).toBe("full");
       expect(first.length).toBeGreaterThan(180);
 
-      // Too few for the store to collect them unless it has to.
+      // Too few deletes to trigger garbage collection unless the store is full.
       const [deleted, kept] = [first.slice(0, 30), first.slice(30)];
       for (const key of deleted) expect(await app.put(key, null)).toBe("deleted");
       app.store = app.store.restarted();
@@ -221,7 +223,7 @@ describe("a full store", () => {
   it("whose database has no room at all says so, and serves reads", async ({ expect }) => {
     const app = new Deployed();
     const keys = await app.fill(100);
-    // As an earlier version left it, which kept no reserve.
+    // Earlier versions kept no reserve, and could leave a database in this state.
     app.store.lsm.parts.rows.updateMetadata({ capacityBytes: 0 });
     app.limitTo(PAGE_BYTES);
     const fillUp = () => {

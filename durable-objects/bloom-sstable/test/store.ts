@@ -17,11 +17,11 @@ const DECODER = new TextDecoder();
 export interface TestStoreOptions {
   readonly sql: Sql;
   readonly storage?: TableStorage;
-  /** Default: one of its own. */
+  /** Default: a new instance. */
   readonly ledger?: IsolateMemory;
   readonly settings?: SizeSettings;
   readonly clock?: () => number;
-  /** Default: timers never fire, so the speed of the machine decides nothing. */
+  /** Default: timers never fire, so that results do not depend on the machine's speed. */
   readonly after?: After;
   readonly onWork?: () => void;
   readonly commitWindow?: GroupCommitWindow;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Clients move money between accounts with batches that have conditions. Meanwhile the store is flushed, compacted and killed,
- * and answers are lost. The recorded history must be that of one bank that serves one call after the other.
+ * Clients transfer money between accounts with conditional batches. Meanwhile the store is flushed, compacted and
+ * killed, and responses are lost. The recorded history must be linearizable.
  */
 import { describe, it } from "vitest";
 import { findingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
@@ -22,13 +22,13 @@ const CLIENTS = ["ann", "bob", "cid", "dan"];
 const TURNS = 8;
 const NOW_MS = 1_000_000;
 
-/** An account without money does not exist. */
+/** An account with a zero balance has no key. */
 type Accounts = Readonly<Record<string, { readonly sum: number; readonly version: string } | null>>;
 
 interface Change {
   readonly key: string;
   readonly sum: number;
-  /** Null: only if there is no such account. */
+  /** Null means that the account must not exist. */
   readonly ifVersion: string | null;
 }
 
@@ -60,7 +60,9 @@ interface Planted {
   readonly atKill?: (sql: Sql) => void;
 }
 
-/** One run. Its only chance is the seed: the clock stands still, and all pauses are turns of the event loop. */
+/**
+ * One run. The seed is its only source of randomness: the clock is frozen, and all pauses are turns of the event loop.
+ */
 async function story(
   seed: number,
   { write = (store, batch) => store.writeBatch(batch), atKill }: Planted = {},
@@ -81,7 +83,7 @@ async function story(
   const history = new History<Call, Answer>(() => ++ticks);
   const seen = new Set<string>();
 
-  /** Repeats a call until its answer arrives. */
+  /** Retries a call until its response arrives. */
   async function answerTo<Result>(call: (store: LsmStore) => Promise<Result>): Promise<Result> {
     for (;;) {
       const asked = store;

@@ -5,7 +5,7 @@ import { findCycleClosedBy, type Wait } from "./deadlock-detector.ts";
 const OWNERS = ["a", "b", "c", "d", "e"] as const;
 const owner = fc.constantFrom(...OWNERS);
 
-/** By following every path. */
+/** A brute-force reference that follows every path. */
 function isReached(from: string, to: string, waits: readonly Wait[], seen: string[] = []): boolean {
   if (seen.includes(from)) return false;
   return waits
@@ -15,7 +15,7 @@ function isReached(from: string, to: string, waits: readonly Wait[], seen: strin
 
 describe("a new wait", () => {
   it("closes a cycle exactly when those it waits for wait for its owner", ({ expect }) => {
-    // A lock is named for the owner that has it.
+    // Each lock is named after the owner that holds it.
     const wait = fc.record({ owner, lock: owner });
     fc.assert(
       fc.property(fc.array(wait, { maxLength: 8 }), wait, (waits, next) => {

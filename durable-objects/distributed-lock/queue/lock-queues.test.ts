@@ -29,7 +29,7 @@ const watched = (wait: AcquireRequest, look: () => void): AcquireRequest => ({
   },
 });
 
-/** By following every path. */
+/** A brute-force reference that follows every path. */
 function isStuck(
   wait: AcquireRequest,
   waits: readonly AcquireRequest[],
@@ -127,7 +127,7 @@ describe("a wait in the queues", () => {
     const cycles = [
       new Waiter(params("1", "b"), 2),
       new Waiter(params("2", "a"), 3),
-      // It has waited longer than the others, as after a restart.
+      // This waiter has waited longer than the others, as happens after a restart.
       new Waiter(params("1", "a"), 1),
     ].map((waiter) => {
       queues.add(waiter);

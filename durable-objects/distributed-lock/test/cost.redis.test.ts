@@ -10,7 +10,9 @@ const nodes = [1, 2, 3].map(() => useBareRedis());
 
 let spaces = 0;
 
-/** A space that has had a lease, and how many requests and commands the nodes get during some work. */
+/**
+ * Creates a space that has already granted a lease, and a counter of the requests and commands that its nodes receive.
+ */
 async function usedSpace() {
   const keys = spaceKeys({ instance: "i", tenant: "t", space: `${++spaces}` });
   const timed = new TimedSpace(
@@ -40,7 +42,7 @@ async function usedSpace() {
   return { timed, costOf, release };
 }
 
-/** Longer than a step waits for others. */
+/** Longer than a step waits for its batch. */
 const SHORT_MS = 20;
 
 describe("requests to the three nodes, and commands that these run", () => {

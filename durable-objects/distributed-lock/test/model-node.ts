@@ -6,7 +6,7 @@ interface Entry {
   endsAtMs: number;
 }
 
-/** What `lock-steps.lua` does, without Redis. `nodes.redis.test.ts` compares the two. */
+/** An in-memory model of `lock-steps.lua`. `nodes.redis.test.ts` compares the two. */
 export class ModelNode {
   readonly #clock: Clock;
   readonly #locks = new Map<string, Entry>();
@@ -16,19 +16,19 @@ export class ModelNode {
     this.#clock = clock;
   }
 
-  /** As a Redlock client does: `SET NX PX`. */
+  /** Acquires a lock like a Redlock client: `SET NX PX`. */
   setForeign(lock: string, value: string, ttlMs: number): boolean {
     if (this.#entry(lock) !== null) return false;
     this.#locks.set(lock, { value, endsAtMs: this.#clock() + ttlMs });
     return true;
   }
 
-  /** As a Redlock client does: compare and delete. */
+  /** Releases a lock like a Redlock client: compare and delete. */
   deleteForeign(lock: string, value: string): void {
     if (this.#entry(lock)?.value === value) this.#locks.delete(lock);
   }
 
-  /** Comes back without its data. */
+  /** Simulates a restart that loses all data. */
   empty(): void {
     this.#locks.clear();
     this.#highest = 0;

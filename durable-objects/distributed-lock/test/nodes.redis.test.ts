@@ -18,7 +18,7 @@ const stepOf = (verb: Step["verb"], fence: number, ttlMs = 60_000): Step => {
   return { verb, lock: "a", fence, value: `me.${fence}.x`, ttlMs };
 };
 
-/** The store refuses to set this key, as Upstash does in the middle of a script when a database is full. */
+/** Makes the store reject a write to this key, as Upstash does in the middle of a script when a database is full. */
 function fullFor(fullKey: string): RedisPort {
   const shim = `
     local store, redis = redis, {}
@@ -116,7 +116,7 @@ describe("locks on a node", () => {
       runStepsOnRedis(fullFor(fullKey), { keys, object: "me" }, steps, 5_000);
     const answers = await ask(keys.lock("a"));
     expect(answers.map((answer) => answer?.isDone)).toEqual([undefined, true, true]);
-    // A lock counts only on nodes that also know its fencing token.
+    // A lock counts only on nodes that have also stored its fencing token.
     expect((await ask(keys.highest))[0]).toBeNull();
   });
 

@@ -7,7 +7,7 @@ import { LockRows } from "../lock-rows.ts";
 import { ModelNode } from "./model-node.ts";
 import { TimedSpace } from "./timed-space.ts";
 
-/** Runs a story in the storage of a new object. `rowsOf` counts the rows that a call writes. */
+/** Runs a scenario in the storage of a new Durable Object, with a function that counts the rows that a call writes. */
 function tell(
   story: (
     timed: TimedSpace,
@@ -60,7 +60,7 @@ describe("the rows that are written", () => {
       };
       expect(await rowsOf(wait)).toBe(1);
       expect(await rowsOf(async () => space.release("a", lease, "op"))).toBe(1);
-      // Records that nobody waits any more, so that the space opens at once after an eviction.
+      // This write records that no request is waiting, so that the space resumes immediately after an eviction.
       expect(await rowsOf(() => timed.pass(2_000))).toBe(1);
       expect(await rowsOf(() => timed.pass(600_000))).toBe(0);
       const acquireAll = async () => {

@@ -15,7 +15,7 @@ interface Planned {
 const START_MS = 1_000_000;
 const TTL_MS = 60_000;
 
-/** A space on real stores, whose time passes only when the test says so. */
+/** A space on real stores, with a manual clock. */
 export class TimedSpace {
   readonly space: LockSpace;
   /** Requests to the nodes. */
@@ -65,7 +65,7 @@ export class TimedSpace {
     return answer.lease;
   }
 
-  /** Lets time pass, and everything end that begins in it. */
+  /** Advances the clock, and waits for all work that starts in that time. */
   async pass(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
     await this.#rest();

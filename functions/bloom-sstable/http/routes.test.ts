@@ -8,7 +8,7 @@ import { honoOf } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "./routes.ts";
 
-/** A store that gives these replies to writes, one after another. `null`: the reply is lost. */
+/** A store that returns these results for successive writes. `null` means that the response is lost. */
 function serviceThatAnswers(answers: readonly (StoreWritten | Damaged | null)[]) {
   const left = [...answers];
   const write = async (): Promise<OrDamaged<StoreWritten>> => {

@@ -9,7 +9,7 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { patternsOf } from "../../direct/patterns-of.ts";
 import { bloomSstable } from "../index.ts";
 
-/** `kv.store` in front of an object that answers writes and batches in this way. */
+/** `kv.store` in front of a Durable Object that handles writes and batches with the given function. */
 function storeBehind(answer: (batch: StoreBatch) => Promise<StoreWritten>) {
   const writeBatch = async (batch: StoreBatch) => {
     return { kind: "answered", answer: await answer(batch) };

@@ -6,13 +6,15 @@ import {
   type WorkerProcesses,
 } from "../../../local/testing/worker-processes.ts";
 
-/** `KILLS=200 npx vitest run functions/bloom-sstable/test/kills --testTimeout 0` for the long run. */
+/** For a long run: `KILLS=200 npx vitest run functions/bloom-sstable/test/kills --testTimeout 0` */
 const KILLS = Number(process.env["KILLS"] ?? 3);
 const WRITERS = 8;
 const BRIEF_MS = 300;
 /** A flush comes after about 40 values of this size, so some kills hit flushes and compactions. */
 const PADDING = "x".repeat(200_000);
-/** The minimum of writes between two kills, also on a slow machine. With three kills there is at least one flush. */
+/**
+ * The minimum number of writes between two kills, even on a slow machine. Three kills then include at least one flush.
+ */
 const WRITES_A_LIFE = 20;
 const BACK_WITHIN_MS = 20_000;
 const KEY = "key";
@@ -47,7 +49,7 @@ async function call(method: string, path: string, body?: string, headers = {}) {
   };
 }
 
-/** Reads as soon as the Worker answers again. */
+/** Reads as soon as the Worker responds again. */
 async function read(path: string) {
   const untilMs = Date.now() + BACK_WITHIN_MS;
   for (;;) {
@@ -89,7 +91,7 @@ class Writer {
   }
 }
 
-/** Writes a value that stays, and over it one that expires, to one key after another. */
+/** For each key in turn, writes a permanent value and then overwrites it with an expiring value. */
 class BriefWriter {
   /** Keys whose second write was acknowledged. */
   readonly keys: string[] = [];
@@ -112,7 +114,7 @@ class BriefWriter {
   }
 }
 
-/** Adds 1 to `to` and takes it from `from`, again and again. A batch without an answer is sent again, also after a kill. */
+/** Repeatedly transfers 1 from `from` to `to`. A batch without a response is retried, even after a kill. */
 class Mover {
   moved = 0;
   #open: { readonly body: string; readonly id: string } | null = null;
@@ -136,7 +138,7 @@ class Mover {
   }
 }
 
-/** Increments `count` again and again. An increment without a response is retried, also after a kill. */
+/** Repeatedly increments `count`. An increment without a response is retried, even after a kill. */
 class Counter {
   readonly values: number[] = [];
   #openKey: string | null = null;

@@ -1,7 +1,7 @@
 import { type CalledWorker, type CallOptions, jsonCalls } from "../../http/test/json-calls.ts";
 import { bloomSstableRoutes } from "../http/routes.ts";
 
-/** A store that nobody has used. All its values must be JSON. */
+/** Creates an unused store. All its values must be JSON. */
 export function newStore(worker: CalledWorker, key: string) {
   const name = `s-${crypto.randomUUID()}`;
   const send = jsonCalls({ worker, key, pattern: "bloom-sstable", routes: bloomSstableRoutes });

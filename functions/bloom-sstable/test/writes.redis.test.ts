@@ -24,7 +24,7 @@ const Reply = z.object({
   outcome: z.enum(["not_applied", "unknown"]).optional(),
 });
 
-// The store is no Redis but the engine of the Durable Object, on SQLite. Faults hit the calls to it.
+// The store here is the Durable Object's engine on SQLite, not Redis. Faults are injected into the calls to it.
 const driverOf = (kind: "put" | "increment"): WriteDriver => ({
   cost: { roundTrips: 1, requests: 1 },
   async open(link) {

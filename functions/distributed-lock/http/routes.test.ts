@@ -12,7 +12,7 @@ const ENV = {
 const CALLER = { tenant: "test", scopes: ["read", "write", "admin"] } as const;
 const EFFORT = { trips: 0, tookMs: 0 };
 
-/** The routes over an object that answers like this. */
+/** The routes, backed by the given stub of the Durable Object. */
 function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
   const env = { ...settings, LOCK_SERVER: { getByName: () => object } };
   const app = mounted(honoOf(distributedLockRoutes), { caller: () => CALLER });
@@ -112,7 +112,7 @@ describe("a request that waits for a lock", () => {
 
   it("is told what is left of the lease when that is sent, however late", async ({ expect }) => {
     onTestFinished(() => void vi.unstubAllGlobals());
-    // It takes a byte only when somebody reads it.
+    // The stream pulls a byte only when it is read.
     vi.stubGlobal("FixedLengthStream", function stream() {
       return new TransformStream();
     });

@@ -29,7 +29,7 @@ beforeAll(async () => {
 
 afterAll(() => workers.stop());
 
-/** The calls for a lock of a space of its own. */
+/** Calls for a lock in a new space. */
 function newLock() {
   const path = `/distributed-lock/${crypto.randomUUID()}/locks/a`;
   const [origin = ""] = workers.urls;
@@ -42,7 +42,7 @@ function newLock() {
     const reply = await fetch(origin + path, { headers: HEADERS });
     return (await reply.json()) as { readonly waiters: readonly unknown[] };
   };
-  /** Sends a request and does not wait for its reply. */
+  /** Sends a request without waiting for its response. */
   const send = async (body: object): Promise<Socket> => {
     const { hostname, port } = new URL(origin);
     const socket = connect(Number(port), hostname);

@@ -3,7 +3,7 @@ import { workerSpace } from "./worker-space.ts";
 
 const LONG = { ttlMs: 300_000, waitMs: 10_000 };
 
-// Without a socket between them the Worker writes only as the test reads. So the test decides the order, not the machine.
+// Without a socket in between, the Worker writes only as the test reads, so the test controls the order of events.
 describe("a client that has waited for a lock", () => {
   it("does not keep it when it leaves as the reply begins", async ({ expect }) => {
     const { ask, acquire, release, waiting } = workerSpace(inject("apiKey"));

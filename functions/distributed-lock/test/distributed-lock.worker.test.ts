@@ -94,7 +94,8 @@ describe("a lock", () => {
     const cid = acquire("cid", { waitMs: 20_000 });
     await waiting(2);
     await runInDurableObject(stub, (_, state) => state.abort("restart")).catch(() => {});
-    // Both ask again in any order. That an early release waits for them is a matter of time: the simulation tries it.
+    // Both callers retry in any order. Whether an early release waits for them depends on timing, which the simulation
+    // tests.
     await waiting(2);
     expect((await release(first.body.lease)).status).toBe(200);
     const granted = (await bob).body;
@@ -149,7 +150,7 @@ describe("a lock", () => {
   it("reports its round trips to the nodes", async ({ expect }) => {
     const { call, acquire, release } = newSpace();
     const costOf = ({ headers }: { readonly headers: Headers }) => headers.get("Kv-Cost");
-    // A new space asks for its highest fencing token first.
+    // A new space first loads its highest fencing token.
     expect(costOf(await acquire("ann", {}, "b"))).toBe("trips=2, requests=2");
     const ann = await acquire("ann");
     expect(costOf(ann)).toBe("trips=1, requests=1");

@@ -5,7 +5,7 @@ import { SPACE, type Space, storiesIn, TTL_MS } from "./space-fixture.ts";
 
 const TWO = { holders: 2 };
 const WAIT = { waitMs: 15_000 };
-/** Messages travel for some milliseconds. */
+/** Messages take a few milliseconds. */
 const TRAVEL_MS = 100;
 
 async function holdersOf({ space }: Space): Promise<readonly string[]> {

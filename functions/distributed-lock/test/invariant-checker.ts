@@ -1,22 +1,22 @@
 /**
  * @module
- * Sees every answer that callers get, and reports broken promises.
+ * Observes every response that callers receive, and reports violated guarantees.
  *
- * An owner counts as the holder from when it gets the answer until its lease ends by that answer, or it releases the
- * lock. A grant that has not reached its caller does not count.
+ * An owner counts as the holder from when it receives the grant until the lease expires according to that grant, or
+ * until it releases the lock. A grant that has not reached its caller does not count.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
 
 export interface Held {
   readonly lock: string;
   readonly holder: string;
-  /** With how many it has agreed to hold the lock, itself included. Default: 1. */
+  /** The holder limit that the owner requested, including itself. Default: 1. */
   readonly holders?: number;
 }
 
 interface Hold extends Held {
   readonly lease: string;
-  /** When its maxHoldMs is over at the latest. */
+  /** The latest time at which its maxHoldMs elapses. */
   readonly limitMs: number;
   untilMs: number;
 }
@@ -29,8 +29,9 @@ interface Granted {
 interface Wait {
   readonly lock: string;
   /**
-   * The request is for several locks: while one of them is not free, others may take the rest. Or the object has given it
-   * the lock: if that answer is lost until the lease is over, others get the lock next.
+   * Other requests may overtake this one in two cases. If it is for several locks, others may take the rest while one
+   * lock is unavailable. If it was granted the lock but the response is lost until the lease ends, others get the lock
+   * next.
    */
   mayBePassed: boolean;
   readonly owner: string;
@@ -40,27 +41,29 @@ interface Wait {
   untilMs: number;
 }
 
-/** Requests with less time between them may reach the object in another order. */
+/** Requests that are closer together than this may reach the Durable Object out of order. */
 const ORDER_SLACK_MS = 3;
-/** How long a cycle may last until a request is refused and the witness has looked again. */
+/** How long a cycle may last before a request is rejected and the checker has run again. */
 const CYCLE_MS_MAX = 100;
 /**
- * With a changed clock, a lease may end earlier for the object than for its holder. The lock's delay then ends the
- * cycle.
+ * After a clock change, a lease may end earlier for the Durable Object than for its holder. The cycle then ends with
+ * the lock delay.
  */
 const CYCLE_MS_MAX_WITH_WRONG_CLOCK = 1_000;
 
 export class InvariantChecker {
   readonly wrongs: string[] = [];
   readonly #clock: Clock;
-  /** With a changed clock, only fencing tokens keep holders apart, and a waiter may lose its place after a restart. */
+  /**
+   * After a clock change, only fencing tokens keep holders apart, and a waiter may lose its position after a restart.
+   */
   readonly #areClocksTrue: boolean;
   /** Whether locks may have several holders. */
   readonly #isShared: boolean;
   #holds: Hold[] = [];
   readonly #waits = new Set<Wait>();
   readonly #fences = new Map<string, { fence: number; lease: string }>();
-  /** By request: the highest fencing token of its lock before it. */
+  /** For each request, the highest fencing token of its lock before the request was made. */
   readonly #floors = new Map<string, number>();
   readonly #accepted = new Map<string, { fence: number; lease: string }>();
   #cycleSinceMs: number | null = null;
@@ -78,7 +81,7 @@ export class InvariantChecker {
     return wait;
   }
 
-  /** The same request is repeated as soon as its wait has ended: it keeps its place. */
+  /** The same request is retried as soon as its wait has ended, so it keeps its position. */
   waitsOn(wait: Wait, forMs: number): void {
     wait.untilMs = this.#clock() + forMs;
   }
@@ -87,7 +90,7 @@ export class InvariantChecker {
     this.#waits.delete(wait);
   }
 
-  /** The wait has got the lock. Nobody who waited before it may still be waiting. */
+  /** Records that a wait got the lock. No earlier waiter may still be waiting. */
   served(wait: Wait): void {
     this.#waits.delete(wait);
     if (!this.#areClocksTrue) return;
@@ -104,25 +107,25 @@ export class InvariantChecker {
     }
   }
 
-  /** A request reaches the object, perhaps not for the first time. */
+  /** Records that a request reached the Durable Object, possibly as a retry. */
   asks(request: string, lock: string): void {
     if (!this.#floors.has(request)) this.#floors.set(request, this.#fences.get(lock)?.fence ?? 0);
   }
 
-  /** A grant leaves the object. */
+  /** Records that the Durable Object sent a grant. */
   granted(owner: string, lock: string, { lease, fence }: Granted, request = ""): void {
     for (const wait of this.#waits) {
       if (wait.owner === owner && wait.lock === lock) wait.mayBePassed = true;
     }
     const last = this.#fences.get(lock);
     if (last?.lease === lease) return;
-    // A grant to one of several holders may be repeated after a later one. It counts from when it was asked for.
+    // A grant of a shared lock may be replayed after a later grant, so it is ordered by when it was requested.
     const before = (this.#isShared ? this.#floors.get(request) : null) ?? last?.fence ?? 0;
     if (before >= fence) this.wrongs.push(`fence: ${lock} had ${before} and then ${fence}`);
     if (!this.#isShared || fence > (last?.fence ?? 0)) this.#fences.set(lock, { fence, lease });
   }
 
-  /** The owner gets the answer that it holds the lock for so long. Returns how many hold it now. */
+  /** Records that the owner received a grant for the given duration. Returns the current number of holders. */
   holds(hold: Omit<Hold, "untilMs" | "limitMs">, forMs: number, maxHoldMs = forMs): number {
     const { lock, holder } = hold;
     const nowMs = this.#clock();
@@ -138,7 +141,7 @@ export class InvariantChecker {
     return others.length + 1;
   }
 
-  /** The owner gets the answer that it still holds the lock, for so long. */
+  /** Records that the owner received a renewal for the given duration. */
   keeps(lease: string, forMs: number): void {
     const nowMs = this.#clock();
     for (const hold of this.#holds) {
@@ -168,16 +171,17 @@ export class InvariantChecker {
   }
 
   /**
-   * Looks for owners that wait for each other. Call it regularly.
+   * Checks for owners that wait for each other. Call this regularly.
    *
-   * @param partial locks that are held for requests which still wait for others
+   * @param partial locks that are held for requests which still wait for other locks
    */
   look(partial: readonly Held[]): void {
     const nowMs = this.#clock();
     const believed = [...this.#holds.filter(({ untilMs }) => untilMs > nowMs), ...partial];
-    // After a change of the clock a former holder may still believe that it has the lock. Nobody waits for it any more.
+    // After a clock change, a former holder may still believe that it has the lock, although it no longer blocks any
+    // waiter.
     const latest = [...new Map(believed.map((one) => [one.lock, one])).values()];
-    // Of several holders, nobody can tell then which one that is.
+    // With several holders, it is impossible to tell which one is the former holder.
     if (this.#isShared && !this.#areClocksTrue) return;
     const held = this.#isShared ? believed : latest;
     const isOver = ({ owner, lock }: Wait) =>
@@ -194,7 +198,7 @@ export class InvariantChecker {
   }
 }
 
-/** Whether one more holder would be more than it has agreed to, or than one of the present holders has. */
+/** Whether one more holder would exceed its own holder limit, or the limit of a current holder. */
 function isFull(next: Omit<Held, "holder">, held: readonly Held[]): boolean {
   const present = held.filter(({ lock }) => lock === next.lock);
   return [next, ...present].some(({ holders = 1 }) => present.length >= holders);

@@ -18,7 +18,7 @@ describe.for(FORMS)("%s, a lock for a day", (form) => {
       while (world.clock() - startedMs < DAY_MS - LONG_TTL_MS) {
         await world.sleep(BEAT_MS);
         expect((await beat(job.lease, LONG_TTL_MS)).kind).toBe("kept");
-        // The object is rarely in memory for so long.
+        // A Durable Object rarely stays in memory that long.
         if (world.chance(0.1)) space.restart();
       }
       await world.sleep(startedMs + DAY_MS - 10_000 - world.clock());
@@ -28,7 +28,7 @@ describe.for(FORMS)("%s, a lock for a day", (form) => {
       const next = await granted(take("next", { waitMs: 25_000 }));
       expect(world.clock() - startedMs).toBeGreaterThan(DAY_MS - LONG_TTL_MS / 50);
       expect(next.fence).toBeGreaterThan(job.fence);
-      // The job hangs, and has not noticed.
+      // The job hangs, and has not noticed the loss of its lease.
       expect((await beat(job.lease, LONG_TTL_MS)).kind).toBe("hold_limit");
       expect((await beat(next.lease, 2 * TTL_MS)).kind).toBe("kept");
     };

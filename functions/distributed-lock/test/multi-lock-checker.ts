@@ -1,7 +1,7 @@
 /**
  * @module
- * Watches requests for several locks from inside the object: who is refused must hold none of them. Its callers cannot
- * see that.
+ * Observes multi-lock requests from inside the Durable Object, to check that a rejected request holds none of its
+ * locks. Callers cannot observe that.
  */
 import { parseLease } from "../../../durable-objects/distributed-lock/lease.ts";
 import { readRows, type Sql } from "../../../durable-objects/sql.ts";
@@ -13,10 +13,10 @@ export class MultiLockChecker {
   readonly #sql: Sql;
   readonly #clock: Clock;
   readonly #witness: InvariantChecker;
-  /** The owners of requests that have no answer yet. */
+  /** The owners of pending requests. */
   readonly #open = new Map<string, string>();
 
-  /** @param clock that of the object */
+  /** @param clock the Durable Object's clock */
   constructor(sql: Sql, clock: Clock, witness: InvariantChecker) {
     this.#sql = sql;
     this.#clock = clock;
@@ -41,7 +41,7 @@ export class MultiLockChecker {
       return answer;
     };
 
-  /** What requests hold that still wait for others. */
+  /** The locks held by requests that are still waiting for other locks. */
   partial(): readonly Held[] {
     return this.#heldBy(this.#open);
   }

@@ -5,7 +5,7 @@ import { SPACE, type Space, storiesIn, TTL_MS } from "./space-fixture.ts";
 
 const AB = { locks: ["a", "b"] };
 const WAIT = { waitMs: 15_000 };
-/** Messages travel for some milliseconds. */
+/** Messages take a few milliseconds. */
 const TRAVEL_MS = 40;
 
 const stateOf = ({ space }: Space, lock: string) =>
@@ -144,7 +144,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       await world.sleep(1_000);
       const startedMs = world.clock();
       const { lease } = await granted(take("ann", { locks: ["a", "b", "c"], ...WAIT }));
-      // At first three are before it in each line. Then it is always next.
+      // At first, three waiters are ahead of the request in each queue. After that it is always next.
       expect(world.clock() - startedMs).toBeLessThan(10 * (HOLD_MS + TRAVEL_MS));
       await give(lease);
       isOver = true;
@@ -163,7 +163,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       const again = take("ann", { ...options, ...WAIT });
       await world.sleep(TRAVEL_MS);
       await give(x.lease);
-      // The other lock is still held, so ann lets the next one have it.
+      // The other lock is still held, so ann yields this one to the next waiter.
       await give((await granted(laterA)).lease);
       await give(y.lease, "b");
       const ann = await granted(again);
@@ -183,7 +183,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       const hal = await granted(take("hal"));
       await give(y.lease, "b");
       await world.sleep(TRAVEL_MS);
-      // Both have been free for ann once. So b is reserved for her while she waits for a.
+      // Both locks have been available to ann once, so b is reserved for her while she waits for a.
       expect(await stateOf(told, "b")).toMatchObject({
         state: "held",
         holder: "ann",

@@ -19,7 +19,7 @@ describe("accounts between which money is moved", () => {
       const { status, body } = await call("POST", "/acquire", options);
       expect([status, body.redisKeys?.length]).toEqual([200, 2]);
       const [before = 0, other = 0] = [balances.get(from), balances.get(to)];
-      // Somebody else would get the same balances here.
+      // Without the locks, another transfer would read the same balances here.
       await call("GET", "/graph");
       balances.set(from, before - 1);
       balances.set(to, other + 1);

@@ -20,7 +20,7 @@ export interface RedisNode {
   readonly keys: ReturnType<typeof spaceKeys>;
 }
 
-/** The object of a space in this process, on real Redis nodes and the machine's clock. */
+/** Runs a lock space in this process, on real Redis nodes and the real clock. */
 export function spaceOn(sql: Sql, nodes: readonly RedisNode[]) {
   const rows = new LockRows(sql, () => "us");
   const gate = new BatchScheduler(after);

@@ -4,15 +4,15 @@ import { PLACE_KEPT_MS } from "../../../shared/protocols/distributed-lock/limits
 import { FORMS } from "./simulated-space.ts";
 import { SPACE, type Space, storiesIn } from "./space-fixture.ts";
 
-/** How long a free lock is kept for somebody whose wait has just ended. */
+/** How long a free lock is held back for a request whose wait has just ended. */
 const EXPECTED_MS = 250;
-/** Messages travel for some milliseconds. */
+/** Messages take a few milliseconds. */
 const TRAVEL_MS = 40;
 
 const BOB = { waitMs: 2_000, requestId: "bob's" };
 const CID = { waitMs: 25_000, requestId: "cid's" };
 
-/** Ann holds the lock. Bob waits for 2 s in vain, and cid since 1 s later. */
+/** Ann holds the lock. Bob times out after waiting 2 s, and cid starts waiting 1 s after bob. */
 async function bobHasWaited({ world, take, granted }: Space, bob: object = BOB) {
   const ann = await granted(take("ann"));
   const wait = take("bob", bob);

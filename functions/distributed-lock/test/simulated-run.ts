@@ -1,9 +1,11 @@
 /**
  * @module
- * One simulated run. Some owners take locks, work, sleep beyond the end of their leases and wait for each other.
- * Meanwhile nodes fail, messages are lost and the object is restarted. In some runs its clock is changed. In others
- * nodes lose their data; those have no other Redlock clients, as nothing would keep two of them apart. Nor has a
- * space that is without Redis at any time, nor a run with several holders.
+ * One simulated run. Owners acquire locks, work, sleep past the end of their leases and wait for each other. Meanwhile
+ * nodes fail, messages are lost and the Durable Object restarts. Some runs change its clock, and in others nodes lose
+ * their data.
+ *
+ * Runs with data loss have no other Redlock clients, because nothing would keep two of those clients apart. Runs with
+ * shared locks, or without Redis at any point, have none either.
  */
 import { validityMs } from "../../../durable-objects/distributed-lock/lease.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -25,10 +27,10 @@ import { type Form, NODES, SimulatedSpace, type SimulatedSpaceOptions } from "./
 
 const OWNERS = ["ann", "bob", "cid", "dan", "eve"] as const;
 const LOCKS = ["a", "b"] as const;
-/** In a run with several holders, the owners disagree about their number. */
+/** In a run with shared locks, the owners request different holder limits. */
 const HOLDERS = [1, 2, 2, 2, 3, 3, 3];
 const TURNS = 4;
-/** How often an owner repeats a request that has waited in vain. */
+/** How often an owner retries a request whose wait timed out. */
 const WAITS_MAX = 3;
 const STORY_MS = 12_000;
 const SPACE = { instance: "i", tenant: "t", space: "s" };
@@ -99,7 +101,7 @@ class LockStory {
     await Promise.all(troubles);
   }
 
-  /** Lets the witness see each grant when it leaves the object: there the fencing tokens must rise. */
+  /** Shows each grant to the checker as the Durable Object sends it, which is where fencing tokens must increase. */
   #witnessed(stub: LockServerStub): LockServerStub {
     return {
       ...stub,
@@ -145,7 +147,9 @@ class LockStory {
     }
   }
 
-  /** Takes locks together, works, changes what they protect, which checks the fencing token, and releases them. */
+  /**
+   * Acquires locks together, works, writes to the protected resource with the fencing token, and releases the locks.
+   */
   async #hold(owner: string, locks: readonly string[], work = async () => {}): Promise<void> {
     const world = this.#world;
     const isSeveral = locks.length > 1;
@@ -175,7 +179,7 @@ class LockStory {
       const hold = { lock, lease, holder: owner, holders };
       this.answers.push(`holder ${this.witness.holds(hold, expiresInMs, maxHoldMs)}`);
     }
-    // Any of them stands for all.
+    // Any one lock identifies the whole lease.
     const lock = world.pick(locks);
     await work();
     await world.sleep(world.between(0, 300));
@@ -197,7 +201,7 @@ class LockStory {
     this.answers.push(await release(this.#access(2_000), lock, lease).catch(() => "failed"));
   }
 
-  /** Some callers disconnect early. Some ask twice, take the first answer and abandon the other request. */
+  /** Some callers disconnect early. Some send the request twice, use the first response and abandon the other call. */
   async #acquire(params: AcquireOptions) {
     const world = this.#world;
     const startedMs = world.clock();

@@ -1,7 +1,7 @@
 /**
  * @module
- * The object of a space in the simulation: the production code, with simulated nodes behind a simulated network. It
- * can be restarted at any moment. Then its work stops, open calls fail, and only its rows remain.
+ * A simulated lock server: the production code, with simulated nodes behind a simulated network. It can be restarted at
+ * any moment, which stops its work, fails its open calls, and leaves only its rows.
  */
 
 import { ForcedReleaseLog } from "../../../durable-objects/distributed-lock/forced-release-log.ts";
@@ -28,13 +28,13 @@ import type { CallSpace, LockServerStub } from "../lock-calls.ts";
 export const NODES = ["n1", "n2", "n3"] as const;
 
 export const FORMS = ["with Redis", "without Redis"] as const;
-/** The last one begins without Redis, and each restart adds or removes it. */
+/** The last mode starts without Redis, and each restart adds or removes Redis. */
 export type Form = (typeof FORMS)[number] | "while Redis is added and removed";
 
 interface Life {
   isOver: boolean;
   readonly stub: LockServerStub;
-  /** Make the open calls fail. */
+  /** Callbacks that fail the open calls. */
   readonly open: Set<() => void>;
 }
 
@@ -45,7 +45,7 @@ export interface SimulatedSpaceOptions {
   readonly sql: Sql;
   /** Default: with Redis. */
   readonly form?: Form;
-  /** Replaces the object that callers reach, to plant a fault. */
+  /** Wraps the object that callers reach, to inject a bug. */
   readonly disguise?: (stub: LockServerStub, space: LockSpace) => LockServerStub;
   readonly rowsOf?: (sql: Sql, newId: () => string) => LockRows;
   readonly lostAnswers?: number;
@@ -53,12 +53,12 @@ export interface SimulatedSpaceOptions {
 
 export class SimulatedSpace {
   readonly nodes: ReadonlyMap<string, ModelNode>;
-  /** How much the object's clock is ahead. */
+  /** How far the Durable Object's clock is ahead. */
   clockStepMs = 0;
-  /** Added to the travel time of messages. */
+  /** Added to the latency of messages. */
   answersTakeMs = 0;
   requests = 0;
-  /** With this code of Redis all nodes refuse everything. */
+  /** If set, all nodes reject every step with this Redis error code. */
   refusal: string | null = null;
   readonly #world: Simulation;
   readonly #network: Network;
@@ -77,7 +77,7 @@ export class SimulatedSpace {
 
   readonly newId = (): string => `id${++this.#ids}`;
 
-  /** Restarts the object; it begins again with the next call. */
+  /** Restarts the Durable Object. The new instance starts on the next call. */
   restart(): void {
     const life = this.#life;
     this.#life = null;

@@ -6,11 +6,11 @@ import type { LockServerStub } from "../lock-calls.ts";
 import { simulatedRun } from "./simulated-run.ts";
 import { FORMS, type Form, type SimulatedSpaceOptions } from "./simulated-space.ts";
 
-/** Simulated runs. `SEEDS=1000` for the long test. */
+/** Simulated runs. Set `SEEDS=1000` for a long run. */
 const SEEDS = Number(process.env["SEEDS"] ?? 100);
 const LONG_MS = 3_600_000;
 
-/** What the callers of every form must have been told at least once. */
+/** The results that callers must have received at least once in every mode. */
 const ANSWERS = [
   "granted",
   "held",
@@ -53,7 +53,7 @@ function oneByOne(stub: LockServerStub, givesBack: boolean): LockServerStub["acq
     const taken: { readonly lock: string; readonly lease: string }[] = [];
     let last: Awaited<ReturnType<LockServerStub["acquire"]>> | null = null;
     for (const lock of owner < "c" ? locks : locks.toReversed()) {
-      // With an owner for each lock, so that the object sees no deadlock.
+      // Uses a different owner for each lock, so that the Durable Object detects no deadlock.
       last = await stub.acquire(of, { ...asked, lock, owner: `${owner}/${lock}` });
       if (last.kind !== "granted") break;
       taken.push({ lock, lease: last.lease });
@@ -65,7 +65,7 @@ function oneByOne(stub: LockServerStub, givesBack: boolean): LockServerStub["acq
   };
 }
 
-/** Planted faults, each with the first word of the witness's report. */
+/** Injected bugs, each with the first word of the checker's report. */
 const PLANTED: readonly (readonly [
   name: string,
   says: string,
@@ -196,7 +196,7 @@ describe.for(FORMS)("%s, the simulation finds", (form) => {
   }
 });
 
-/** Planted faults of locks with several holders, each with the first word of the witness's report. */
+/** Injected bugs in shared locks, each with the first word of the checker's report. */
 const PLANTED_IN_SHARED: typeof PLANTED = [
   [
     "one holder too many",

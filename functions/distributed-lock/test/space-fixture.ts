@@ -8,7 +8,7 @@ import { type Form, NODES, SimulatedSpace } from "./simulated-space.ts";
 export const SPACE = { instance: "i", tenant: "t", space: "s" };
 export const TTL_MS = 20_000;
 
-/** A space whose object can be restarted, and what callers do with its lock `a`. */
+/** A restartable space, with helpers for calls on its lock `a`. */
 export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
   const world = new Simulation(1, setImmediate);
   let rows = newRows();
@@ -54,7 +54,7 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
 
 export type Space = ReturnType<typeof newSpace>;
 
-/** Runs stories, each in a new space of this form. */
+/** Runs scenarios, each in a new space with this mode. */
 export function storiesIn(newRows: () => Sql, form: Form) {
   return (story: (space: Space) => Promise<void>): Promise<void> => {
     const space = newSpace(newRows, form);

@@ -170,7 +170,7 @@ describe("on the nodes, waiting for a lock", () => {
       foreign("set");
       const waits = Array.from({ length: 100 }, (_, at) => take(`w${at}`, { waitMs: 15_000 }));
       await world.sleep(10_000);
-      // One attempt takes two requests. There are some at first, and then at most one in half a second.
+      // One attempt takes two requests. After a few early attempts, there is at most one every half second.
       expect(space.requests).toBeLessThan(NODES.length * 2 * 26);
       foreign("delete");
       const startedMs = world.clock();
@@ -191,7 +191,7 @@ describe("on the nodes, a lease", () => {
       network.stop("n1");
       await world.sleep(1_000);
       expect(await beat(lease)).toMatchObject({ kind: "kept", trips: 1 });
-      // The release removes the lock also when the heartbeat arrives after it.
+      // The release removes the lock even if the heartbeat arrives after it.
       void beat(lease, TTL_MS + 5_000);
       await world.sleep(3);
       expect(await give(lease)).toBe("released");
@@ -211,7 +211,7 @@ describe("on the nodes, a lease", () => {
         last = await granted(take("ann"));
       }
       loseRows();
-      // A lease from before that is still held.
+      // An earlier lease that is still held.
       expect(await take("bob")).toMatchObject({ kind: "held", holder: null });
       const next = await granted(take("bob", { waitMs: 30_000 }));
       expect(next.fence).toBeGreaterThan(last.fence);
@@ -226,7 +226,7 @@ describe("a node that has lost its data", () => {
   }) => {
     const { world, network, space, take, granted, give, foreign } = newSpace(memorySql);
     const story = async () => {
-      // The nodes know the space after this.
+      // After this, the nodes have the space's fencing token.
       await give((await granted(take("ann"))).lease);
       await world.sleep(1_000);
       // The client holds the lock on two nodes, and one of them loses it.
@@ -257,7 +257,7 @@ describe("nodes that refuse everything for good", () => {
     };
     const story = async () => {
       space.refusal = "MAX_REQUESTS";
-      // The first call asks for the highest fencing token.
+      // The first call loads the highest fencing token.
       expect(await requestsOf([take("ann")])).toBe(NODES.length);
       space.refusal = null;
       await world.sleep(5_000);

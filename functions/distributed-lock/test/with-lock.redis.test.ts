@@ -20,8 +20,8 @@ const ENDS_WITHIN_MS = 50_000;
 const HELPER = new URL("../with-lock.ts", import.meta.url).href;
 
 /**
- * Runs a program in a Node process that does nothing else, to its end. It finds `withLock`, `service`, `optionsOf(owner)`,
- * and `say`, which prints a line of JSON.
+ * Runs a program to completion in a dedicated Node.js process. The program can use `withLock`, `service`,
+ * `optionsOf(owner)`, and `say`, which prints a line of JSON.
  */
 async function run(program: string) {
   const source = `
@@ -46,7 +46,7 @@ async function run(program: string) {
   return { code, said: lines.map((line) => JSON.parse(line || "null")), errors };
 }
 
-// At the same time, because they wait for heartbeats.
+// These tests run concurrently, because they wait for heartbeats.
 describe.concurrent("`withLock` in a Node process of its own", () => {
   it("keeps the lock over several heartbeats, and leaves no timer behind", async ({ expect }) => {
     const ended = await run(`

@@ -1,7 +1,7 @@
 import { env, exports } from "cloudflare:workers";
 import { sleep } from "../../../shared/kernel/time.ts";
 
-/** A space of the running Worker, and what callers do in it. */
+/** A space of the running Worker, with helpers for calls to it. */
 export function workerSpace(key: string, name = `s-${crypto.randomUUID()}`) {
   const ask = (method: string, path: string, body?: unknown, signal?: AbortSignal) =>
     exports.default.fetch(`http://x/distributed-lock/${name}${path}`, {
@@ -19,7 +19,10 @@ export function workerSpace(key: string, name = `s-${crypto.randomUUID()}`) {
     call("POST", `/locks/${lock}/acquire`, { owner, ttlMs: 5_000, ...more }, signal);
   const release = (lease: string, lock = "a") => call("POST", `/locks/${lock}/release`, { lease });
   const stub = env.LOCK_SERVER.getByName(`${env.INSTANCE}/test/${name}`);
-  /** Waits until so many requests wait for the lock. Without the pause, no timer of the Worker would end meanwhile. */
+  /**
+   * Waits until the lock has the given number of waiters. Without the pause, the Worker's timers could not fire in the
+   * meantime.
+   */
   const waiting = async (count: number, lock = "a") => {
     while ((await call("GET", `/locks/${lock}`)).body.waiters.length < count) await sleep(5);
   };

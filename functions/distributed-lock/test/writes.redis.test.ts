@@ -9,12 +9,13 @@ import { SPACE } from "./space-fixture.ts";
 
 const OPTIONS = { owner: "ann", ttlMs: 600_000, waitMs: 0, maxHoldMs: 600_000, requestId: null };
 
-// Faults hit the calls to the object. The simulations have those between the object and its nodes.
+// Faults are injected into the calls to the Durable Object. The simulations cover faults between the object and its
+// nodes.
 describeWrites("an acquisition of a lock", {
   cost: { roundTrips: 1, requests: 1 },
   needsResponse: "the Worker gives a lock back that its caller does not know of",
   async open(link, redis) {
-    // With keys of their own, one Redis is all three nodes.
+    // One Redis serves as all three nodes, each with its own keys.
     const keysOfNode = () => spaceKeys({ ...SPACE, instance: crypto.randomUUID() });
     const { space, stub } = spaceOn(
       memorySql(),
@@ -47,7 +48,7 @@ describeWrites("an acquisition of a lock", {
         },
         async timesApplied() {
           let held = await space.state(lock);
-          // The object may still be asking its nodes.
+          // The Durable Object may still be querying its nodes.
           while (held?.holder === OPTIONS.owner && held.expiresInMs === null) {
             await turn();
             held = await space.state(lock);

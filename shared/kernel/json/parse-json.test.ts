@@ -19,7 +19,7 @@ describe("parsing JSON", () => {
   });
 
   const cases: readonly [text: string, line: number, column: number, cause: string][] = [
-    // V8 says what and where.
+    // V8 reports the cause and the position.
     ['{"a": 1,}', 1, 9, "expected double-quoted property name"],
     ['{\r\n"a": 1\r\n"b": 2}', 3, 1, "expected ',' or '}' after property value"],
     ['{"a": 1}\r{"a": 2}', 2, 1, "unexpected non-whitespace character after JSON"],
@@ -27,7 +27,7 @@ describe("parsing JSON", () => {
     ['{"a": "b', 1, 9, "unterminated string"],
     ['{"a": "b\u0001c"}', 1, 9, "bad control character in string literal"],
     ['{"a": "US\\$"}', 1, 11, "bad escaped character"],
-    // V8 names no place.
+    // V8 reports no position.
     ['{\n  "a": [1,\n  ]\n}', 3, 3, "expected a value before ']'"],
     ['{"a": , "b": 1}', 1, 7, "expected a value before ','"],
     ['{"a": None}', 1, 7, "true, false or null"],
@@ -35,7 +35,7 @@ describe("parsing JSON", () => {
     ["undefined", 1, 1, "true, false or null"],
     ['{"a":', 1, 6, "the input ends unexpectedly"],
     ["[".repeat(100_000), 1, 100_001, "the input ends unexpectedly"],
-    // V8 does not tell the cause.
+    // V8 does not report the cause.
     ["{“member”: “ada”}", 1, 2, "a typographic quote (“)"],
     ['{"a": „x“}', 1, 7, "a typographic quote („)"],
     ['{"a":\u00a01}', 1, 6, "an invisible character (U+00A0)"],

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { Dependency } from "../errors.ts";
 import { STORE_CALLS_IN_FLIGHT_MAX, storeTraffic } from "./store-call-counter.ts";
 
-/** Calls that end when the test says so. */
+/** Calls that the test settles manually. */
 function stage() {
   let nowMs = 0;
   const traffic = storeTraffic(() => nowMs);
@@ -35,7 +35,7 @@ function stage() {
   };
 }
 
-/** Lets every promise that can go on go on. */
+/** Lets all pending promise callbacks run. */
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 describe("the traffic of a request", () => {

@@ -123,7 +123,7 @@ describe("a request while the isolate computes", () => {
     await advance(10);
     expect(await Promise.all(requests)).toEqual(["ok 2010", "ok 2010"]);
     expect(link.roundTrip.smoothedMs()).toBe(2);
-    // The stall shows from the first step of the timers on, and counts once.
+    // The stall is detected from the timers' first step onward, and counts once.
     expect(deadline.remainingMs()).toBe(890);
     expect(deadline.expiresAtMs).toBeLessThan(clock());
   });
@@ -152,7 +152,7 @@ describe("a request while the isolate computes", () => {
   });
 });
 
-// Virtual time stands still while code runs, like Cloudflare's clock. Earlier computing then looks like a slow response.
+// Virtual time is frozen while code runs, like Cloudflare's clock. Earlier computation then looks like a slow response.
 describe("a request that fails open, on a frozen clock", () => {
   const FAILS_OPEN = { failsOpen: true, timeoutMaxMs: 1_600 };
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * A world for attempts, whose clock moves only when somebody sleeps or a store takes its time.
+ * A test environment for attempts, whose clock advances only through `sleep` or a slow store.
  */
 import type { Attempts } from "../attempts.ts";
 import { deadlineAfter } from "../deadline.ts";

@@ -1,6 +1,6 @@
 /**
  * @module
- * A clock and timers that move only when a test says so.
+ * A clock and timers that the test advances manually.
  */
 import type { After, Clock, Sleep } from "../time.ts";
 
@@ -11,9 +11,9 @@ export interface VirtualTime {
   readonly clock: Clock;
   readonly after: After;
   readonly sleep: Sleep;
-  /** Fires the timers that become due, in order, and lets the promises behind each one settle. */
+  /** Fires the due timers in order, and lets promises settle after each one. */
   advance(ms: number): Promise<void>;
-  /** Moves the clock without firing timers, as computing does. They fire late, at the next `advance`. */
+  /** Advances the clock without firing timers, as computation does. The timers fire late, at the next `advance`. */
   stall(ms: number): void;
 }
 

@@ -12,7 +12,7 @@ const STORM: NetworkConditions = {
   lateMs: 500,
 };
 
-/** What ten callers of one counter see in a storm, in order. */
+/** The values that ten callers of one counter see over a faulty network, in order. */
 async function storm(seed: number): Promise<string[]> {
   const world = new Simulation(seed, setImmediate);
   const network = new Network(world);

@@ -1,7 +1,7 @@
 /**
  * @module
- * The Worker of `npm run bench -- --store`. It runs the same calls against `kv.store` or against a plain Durable Object,
- * as its variable `SUBJECT` says.
+ * The Worker of `npm run bench -- --store`. It runs the same calls against `kv.store` or against a plain Durable
+ * Object, depending on its variable `SUBJECT`.
  */
 import { DurableObject } from "cloudflare:workers";
 import { patterns } from "../../../direct/index.ts";
@@ -46,7 +46,7 @@ function record(number: number): { key: string; value: string } {
   return { key, value: key.padEnd(VALUE_BYTES, ".") };
 }
 
-/** Each resolves to whether the result was right. */
+/** Each function resolves to whether its result was correct. */
 const CALLS: Record<string, (store: Subject, number: number) => Promise<boolean>> = {
   read: async (store, number) => (await store.get(record(number).key)) === record(number).value,
   miss: async (store, number) => (await store.get(`${record(number).key}?`)) === null,
