@@ -11,8 +11,8 @@ import { readRows } from "../sql.ts";
 import type { Lease } from "./lease.ts";
 import { LockRows } from "./lock-rows.ts";
 
-describe("a space that remembers as many finished requests as it can", () => {
-  it("takes requests without an id, and others when it has forgotten some", ({ expect }) => {
+describe("a space at its limit of finished requests", () => {
+  it("accepts requests without an ID, and other requests after pruning", ({ expect }) => {
     const sql = memorySql();
     new LockRows(sql, () => "object");
     sql.exec("INSERT INTO requests VALUES ('a', 'ann', 'r1', 1000)");
@@ -29,8 +29,8 @@ describe("a space that remembers as many finished requests as it can", () => {
   });
 });
 
-describe("a space that has as many locks as it can", () => {
-  it("takes a further one when it has forgotten an old one", ({ expect }) => {
+describe("a space at its limit of locks", () => {
+  it("accepts another lock after pruning an old one", ({ expect }) => {
     const sql = memorySql();
     new LockRows(sql, () => "object");
     sql.exec(
@@ -51,8 +51,8 @@ describe("a space that has as many locks as it can", () => {
   });
 });
 
-describe("a space that knows as many resources as it can", () => {
-  it("forgets those that no holder can have used, and accepts none of their old tokens", ({
+describe("a space at its limit of resources", () => {
+  it("evicts resources that no current holder can have used, and rejects their old tokens", ({
     expect,
   }) => {
     const sql = memorySql();
@@ -92,8 +92,8 @@ const ROWS_WITHOUT_PLACES = `
   INSERT INTO resources VALUES ('disk', 7);
 `;
 
-describe("the rows of an object from before", () => {
-  it("are read as they are, and places in line are added", ({ expect }) => {
+describe("the rows of an earlier version", () => {
+  it("are read unchanged, and the table of queue positions is added", ({ expect }) => {
     const sql = memorySql();
     sql.exec(ROWS_WITHOUT_PLACES);
     const rows = new LockRows(sql, () => "new");
@@ -109,7 +109,7 @@ describe("the rows of an object from before", () => {
 });
 
 describe("a lease that holds several locks", () => {
-  it("has reached its hold limit for an earlier version, which would extend one of them alone", ({
+  it("appears to have reached its hold limit to an earlier version, which would extend only one lock", ({
     expect,
   }) => {
     const sql = memorySql();

@@ -41,7 +41,7 @@ function threeNodes() {
 const toAll = (locks: string) => NODES.map((id) => `${id}: ${locks}`);
 
 describe("steps for three nodes", () => {
-  it("are sent to all at the same moment, and those that arrive meanwhile together", async ({
+  it("are sent to all nodes simultaneously, and steps that arrive meanwhile are batched", async ({
     expect,
   }) => {
     const { runStep, answers, sentAfter, timers } = threeNodes();
@@ -58,14 +58,14 @@ describe("steps for three nodes", () => {
     expect(timers.size).toBe(0);
   });
 
-  it("do not wait for long when a node is silent", async ({ expect }) => {
+  it("do not wait long for an unresponsive node", async ({ expect }) => {
     const { runStep, sentAfter, expire } = threeNodes();
     await sentAfter(() => runStep("a"));
     expect(await sentAfter(() => runStep("b"))).toEqual([]);
     expect(await sentAfter(expire)).toEqual(toAll("b"));
   });
 
-  it("wait for others when they only remove a lock", async ({ expect }) => {
+  it("wait for other steps if they only remove a lock", async ({ expect }) => {
     const { runStep, sentAfter } = threeNodes();
     expect(await sentAfter(() => runStep("a", "free"))).toEqual([]);
     expect(await sentAfter(() => runStep("b"))).toEqual(toAll("a b"));

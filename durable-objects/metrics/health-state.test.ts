@@ -37,14 +37,16 @@ const failed = (count: number, { of }: { readonly of: number }, cause = "redis_u
 const FINE = { "status:200": 10, requests: 10 };
 
 describe("failures", () => {
-  it("of a lasting cause are an alarm from the first one, for two minutes", ({ expect }) => {
+  it("with a persistent cause raise an alert immediately, for two minutes", ({ expect }) => {
     const { count, alarms } = hub();
     count(0, failed(1, { of: 10_000 }, "data_lost"));
     count(20, FINE);
     expect([alarms(20), alarms(119), alarms(120)]).toEqual([["data_lost"], ["data_lost"], []]);
   });
 
-  it("of another cause are one after 30 s, until a window has none", ({ expect }) => {
+  it("with another cause raise an alert after 30 s, until a window has no failures", ({
+    expect,
+  }) => {
     const { count, alarms } = hub();
     for (let at = 0; at < 30; at += 5) count(at, failed(1, { of: 20 }));
     expect(alarms(29)).toEqual([]);
@@ -56,7 +58,7 @@ describe("failures", () => {
     expect(alarms(60)).toEqual([]);
   });
 
-  it("are no alarm below 1 %, or with good windows between them", ({ expect }) => {
+  it("raise no alert below 1%, or with good windows between them", ({ expect }) => {
     const [rare, apart] = [hub(), hub()];
     for (let at = 0; at < 600; at += 5) {
       rare.count(at, failed(1, { of: 101 }));
@@ -65,7 +67,7 @@ describe("failures", () => {
     }
   });
 
-  it("are an alarm with one request a minute, but not with one an hour", ({ expect }) => {
+  it("raise an alert with one request a minute, but not with one an hour", ({ expect }) => {
     const [minutes, hours] = [hub(), hub()];
     for (const turn of [0, 1, 2]) {
       minutes.count(turn * 60, failed(1, { of: 1 }));
@@ -88,7 +90,7 @@ describe("a group", () => {
   };
   const sent = (atMs: number): HealthSignal => ({ kind: "sent", of, atMs });
 
-  it("has stopped a minute after a message that it has not looked for", ({ expect }) => {
+  it("is stalled a minute after a message that it has not polled for", ({ expect }) => {
     const { note, stopped } = hub();
     note(0, read(1));
     expect(stopped(1_000)).toEqual([]);
@@ -99,7 +101,7 @@ describe("a group", () => {
     expect(stopped(2_000)).toEqual([]);
   });
 
-  it("has not stopped because the hub hears late of a message", ({ expect }) => {
+  it("is not stalled just because a message is reported late", ({ expect }) => {
     const { note, stopped } = hub();
     note(0, read(2));
     note(5, sent(1), { kind: "sent", of: "main/other", atMs: 3 });
@@ -114,7 +116,9 @@ describe("a group", () => {
     expect([stopped(1_499), stopped(1_500)]).toEqual([[], ["mails"]]);
   });
 
-  it("that falls silent after a full poll gets one survey, which decides at once", ({ expect }) => {
+  it("that falls silent after a full poll gets one stats request, which decides immediately", ({
+    expect,
+  }) => {
     const { note, stopped, at, evaluate } = hub();
     note(0, {
       kind: "read",
@@ -134,7 +138,7 @@ describe("a group", () => {
     expect(stopped(62)).toEqual(["mails"]);
   });
 
-  it("has not stopped when it is deleted, or a survey finds no lag", ({ expect }) => {
+  it("is not stalled if it is deleted, or if a stats request finds no lag", ({ expect }) => {
     const signs: HealthSignal[] = [
       { kind: "gone", of },
       { kind: "received", of, group: "mails", atMs: 3 },
@@ -150,8 +154,8 @@ describe("a group", () => {
   });
 });
 
-describe("looks at the stores", () => {
-  it("are bounded however often the hub is asked, and end with the use", ({ expect }) => {
+describe("probes of the stores", () => {
+  it("are bounded however often the hub is queried, and stop when usage stops", ({ expect }) => {
     const { count, evaluate } = hub();
     const looks = { surveys: 0, markers: 0 };
     for (let at = 0; at < 3_600; at += 5) {
@@ -163,7 +167,7 @@ describe("looks at the stores", () => {
     expect(looks).toEqual({ surveys: 3, markers: 13 });
   });
 
-  it("take ten topics at a time, the others next", ({ expect }) => {
+  it("cover ten topics at a time, and the rest in the next probe", ({ expect }) => {
     const { note, evaluate } = hub();
     const topics = Array.from({ length: 12 }, (_, which) => `main/${which}`);
     note(0, ...topics.map((of): HealthSignal => ({ kind: "sent", of, atMs: 1 })));

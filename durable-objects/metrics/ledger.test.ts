@@ -14,7 +14,7 @@ function storedText(ledger: Ledger, nowMs: number): string {
 }
 
 describe("the ledger of all counts", () => {
-  it("forgets the batch numbers of isolates that were silent for an hour", ({ expect }) => {
+  it("evicts the sequence numbers of isolates that were silent for an hour", ({ expect }) => {
     const ledger = new Ledger(null);
     ledger.add(batch("old"), 0);
     ledger.add(batch("new"), 1);
@@ -23,7 +23,7 @@ describe("the ledger of all counts", () => {
     expect(ledger.totals).toEqual({ a: { trips: 2 } });
   });
 
-  it("remembers a bounded number of isolates: those that delivered last", ({ expect }) => {
+  it("tracks a bounded number of isolates, keeping the most recently active", ({ expect }) => {
     const ledger = new Ledger(null);
     for (let i = 0; i <= SOURCES_MAX; i += 1) ledger.add(batch(`isolate-${i}`), 0);
     ledger.add(batch("isolate-0"), 0);
@@ -31,7 +31,7 @@ describe("the ledger of all counts", () => {
     expect([text.includes('"isolate-0"'), text.includes('"isolate-1"')]).toEqual([true, false]);
   });
 
-  it("counts as unstored what could not be written", ({ expect }) => {
+  it("does not count a failed write as stored", ({ expect }) => {
     const ledger = new Ledger(null);
     ledger.add(batch("a"), 0);
     const write = () => {

@@ -169,7 +169,7 @@ describe("the configuration", () => {
     ["CORS_ORIGINS", "https://a.example/path", "CORS_ORIGINS is malformed"],
   ];
   for (const [name, value, said] of malformed) {
-    it(`says of ${name}=${String(value).slice(0, 60)}: ${said}`, ({ expect }) => {
+    it(`reports for ${name}=${String(value).slice(0, 60)}: ${said}`, ({ expect }) => {
       const { faults } = readConfig({ ...WHOLE, [name]: value });
       const [fault, ...more] = Object.values(faults).filter((fault) => fault !== null);
       expect(fault).toEqual({ kind: "malformed", name, sentence: expect.stringContaining(said) });
@@ -178,7 +178,7 @@ describe("the configuration", () => {
     });
   }
 
-  it("takes addresses as people copy them", ({ expect }) => {
+  it("accepts URLs as they are commonly pasted", ({ expect }) => {
     const config = readConfig({
       ...WHOLE,
       UPSTASH_REDIS_REST_URL: "HTTPS://eu1.upstash.io/",
@@ -237,9 +237,7 @@ describe("the configuration", () => {
     expect(faults.apiKeys?.sentence).toContain(`API_KEYS.0.${fault}`);
   });
 
-  it("ignores fields it does not know, so that an older Worker runs under newer secrets", ({
-    expect,
-  }) => {
+  it("ignores unknown fields, so that an older Worker runs with newer secrets", ({ expect }) => {
     const { faults, apiKeys } = readConfig({
       ...WHOLE,
       API_KEYS: JSON.stringify([{ ...KEY, note: "rotated in May" }]),
@@ -247,7 +245,7 @@ describe("the configuration", () => {
     expect([faults, apiKeys]).toEqual([NO_FAULTS, [KEY]]);
   });
 
-  it("takes a JSON binding as text or as the value itself", ({ expect }) => {
+  it("accepts a JSON binding as a string or as a parsed value", ({ expect }) => {
     expect(readConfig({ ...WHOLE, REDIS_NODES: [NODE] }).redisNodes).toEqual([NODE]);
     expect(readConfig({ ...WHOLE, DATABASE_URL: { a: 1 } }).faults.postgres?.sentence).toContain(
       "DATABASE_URL is malformed",
@@ -255,11 +253,11 @@ describe("the configuration", () => {
   });
 });
 
-describe("a list that continues in further variables", () => {
+describe("a list that is split across several variables", () => {
   const key = (id: string) => ({ ...KEY, id, sha256: id.repeat(64) });
   const listed = (...keys: readonly unknown[]) => JSON.stringify(keys);
 
-  it("is read as one, in the order of the variables", ({ expect }) => {
+  it("is read as one list, in the order of the variables", ({ expect }) => {
     const config = readConfig({
       ...WHOLE,
       API_KEYS: listed(key("a")),
@@ -278,7 +276,7 @@ describe("a list that continues in further variables", () => {
     expect(config.sessionOrigins).toEqual(["https://app.example", "https://c.example"]);
   });
 
-  it("has an entry once that two variables have, so that it can be moved", ({ expect }) => {
+  it("deduplicates an entry that is in two variables, so that it can be moved", ({ expect }) => {
     const both = { ...WHOLE, API_KEYS: listed(key("a"), key("b")), API_KEYS_2: listed(key("b")) };
     expect(readConfig(both).apiKeys?.map(({ id }) => id)).toEqual(["a", "b"]);
     const twice = readConfig({
@@ -289,7 +287,7 @@ describe("a list that continues in further variables", () => {
     expect(twice.faults.apiKeys?.sentence).toBe("API_KEYS is malformed: each key must be unique.");
   });
 
-  it("is malformed as a whole when one variable is, which is named", ({ expect }) => {
+  it("is malformed if any variable is, and the error names that variable", ({ expect }) => {
     const faultOf = (API_KEYS_2: string) => readConfig({ ...WHOLE, API_KEYS_2 });
     expect(faultOf("[").apiKeys).toBeNull();
     expect(faultOf("[").faults.apiKeys?.sentence).toContain(

@@ -16,7 +16,7 @@ const SPREAD = {
 };
 
 describe("nodes and shards of a deployment", () => {
-  it("are in databases that the deployment has", ({ expect }) => {
+  it("are in the deployment's configured databases", ({ expect }) => {
     for (const bindings of [MAIN, SPREAD]) {
       const stores = readStores(bindings);
       const names = redisDatabases(stores).map(({ name }) => name);
@@ -32,7 +32,7 @@ describe("nodes and shards of a deployment", () => {
     }
   });
 
-  it("are logical ones in the main database where none are named", ({ expect }) => {
+  it("are logical, in the main database, if none are configured", ({ expect }) => {
     const stores = readStores(MAIN);
     expect(storeNodes(stores)?.map(({ role }) => role)).toEqual([
       "voter",
@@ -43,7 +43,7 @@ describe("nodes and shards of a deployment", () => {
     expect(storeShards(stores)?.every(({ replicas }) => replicas.length === 0)).toBe(true);
   });
 
-  it("are none while their binding is malformed", ({ expect }) => {
+  it("are null while their binding is malformed", ({ expect }) => {
     const stores = readStores({ ...MAIN, REDIS_NODES: "[", REDIS_SHARDS: "{}" });
     expect([storeNodes(stores), storeShards(stores)]).toEqual([null, null]);
   });

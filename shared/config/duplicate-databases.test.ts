@@ -11,7 +11,7 @@ function warnings(nodes: readonly object[], shards: readonly object[]): string[]
 }
 
 describe("a database that is listed twice", () => {
-  it("is found however its URL is written, and whatever the token", ({ expect }) => {
+  it("is detected regardless of URL spelling and token", ({ expect }) => {
     const nodes = [
       node("a", at("one.io")),
       node("b", at("two.io")),
@@ -29,7 +29,9 @@ describe("a database that is listed twice", () => {
     ]);
   });
 
-  it("is not another port or path, or a node that is also a shard", ({ expect }) => {
+  it("is not reported for another port or path, or for a node that is also a shard", ({
+    expect,
+  }) => {
     const nodes = [
       node("a", at("one.io")),
       node("b", at("one.io:8443")),

@@ -5,7 +5,7 @@ const HERE = "http://127.0.0.1:8787/session-store/session";
 const DEPLOYED = "https://api.example/session-store/session";
 
 describe("a list of origins", () => {
-  it("has an origin that it names, for any service", ({ expect }) => {
+  it("allows a listed origin, for any service", ({ expect }) => {
     const origins = ["https://app.example"];
     for (const url of [HERE, DEPLOYED]) {
       expect(isListed(origins, { origin: "https://app.example", url })).toBe(true);
@@ -20,7 +20,7 @@ describe("a list of origins", () => {
     "https://localhost:5173",
     "http://127.0.0.1:3000",
     "http://[::1]:3000",
-  ])("with localhost has %s, but only for a service on this machine", (origin, { expect }) => {
+  ])("with localhost allows %s, but only for a service on this machine", (origin, { expect }) => {
     expect(isListed(["localhost"], { origin, url: HERE })).toBe(true);
     expect(isListed(["localhost"], { origin, url: "http://localhost/" })).toBe(true);
     expect(isListed(["localhost"], { origin, url: DEPLOYED })).toBe(false);
@@ -35,7 +35,7 @@ describe("a list of origins", () => {
     "http://192.168.1.2:3000",
     "null",
     "",
-  ])("with localhost does not have %s", (origin, { expect }) => {
+  ])("with localhost does not allow %s", (origin, { expect }) => {
     expect(isListed(["localhost"], { origin, url: HERE })).toBe(false);
   });
 });

@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { isTimingSafeEqual } from "./signatures.ts";
 
-describe("two texts", () => {
-  it("are the same if all their characters are", ({ expect }) => {
+describe("two strings", () => {
+  it("are equal if all their characters are", ({ expect }) => {
     fc.assert(
       fc.property(fc.string(), fc.string(), (a, b) => {
         expect(isTimingSafeEqual(a, b)).toBe(a === b);

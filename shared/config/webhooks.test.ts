@@ -17,13 +17,13 @@ describe("WEBHOOKS", () => {
     ["secret", "A".repeat(44)],
     ["previousSecret", "whsec_c2hvcnQ="],
     ["topic", "a/b"],
-  ])("refuses the %s %s, and does not repeat it", ([field = "", value = ""], { expect }) => {
+  ])("rejects the %s %s, and does not echo it", ([field = "", value = ""], { expect }) => {
     const { webhooks } = read({ ...hook, [field]: value }).faults;
     expect(webhooks?.sentence).toContain(`WEBHOOKS.0.${field} is malformed`);
     expect(webhooks?.sentence).not.toContain(value);
   });
 
-  it("refuses two addresses for one group", ({ expect }) => {
+  it("rejects two URLs for one group", ({ expect }) => {
     expect(read(hook, { ...hook, url: "https://b.example/" }).faults.webhooks?.sentence).toContain(
       "same",
     );

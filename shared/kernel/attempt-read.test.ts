@@ -17,7 +17,7 @@ describe("a read", () => {
     return { send, timeouts };
   };
 
-  it("is sent again after a lost response, with more time", async ({ expect }) => {
+  it("is retried after a lost response, with a longer timeout", async ({ expect }) => {
     const { attempts } = slowWorld();
     const { send, timeouts } = asking(LOST, "value");
     expect(await attemptRead(attempts, send)).toBe("value");
@@ -31,9 +31,7 @@ describe("a read", () => {
     expect(timeouts.length).toBe(READ_ATTEMPTS_MAX);
   });
 
-  it("is not sent again when the circuit is open, or when a retry cannot help", async ({
-    expect,
-  }) => {
+  it("is not retried when the circuit is open, or when a retry cannot help", async ({ expect }) => {
     const refusals = ["NOAUTH", "WRONGPASS", "NOPERM", "28P01", "28000", "42501", "25006", "3D000"];
     const finals = refusals.map((code) => failure("refused", "not_applied", code));
     for (const final of [OPEN, ...finals]) {
@@ -44,7 +42,7 @@ describe("a read", () => {
     }
   });
 
-  it("has an unknown outcome if one of its attempts had", async ({ expect }) => {
+  it("has an unknown outcome if any of its attempts had one", async ({ expect }) => {
     for (const final of [OPEN, failure("refused", "not_applied", "NOAUTH")]) {
       const { attempts } = slowWorld();
       const { send } = asking(LOST, final);
@@ -54,7 +52,7 @@ describe("a read", () => {
     }
   });
 
-  it("is not sent again when the deadline leaves no time", async ({ expect }) => {
+  it("is not retried when the deadline leaves no time", async ({ expect }) => {
     const { attempts, pass } = slowWorld({ deadlineMs: 700 });
     const { send, timeouts } = asking(LOST);
     const slow = async (timeoutMs: number) => {

@@ -33,7 +33,7 @@ function store(...script: readonly (Reply | Expired | Error)[]) {
 }
 
 describe("a write", () => {
-  it("answers with the first definite reply", async ({ expect }) => {
+  it("returns the first definite reply", async ({ expect }) => {
     const { attempts, slept } = slowWorld();
     const { send, sent } = store(DONE);
     const written = await attemptWrite("redis", attempts, send);
@@ -50,16 +50,14 @@ describe("a write", () => {
     expect(sent.map(({ expiresAtMs }) => expiresAtMs)).toEqual([EXPIRY_MS, EXPIRY_MS]);
   });
 
-  it("stays unambiguous after refusals that cannot have changed anything", async ({ expect }) => {
+  it("stays unambiguous after rejections that cannot have changed anything", async ({ expect }) => {
     const { attempts } = slowWorld();
     const { send } = store(LOADING, LOADING, DONE);
     const written = await attemptWrite("redis", attempts, send);
     expect(written).toEqual({ reply: DONE, wasAmbiguous: false });
   });
 
-  it("gives each attempt twice the time of the one before, up to the expiry", async ({
-    expect,
-  }) => {
+  it("doubles the timeout with each attempt, up to the expiry", async ({ expect }) => {
     const { attempts, pass } = slowWorld();
     const timeouts: number[] = [];
     const slow = async ({ timeoutMs }: WriteAttempt): Promise<Reply> => {
@@ -73,7 +71,7 @@ describe("a write", () => {
     expect(timeouts[2]).toBeLessThan(400);
   });
 
-  it("says why the store refused it, not that the last attempt had too little time", async ({
+  it("reports the store's rejection, not the last attempt's truncated timeout", async ({
     expect,
   }) => {
     const { attempts, pass } = slowWorld();
@@ -93,7 +91,7 @@ describe("a write", () => {
     expect([error.storeCode, error.outcome, sent.length]).toEqual(["NOPERM", "not_applied", 1]);
   });
 
-  it("does not ask a store whose circuit is open", async ({ expect }) => {
+  it("does not call a store whose circuit is open", async ({ expect }) => {
     const { attempts, clock } = slowWorld();
     const { send, sent } = store(OPEN);
     const error = await thrownBy(attemptWrite("redis", attempts, send));
@@ -153,7 +151,7 @@ describe("a write", () => {
     expect(sent.map(({ expiresAtMs }) => expiresAtMs)).toEqual([EXPIRY_MS, EXPIRY_MS]);
   });
 
-  it("gives up when the store refuses the second one as expired too", async ({ expect }) => {
+  it("gives up when the store also rejects the second attempt as expired", async ({ expect }) => {
     const { attempts } = slowWorld();
     const { send, sent } = store({ kind: "expired", storeNowMs: START_MS });
     const error = await thrownBy(attemptWrite("redis", attempts, send));
@@ -207,7 +205,7 @@ describe("a write", () => {
     }
   });
 
-  it("always reports an outcome that is true, whatever the store answers", async ({ expect }) => {
+  it("always reports an accurate outcome, whatever the store replies", async ({ expect }) => {
     const answer = fc.oneof(
       fc.constantFrom<Reply | Error>(DONE, { kind: "refused" }, LOST, LOADING, OPEN),
       fc

@@ -3,7 +3,7 @@ import { describe, it } from "vitest";
 import { boundedCache } from "./bounded-cache.ts";
 
 describe("a bounded cache", () => {
-  it("keeps an entry for its time and not a millisecond longer", ({ expect }) => {
+  it("retains an entry for exactly its TTL", ({ expect }) => {
     const cache = boundedCache<string>({ entriesMax: 2, ttlMs: 100 });
     cache.set("a", "1", 0);
     expect([cache.get("a", 99), cache.get("a", 100), cache.get("a", 99)]).toEqual([

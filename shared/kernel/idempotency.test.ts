@@ -17,11 +17,11 @@ describe("operations", () => {
     expect(callerOperationId("scores", "K")).not.toBe(id);
   });
 
-  it("of callers and of Workers never have the same id", ({ expect }) => {
+  it("from callers and from Workers never have the same ID", ({ expect }) => {
     expect(workerOperationId("x")).toBe("worker-x");
   });
 
-  it("with an idempotency key are kept for a day, with a fingerprint of the request", ({
+  it("with an idempotency key are retained for a day, with a fingerprint of the request", ({
     expect,
   }) => {
     const caller = { idempotencyKey: "k", scope: "scores" };
@@ -33,12 +33,12 @@ describe("operations", () => {
     });
   });
 
-  it("are kept for a minute if their key says so", ({ expect }) => {
+  it("are retained for a minute if their key has the minute prefix", ({ expect }) => {
     const caller = { idempotencyKey: `${MINUTE_KEY_PREFIX}k`, scope: "scores" };
     expect(createOperation("n", caller, () => "print")).toMatchObject({ resultTtlMs: 60_000 });
   });
 
-  it("without an idempotency key are kept for a moment, without a fingerprint", ({ expect }) => {
+  it("without an idempotency key are retained briefly, without a fingerprint", ({ expect }) => {
     const never = () => {
       throw new Error("a fingerprint was taken");
     };

@@ -25,14 +25,14 @@ describe("writers of one key", () => {
     expect(order).toEqual(["a begins", "c begins", "c ends", "a ends", "b begins", "b ends"]);
   });
 
-  it("do not skip one that is only far from the store", async ({ expect }) => {
+  it("do not skip a writer that is merely far from the store", async ({ expect }) => {
     const { world, order, write } = begin();
     const names = ["a", "b", "c"];
     await world.run(Promise.all(names.map((name) => write(name, "k", 1_050))));
     expect(order).toEqual(names.flatMap((name) => [`${name} begins`, `${name} ends`]));
   });
 
-  it("skip one that never ends", async ({ expect }) => {
+  it("skip a writer that never finishes", async ({ expect }) => {
     const { world, order, write } = begin();
     await world.run(write("earlier", "k", 10));
     order.length = 0;
@@ -42,7 +42,7 @@ describe("writers of one key", () => {
     expect(world.clock()).toBeLessThan(1_000_600);
   });
 
-  it("are forgotten if they never end and nobody writes their key again", ({ expect }) => {
+  it("are evicted if they never finish and their key is not written again", ({ expect }) => {
     const { order, write } = begin();
     for (let key = 0; key <= KEYS_MAX; key += 1) void write("cancelled", `k${key}`, 60_000);
     order.length = 0;

@@ -4,7 +4,7 @@ import { CLAIM_MS_MAX, MemoryBudget } from "./memory-budget.ts";
 const budget = () => new MemoryBudget({ bytesMax: 100, reservedBytes: 20, largeBytes: 10 });
 
 describe("the memory of an isolate", () => {
-  it("is given to claims as long as there is room", ({ expect }) => {
+  it("is granted to claims as long as there is room", ({ expect }) => {
     const memory = budget();
     const [first, second] = [memory.begin(0), memory.begin(0)];
     expect(memory.resize(first, 50, 0)).toBe(true);
@@ -15,7 +15,7 @@ describe("the memory of an isolate", () => {
     expect(memory.usedBytes).toBe(70);
   });
 
-  it("has room for small claims while large ones are refused", ({ expect }) => {
+  it("has room for small claims while large claims are rejected", ({ expect }) => {
     const memory = budget();
     expect(memory.resize(memory.begin(0), 80, 0)).toBe(true);
     expect(memory.resize(memory.begin(0), 11, 0)).toBe(false);
@@ -24,7 +24,7 @@ describe("the memory of an isolate", () => {
     }
   });
 
-  it("gets back what was claimed, once", ({ expect }) => {
+  it("is released only once per claim", ({ expect }) => {
     const memory = budget();
     const [first, second] = [memory.begin(0), memory.begin(0)];
     memory.resize(first, 50, 0);
@@ -33,7 +33,7 @@ describe("the memory of an isolate", () => {
     expect(memory.usedBytes).toBe(30);
   });
 
-  it("gets back the claims of requests that ended without a word", ({ expect }) => {
+  it("is reclaimed from requests that were silently cancelled", ({ expect }) => {
     const memory = budget();
     const [lost, running] = [memory.begin(0), memory.begin(1)];
     memory.resize(lost, 50, 0);

@@ -26,7 +26,7 @@ async function writeTo(status: number, message: string) {
   return { said: [fault, outcome, storeCode], requests, breaker: database.breaker.state(0) };
 }
 
-describe("what Neon refuses before it sends the statement", () => {
+describe("an error that Neon returns before it sends the statement", () => {
   const compute =
     "Your account or project has exceeded the compute time quota. Upgrade your plan to increase limits.";
   const final = [
@@ -63,7 +63,7 @@ describe("what Neon refuses before it sends the statement", () => {
     [500, "Couldn't connect to compute node", "unreachable", null],
   ] as const;
   for (const [status, message, fault, storeCode] of passing) {
-    it(`is asked again, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
+    it(`is retried, and nothing was applied: ${status} ${message}`, async ({ expect }) => {
       const { said, requests } = await writeTo(status, message);
       expect(said).toEqual([fault, "not_applied", storeCode]);
       expect(requests).toBeGreaterThan(1);
@@ -71,7 +71,7 @@ describe("what Neon refuses before it sends the statement", () => {
   }
 });
 
-describe("what Neon says after it has sent the statement", () => {
+describe("an error that Neon returns after it has sent the statement", () => {
   const unknown = [
     [400, "error communicating with the server: connection closed", "unreachable", null],
     [400, "08P01 Query cancelled, connection was terminated", "refused", "08P01"],
@@ -79,7 +79,7 @@ describe("what Neon says after it has sent the statement", () => {
     [502, "Bad gateway", "unreachable", null],
   ] as const;
   for (const [status, message, fault, storeCode] of unknown) {
-    it(`leaves open whether it was applied: ${status} ${message}`, async ({ expect }) => {
+    it(`has an unknown outcome: ${status} ${message}`, async ({ expect }) => {
       expect((await writeTo(status, message)).said).toEqual([fault, "unknown", storeCode]);
     });
   }

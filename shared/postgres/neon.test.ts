@@ -57,7 +57,7 @@ async function countOf(name: string): Promise<string | null> {
 }
 
 describe("the Neon adapter", () => {
-  it("gives every column as Postgres' own text", async ({ expect }) => {
+  it("returns every column in Postgres' text format", async ({ expect }) => {
     const { port } = connect();
     const sql = `SELECT 1 AS int, 9007199254740993 AS big, true AS bool, 1.10 AS numeric,
       '{"b": 1, "a":2}'::jsonb AS jsonb, '{"b": 1,"a":2}'::json AS json,
@@ -77,7 +77,7 @@ describe("the Neon adapter", () => {
     ]);
   });
 
-  it("finds a local endpoint by the machine's own name", async ({ expect }) => {
+  it("finds a local endpoint by the machine's hostname", async ({ expect }) => {
     const url = new URL(stores.databaseUrl);
     url.hostname = "localhost";
     const { port } = connect({ url: url.href });
@@ -100,7 +100,7 @@ describe("the Neon adapter", () => {
     expect(traffic.spent()).toMatchObject({ trips: 1, requests: 1 });
   });
 
-  describe("when the way to the database fails", () => {
+  describe("when the network to the database fails", () => {
     const GIVEN_MS = 1_000;
     const LATE_MS = 2_000;
     type Injected = Omit<FaultSpec, "target" | "count">;
@@ -114,7 +114,7 @@ describe("the Neon adapter", () => {
       ["a front that fails", { kind: "error", status: 500, message: "no" }, "unreachable", false],
     ];
     for (const [name, injected, fault, isApplied] of cases) {
-      it(`calls ${name} ${fault}, outcome unknown`, async ({ expect }) => {
+      it(`classifies ${name} as ${fault}, with outcome unknown`, async ({ expect }) => {
         const { port } = connect();
         inject({ ...injected, count: 1 });
         const error = await inTime(LATE_MS, errorOf(raise(port, name, GIVEN_MS)));
@@ -129,7 +129,7 @@ describe("the Neon adapter", () => {
     }
   });
 
-  it("keeps the SQLSTATE of a refused statement, with the outcome not_applied", async ({
+  it("keeps the SQLSTATE of a rejected statement, with the outcome not_applied", async ({
     expect,
   }) => {
     const { port, breaker } = connect();
@@ -176,7 +176,7 @@ describe("the Neon adapter", () => {
     }
   });
 
-  it("puts no statement, value or text of the database into an error", async ({ expect }) => {
+  it("puts no statement, value or database message into an error", async ({ expect }) => {
     const { port } = connect();
     const password = new URL(stores.databaseUrl).password;
     const inject1 = (fault: Omit<FaultSpec, "target">) => inject({ ...fault, count: 1 });
@@ -198,7 +198,7 @@ describe("the Neon adapter", () => {
     }
   });
 
-  it("never shows a refused password", async ({ expect }) => {
+  it("never shows a rejected password", async ({ expect }) => {
     const url = new URL(stores.databaseUrl);
     url.password = CANARY;
     const error = await errorOf(connect({ url: url.href }).port.query("SELECT 1", []));
@@ -206,7 +206,7 @@ describe("the Neon adapter", () => {
     expect(`${error.stack}${JSON.stringify(error)}`).not.toContain(CANARY);
   });
 
-  it("treats an incomplete answer as a timeout", async ({ expect }) => {
+  it("treats an incomplete response as a timeout", async ({ expect }) => {
     const server = createServer((_, response) => {
       response.writeHead(200, { "Content-Length": "100" }).write('{"rows":');
     });
@@ -237,7 +237,7 @@ describe("the Neon adapter", () => {
     expect(stores.http.counters().requests).toBe(before);
   });
 
-  it("stops asking a database that has failed too often in a row", async ({ expect }) => {
+  it("stops calling a database that has failed too often in a row", async ({ expect }) => {
     let nowMs = 0;
     const { port, breaker } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN });
@@ -253,7 +253,7 @@ describe("the Neon adapter", () => {
     expect(await port.query("SELECT 1 AS one", [])).toEqual([{ one: "1" }]);
   });
 
-  it("starts counting failures again after any answer", async ({ expect }) => {
+  it("resets the failure count after any response", async ({ expect }) => {
     let nowMs = 0;
     const { port, breaker } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN - 1 });
@@ -267,7 +267,7 @@ describe("the Neon adapter", () => {
     expect(breaker.state(nowMs)).toBe("closed");
   });
 
-  it("goes on asking a database that answers with refusals", async ({ expect }) => {
+  it("keeps calling a database that responds with rejections", async ({ expect }) => {
     let nowMs = 0;
     const { port, breaker } = connect({ clock: () => nowMs });
     for (let refusals = 0; refusals <= FAILURES_TO_OPEN; refusals += 1) {
@@ -318,7 +318,7 @@ describe("the statements of one tick", () => {
     expect([await requestsOf(2, large), await requestsOf(3, large)]).toEqual([1, 2]);
   });
 
-  it("do not fail because of a neighbor", async ({ expect }) => {
+  it("do not fail because of another statement in the batch", async ({ expect }) => {
     expect(await together(casts("1", "two", "3"))).toEqual(["1", "22P02", "3", 4]);
     const missing = ["SELECT $1 FROM missing", "1"] as const;
     expect(await together([missing, ...casts("2")])).toEqual(["42P01", "2", 3]);
@@ -333,7 +333,7 @@ describe("the statements of one tick", () => {
     expect(await together(casts("1", "2"))).toEqual(["1", "2", 1]);
   });
 
-  it("are not sent again after an error that applies to all of them", async ({ expect }) => {
+  it("are not resent after an error that applies to all of them", async ({ expect }) => {
     const missing = ["SELECT $1 FROM missing", "1"] as const;
     expect(await together([missing, missing])).toEqual(["42P01", "42P01", 1]);
   });

@@ -33,7 +33,7 @@ it.for([
   ["[::1]:7426/db", "http://[::1]:7426/sql"],
   ["ep.eu.neon.example:7426/db", "https://api.eu.neon.example/sql"],
   ["ep.eu.neon.example:443/db?sslmode=disable", "https://api.eu.neon.example/sql"],
-])("addresses a query for %s to %s", async ([address, url], { expect }) => {
+])("sends a query for %s to %s", async ([address, url], { expect }) => {
   await sqlOverHttp(`postgres://user:password@${address}`)([SELECT], null);
   expect(requested).toEqual([url]);
 });

@@ -30,18 +30,18 @@ function cachedOver(stored: string | null, cachedConfig: number) {
 }
 
 describe("a call with a cached configuration", () => {
-  it("is made once when the cache is right", async ({ expect }) => {
+  it("is made once when the cache is current", async ({ expect }) => {
     const { call, used } = cachedOver("1", 1);
     expect([await call(), used]).toEqual([{ kind: "done" }, [1]]);
   });
 
-  it("is repeated with the stored configuration when the cache is outdated", async ({ expect }) => {
+  it("is retried with the stored configuration when the cache is stale", async ({ expect }) => {
     const { call, used } = cachedOver("2", 1);
     expect([await call(), used]).toEqual([{ kind: "done" }, [1, 2]]);
     expect([await call(), used]).toEqual([{ kind: "done" }, [1, 2, 2]]);
   });
 
-  it("returns null when there is no configuration any more", async ({ expect }) => {
+  it("returns null when the configuration has been deleted", async ({ expect }) => {
     expect(await cachedOver(null, 1).call()).toBeNull();
   });
 

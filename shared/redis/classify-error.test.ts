@@ -3,8 +3,8 @@ import { classifyRedisError } from "./classify-error.ts";
 
 const SCRIPT = " script: e1391e42d1b1f1bfb9ba0d9c0c0d6ddc0e0e0a11, on @user_script:12.";
 
-describe("an error of the store", () => {
-  it("that names a limit of the plan has refused the whole command", ({ expect }) => {
+describe("a store error", () => {
+  it("that names a plan limit means that the whole command was rejected", ({ expect }) => {
     const codes = {
       "ERR max requests limit exceeded. Limit: 500000, Usage: 500006. See https://upstash.com/docs for details":
         "MAX_REQUESTS",
@@ -21,7 +21,7 @@ describe("an error of the store", () => {
     }
   });
 
-  it("that stopped a script may have come after a first change", ({ expect }) => {
+  it("that aborted a script may follow a partial change", ({ expect }) => {
     const full = classifyRedisError(`ERR DB capacity quota exceeded.${SCRIPT}`);
     expect(full).toEqual({ storeCode: "OOM", outcome: "unknown" });
     for (const error of ["ERR max single record size exceeded", "ERR value is not an integer"]) {
@@ -29,9 +29,7 @@ describe("an error of the store", () => {
     }
   });
 
-  it("inside a script on Upstash keeps its code, and may have come after a first change", ({
-    expect,
-  }) => {
+  it("inside a script on Upstash keeps its code, and may follow a partial change", ({ expect }) => {
     const trace = "\nstack traceback:\n\t[G]: in function 'call'\n\t@user_script:2: in main chunk";
     const codes = {
       "ERR DB capacity quota exceeded. Threshold: 268435456 bytes, Usage: 268447091 bytes.": "OOM",
@@ -49,13 +47,13 @@ describe("an error of the store", () => {
     }
   });
 
-  it("that says that the store cannot work now has changed nothing", ({ expect }) => {
+  it("that reports temporary unavailability means that nothing has changed", ({ expect }) => {
     for (const storeCode of ["LOADING", "BUSY", "MASTERDOWN", "READONLY", "OOM"]) {
       expect(classifyRedisError(`${storeCode} why`)).toEqual({ storeCode, outcome: "not_applied" });
     }
   });
 
-  it("is none of Redis when it has no code", ({ expect }) => {
+  it("is not a Redis error if it has no code", ({ expect }) => {
     for (const error of ["Too many requests", "undefined", ""])
       expect(classifyRedisError(error)).toBeNull();
   });

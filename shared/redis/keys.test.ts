@@ -21,7 +21,7 @@ const place = fc.record({
 });
 
 describe("a store key", () => {
-  it("names instance, pattern, node, tenant and parts, and reads as they do", ({ expect }) => {
+  it("lists instance, pattern, node, tenant and parts in readable form", ({ expect }) => {
     expect(storeKey(SPACE, "board", "weekly~2026.W47")).toBe(
       "main:leaderboard:-:acme:board:weekly~2026.W47",
     );
@@ -61,13 +61,13 @@ describe("a store key", () => {
     );
   });
 
-  it("refuses text that is not well-formed Unicode", ({ expect }) => {
+  it("rejects text that is not well-formed Unicode", ({ expect }) => {
     expect(() => storeKey(SPACE, "\ud800")).toThrow(URIError);
   });
 });
 
 describe("a tenant's key", () => {
-  it("ends the store key of its record, encoded in the same way", ({ expect }) => {
+  it("is the suffix of its record's store key, with the same encoding", ({ expect }) => {
     expect(tenantKey("a:b", "ü")).toBe("a%3Ab:%C3%BC");
     expect(stripTenant("a%3Ab:%C3%BC")).toBe("ü");
     fc.assert(

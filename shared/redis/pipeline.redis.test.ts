@@ -96,7 +96,7 @@ describe("the calls of one tick", () => {
     ]);
   });
 
-  it("are split by number and by size, and a slow command goes alone", async ({ expect }) => {
+  it("are split by number and by size, and a slow command is sent alone", async ({ expect }) => {
     const { port, sizes } = connect();
     const count = 66;
     const indexes = Array.from({ length: count }, (_, index) => String(index));
@@ -110,7 +110,7 @@ describe("the calls of one tick", () => {
     expect(sizes()).toEqual([64, 2, 2, 1, 2, 1]);
   });
 
-  it("time out one by one, without ending the request of the others", async ({ expect }) => {
+  it("time out individually, without aborting the shared request", async ({ expect }) => {
     const { port, sizes } = connect();
     inject({ kind: "delay-response", delayMs: 200 });
     const hasty = port.command(["PING"], { timeoutMaxMs: 20 }).catch(summary);
@@ -149,7 +149,7 @@ describe("a lost pipeline", () => {
   );
 });
 
-describe("a pipeline with scripts that Redis does not know", () => {
+describe("a pipeline with scripts that Redis has not cached", () => {
   const script = (name: string) =>
     defineScript<[], [number], string>(
       `#!lua flags=allow-key-locking\nreturn '${name}' .. ARGV[1]\n`,
@@ -173,7 +173,7 @@ describe("a pipeline with scripts that Redis does not know", () => {
 });
 
 describe("a pipeline whose response is too large", () => {
-  it("has its reads sent again in smaller ones, which stay small for a while", async ({
+  it("has its reads resent in smaller pipelines, which stay small for a while", async ({
     expect,
   }) => {
     let nowMs = 0;
@@ -187,7 +187,7 @@ describe("a pipeline whose response is too large", () => {
     expect(sizes()).toEqual([8, 2, 2, 2, 2, 8]);
   });
 
-  it("is a lost response for its writes, which may be retried", async ({ expect }) => {
+  it("counts as a lost response for its writes, which may be retried", async ({ expect }) => {
     const { port } = connect();
     const write = () => port.command(["INCR", "count"], PATIENT).catch(summary);
     inject({ ...TOO_LARGE, count: 2 });

@@ -6,7 +6,7 @@ import { upstashDatabase } from "./upstash.ts";
 
 const { redis: stores, direct } = useTestStores("redis");
 
-it("sends no read that a replica of the database may answer", async ({ expect }) => {
+it("sends no read that a replica may serve", async ({ expect }) => {
   const traffic = storeTraffic(() => performance.now());
   const deadline = deadlineAfter(Date.now, 10_000);
   const port = upstashDatabase(stores, Date.now).port({ traffic, deadline });

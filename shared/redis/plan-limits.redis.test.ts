@@ -37,7 +37,7 @@ function connect() {
   };
 }
 
-describe("a limit of the plan", () => {
+describe("a plan limit", () => {
   const limits = [
     [USED_UP, 400, "MAX_REQUESTS"],
     [FULL, 400, "OOM"],
@@ -58,7 +58,7 @@ describe("a limit of the plan", () => {
     });
   }
 
-  it("on commands is asked about once a second, whoever calls", async ({ expect }) => {
+  it("on commands is probed once a second, across all callers", async ({ expect }) => {
     const { database, port, pass, write } = connect();
     stores.faults.add({ target: "main", kind: "error", status: 400, message: USED_UP, count: 1 });
     const before = requests();
@@ -72,18 +72,18 @@ describe("a limit of the plan", () => {
   });
 });
 
-describe("a store that runs full in the middle of a script", () => {
+describe("a store that fills up in the middle of a script", () => {
   const run = async (last: string) => {
     const source = `#!lua flags=allow-key-locking\nredis.call('SET', KEYS[1], 1)\n${last}\n`;
     await defineScript<[string], [], number>(source, integer)(connect().port, ["half"], []);
   };
 
-  it("has applied nothing if the script says so itself", async ({ expect }) => {
+  it("has applied nothing if the script itself reports the error", async ({ expect }) => {
     const undone = run(`redis.call('DEL', KEYS[1]) return { err = '${FULL}' }`);
     await expect(undone).rejects.toMatchObject({ storeCode: "OOM", outcome: "not_applied" });
   });
 
-  it("may have applied a part if the script was stopped", async ({ expect }) => {
+  it("may have applied a part if the script was aborted", async ({ expect }) => {
     const stopped = run(`error({ err = '${FULL}' })`);
     await expect(stopped).rejects.toMatchObject({ storeCode: "OOM", outcome: "unknown" });
   });

@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { expired, integer, list, MalformedReply, nullable, text } from "./reply.ts";
 
 describe("reading a reply", () => {
-  it("takes integers as numbers and as digits", ({ expect }) => {
+  it("accepts integers as numbers and as digit strings", ({ expect }) => {
     expect([integer(7), integer("-7"), integer(String(Number.MAX_SAFE_INTEGER))]).toEqual([
       7,
       -7,
@@ -10,13 +10,13 @@ describe("reading a reply", () => {
     ]);
   });
 
-  it("refuses numbers that are not safe integers", ({ expect }) => {
+  it("rejects numbers that are not safe integers", ({ expect }) => {
     for (const reply of ["", "1.5", "9007199254740992", "1e3", "x", 1.5, null, undefined, [1]]) {
       expect(() => integer(reply), String(reply)).toThrow(MalformedReply);
     }
   });
 
-  it("reads text and lists, and refuses anything else", ({ expect }) => {
+  it("reads text and lists, and rejects anything else", ({ expect }) => {
     expect([text("a"), list([1, "b"])]).toEqual(["a", [1, "b"]]);
     for (const reply of [1, null, undefined, ["a"]])
       expect(() => text(reply)).toThrow(MalformedReply);
@@ -33,7 +33,7 @@ describe("reading a reply", () => {
     expect(() => nullable(1, text)).toThrow(MalformedReply);
   });
 
-  it("reads the refusal of an expired write", ({ expect }) => {
+  it("reads the rejection of an expired write", ({ expect }) => {
     expect(expired(["expired", 7])).toEqual({ kind: "expired", storeNowMs: 7 });
     for (const reply of [["expired"], ["done", 7], "expired", null]) {
       expect(() => expired(reply)).toThrow(MalformedReply);

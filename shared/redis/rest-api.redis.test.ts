@@ -109,7 +109,7 @@ describe("the adapter", () => {
   );
 
   it.for(REQUESTS)(
-    "aborts $name, and does not take that for a reply",
+    "aborts $name, and does not mistake that for a reply",
     async ({ commands }, { expect }) => {
       const fetch = vi.spyOn(globalThis, "fetch");
       const signal = AbortSignal.abort("late");
@@ -118,7 +118,9 @@ describe("the adapter", () => {
     },
   );
 
-  it("classifies an error by the store's words, not by the command's", async ({ expect }) => {
+  it("classifies an error by the store's message, not by the command's text", async ({
+    expect,
+  }) => {
     const { ours } = connect();
     expect(await ours(["evalsha", "0".repeat(40), 0, "Too many subrequests"])).toEqual([
       "NOSCRIPT",

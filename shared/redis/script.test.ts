@@ -22,7 +22,7 @@ function portAnswering(reply: RedisReply) {
 }
 
 describe("defining a script", () => {
-  it("refuses a script that would lock the whole database", ({ expect }) => {
+  it("rejects a script that would lock the whole database", ({ expect }) => {
     const wrong = [
       "return 1",
       "\n#!lua flags=allow-key-locking\nreturn 1",
@@ -36,7 +36,7 @@ describe("defining a script", () => {
     }
   });
 
-  it("knows from the first line whether replicas may run it", async ({ expect }) => {
+  it("determines from the first line whether replicas may run it", async ({ expect }) => {
     for (const [source, isReadOnly] of [
       [WRITE, false],
       [READ, true],
@@ -58,7 +58,7 @@ describe("defining a script", () => {
     ]);
   });
 
-  it("reports a reply of an unexpected shape as garbage, with a true outcome", async ({
+  it("reports a reply of an unexpected shape as garbage, with an accurate outcome", async ({
     expect,
   }) => {
     for (const [source, outcome] of [
@@ -75,7 +75,7 @@ describe("defining a script", () => {
     }
   });
 
-  it("throws a bug of the decoder as it is", async ({ expect }) => {
+  it("rethrows a bug in the decoder unchanged", async ({ expect }) => {
     const { redis } = portAnswering(1);
     const run = defineScript<[string], [], number>(WRITE, () => {
       throw new TypeError("bug");

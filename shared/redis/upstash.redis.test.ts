@@ -86,7 +86,7 @@ describe("the Upstash adapter", () => {
     expect(await port.command(["GET", "no such key"])).toBeNull();
   });
 
-  it("sends one request for a call, and one more for a script Redis does not know", async ({
+  it("sends one request for a call, and one more for a script that Redis has not cached", async ({
     expect,
   }) => {
     const source = "#!lua flags=allow-key-locking\nreturn {KEYS[1], ARGV[1], 'adapter'}\n";
@@ -108,9 +108,7 @@ describe("the Upstash adapter", () => {
     ]);
   });
 
-  it("sends a reading script in the form that replicas take to replicas only", async ({
-    expect,
-  }) => {
+  it("sends EVALSHA_RO only to replicas", async ({ expect }) => {
     const source = "#!lua flags=no-writes,allow-key-locking\nreturn redis.call('GET', KEYS[1])\n";
     const read = defineScript<[string], [], string>(source, text);
     await direct.set("readable", "yes");
@@ -122,7 +120,7 @@ describe("the Upstash adapter", () => {
     expect(await direct.info("commandstats")).toContain("cmdstat_evalsha:calls=1");
   });
 
-  describe("when the way to the store fails", () => {
+  describe("when the network to the store fails", () => {
     const unanswered = { outcome: "unknown", storeCode: null, dependency: "redis" };
     type Injected = Omit<FaultSpec, "target" | "count">;
     const cases: readonly [name: string, Injected, fault: string, applied: boolean][] = [
@@ -135,7 +133,7 @@ describe("the Upstash adapter", () => {
       ["a front that fails", { kind: "error", status: 503, message: "no" }, "unreachable", false],
     ];
     for (const [name, injected, fault, isApplied] of cases) {
-      it(`calls ${name} ${fault}, outcome unknown`, async ({ expect }) => {
+      it(`classifies ${name} as ${fault}, with outcome unknown`, async ({ expect }) => {
         const { port } = connect();
         const key = `fault:${injected.kind}`;
         await direct.del(key);
@@ -148,7 +146,7 @@ describe("the Upstash adapter", () => {
     }
   });
 
-  describe("when the store answers with an error", () => {
+  describe("when the store replies with an error", () => {
     const cases: readonly [message: string, storeCode: string, outcome: string][] = [
       ["OOM command not allowed when used memory > 'maxmemory'.", "OOM", "not_applied"],
       ["LOADING Redis is loading the dataset in memory", "LOADING", "not_applied"],
@@ -156,7 +154,9 @@ describe("the Upstash adapter", () => {
       ["ERR value is not an integer or out of range", "ERR", "unknown"],
     ];
     for (const [message, storeCode, outcome] of cases) {
-      it(`keeps the code of "${message}" and calls its outcome ${outcome}`, async ({ expect }) => {
+      it(`keeps the code of "${message}" and reports the outcome ${outcome}`, async ({
+        expect,
+      }) => {
         const { port } = connect();
         inject({ kind: "error", count: 1, status: 400, message });
         const error = await errorOf(incr(port, "k"));
@@ -174,7 +174,7 @@ describe("the Upstash adapter", () => {
     });
   });
 
-  it("puts no command, value or text of the store into an error", async ({ expect }) => {
+  it("puts no command, value or store message into an error", async ({ expect }) => {
     const { port } = connect();
     const faults: Omit<FaultSpec, "target">[] = [
       { kind: "refuse" },
@@ -194,7 +194,7 @@ describe("the Upstash adapter", () => {
     }
   });
 
-  it("treats an incomplete answer as a timeout", async ({ expect }) => {
+  it("treats an incomplete response as a timeout", async ({ expect }) => {
     const { port } = await connectTo((_, response) => {
       response.writeHead(200, { "Content-Length": "100" }).write('{"result":');
     });
@@ -202,7 +202,7 @@ describe("the Upstash adapter", () => {
     expect(error).toMatchObject({ fault: "timeout", outcome: "unknown" });
   });
 
-  it("bounds each of several calls at once by its own time", async ({ expect }) => {
+  it("gives each of several concurrent calls its own timeout", async ({ expect }) => {
     const { port } = connect();
     inject({ kind: "delay", delayMs: 300 });
     const outcomes = await Promise.all(
@@ -231,7 +231,7 @@ describe("the Upstash adapter", () => {
     expect(requests()).toBe(before);
   });
 
-  it("stops asking a store that has failed too often in a row, and reports not_applied", async ({
+  it("stops calling a store that has failed too often in a row, and reports not_applied", async ({
     expect,
   }) => {
     let nowMs = 0;
@@ -257,7 +257,7 @@ describe("the Upstash adapter", () => {
     expect(breaker.state(Date.now())).toBe("closed");
   });
 
-  it("aborts the requests that a store leaves unanswered", async ({ expect }) => {
+  it("aborts requests that get no response", async ({ expect }) => {
     const aborted: boolean[] = [];
     const { port } = await connectTo((_, response) => {
       const which = aborted.push(false) - 1;
@@ -272,7 +272,7 @@ describe("the Upstash adapter", () => {
     await expect.poll(() => aborted, { timeout: 20_000 }).toEqual([true, true, true]);
   });
 
-  it("does not count errors of a store that answers", async ({ expect }) => {
+  it("does not count error replies toward the circuit breaker", async ({ expect }) => {
     const { port, breaker } = connect();
     await direct.set("string", "x");
     for (let i = 0; i < 2 * FAILURES_TO_OPEN; i += 1) {

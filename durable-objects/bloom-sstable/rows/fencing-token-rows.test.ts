@@ -6,7 +6,7 @@ const under = (number: number) => ({
   condition: { kind: "none", fence: { lock: "jobs/a", number } } as const,
 });
 
-it("fencing tokens are checked in the order of writes, and kept for a day after a deletion", async ({
+it("fencing tokens are checked in write order, and retained for a day after a delete", async ({
   expect,
 }) => {
   let nowMs = 1_000_000;

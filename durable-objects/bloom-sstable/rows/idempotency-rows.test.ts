@@ -7,8 +7,8 @@ const opUntil = (untilMs: number, id: string): KnownOp => {
   return { id, body: "", nonce: "", untilMs, effect: "created", version: "1" };
 };
 
-describe("the remembered writes of a flushed log", () => {
-  it("are all saved, even if the first of them expire in the meantime", async ({ expect }) => {
+describe("the stored results of a flushed log", () => {
+  it("are all saved, even if the earliest expire in the meantime", async ({ expect }) => {
     const rows = new OpRows(nodeSql());
     rows.keep([opUntil(10, "before")], []);
     const ops = Array.from({ length: 501 }, (_, at) => opUntil(at < 500 ? 10 : 20, `w${at}`));

@@ -1,7 +1,7 @@
 import { it, onTestFinished, vi } from "vitest";
 import { r2Tables } from "./r2-tables.ts";
 
-it("gives up on every call that R2 leaves hanging, and on a hanging body", async ({ expect }) => {
+it("times out every hanging R2 call, and a hanging body", async ({ expect }) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const never = () => new Promise(() => {});

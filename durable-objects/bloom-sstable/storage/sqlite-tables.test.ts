@@ -10,7 +10,7 @@ describe("a table in SQLite", () => {
     expect(sql.all("SELECT name FROM sqlite_master WHERE type = 'index'")).toEqual([]);
   });
 
-  it("is unharmed by another table whose id has the same hash", async ({ expect }) => {
+  it("is unharmed by another table whose ID has the same hash", async ({ expect }) => {
     const sql = nodeSql();
     const tables = sqliteTables(sql);
     await tables.write("second", Uint8Array.of(1));

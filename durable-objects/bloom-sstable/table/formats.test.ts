@@ -31,7 +31,7 @@ function tableOf(entries: readonly KeyedEntry[]) {
 }
 
 describe("entries that do not expire", () => {
-  it("are stored in the same bytes as in earlier versions, and read from them", ({ expect }) => {
+  it("are encoded and decoded exactly as in earlier versions", ({ expect }) => {
     const { bytes, keys } = logRow(PREVIOUS, ENTRIES);
     const { meta, bytes: table } = tableOf(ENTRIES);
     expect({ bytes: hex(bytes), keys: hex(keys), table: hex(table) }).toEqual(EARLIER);
@@ -53,7 +53,7 @@ describe("an entry that expires", () => {
   it.for<[string, EntryContent]>([
     ["by itself", BRIEF],
     ["behind a lost one", new Lost({ sequence: 1, content: BRIEF })],
-  ])("%s is stored in versions that earlier software refuses", ([, content], { expect }) => {
+  ])("%s is stored in a format version that earlier releases reject", ([, content], { expect }) => {
     const entries = [{ key: "apple", sequence: PREVIOUS + 1, content }];
     const row = logRow(PREVIOUS, entries);
     const { meta, bytes } = tableOf([...entries, { key: "pear", sequence: 1, content: LOST }]);

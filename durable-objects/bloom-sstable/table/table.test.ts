@@ -10,7 +10,7 @@ import { TableWriter } from "./table.ts";
 const PROBES = 1_000_000;
 
 describe("a bloom filter", () => {
-  it(`is wrong of at most 1.1 times as many of ${PROBES} absent keys as theory says`, ({
+  it(`has at most 1.1 times the theoretical false positive rate over ${PROBES} absent keys`, ({
     expect,
   }) => {
     const keys = Array.from({ length: 20_000 }, (_, at) => `key-${at}`);
@@ -36,7 +36,7 @@ describe("bytes", () => {
     expect(reader.isAtEnd).toBe(true);
   });
 
-  it("have the checksum that RFC 3720 gives as an example", ({ expect }) => {
+  it("match the example checksum in RFC 3720", ({ expect }) => {
     expect(crc32c(new Uint8Array(32))).toBe(0x8a9136aa);
     expect(crc32c(new Uint8Array(32).fill(0xff))).toBe(0x62a8ab43);
     expect(crc32c(Uint8Array.from({ length: 32 }, (_, at) => at))).toBe(0x46dd794e);
@@ -46,7 +46,7 @@ describe("bytes", () => {
     expect(crc32c(new TextEncoder().encode("0123456789").subarray(1))).toBe(0xe3069283);
   });
 
-  it("keep texts apart that follow each other and have the same length", ({ expect }) => {
+  it("distinguish consecutive strings of the same length", ({ expect }) => {
     const texts = ["text/html", "text/html", "text/hcal", "", "text/html"];
     const writer = new ByteWriter();
     for (const text of texts) writer.text(text);
@@ -56,7 +56,7 @@ describe("bytes", () => {
 });
 
 describe("a table", () => {
-  it("with lost entries has version 3, which earlier Workers refuse to read", ({ expect }) => {
+  it("with lost entries has version 3, which earlier Workers reject", ({ expect }) => {
     const versionWith = (content: typeof LOST | null) => {
       const writer = new TableWriter({ blockBytes: 100, tableBytes: 100 });
       writer.add("a", { sequence: 1, content });
@@ -74,7 +74,7 @@ describe("a key as a byte string", () => {
     expect(texts.map(byteKey).toSorted((a, b) => (a < b ? -1 : 1))).toEqual(texts.map(byteKey));
   });
 
-  it("has an upper bound of all keys with that prefix, if there is one", ({ expect }) => {
+  it("has an upper bound for all keys with that prefix, if one exists", ({ expect }) => {
     expect(endOfPrefix("ab")).toBe("ac");
     expect(endOfPrefix("a\xff")).toBe("b");
     expect(endOfPrefix("\xff\xff")).toBeNull();

@@ -105,7 +105,7 @@ it("verify reads the tables themselves, not the cache", async ({ expect }) => {
   }
 });
 
-it("a read waits no more than 50 ms for Redis, however far away it may be", async ({ expect }) => {
+it("a read waits at most 50 ms for Redis, however distant it is", async ({ expect }) => {
   vi.useFakeTimers();
   const hanging = vi.spyOn(globalThis, "fetch").mockReturnValue(new Promise(() => {}));
   onTestFinished(() => {

@@ -19,8 +19,8 @@ function withoutDamage(store: TestStore): TestStore {
   return store.restarted();
 }
 
-describe("a damaged id or level column of the manifest", () => {
-  it("changes nothing, because the text of the row counts", async ({ expect }) => {
+describe("a damaged ID or level column in the manifest", () => {
+  it("has no effect, because the row's checksummed text takes precedence", async ({ expect }) => {
     const { store, model } = await filled(nodeSql());
     const levels = store.lsm.parts.state.levels;
     damage(store.sql, "manifest", "table_id", 0);
@@ -54,8 +54,8 @@ describe("a table whose id column is damaged while the store runs", () => {
   });
 });
 
-describe("a store that is closed", () => {
-  it("by a damaged row of the log opens without the writes of that row", async ({ expect }) => {
+describe("a store that damage has closed", () => {
+  it("reopens without the writes of a damaged log row", async ({ expect }) => {
     const { store } = await filled(nodeSql());
     damage(store.sql, "wal", "bytes", 1);
     damage(store.sql, "wal", "keys", 1);
@@ -67,7 +67,7 @@ describe("a store that is closed", () => {
     expect(await next.restarted().get("after")).toBe("1");
   });
 
-  it("by damage of its last writes never uses their versions again", async ({ expect }) => {
+  it("never reuses the versions of its damaged last writes", async ({ expect }) => {
     const { store } = await filled(nodeSql());
     for (const column of ["bytes", "keys"]) damage(store.sql, "wal", column, 2);
     const next = withoutDamage(store);
@@ -75,7 +75,7 @@ describe("a store that is closed", () => {
     expect(await next.restarted().get("new")).toBe("2");
   });
 
-  it("by a row of the log with a damaged number opens without its writes", async ({ expect }) => {
+  it("reopens without the writes of a log row with a damaged number", async ({ expect }) => {
     const { store } = await filled(nodeSql());
     for (const column of ["bytes", "keys"]) damage(store.sql, "wal", column, 0);
     store.sql.run("UPDATE wal SET last_sequence = 20 WHERE last_sequence = 7");
@@ -83,7 +83,7 @@ describe("a store that is closed", () => {
     expect(await Promise.all(found)).toEqual([null, "1", null, "1"]);
   });
 
-  it("by missing rows of the log opens with the other rows", async ({ expect }) => {
+  it("reopens with the remaining rows if log rows are missing", async ({ expect }) => {
     const { store } = await filled(nodeSql());
     store.sql.run("DELETE FROM wal WHERE last_sequence = 8");
     expect(() => store.restarted()).toThrow(Corrupt);
@@ -92,7 +92,7 @@ describe("a store that is closed", () => {
     expect(await Promise.all(found)).toEqual(["1", "2", "1", "1"]);
   });
 
-  it("by a damaged row of the manifest opens without that table", async ({ expect }) => {
+  it("reopens without the table of a damaged manifest row", async ({ expect }) => {
     const { store } = await filled(nodeSql());
     const [newest] = store.lsm.tables();
     const cells = cellsOf(store.sql, "manifest", "meta");
@@ -104,7 +104,7 @@ describe("a store that is closed", () => {
     expect(await Promise.all(found)).toEqual(["2", "1", "1"]);
   });
 
-  it("by damaged facts opens with all its data", async ({ expect }) => {
+  it("reopens with all its data if its metadata is damaged", async ({ expect }) => {
     const { store, model } = await filled(nodeSql());
     damage(store.sql, "facts", "facts", 0);
     expect(() => store.restarted()).toThrow(Corrupt);
@@ -119,7 +119,7 @@ describe("a store that is closed", () => {
     expect(await last.get("after")).toBe("1");
   });
 
-  it("by damaged facts opens in the middle of a compaction", async ({ expect }) => {
+  it("reopens in the middle of a compaction if its metadata is damaged", async ({ expect }) => {
     const settings = { ...DEFAULT_SIZES, blockBytes: 40, tableBytes: 120 };
     const { store, model } = await filled(nodeSql(), settings);
     await store.lsm.flush();
@@ -135,7 +135,7 @@ describe("a store that is closed", () => {
   });
 
   it.for(["bytes", "keys"])(
-    "by a row whose %s a later version wrote keeps every row",
+    "keeps every row if a later version wrote a row's %s",
     async (column, { expect }) => {
       const { store } = await filled(nodeSql());
       const writer = new ByteWriter();
@@ -178,7 +178,7 @@ describe("a store of an earlier version", () => {
     }
   }
 
-  it("opens with all its data, and takes writes", async ({ expect }) => {
+  it("opens with all its data, and accepts writes", async ({ expect }) => {
     const { store, model } = await filled(nodeSql());
     store.lsm.compactAll({ dropsDamage: false });
     await store.rest();

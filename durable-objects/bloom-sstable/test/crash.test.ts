@@ -62,7 +62,7 @@ async function live(store: TestStore, seed: number) {
 }
 
 describe("a store that crashes", () => {
-  it("before any of its SQL statements has every acknowledged write afterwards", async ({
+  it("before any one of its SQL statements retains every acknowledged write", async ({
     expect,
   }) => {
     const whole = new Mortal();
@@ -115,7 +115,7 @@ function damaged(storage: TableStorage) {
   return { damage, reading };
 }
 
-describe("a changed byte", () => {
+describe("a corrupted byte", () => {
   it("anywhere in a table is reported, and never returned as data", async ({ expect }) => {
     const sql = nodeSql();
     const { damage, reading } = damaged(sqliteTables(sql));
@@ -150,7 +150,7 @@ describe("a changed byte", () => {
 });
 
 describe("a damaged block", () => {
-  it("stops compactions until an operator drops it; its keys can be written again", async ({
+  it("halts compaction until an operator drops it, and its keys can be overwritten", async ({
     expect,
   }) => {
     const sql = nodeSql();

@@ -47,7 +47,9 @@ describe("the log", () => {
     expect(await store.restarted().get("hot")).toBe(`99 ${LARGE}`);
   });
 
-  it("counts what it remembers of each write, also after a restart", async ({ expect }) => {
+  it("includes the stored result of each write in its size, also after a restart", async ({
+    expect,
+  }) => {
     const store = new TestStore({ sql: nodeSql() });
     for (let round = 0; round < 50; round += 1) await store.put("hot", "1");
     expect(store.lsm.parts.state.logBytes).toBe(logBytes(store));
@@ -121,9 +123,7 @@ describe("the log", () => {
     expect(largestRowBytes(store)).toBeLessThan(2_000_000);
   });
 
-  it("does not remember the results of writes that can no longer arrive again", async ({
-    expect,
-  }) => {
+  it("does not retain the results of writes that can no longer be retried", async ({ expect }) => {
     let nowMs = 1_000_000;
     const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
     for (let second = 0; second < 200; second += 1) {
@@ -136,8 +136,8 @@ describe("the log", () => {
   });
 });
 
-describe("a store that takes no writes", () => {
-  it("takes them again after a crash with a log that is larger than a memtable", async ({
+describe("a store that rejects writes", () => {
+  it("accepts them again after a crash with a log that is larger than a memtable", async ({
     expect,
   }) => {
     const sql = nodeSql();
@@ -155,7 +155,7 @@ describe("a store that takes no writes", () => {
     expect(await next.put("after", "1")).toMatchObject({ kind: "written" });
   });
 
-  it("sets the alarm again, because the last one may be lost", async ({ expect }) => {
+  it("sets the alarm again, because the previous alarm may have been lost", async ({ expect }) => {
     let nowMs = 1_000_000;
     let calls = 0;
     const onWork = () => {
@@ -180,7 +180,7 @@ describe("a store that takes no writes", () => {
     expect(await store.put("a", "1")).toMatchObject({ kind: "written" });
   });
 
-  it("because it is full takes deletions, which free space", async ({ expect }) => {
+  it("because it is full still accepts deletes, which free space", async ({ expect }) => {
     const settings = { ...DEFAULT_SIZES, storeBytes: MIB };
     const store = new TestStore({ sql: nodeSql(), settings });
     const keys = Array.from({ length: 5 }, (_, at) => `key-${at}`);
@@ -211,7 +211,7 @@ describe("read amplification", () => {
 });
 
 describe("a list", () => {
-  it("leaves out keys that were deleted during a flush", async ({ expect }) => {
+  it("omits keys that were deleted during a flush", async ({ expect }) => {
     const sql = nodeSql();
     const { slow, open } = closed(sqliteTables(sql));
     const store = new TestStore({ sql, storage: slow });
@@ -226,7 +226,7 @@ describe("a list", () => {
     expect(found.map(([key]) => key)).toEqual(keys.slice(20, 25));
   });
 
-  it("keeps only the memory of its own entries", async ({ expect }) => {
+  it("retains only the memory of its own entries", async ({ expect }) => {
     const store = new TestStore({ sql: nodeSql() });
     for (let key = 0; key < 100; key += 1) await store.put(`${key}`, "x".repeat(5_000));
     await store.lsm.flush();
@@ -236,7 +236,7 @@ describe("a list", () => {
     for (const { content } of entries) expect(content?.value.buffer.byteLength).toBe(5_000);
   });
 
-  it("is shorter while memory is scarce, and gives its own memory back", async ({ expect }) => {
+  it("is shorter while memory is scarce, and releases its own memory", async ({ expect }) => {
     const store = new TestStore({ sql: nodeSql() });
     for (let key = 10; key < 20; key += 1) await store.put(`${key}`, "x".repeat(100_000));
     const { account } = store.lsm.parts;
@@ -252,7 +252,7 @@ describe("a list", () => {
     expect(await scan()).toEqual([2, "11"]);
   });
 
-  it("fits into a reply, also when JSON makes its keys longer", async ({ expect }) => {
+  it("fits into a response, even if JSON escaping lengthens its keys", async ({ expect }) => {
     const store = new TestStore({ sql: nodeSql() });
     for (let key = 0; key < 100; key += 1) await store.put(`${key}`.padEnd(512, "\n"), "1");
     const bytesMax = 60_000;

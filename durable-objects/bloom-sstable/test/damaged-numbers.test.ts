@@ -26,9 +26,9 @@ function flip(sql: Sql, [table, column]: readonly [string, string], row: number,
   );
 }
 
-describe("a changed bit", () => {
+describe("a flipped bit", () => {
   it.for(COLUMNS)(
-    "in %s.%s never returns wrong data or uses a version twice",
+    "in %s.%s never returns wrong data or reuses a version",
     async (column, { expect }) => {
       for (const row of [0, 1, 2]) {
         for (const bit of BITS) {
@@ -58,7 +58,7 @@ describe("a row whose number is too large for JavaScript", () => {
   });
 });
 
-describe("a row of the log that has the number of another row", () => {
+describe("a log row that has the number of another row", () => {
   it.for([
     [7, 2],
     [8, 10],

@@ -13,8 +13,8 @@ const COLUMNS = [
   ["facts", "facts"],
 ] as const;
 
-describe("a changed byte", () => {
-  it("anywhere in the log, the manifest or the facts never closes the store or returns wrong data", async ({
+describe("a corrupted byte", () => {
+  it("anywhere in the log, the manifest or the metadata never closes the store or returns wrong data", async ({
     expect,
   }) => {
     const { store: first, model } = await filled(nodeSql());
@@ -56,7 +56,7 @@ describe("a key whose last write was damaged in the log", () => {
     return store.restarted();
   }
 
-  it("is refused after restarts, flushes and compactions, while other keys are served", async ({
+  it("fails after restarts, flushes and compactions, while other keys are served", async ({
     expect,
   }) => {
     let store = await withLostKeys();
@@ -94,7 +94,7 @@ describe("a key whose last write was damaged in the log", () => {
     expect(await store.list("", null, 1)).toEqual([["a", "1"]]);
   });
 
-  it("is served again after it was written again", async ({ expect }) => {
+  it("is served again after it is overwritten", async ({ expect }) => {
     const store = await withLostKeys();
     expect(await store.put("both", "3")).toMatchObject({ kind: "written", isCreated: false });
     await store.put("also", null);

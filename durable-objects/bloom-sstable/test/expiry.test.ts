@@ -38,7 +38,7 @@ const THERE = { get: "brief", list: ["a"], reversed: ["a"], many: [true], condit
 const GONE = { get: null, list: [], reversed: [], many: [false], condition: false };
 
 describe("a value that expires", () => {
-  it("is gone for every read and condition from its expiry on, and no older value comes back", async ({
+  it("is absent for every read and condition after its expiry, and no older value reappears", async ({
     expect,
   }) => {
     const { time, store } = stopped();
@@ -67,7 +67,7 @@ describe("a value that expires", () => {
     }
   });
 
-  it("lives as long as the last write says", async ({ expect }) => {
+  it("has the TTL of its latest write", async ({ expect }) => {
     const { time, store } = stopped();
     await store.write({ key: "a", text: "1", ttlMs: 1_000 });
     await store.write({ key: "a", text: "2", ttlMs: 3_000 });
@@ -97,7 +97,7 @@ describe("a value that expires", () => {
     expect(await store.list("", null, 5)).toEqual(expected);
   });
 
-  it("stays gone for whoever has heard it, although the clock goes back at a restart", async ({
+  it("stays expired once reported, even if the clock goes back at a restart", async ({
     expect,
   }) => {
     const random = seededRandom(3);
@@ -133,9 +133,7 @@ describe("a value that expires", () => {
     expect(gone.size).toBeGreaterThan(400);
   });
 
-  it("costs one row more for the first reader who hears that it has expired", async ({
-    expect,
-  }) => {
+  it("costs one extra row for the first read that reports its expiry", async ({ expect }) => {
     const { time, store } = stopped();
     const rows = async (work: () => Promise<unknown>) => {
       const count = () =>
@@ -153,7 +151,7 @@ describe("a value that expires", () => {
     expect(await rows(put("a"))).toBe(1);
   });
 
-  it("forgets its fencing tokens a day after its expiry", async ({ expect }) => {
+  it("drops its fencing tokens a day after its expiry", async ({ expect }) => {
     const { time, store } = stopped();
     const put = (number: number) => {
       const condition = { kind: "none", fence: { lock: "jobs/a", number } } as const;
@@ -193,7 +191,7 @@ describe("the space of expired values", () => {
     return { time, store, put };
   }
 
-  it("comes back by itself in a full store, also if no key is ever written again", async ({
+  it("is reclaimed automatically in a full store, even without further writes", async ({
     expect,
   }) => {
     const { time, store, put } = await filledUp(() => HOUR_MS);
@@ -206,9 +204,7 @@ describe("the space of expired values", () => {
     expect(store.lsm.parts.state.tableBytes).toBeLessThan(200_000);
   });
 
-  it("comes back when an operator merges all tables, however few have expired", async ({
-    expect,
-  }) => {
+  it("is reclaimed by a full compaction, however few values have expired", async ({ expect }) => {
     const { time, store } = await filledUp((at) => (at % 10 === 0 ? HOUR_MS : undefined));
     store.lsm.compactAll({ dropsDamage: false });
     await store.rest();

@@ -34,8 +34,8 @@ async function uncompacted() {
   return { store, written };
 }
 
-describe("while the clock stands still, as it does on Cloudflare", () => {
-  it("an alarm writes 16 tables and leaves the rest to the next ones", async ({ expect }) => {
+describe("while the clock is frozen, as on Cloudflare", () => {
+  it("an alarm writes 16 tables and leaves the rest to later alarms", async ({ expect }) => {
     const { store, written } = await uncompacted();
     const perAlarm = [];
     while (store.lsm.hasWork) {
@@ -49,7 +49,7 @@ describe("while the clock stands still, as it does on Cloudflare", () => {
     );
   });
 
-  it("verify stops after its bytes, and the next calls check the rest", async ({ expect }) => {
+  it("verify stops at its byte limit, and later calls check the rest", async ({ expect }) => {
     const { store } = await uncompacted();
     await store.rest();
     const whole = await store.lsm.verify("");

@@ -48,7 +48,7 @@ const KNOWN = [
   { kind: "written", version: "3", isCreated: true, isReplayed: true },
 ];
 
-describe("the memory of recent writes", () => {
+describe("the stored results of recent writes", () => {
   it.for([
     ["fences", "name"],
     ["fences", "known"],
@@ -57,7 +57,7 @@ describe("the memory of recent writes", () => {
     ["ops", "known"],
     ["wal", "known"],
   ] as const)(
-    "survives a changed byte anywhere in %s.%s, which `verify` reports",
+    "survive a corrupted byte anywhere in %s.%s, which `verify` reports",
     async ([table, column], { expect }) => {
       let store = await filled(table);
       for (const [row, { bytes, write }] of cellsOf(store.sql, table, column).entries()) {
@@ -75,7 +75,7 @@ describe("the memory of recent writes", () => {
   );
 
   it.for(["fences", "batches", "ops"])(
-    "survives a changed bit of until_ms in %s",
+    "survive a flipped bit of until_ms in %s",
     async (table, { expect }) => {
       for (const bit of [0, 10, 19, 20, 40]) {
         const store = await filled(table);
@@ -89,7 +89,7 @@ describe("the memory of recent writes", () => {
 });
 
 describe("a store of an earlier version", () => {
-  it("still recognises repeats of its writes that are not in the log", async ({ expect }) => {
+  it("still recognizes retries of writes that are not in the log", async ({ expect }) => {
     const store = await filled();
     const texts = store.sql.all<{ known: string }>("SELECT known FROM wal WHERE known <> ''");
     for (const { known } of texts) {
@@ -102,7 +102,7 @@ describe("a store of an earlier version", () => {
     expect(await hasEntry(next.restarted())).toEqual(KNOWN);
   });
 
-  it("still recognises repeats of writes that were saved without checksums", async ({ expect }) => {
+  it("still recognizes retries of writes that were saved without checksums", async ({ expect }) => {
     const store = await filled("ops");
     for (const [table, name] of [
       ["fences", "key"],
@@ -153,13 +153,13 @@ describe("verify", () => {
 });
 
 describe("a fencing token", () => {
-  it("is not taken from a row whose name is damaged", async ({ expect }) => {
+  it("is not read from a row whose name is damaged", async ({ expect }) => {
     const store = await filled();
     store.sql.run("UPDATE fences SET name = 'other' WHERE copy = 0");
     expect(await fenced(store, 8, "other")).toMatchObject({ kind: "written" });
   });
 
-  it("is kept for more than a day if the deleted key was written again", async ({ expect }) => {
+  it("is retained for more than a day if the deleted key is written again", async ({ expect }) => {
     let nowMs = START_MS;
     const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
     await fenced(store, 9);
@@ -171,8 +171,8 @@ describe("a fencing token", () => {
   });
 });
 
-describe("a repeated write", () => {
-  it("gets the first reply again, also if its key or its fencing tokens are damaged", async ({
+describe("a retried write", () => {
+  it("gets the original result, even if its key or its fencing tokens are damaged", async ({
     expect,
   }) => {
     const store = new TestStore({ sql: nodeSql(), clock: () => START_MS });
@@ -187,12 +187,12 @@ describe("a repeated write", () => {
   });
 });
 
-describe("a repeated batch", () => {
+describe("a retried batch", () => {
   for (const [time, isBrief, minutes] of [
     ["a minute", true, 1],
     ["a day", false, 24 * 60],
   ] as const) {
-    it(`gets the first reply again for ${time}, also after a restart`, async ({ expect }) => {
+    it(`gets the original result for ${time}, also after a restart`, async ({ expect }) => {
       let nowMs = START_MS;
       const first = new TestStore({ sql: nodeSql(), clock: () => nowMs });
       const again = (store: TestStore) => batch(store, "b", isBrief);
@@ -220,7 +220,7 @@ describe("the conditions of a batch", () => {
     return lsm.writeBatch({ operations, expiresAtMs, op: { id, body: key, nonce: `n.${key}` } });
   };
 
-  it("may be others after a refusal, until a batch with this Idempotency-Key is applied", async ({
+  it("may change after a rejection, until a batch with this Idempotency-Key is applied", async ({
     expect,
   }) => {
     let nowMs = START_MS;
@@ -238,7 +238,7 @@ describe("the conditions of a batch", () => {
     expect(await ifAbsent(store, "taken", "once", nowMs + 1)).toEqual({ kind: "mismatch" });
   });
 
-  it("take an expired value for none, also one in a table", async ({ expect }) => {
+  it("treat an expired value as absent, even in a table", async ({ expect }) => {
     let nowMs = START_MS;
     const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
     await store.write({ key: "a", text: "1", ttlMs: 1_000 });
@@ -250,7 +250,7 @@ describe("the conditions of a batch", () => {
 });
 
 describe("when both rows are damaged", () => {
-  it("of a fencing token, writes with one are refused until a day after a deletion", async ({
+  it("for a fencing token, fenced writes are rejected until a day after a delete", async ({
     expect,
   }) => {
     const first = await filled();
@@ -268,7 +268,7 @@ describe("when both rows are damaged", () => {
     expect((await store.write({ key: "fenced", text: "3", condition })).kind).toBe("written");
   });
 
-  it("of a batch, a repeat of the batch is refused", async ({ expect }) => {
+  it("for a batch, a retry of the batch is rejected", async ({ expect }) => {
     const first = await filled();
     for (const row of [0, 1]) damage(first.sql, "batches", "known", row);
     await expect(batch(first.restarted())).rejects.toThrow(Corrupt);

@@ -37,7 +37,7 @@ describe("an increment", () => {
     },
   );
 
-  it("sets a TTL only on a key that has none, and starts again when it ends", async ({
+  it("sets a TTL only on a key that has none, and restarts from zero after expiry", async ({
     expect,
   }) => {
     const { add, time, store } = open();

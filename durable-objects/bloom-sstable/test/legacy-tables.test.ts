@@ -44,7 +44,7 @@ async function wrongKeys(store: TestStore, model: Map<string, string | null>): P
 }
 
 describe("a store with tables in the layout of format 9", () => {
-  it("opens without writing, and reads whole", async ({ expect }) => {
+  it("opens without writing, and returns all its data", async ({ expect }) => {
     const { sql, model } = oldStore();
     const changes = () => sql.all("SELECT total_changes(), COUNT(*) FROM sqlite_master");
     const before = changes();
@@ -56,7 +56,9 @@ describe("a store with tables in the layout of format 9", () => {
     expect(changes()).toEqual(before);
   });
 
-  it("reads whole while writes and compactions convert it, and afterwards", async ({ expect }) => {
+  it("returns all its data during and after its conversion by writes and compactions", async ({
+    expect,
+  }) => {
     const { sql, model } = oldStore();
     let store = new TestStore({ sql, settings });
     const remaining = new Set<number>();

@@ -36,8 +36,8 @@ async function filled(keys: number, valueBytes: number) {
   return { store, names, read };
 }
 
-describe("a list that begins with the last key", () => {
-  it("reads the end of the tables only, also behind a cursor", async ({ expect }) => {
+describe("a reversed list", () => {
+  it("reads only the end of the tables, also after a cursor", async ({ expect }) => {
     const { store, names, read } = await filled(4_000, 500);
     expect(store.lsm.tables().length).toBeGreaterThan(5);
     const keysOf = async (end: string | null) => {
@@ -50,7 +50,7 @@ describe("a list that begins with the last key", () => {
 });
 
 describe("a store whose keys were deleted", () => {
-  it("is passed over once; then nothing is left to read, and other tables are as before", async ({
+  it("is scanned once, after which the tombstones are gone and other tables are unchanged", async ({
     expect,
   }) => {
     const { store: before, names, read } = await filled(4_000, 500);
@@ -84,7 +84,7 @@ describe("a list over large values that were replaced", () => {
     ["tombstones, in reverse", null, true],
     ["small values", "1", false],
   ] as const)(
-    "by %s reads a bounded part of them, and has it removed",
+    "by %s reads a bounded amount of them, and triggers their removal",
     async ([, text, isReversed], { expect }) => {
       const sql = nodeSql();
       const { read, counting } = counted(sqliteTables(sql));
@@ -110,7 +110,7 @@ describe("a list over large values that were replaced", () => {
 });
 
 describe("a list without values", () => {
-  it("ends a page when it has read much that it leaves out", async ({ expect }) => {
+  it("ends a page after skipping many bytes of values", async ({ expect }) => {
     const { store, names } = await filled(50, 250_000);
     const pages: string[][] = [];
     for (let from: string | null = ""; from !== null; ) {

@@ -64,7 +64,7 @@ function slow(storage: TableStorage, random: Random): TableStorage {
 }
 
 describe("a store and a Map", () => {
-  it(`give the same replies in ${STEPS} random steps with random sizes`, {
+  it(`return the same results in ${STEPS} random steps with random sizes`, {
     timeout: 3_600_000,
   }, async ({ expect }) => {
     const random = seededRandom(7);

@@ -15,7 +15,7 @@ async function read(store: TestStore, keys: readonly string[]) {
 }
 
 describe("several keys", () => {
-  it("are read at one instant, although writes and a flush come in between", async ({ expect }) => {
+  it("are read from one snapshot, despite concurrent writes and a flush", async ({ expect }) => {
     const sql = nodeSql();
     const storage = sqliteTables(sql);
     let during = async () => {};
@@ -50,7 +50,7 @@ describe("several keys", () => {
     expect(await read(store, keys)).toEqual(Array(30).fill("latest"));
   });
 
-  it("keep only the memory of their own values, and give it back", async ({ expect }) => {
+  it("retain only the memory of their own values, and release it", async ({ expect }) => {
     const store = new TestStore({ sql: nodeSql() });
     for (const key of ["a", "b", "c"]) await store.put(key, key.repeat(400_000));
     await store.lsm.flush();
@@ -65,7 +65,7 @@ describe("several keys", () => {
     expect(account.bytes - before).toBeLessThan(cached);
   });
 
-  it("are refused if one of them is damaged", async ({ expect }) => {
+  it("fail together if one of them is damaged", async ({ expect }) => {
     const first = new TestStore({ sql: nodeSql() });
     for (const key of ["a", "b"]) await first.put(key, "1");
     damage(first.sql, "wal", "bytes", 0);

@@ -11,8 +11,8 @@ async function rowsOf(store: TestStore, work: () => Promise<unknown>): Promise<n
   return count() - before;
 }
 
-describe("the rows that the store writes", () => {
-  it("are one for a write, or for a group of writes, and one more when the log is flushed", async ({
+describe("the store's row writes", () => {
+  it("are one per write or group of writes, plus one when the log is flushed", async ({
     expect,
   }) => {
     const store = new TestStore({ sql: nodeSql() });

@@ -128,7 +128,7 @@ describe("a store with plenty of room", () => {
     },
   );
 
-  it("knows when to free the space of expired values, and then needs no further alarm", async ({
+  it("schedules an alarm to free the space of expired values, and then needs no further alarm", async ({
     expect,
   }) => {
     const app = new Deployed();
@@ -140,7 +140,7 @@ describe("a store with plenty of room", () => {
     expect(app.store.lsm.nextExpiryMs).toBeNull();
   });
 
-  it("does not rewrite itself for a few deletes, for missing keys or for new small ones", async ({
+  it("does not compact for a few deletes, for missing keys or for new small values", async ({
     expect,
   }) => {
     const app = new Deployed();
@@ -168,7 +168,7 @@ describe("a full store", () => {
     ["the limit of its database", limitedByPlan, 1],
     ["that limit while compaction is far behind", limitedByPlan, 120],
   ] as const)(
-    "at %s takes writes again after deletes, and loses nothing",
+    "at %s accepts writes again after deletes, and loses nothing",
     async ([, deploy, writesPerAlarm], { expect }) => {
       const app = deploy();
       app.writesPerAlarm = writesPerAlarm;
@@ -200,7 +200,7 @@ describe("a full store", () => {
     expect(changes()).toEqual(before);
   });
 
-  it("takes writes again a minute after its plan is upgraded", async ({ expect }) => {
+  it("accepts writes again a minute after its plan is upgraded", async ({ expect }) => {
     const app = limitedByPlan();
     await app.fill(1_000);
     app.limitTo(10 * LIMIT_BYTES);
@@ -209,7 +209,7 @@ describe("a full store", () => {
     expect(await app.put("more", LARGE)).toBe("written");
   });
 
-  it("takes writes again when the results of batches that filled it have expired", async ({
+  it("accepts writes again when the batch results that filled it have expired", async ({
     expect,
   }) => {
     const app = new Deployed();
@@ -220,7 +220,7 @@ describe("a full store", () => {
     expect(await app.put("more", "1")).toBe("written");
   });
 
-  it("whose database has no room at all says so, and serves reads", async ({ expect }) => {
+  it("whose database has no room at all reports that, and serves reads", async ({ expect }) => {
     const app = new Deployed();
     const keys = await app.fill(100);
     // Earlier versions kept no reserve, and could leave a database in this state.

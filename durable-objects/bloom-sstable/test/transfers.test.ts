@@ -209,7 +209,7 @@ const PLANTED: Readonly<Record<string, Planted>> = {
 };
 
 describe("transfers between the keys of a store that is killed", { timeout: 3_600_000 }, () => {
-  it("are linearizable, lose no money, and count once however often they are sent", async ({
+  it("are linearizable, lose no money, and apply once however often they are sent", async ({
     expect,
   }) => {
     const all = new Set<string>();
@@ -227,7 +227,7 @@ describe("transfers between the keys of a store that is killed", { timeout: 3_60
     ]);
   });
 
-  it.for(Object.entries(PLANTED))("show %s", async ([name, planted], { expect }) => {
+  it.for(Object.entries(PLANTED))("reveal %s", async ([name, planted], { expect }) => {
     const shows = async (seed: number) => (await story(seed, planted)).verdict.kind === "violation";
     expect((await findingSeeds(name, shows)).first).not.toBeNull();
   });

@@ -23,7 +23,7 @@ function write(id: string, text: string, changed: Partial<StoreWrite> = {}): Sto
   };
 }
 
-describe("the time that the disk takes", () => {
+describe("the disk latency", () => {
   it("is measured only if a write was stored", async ({ expect }) => {
     let syncs = 0;
     const commitWindow = new GroupCommitWindow(async () => {
@@ -37,8 +37,8 @@ describe("the time that the disk takes", () => {
   });
 });
 
-describe("a write that arrives again", () => {
-  it("changes nothing and gets the first reply, also after a crash and a flush", async ({
+describe("a resent write", () => {
+  it("changes nothing and gets the original result, also after a crash and a flush", async ({
     expect,
   }) => {
     const first = new TestStore({ sql: nodeSql(), clock: () => START_MS });
@@ -54,7 +54,7 @@ describe("a write that arrives again", () => {
     expect(await next.get("a")).toBe("three");
   });
 
-  it("and is rejected says whether the store may have forgotten it", async ({ expect }) => {
+  it("that is rejected reports whether the store may have forgotten it", async ({ expect }) => {
     const first = new TestStore({ sql: nodeSql(), clock: () => START_MS });
     const op = { id: "mine", body: "b", nonce: "" };
     const mine = write("", "one", { op, condition: { kind: "exists" } });
@@ -68,7 +68,7 @@ describe("a write that arrives again", () => {
     expect(replies).toMatchObject(Array(2).fill({ kind: "refused", mayHaveForgotten: true }));
   });
 
-  it("together with its first copy counts once", async ({ expect }) => {
+  it("applies once if it arrives together with its first copy", async ({ expect }) => {
     const { lsm } = new TestStore({ sql: nodeSql(), clock: () => START_MS });
     const create = write("1", "one", { condition: { kind: "absent" } });
     const [told, again] = await Promise.all([lsm.write(create), lsm.write(create)]);
@@ -82,7 +82,7 @@ describe("a write that arrives again", () => {
     expect(twice).toEqual(done);
   });
 
-  it("is recognised after a restart, unless there were too many writes", async ({ expect }) => {
+  it("is recognized after a restart, unless there were too many writes", async ({ expect }) => {
     const store = new TestStore({ sql: nodeSql(), clock: () => START_MS });
     const [body, untilMs] = ["b", START_MS + KEPT_MS];
     const ops = Array.from({ length: 30_000 }, (_, at): KnownOp => {
@@ -96,9 +96,7 @@ describe("a write that arrives again", () => {
     expect(await lsm.write(last)).toMatchObject({ version: "7" });
   });
 
-  it("is forgotten in time, also after a write from a Worker whose clock is ahead", ({
-    expect,
-  }) => {
+  it("is evicted on time, even after a write from a Worker whose clock is ahead", ({ expect }) => {
     const recent = new IdempotencyCache(new IsolateMemory().open(async () => {}));
     const add = (id: string, untilMs: number) =>
       recent.add({ id, body: "", nonce: "", untilMs, effect: "updated", version: "7" });

@@ -18,7 +18,7 @@ async function atTheLimit(): Promise<TestStore> {
 }
 
 describe("a write that waits for compactions", () => {
-  it("is handed back every 8 steps while the clock stands still, until they are done", async ({
+  it("returns as stalled every 8 steps while the clock is frozen, until they are done", async ({
     expect,
   }) => {
     const store = await atTheLimit();
@@ -30,7 +30,7 @@ describe("a write that waits for compactions", () => {
     expect(kinds).toEqual([...Array(5).fill("stalled"), "written"]);
   });
 
-  it("is handed back before the Worker's timeout if the storage hangs", async ({ expect }) => {
+  it("returns as stalled before the Worker's timeout if the storage hangs", async ({ expect }) => {
     const first = await atTheLimit();
     const waits: number[] = [];
     const after: After = (ms, ring) => {

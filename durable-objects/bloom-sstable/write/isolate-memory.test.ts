@@ -11,7 +11,7 @@ const collect: () => void = runInNewContext("gc");
 const noFlush = async () => {};
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-describe("a ledger that is nearly full", () => {
+describe("an isolate that is nearly out of memory", () => {
   it("frees the caches of idle stores, so that a busy store can write", async ({ expect }) => {
     const ledger = new IsolateMemory();
     const cache = new ByteCache<string>(ledger.open(noFlush), LEDGER_BYTES_MAX);
@@ -50,7 +50,7 @@ describe("a ledger that is nearly full", () => {
     expect(ledger.bytes).toBe(LEDGER_BYTES_MAX + 101);
   });
 
-  it("frees the expired writes that idle stores remember", async ({ expect }) => {
+  it("frees the expired write results of idle stores", async ({ expect }) => {
     let nowMs = 1_000_000;
     const ledger = new IsolateMemory();
     const open = () => new TestStore({ sql: nodeSql(), ledger, clock: () => nowMs });
@@ -96,7 +96,7 @@ describe("a ledger that is nearly full", () => {
     expect(asked).toEqual(["a", "b", "a", "b"]);
   });
 
-  it("flushes the next store when a flush fails or does not end", async ({ expect }) => {
+  it("flushes the next store when a flush fails or hangs", async ({ expect }) => {
     const ledger = new IsolateMemory();
     const asked: string[] = [];
     const accounts = [

@@ -14,7 +14,7 @@ function isReached(from: string, to: string, waits: readonly Wait[], seen: strin
 }
 
 describe("a new wait", () => {
-  it("closes a cycle exactly when those it waits for wait for its owner", ({ expect }) => {
+  it("closes a cycle exactly when its blockers transitively wait for its owner", ({ expect }) => {
     // Each lock is named after the owner that holds it.
     const wait = fc.record({ owner, lock: owner });
     fc.assert(

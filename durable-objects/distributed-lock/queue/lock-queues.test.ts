@@ -53,7 +53,9 @@ function isStuck(
 }
 
 describe("a wait in the queues", () => {
-  it("gets the cycle that it closes, whoever else waits for the same locks", ({ expect }) => {
+  it("reports the cycle that it closes, regardless of other waiters for the same locks", ({
+    expect,
+  }) => {
     const holder = fc.option(fc.constantFrom(...OWNERS), { nil: undefined });
     const wait = fc.tuple(fc.constantFrom(...LOCKS), fc.constantFrom(...OWNERS));
     fc.assert(
@@ -83,7 +85,7 @@ describe("a wait in the queues", () => {
     );
   });
 
-  it("is checked with a few looks at each waiter, also when all wait for the same locks", ({
+  it("is checked with a few visits per waiter, even if all wait for the same locks", ({
     expect,
   }) => {
     let [looks, holdersAsked] = [0, 0];
@@ -105,7 +107,7 @@ describe("a wait in the queues", () => {
     expect(looks).toBeLessThan(5 * waiters.length);
   });
 
-  it("is checked without a look at owners that wait for nothing else", ({ expect }) => {
+  it("is checked without visiting owners that wait for nothing else", ({ expect }) => {
     let looks = 0;
     const queues = queuesOf(() => "holder");
     for (const lock of LOCKS) queues.add(new Waiter(params(lock, "a"), 0));
@@ -122,7 +124,7 @@ describe("a wait in the queues", () => {
     expect(looks).toBe(0);
   });
 
-  it("gets the cycle also when a waiter behind it closes it", ({ expect }) => {
+  it("also reports a cycle that a waiter behind it closes", ({ expect }) => {
     const queues = queuesOf((lock) => (lock === "2" ? "b" : "c"));
     const cycles = [
       new Waiter(params("1", "b"), 2),
@@ -143,7 +145,7 @@ describe("a wait in the queues", () => {
     ]);
   });
 
-  it("gets its place back when it is put back", ({ expect }) => {
+  it("gets its position back when it is requeued", ({ expect }) => {
     const queues = queuesOf(() => "holder");
     const waiters = ["a", "b", "c"].map((owner) => new Waiter(params("1", owner), 0));
     for (const waiter of waiters) queues.add(waiter);
@@ -154,7 +156,7 @@ describe("a wait in the queues", () => {
     expect(queues.of("1")?.waiters).toEqual(waiters);
   });
 
-  it("blocks nobody after it has ended", ({ expect }) => {
+  it("blocks no other waiter after it has ended", ({ expect }) => {
     const queues = queuesOf((lock) => (lock === "3" ? "b" : "c"));
     const over = ["1", "2"].map((lock) => new Waiter(params(lock, "a"), 0));
     for (const waiter of over) queues.add(waiter);

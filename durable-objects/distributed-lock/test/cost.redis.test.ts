@@ -45,8 +45,8 @@ async function usedSpace() {
 /** Longer than a step waits for its batch. */
 const SHORT_MS = 20;
 
-describe("requests to the three nodes, and commands that these run", () => {
-  it("are as few as docs/costs.md says, and none between the calls", async ({ expect }) => {
+describe("requests and commands on the three nodes", () => {
+  it("match docs/costs.md, with none between calls", async ({ expect }) => {
     const { timed, costOf, release } = await usedSpace();
     let lease = "";
     const acquire = async () => {
@@ -69,7 +69,7 @@ describe("requests to the three nodes, and commands that these run", () => {
     expect(await costOf(() => timed.pass(600_000))).toEqual([0, 0]);
   });
 
-  it("are none for a refusal or a wait, and a lock is handed over without its removal", async ({
+  it("are zero for a rejection or a wait, and a handover does not remove the key", async ({
     expect,
   }) => {
     const { timed, costOf, release } = await usedSpace();
@@ -90,9 +90,7 @@ describe("requests to the three nodes, and commands that these run", () => {
     expect(await costOf(handOver)).toEqual([3, 12]);
   });
 
-  it("are one command more for each further lock that is taken or kept together with others", async ({
-    expect,
-  }) => {
+  it("grow by one command for each additional lock of a lease", async ({ expect }) => {
     const { timed, costOf } = await usedSpace();
     let lease = "";
     const acquire = async () => {
@@ -114,7 +112,7 @@ describe("requests to the three nodes, and commands that these run", () => {
     expect(timed.timers).toBe(0);
   });
 
-  it("are shared by locks that are taken and released at the same time", async ({ expect }) => {
+  it("are shared by locks that are acquired and released at the same time", async ({ expect }) => {
     const { timed, costOf } = await usedSpace();
     const locks = Array.from({ length: 50 }, (_, at) => `l${at}`);
     const leases: string[] = [];

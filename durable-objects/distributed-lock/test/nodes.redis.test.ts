@@ -40,7 +40,7 @@ function fullFor(fullKey: string): RedisPort {
 }
 
 describe("locks on a node", () => {
-  it("answer 6,000 random steps as the model does", async ({ expect }) => {
+  it("match the model over 6,000 random steps", async ({ expect }) => {
     const random = seededRandom(5);
     const pick = <Item>(items: readonly Item[]) =>
       items[Math.floor(random() * items.length)] as Item;
@@ -79,7 +79,7 @@ describe("locks on a node", () => {
     ]);
   });
 
-  it("expire by themselves, and the highest fencing token stays", async ({ expect }) => {
+  it("expire automatically, while the highest fencing token persists", async ({ expect }) => {
     const keys = keysOfNew();
     const ask = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
     await ask(stepOf("take", 7, 50));
@@ -89,7 +89,7 @@ describe("locks on a node", () => {
     expect(await ask(stepOf("look", 0))).toEqual([{ isDone: true, leftMs: null, highest: 7 }]);
   });
 
-  it("are handled also beside a key of another type", async ({ expect }) => {
+  it("work even alongside a key of another type", async ({ expect }) => {
     const keys = keysOfNew();
     await redis.command(["RPUSH", keys.lock("b"), "x"]);
     const steps = [{ ...stepOf("take", 1), lock: "b" }, stepOf("take", 2)];
@@ -97,9 +97,7 @@ describe("locks on a node", () => {
     expect(answers.map((answer) => answer?.isDone)).toEqual([false, true]);
   });
 
-  it("can be extended and removed when the node has no room for further ones", async ({
-    expect,
-  }) => {
+  it("can be extended and removed when the node has no room for new locks", async ({ expect }) => {
     const keys = keysOfNew();
     await runStepsOnRedis(
       redis,

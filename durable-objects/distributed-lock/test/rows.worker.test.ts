@@ -38,8 +38,8 @@ function tell(
   });
 }
 
-describe("the rows that are written", () => {
-  it("are one for each change of a lease, one a second while callers wait, and none for a refusal", async ({
+describe("row writes", () => {
+  it("are one per lease change, one per second while callers wait, and none for a rejection", async ({
     expect,
   }) => {
     await tell(async (timed, rowsOf) => {
@@ -73,7 +73,7 @@ describe("the rows that are written", () => {
 });
 
 describe("a space that is full", () => {
-  it("forgets old leases and resources in the platform's own SQLite, too", async ({ expect }) => {
+  it("prunes old leases and resources in the platform's SQLite too", async ({ expect }) => {
     const stub = env.LOCK_SERVER.getByName(crypto.randomUUID());
     await runInDurableObject(stub, async (_, { storage }) => {
       const full = `SELECT ${Math.max(LOCKS_MAX, RESOURCES_MAX)} AS count`;

@@ -30,12 +30,12 @@ const DAMAGED = { kind: "corrupt", place: PLACE, isClosed: false } as const;
 const WRITTEN = { kind: "written", version: "7", isCreated: true, isReplayed: false } as const;
 
 describe("a write that the store rejects", () => {
-  it("is sent again while the store is stalled", async ({ expect }) => {
+  it("is retried while the store is stalled", async ({ expect }) => {
     const put = serviceThatAnswers([STALLED, STALLED, WRITTEN]);
     expect(await put()).toEqual({ status: 201, body: { version: "7" } });
   });
 
-  it("is answered at once with the outcome not_applied if damage causes the stall", async ({
+  it("fails immediately with the outcome not_applied if damage causes the stall", async ({
     expect,
   }) => {
     const put = serviceThatAnswers([{ ...STALLED, damage: PLACE }, WRITTEN]);
@@ -44,13 +44,13 @@ describe("a write that the store rejects", () => {
     expect(body).toMatchObject({ code: "stalled", outcome: "not_applied", retryAfterMs: 1_000 });
   });
 
-  it("is told that the store, not the key, has too many writes", async ({ expect }) => {
+  it("reports that the store, not the key, has too many writes", async ({ expect }) => {
     const { body } = await serviceThatAnswers([{ kind: "too_many_ops" }])();
     const detail = expect.stringContaining("A store accepts at most 60000 writes");
     expect(body).toMatchObject({ code: "too_many_ops", outcome: "not_applied", detail });
   });
 
-  it("is said to be never applied only if the store vouches for that", async ({ expect }) => {
+  it("is reported as never applied only if the store guarantees that", async ({ expect }) => {
     const ofEarlierVersion = { kind: "refused", version: "7", isReplayed: false } as const;
     const put = serviceThatAnswers([
       { ...ofEarlierVersion, mayHaveForgotten: false },
@@ -61,7 +61,7 @@ describe("a write that the store rejects", () => {
     expect((await put(headers)).body).not.toHaveProperty("neverApplied");
   });
 
-  it("is sent again when the reply to an earlier attempt was lost", async ({ expect }) => {
+  it("is retried when the response to an earlier attempt was lost", async ({ expect }) => {
     const put = serviceThatAnswers([null, STALLED, DAMAGED, WRITTEN]);
     expect(await put()).toEqual({ status: 201, body: { version: "7" } });
   });
@@ -103,11 +103,13 @@ describe("a store of an earlier version", () => {
     return ops;
   }
 
-  it("has stored the hash by which a repeat of its batch is recognised", async ({ expect }) => {
+  it("has stored the same hash that now identifies a retry of its batch", async ({ expect }) => {
     expect(await sent({})).toMatchObject([{ body: "fccca4e3207dfc5f77a891cba230496f" }]);
   });
 
-  it("gets no batch with a condition through a call that it knows", async ({ expect }) => {
+  it("never receives a conditional batch through a method that it implements", async ({
+    expect,
+  }) => {
     expect(await sent({ ifAbsent: true })).toEqual([]);
   });
 });

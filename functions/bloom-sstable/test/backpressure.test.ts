@@ -35,7 +35,7 @@ describe("one writer that awaits each batch", () => {
   };
   const keyOf = (number: number) => (Math.imul(number, 0x85ebca6b) >>> 0).toString(16);
 
-  it("loads several levels without an error, even if the alarm never comes", async ({ expect }) => {
+  it("loads several levels without an error, even if the alarm never fires", async ({ expect }) => {
     const engine = new TestStore({ sql: nodeSql(), settings });
     const { state } = engine.lsm.parts;
     let flushedMost = 0;

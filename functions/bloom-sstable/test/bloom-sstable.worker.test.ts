@@ -63,9 +63,7 @@ describe("a key of a store", () => {
     expect((await call("GET", path)).status).toBe(404);
   });
 
-  it("is not written under a lower fencing token than before, also after a restart", async ({
-    expect,
-  }) => {
+  it("rejects a lower fencing token than before, also after a restart", async ({ expect }) => {
     const { call, stub } = newStore();
     const put = (body: string, fence?: number) => {
       const headers = fence === undefined ? {} : { "Kv-Fence": `jobs/lock/${fence}` };
@@ -134,7 +132,7 @@ describe("many keys of a store", () => {
   it.for<[string, object]>([
     ["type that no header can have", { key: "a", contentType: "text/plain\nX: y" }],
     ["key that has no UTF-8", { key: "\ud800" }],
-  ])("are refused with a %s", async ([, put], { expect }) => {
+  ])("are rejected with a %s", async ([, put], { expect }) => {
     const { call } = newStore();
     const operations = [{ put: { ...put, valueBase64: "" } }];
     expect((await call("POST", "/batch", { body: { operations } })).status).toBe(400);
@@ -154,7 +152,7 @@ describe("the list of stores", () => {
   const versionOf = async (name: string) =>
     Object(await list().get(`test/${name}`)).answer?.version;
 
-  it("gets a store with its first write, and with no other call", async ({ expect }) => {
+  it("adds a store on its first write, and on no other call", async ({ expect }) => {
     const { call, stub, name } = newStore();
     await call("GET", "/keys/a");
     expect((await listed(`prefix=${name}`)).stores).toEqual([]);
@@ -166,7 +164,7 @@ describe("the list of stores", () => {
     expect(await versionOf(name)).toBe(version ?? "a version");
   });
 
-  it("gets a store of an earlier version at its first call, and has pages for one tenant", async ({
+  it("adds a store of an earlier version on its first call, and is paginated per tenant", async ({
     expect,
   }) => {
     const prefix = crypto.randomUUID();
@@ -224,7 +222,7 @@ describe("a cursor", () => {
     return { ...store, page, cursor: encodeURIComponent(cursor) };
   };
 
-  it("is refused by another store, with another prefix, and when nobody gave it", async ({
+  it("is rejected by another store, with another prefix, and if it is made up", async ({
     expect,
   }) => {
     const [{ page, cursor, call }, other] = [await filled(), await filled()];
@@ -247,7 +245,7 @@ describe("a cursor", () => {
 });
 
 describe("an operator", () => {
-  it("flushes, compacts, verifies and sees the numbers", async ({ expect }) => {
+  it("flushes, compacts, verifies and reads the statistics", async ({ expect }) => {
     const { call, stub } = newStore();
     for (let round = 0; round < 5; round += 1) {
       await call("PUT", `/keys/${round}`, { body: "x".repeat(1_000) });
@@ -268,7 +266,7 @@ describe("an operator", () => {
     expect((await call("GET", "/keys/same")).text).toBe("4");
   });
 
-  it("opens a store that damage keeps closed", async ({ expect }) => {
+  it("reopens a store that damage has closed", async ({ expect }) => {
     const { call, stub } = newStore();
     for (const key of ["a", "b"]) await call("PUT", `/keys/${key}`, { body: key });
     await runInDurableObject(stub, (_, { storage }) => {
@@ -289,9 +287,7 @@ describe("an operator", () => {
 });
 
 describe("damage", () => {
-  it("of the stored reply to a batch is answered with the outcome `unknown`", async ({
-    expect,
-  }) => {
+  it("to a batch's stored result is reported with the outcome `unknown`", async ({ expect }) => {
     const { call, stub } = newStore();
     const operations = [{ put: { key: "a", valueBase64: "" } }];
     const sent = { body: { operations }, headers: { "Idempotency-Key": "batch" } };
@@ -316,7 +312,7 @@ describe("damage", () => {
 });
 
 describe("small stores that fill an isolate's memory together", () => {
-  it("are flushed for each other, and go on taking writes", async ({ expect }) => {
+  it("are flushed to make room for each other, and keep accepting writes", async ({ expect }) => {
     const stubs = Array.from({ length: 26 }, () => newStore().stub);
     // No store would be flushed for its own size: each memtable has space left.
     const content = { type: "", value: new Uint8Array(1_900_000) };

@@ -15,7 +15,7 @@ function newBatches() {
 const put = (key: string, more = {}) => ({ put: { key, value: 1, ...more } });
 
 describe("a batch with conditions", () => {
-  it("moves money between two keys, while others do the same", async ({ expect }) => {
+  it("transfers money between two keys, concurrently with other transfers", async ({ expect }) => {
     const bank = patterns(env, { tenant: "test" }).store(`s-${crypto.randomUUID()}`);
     await bank.batch(["ann", "bob"].map((key) => ({ put: { key, value: 100, ifAbsent: true } })));
 
@@ -47,7 +47,7 @@ describe("a batch with conditions", () => {
     ]);
   });
 
-  it("names the key that refuses it, and a repeat gets that answer although the key has changed", async ({
+  it("names the key whose condition failed, and a retry gets the same response although the key has changed", async ({
     expect,
   }) => {
     const { batch, keys } = newBatches();
@@ -63,7 +63,7 @@ describe("a batch with conditions", () => {
     expect(await keys()).toEqual(["a"]);
   });
 
-  it("is judged after a refusal if only its values are new: a mismatch means that one was applied", async ({
+  it("is evaluated again after a rejection if only its values differ, so a mismatch means that a batch was applied", async ({
     expect,
   }) => {
     const { batch } = newBatches();
@@ -100,7 +100,7 @@ describe("a batch with conditions", () => {
     );
   });
 
-  it("checks its fencing token for each key, and leaves it with each key only if it is applied", async ({
+  it("checks its fencing token for each key, and stores the token only if the batch is applied", async ({
     expect,
   }) => {
     const { call, batch, keys } = newBatches();
@@ -114,7 +114,7 @@ describe("a batch with conditions", () => {
   });
 
   it.for([{}, { ...put("a"), delete: { key: "a" } }])(
-    "is refused with the operation %j",
+    "is rejected with the operation %j",
     async (operation, { expect }) => {
       expect((await newBatches().batch([operation])).status).toBe(400);
     },
@@ -127,7 +127,7 @@ describe("a batch with conditions", () => {
     ["a type for JSON", { contentType: "text/plain" }],
     ["no value", { value: undefined }],
     ["a value that is too large", { value: "ä".repeat(131_072) }],
-  ])("is refused with %s", async ([, more], { expect }) => {
+  ])("is rejected with %s", async ([, more], { expect }) => {
     const { status, body } = await newBatches().batch([put("a"), put("b", more)]);
     expect([status, body.errors[0].at]).toEqual([400, expect.stringMatching(/^body.operations.1/)]);
   });

@@ -12,7 +12,7 @@ function opened() {
 }
 
 describe("a login code that is valid for an hour", () => {
-  it("says everywhere how long it still exists, also after a restart", async ({ expect }) => {
+  it("reports its remaining TTL in every response, also after a restart", async ({ expect }) => {
     const { call, stub } = opened();
     await call("PUT", `/keys/ann?ttlMs=${HOUR_MS}`, { body: "1234" });
     const put = { key: "bob", valueBase64: btoa("5678"), ttlMs: HOUR_MS };
@@ -36,7 +36,7 @@ describe("a login code that is valid for an hour", () => {
     expect((await call("GET", "/keys/name")).headers.get("Kv-Expires-In-Ms")).toBeNull();
   });
 
-  it("has its space freed by an alarm, even if nobody calls again", async ({ expect }) => {
+  it("has its space freed by an alarm, even without further calls", async ({ expect }) => {
     const { call, stub } = opened();
     const expiresAtMs = Date.now() + HOUR_MS;
     await call("PUT", `/keys/ann?ttlMs=${HOUR_MS}`, { body: "1234" });
@@ -46,7 +46,7 @@ describe("a login code that is valid for an hour", () => {
     expect(await alarmMs()).toBeLessThanOrEqual(Date.now() + HOUR_MS);
   });
 
-  it("can be made anew once it has expired, and not before", async ({ expect }) => {
+  it("can be recreated once it has expired, and not before", async ({ expect }) => {
     const { call } = opened();
     const headers = { "If-None-Match": "*" };
     const create = (ttlMs: number) =>
@@ -58,7 +58,7 @@ describe("a login code that is valid for an hour", () => {
     expect((await create(HOUR_MS)).status).toBe(201);
   });
 
-  it("is refused with a lifetime that cannot be", async ({ expect }) => {
+  it("is rejected with an invalid TTL", async ({ expect }) => {
     const { call } = opened();
     for (const ttlMs of [0, 1.5, -1, 366 * 24 * HOUR_MS + 1]) {
       const put = { key: "ann", valueBase64: "", ttlMs };

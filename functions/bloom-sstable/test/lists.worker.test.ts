@@ -29,7 +29,7 @@ async function filled() {
 }
 
 describe("a list of measurements", () => {
-  it("gives the latest ones first, page by page", async ({ expect }) => {
+  it("returns the latest first, page by page", async ({ expect }) => {
     const { list } = await filled();
     const found: string[] = [];
     let cursor: string | null = "";
@@ -52,7 +52,7 @@ describe("a list of measurements", () => {
     expect(await days({ start: end, end: start })).toEqual([]);
   });
 
-  it("does not take the cursor of a list in the other direction", async ({ expect }) => {
+  it("rejects a cursor from the opposite direction", async ({ expect }) => {
     const { list } = await filled();
     for (const reverse of ["true", "false"]) {
       const { cursor } = await list({ reverse, limit: "3" });
@@ -63,7 +63,7 @@ describe("a list of measurements", () => {
     expect(await list({ reverse: "yes" })).toBe("bad_query");
   });
 
-  it("finds the next key behind thousands that are deleted, in both directions", async ({
+  it("finds the next key after thousands of deleted keys, in both directions", async ({
     expect,
   }) => {
     const { call } = newStore(exports.default, inject("apiKey"));
@@ -82,7 +82,7 @@ describe("a list of measurements", () => {
     expect(await pageOf("start=b&end=z")).toEqual([[], null]);
   });
 
-  it("comes without values if nobody needs them", async ({ expect }) => {
+  it("omits values on request", async ({ expect }) => {
     const { list } = await filled();
     const { items } = await list({ values: "false", limit: "1" });
     const version = expect.any(String);

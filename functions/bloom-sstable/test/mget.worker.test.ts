@@ -21,7 +21,7 @@ describe("several keys of a store", () => {
     expect(read.body).toEqual({ items });
   });
 
-  it("come without the values that do not fit into the reply", async ({ expect }) => {
+  it("omit the values that do not fit into the response", async ({ expect }) => {
     const call = opened();
     const keys = Array.from({ length: 14 }, (_, at) => `large-${at}`);
     const body = JSON.stringify("x".repeat(256 * 1_024 - 2));
@@ -38,7 +38,7 @@ describe("several keys of a store", () => {
     ["no key", []],
     ["more than 100 keys", Array(101).fill("a")],
     ["a key that has no UTF-8", ["\ud800"]],
-  ] as const)("are refused with %s", async ([, keys], { expect }) => {
+  ] as const)("are rejected with %s", async ([, keys], { expect }) => {
     const refused = await opened()("POST", "/mget", { body: { keys } });
     expect([refused.status, refused.body.code]).toEqual([400, "bad_body"]);
   });

@@ -30,7 +30,7 @@ function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
   return { ask, call, works };
 }
 
-describe("a setting that cannot be used", () => {
+describe("an unusable setting", () => {
   const { UPSTASH_REDIS_REST_URL, UPSTASH_REDIS_REST_TOKEN } = ENV;
   const database = { url: UPSTASH_REDIS_REST_URL, token: UPSTASH_REDIS_REST_TOKEN };
   const shards = [{ id: "s", primary: database, replicas: [] }];
@@ -45,7 +45,7 @@ describe("a setting that cannot be used", () => {
     [{ REDIS_SHARDS: shards }, "UPSTASH_REDIS_REST_URL is not set"],
     [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
   ] as const)(
-    "is named, and gives no lock without Redis: %j",
+    "is named in the error, with no fallback to locks without Redis: %j",
     async ([settings, said], { expect }) => {
       const logged = vi.spyOn(console, "error").mockImplementation(() => {});
       onTestFinished(() => logged.mockRestore());
@@ -57,7 +57,7 @@ describe("a setting that cannot be used", () => {
 });
 
 describe("too few nodes", () => {
-  it("have no outcome for a read, and a true one for a lease that is ended by force", async ({
+  it("report no outcome for a read, and an accurate outcome for a forced release", async ({
     expect,
   }) => {
     for (const outcome of ["not_applied", "unknown"] as const) {
@@ -73,7 +73,7 @@ describe("too few nodes", () => {
     }
   });
 
-  it("are explained when the plan of the databases is used up", async ({ expect }) => {
+  it("are explained when the databases' quota is exhausted", async ({ expect }) => {
     const refused = { kind: "too_few_nodes", refusal: "MAX_REQUESTS", ...EFFORT } as const;
     const { call } = serviceOver({
       acquire: async () => refused,
@@ -92,7 +92,7 @@ describe("too few nodes", () => {
 });
 
 describe("a request that waits for a lock", () => {
-  it("is kept alive by the platform until it has its answer, so that a disconnect is told", async ({
+  it("is kept alive until it has a result, so that a disconnect is reported", async ({
     expect,
   }) => {
     const answers: ((answer: Acquired & typeof EFFORT) => void)[] = [];
@@ -110,7 +110,9 @@ describe("a request that waits for a lock", () => {
     expect(await isOver()).toBe(true);
   });
 
-  it("is told what is left of the lease when that is sent, however late", async ({ expect }) => {
+  it("receives the lease's remaining time as of sending, however late that is", async ({
+    expect,
+  }) => {
     onTestFinished(() => void vi.unstubAllGlobals());
     // The stream pulls a byte only when it is read.
     vi.stubGlobal("FixedLengthStream", function stream() {

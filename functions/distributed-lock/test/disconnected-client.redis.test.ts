@@ -58,9 +58,9 @@ function newLock() {
 
 const LONG = { ttlMs: 300_000, waitMs: 20_000 };
 
-describe("a client whose process has died while it waited for a lock", () => {
+describe("a client whose process dies while waiting for a lock", () => {
   for (const pauseMs of [200, 5]) {
-    it(`does not keep it from the next in line, ${pauseMs} ms later`, async ({ expect }) => {
+    it(`does not block the next waiter, ${pauseMs} ms later`, async ({ expect }) => {
       const { post, state, send } = newLock();
       const ann = await post("acquire", { owner: "ann", ttlMs: 60_000 });
       const socket = await send({ owner: "dead", ...LONG });
@@ -76,9 +76,7 @@ describe("a client whose process has died while it waited for a lock", () => {
     });
   }
 
-  it("does not take it from a repeat of its request that got the same lease", async ({
-    expect,
-  }) => {
+  it("does not end a lease that a retry of its request also received", async ({ expect }) => {
     const { post, state, send } = newLock();
     const ann = await post("acquire", { owner: "ann", ttlMs: 60_000 });
     const options = { owner: "bob", requestId: "r", ...LONG };

@@ -5,7 +5,7 @@ const LONG = { ttlMs: 300_000, waitMs: 10_000 };
 
 // Without a socket in between, the Worker writes only as the test reads, so the test controls the order of events.
 describe("a client that has waited for a lock", () => {
-  it("does not keep it when it leaves as the reply begins", async ({ expect }) => {
+  it("loses the lock if it disconnects as the response starts", async ({ expect }) => {
     const { ask, acquire, release, waiting } = workerSpace(inject("apiKey"));
     const ann = await acquire("ann", LONG);
     const asked = ask("POST", "/locks/a/acquire", { owner: "gone", ...LONG });

@@ -5,9 +5,7 @@ import { workerSpace } from "./worker-space.ts";
 
 const newSpace = () => workerSpace(inject("apiKey"));
 
-it("spaces are listed from their first acquire on, by the beginning of their names", async ({
-  expect,
-}) => {
+it("spaces are listed by prefix after their first acquire", async ({ expect }) => {
   const prefix = `s-${crypto.randomUUID()}`;
   const named = (end: string) => workerSpace(inject("apiKey"), prefix + end);
   const list = async (query: string) => {
@@ -52,7 +50,7 @@ describe("a lock", () => {
     expect(again.body.fence).toBeGreaterThan(ann.body.fence);
   });
 
-  it("is given to waiting owners in their order", async ({ expect }) => {
+  it("is granted to waiting owners in arrival order", async ({ expect }) => {
     const { acquire, release, waiting } = newSpace();
     const first = await acquire("w0");
     const served: string[] = [];
@@ -104,7 +102,7 @@ describe("a lock", () => {
     expect((await cid).body.fence).toBeGreaterThan(granted.fence);
   });
 
-  it("gives a repeated request the same lease until that is over", async ({ expect }) => {
+  it("returns the same lease to a retried request until the lease ends", async ({ expect }) => {
     const { acquire, release } = newSpace();
     const first = await acquire("ann", { requestId: "r1" });
     const again = await acquire("ann", { requestId: "r1" });
@@ -115,7 +113,7 @@ describe("a lock", () => {
     expect((await acquire("ann", { requestId: "r1" })).body.code).toBe("request_finished");
   });
 
-  it("can be held for an hour, unless maxHoldMs says otherwise", async ({ expect }) => {
+  it("can be held for an hour, unless maxHoldMs is set", async ({ expect }) => {
     const { body } = await newSpace().acquire("ann");
     expect(Math.round(body.holdDeadlineInMs / 600_000)).toBe(6);
   });
@@ -163,7 +161,7 @@ describe("a lock", () => {
   });
 });
 
-describe("the reply to an owner who has waited", () => {
+describe("the response to an owner that has waited", () => {
   it("has the status, headers and fields of every other grant", async ({ expect }) => {
     const { ask, acquire, release, waiting } = newSpace();
     const ann = await acquire("ann");
@@ -181,7 +179,7 @@ describe("the reply to an owner who has waited", () => {
 });
 
 describe("the list of held locks", () => {
-  it("shows holders and how many wait, in pages and by prefix", async ({ expect }) => {
+  it("shows holders and waiter counts, in pages and by prefix", async ({ expect }) => {
     const { call, acquire, release, waiting } = newSpace();
     const list = async (query: string) => (await call("GET", `/locks${query}`)).body;
     expect(await list("")).toEqual({ locks: [], cursor: null });
@@ -213,8 +211,8 @@ describe("the list of held locks", () => {
   });
 });
 
-describe("owners who wait for each other", () => {
-  it("are refused the request that would complete the deadlock", async ({ expect }) => {
+describe("owners that wait for each other", () => {
+  it("get a rejection for the request that would complete the deadlock", async ({ expect }) => {
     const { call, acquire, release, waiting } = newSpace();
     const own = { ann: "a", bob: "b", cid: "c" };
     const leases = [];
@@ -246,7 +244,7 @@ describe("owners who wait for each other", () => {
 });
 
 describe("an owner", () => {
-  it("may have an id that another system gave", async ({ expect }) => {
+  it("may have an ID from another system", async ({ expect }) => {
     const { call, acquire, release, waiting } = newSpace();
     const [ann, bob] = ["auth0|62 c1", "ann+shop@example.com/é 'x'\"%2F"];
     const first = await acquire(ann);
@@ -276,7 +274,7 @@ describe("an owner", () => {
 });
 
 describe("a resource", () => {
-  it("refuses a fencing token after a higher one", async ({ expect }) => {
+  it("rejects a fencing token after a higher one", async ({ expect }) => {
     const { call } = newSpace();
     const check = (fence: number) => call("POST", "/fences/disk/check", { fence });
     expect((await check(5)).body).toEqual({ accepted: true, highest: 5 });

@@ -3,7 +3,7 @@ import { memorySql } from "../../../local/testing/memory-sql.ts";
 import { NODES } from "./simulated-space.ts";
 import { newSpace, SPACE } from "./space-fixture.ts";
 
-describe("the lease of another Redlock client that is ended by force", () => {
+describe("a forced release of another Redlock client's lease", () => {
   it("has the outcome `unknown` when only some nodes may have removed it", async ({ expect }) => {
     const seen = new Set<string>();
     for (let stopsAfterMs = 1; stopsAfterMs < 40; stopsAfterMs += 1) {

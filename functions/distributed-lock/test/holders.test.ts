@@ -18,9 +18,7 @@ async function holdersOf({ space }: Space): Promise<readonly string[]> {
 describe.for(FORMS)("%s, a lock with several holders", (form) => {
   const tell = storiesIn(memorySql, form);
 
-  it("is given to as many as there is room for, also if they come at once and do not wait", ({
-    expect,
-  }) =>
+  it("is granted up to its limit, even to simultaneous requests that do not wait", ({ expect }) =>
     tell(async ({ take }) => {
       const answers = await Promise.all(
         Array.from({ length: 20 }, (_, at) => take(`w${at}`, { holders: 12 })),
@@ -30,7 +28,7 @@ describe.for(FORMS)("%s, a lock with several holders", (form) => {
       expect(answers.filter(({ kind }) => kind === "held")).toHaveLength(8);
     }));
 
-  it("has a lease for each, which is repeated, extended and ended alone, also after a restart", ({
+  it("has a lease per holder, which is replayed, extended and ended independently, also after a restart", ({
     expect,
   }) =>
     tell(async (told) => {
@@ -53,7 +51,7 @@ describe.for(FORMS)("%s, a lock with several holders", (form) => {
       expect(await take("bob", once)).toMatchObject({ kind: "request_finished" });
     }));
 
-  it("follows the lowest number among its holders, and nobody passes a waiter with a lower one", ({
+  it("applies the lowest limit among its holders, and no request overtakes a waiter with a lower limit", ({
     expect,
   }) =>
     tell(async (told) => {
@@ -81,7 +79,7 @@ describe.for(FORMS)("%s, a lock with several holders", (form) => {
       expect(await holdersOf(told)).toEqual(["eve", "fay", "gus"]);
     }));
 
-  it("is part of a deadlock only while it has no room, and no owner has it twice", ({ expect }) =>
+  it("is part of a deadlock only while it is full, and no owner holds it twice", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       const first = await granted(take("cid", TWO));
       await granted(take("ann", TWO));
@@ -100,7 +98,7 @@ describe.for(FORMS)("%s, a lock with several holders", (form) => {
       await waiting;
     }));
 
-  it("tells a further holder of its hold limit, and ends the lease of one that has gone", ({
+  it("reports the hold limit to an additional holder, and ends the lease of a disconnected holder", ({
     expect,
   }) =>
     tell(async (told) => {
@@ -141,9 +139,7 @@ const ROWS_OF_FORMAT_5 = `
   INSERT INTO leases VALUES ('a', 1019800, '{"owner":"ann","request":"id2","isRemembered":false,"call":"id1","ttlMs":20000,"fence":1000003,"lease":"id3.1000003.id4","state":"held","endsAtMs":1019800,"holdEndsAtMs":1060002,"endedBy":null}');
 `;
 
-it("a lease that an earlier version has stored goes on, and is shared with nobody", ({
-  expect,
-}) => {
+it("a lease from an earlier version stays valid, and is exclusive", ({ expect }) => {
   const sql = memorySql();
   sql.exec(ROWS_OF_FORMAT_5);
   return storiesIn(
@@ -161,7 +157,7 @@ it("a lease that an earlier version has stored goes on, and is shared with nobod
   });
 });
 
-it("a lock with room refuses those who do not wait while its nodes are down", ({ expect }) =>
+it("a lock with room rejects non-waiting requests while its nodes are down", ({ expect }) =>
   storiesIn(
     memorySql,
     "with Redis",

@@ -7,8 +7,8 @@ const DAY_MS = 86_400_000;
 const BEAT_MS = 100_000;
 const LONG_TTL_MS = 300_000;
 
-describe.for(FORMS)("%s, a lock for a day", (form) => {
-  it("is held by heartbeats until its maxHoldMs is over, and then goes to the next in line", async ({
+describe.for(FORMS)("%s, a lock held for a day", (form) => {
+  it("is renewed by heartbeats until its maxHoldMs elapses, and then goes to the next waiter", async ({
     expect,
   }) => {
     const { world, space, take, granted, beat } = newSpace(memorySql, form);

@@ -35,7 +35,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
       for (const lock of ["a", "b"]) await granted(take("bob", { lock }));
     }));
 
-  it("are all refused when one is held, and the answer names it", ({ expect }) =>
+  it("are all rejected when one is held, and the result names that lock", ({ expect }) =>
     tell(async ({ take, granted }) => {
       await granted(take("bob", { lock: "b" }));
       const refused = { kind: "held", lock: "b", holder: "bob", position: 1 };
@@ -44,7 +44,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
       await granted(take("cid", { lock: "a" }));
     }));
 
-  it("are taken by many owners in any order, and nobody waits for ever", ({ expect }) =>
+  it("are acquired by many owners in any order, without starvation", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       const locks = ["a", "b", "c", "d"];
       const holders = new Map<string, string>();
@@ -67,7 +67,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
       await Promise.all(owners);
     }));
 
-  it("are repeated by their `requestId`, which counts for these locks only", ({ expect }) =>
+  it("are replayed by `requestId`, which is scoped to these locks", ({ expect }) =>
     tell(async ({ world, space, take, granted, give }) => {
       const options = { ...AB, requestId: "r" };
       const first = await granted(take("ann", options));
@@ -83,7 +83,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
       expect((await take("ann", options)).kind).toBe("request_finished");
     }));
 
-  it("are free again when their caller has gone, or the lease has expired", () =>
+  it("are freed when their caller disconnects or the lease expires", () =>
     tell(async ({ world, take, granted, give }) => {
       for (const leavesAfterMs of [1, 3, 5, 7, 9, 11, 13, 1_000]) {
         const gone = new AbortController();
@@ -113,7 +113,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
 describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
   const tell = storiesIn(memorySql, form);
 
-  it("leaves those that are free to others while one is held for long", ({ expect }) =>
+  it("leaves the free locks to others while one lock is held for a long time", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       const job = await granted(take("job", { lock: "b" }));
       const both = take("ann", { ...AB, ...WAIT });
@@ -128,7 +128,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       await granted(both);
     }));
 
-  it("gets them soon although others always wait for each of them", ({ expect }) =>
+  it("does not starve although every lock always has other waiters", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       let isOver = false;
       const HOLD_MS = 100;
@@ -151,7 +151,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       await Promise.all(others);
     }));
 
-  it("keeps its place in all lines when it is repeated", ({ expect }) =>
+  it("keeps its position in all queues when it is retried", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       const x = await granted(take("x", { lock: "a" }));
       const y = await granted(take("y", { lock: "b" }));
@@ -171,7 +171,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       expect((await granted(laterB)).fence).toBeGreaterThan(ann.fence);
     }));
 
-  it("gives way to an owner who has one of them and asks for another", ({ expect }) =>
+  it("yields to an owner that holds one of them and requests another", ({ expect }) =>
     tell(async (told) => {
       const { world, take, granted, give } = told;
       const x = await granted(take("x"));
@@ -199,7 +199,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
 describe("on the nodes, a request for several locks", () => {
   const tell = storiesIn(memorySql, "with Redis");
 
-  it("takes none of them when another Redlock client holds one", ({ expect }) =>
+  it("acquires none of them when another Redlock client holds one", ({ expect }) =>
     tell(async ({ world, take, granted, give, foreign }) => {
       foreign("set");
       const both = take("ann", { ...AB, ...WAIT });

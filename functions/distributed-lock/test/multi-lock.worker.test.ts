@@ -6,8 +6,8 @@ import { workerSpace } from "./worker-space.ts";
 
 const newSpace = () => workerSpace(inject("apiKey"));
 
-describe("accounts between which money is moved", () => {
-  it("are locked together, whatever the order in which somebody names them", async ({ expect }) => {
+describe("accounts in a transfer", () => {
+  it("are locked together, in whatever order they are listed", async ({ expect }) => {
     const { call, release } = newSpace();
     const balances = new Map([
       ["ann", 100],
@@ -42,7 +42,7 @@ describe("accounts between which money is moved", () => {
 });
 
 describe("a request for several locks", () => {
-  it("says which one is held, and leaves the others free", async ({ expect }) => {
+  it("reports which lock is held, and leaves the others free", async ({ expect }) => {
     const { call, acquire } = newSpace();
     await acquire("bob", {}, "b");
     const options = { locks: ["a", "b"], owner: "ann", ttlMs: 5_000 };
@@ -54,7 +54,7 @@ describe("a request for several locks", () => {
     expect((await call("GET", "/locks/a")).body.state).toBe("free");
   });
 
-  it("names one to eight locks by their names", async ({ expect }) => {
+  it("must list one to eight valid lock names", async ({ expect }) => {
     const { call } = newSpace();
     const ask = async (locks: unknown) => {
       const { status, body } = await call("POST", "/acquire", {
@@ -114,7 +114,7 @@ describe("a lock with several holders", () => {
     expect(most).toBe(5);
   });
 
-  it("is listed once for each of them, and an operator ends all leases", async ({ expect }) => {
+  it("is listed once per holder, and an operator ends all its leases", async ({ expect }) => {
     const { call, acquire } = newSpace();
     const owners = ["ann", "bob", "cid"];
     for (const owner of owners)
@@ -130,7 +130,7 @@ describe("a lock with several holders", () => {
   });
 
   it.for([{ holders: 0 }, { holders: 101 }, { holders: 2, locks: ["a", "b"] }])(
-    "refuses %j",
+    "rejects %j",
     async (more, { expect }) => {
       const options = { locks: ["a"], owner: "ann", ttlMs: 5_000, ...more };
       const { status, body } = await newSpace().call("POST", "/acquire", options);
@@ -143,7 +143,7 @@ describe("the durations of a lease", () => {
   it.for([
     ["ttlMs", 300_000],
     ["maxHoldMs", 86_400_000],
-  ] as const)("%s is from 100 to %i", async ([field, max], { expect }) => {
+  ] as const)("%s ranges from 100 to %i", async ([field, max], { expect }) => {
     const { call } = newSpace();
     const results = [];
     for (const ms of [99, 100, max, max + 1]) {

@@ -29,7 +29,7 @@ async function waitersOf({ space }: Space): Promise<readonly string[]> {
 describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
   const tell = storiesIn(memorySql, form);
 
-  it("gets its place back when it is repeated at once", ({ expect }) =>
+  it("gets its position back when it is retried immediately", ({ expect }) =>
     tell(async (space) => {
       const { world, take, granted, give } = space;
       const { ann, cid, told } = await bobHasWaited(space);
@@ -43,7 +43,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       expect((await granted(cid)).fence).toBeGreaterThan(bob.fence);
     }));
 
-  it("gets it back after any pause that the service advises, but not much later", async ({
+  it("gets its position back after any advised retry delay, but not much later", async ({
     expect,
   }) => {
     const waitersAfter = async (pauseMs: number) => {
@@ -61,7 +61,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
     expect(await waitersAfter(PLACE_KEPT_MS)).toEqual(["cid", "bob"]);
   });
 
-  it("gets a lock that becomes free just before it is repeated", ({ expect }) =>
+  it("gets a lock that becomes free just before it is retried", ({ expect }) =>
     tell(async (space) => {
       const { world, take, granted, give } = space;
       const { ann, cid } = await bobHasWaited(space);
@@ -73,7 +73,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       await granted(cid);
     }));
 
-  it("delays the next owner for a moment only when it is not repeated", ({ expect }) =>
+  it("delays the next owner only briefly if it is not retried", ({ expect }) =>
     tell(async (space) => {
       const { world, granted, give } = space;
       const { ann, cid } = await bobHasWaited(space);
@@ -85,7 +85,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       expect(tookMs).toBeLessThan(EXPECTED_MS + TRAVEL_MS);
     }));
 
-  it("delays others only once, also when their waits end one after the other", ({ expect }) =>
+  it("delays others only once, even if their waits end one after another", ({ expect }) =>
     tell(async ({ world, take, granted, give }) => {
       const ann = await granted(take("ann"));
       const bob = take("bob", BOB);
@@ -127,7 +127,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       expect(world.clock() - startedMs).toBeLessThan(EXPECTED_MS + TRAVEL_MS);
     }));
 
-  it("does not delay another request of its owner, or anybody when it cannot be repeated", ({
+  it("does not delay its owner's other requests, or any request if it cannot be retried", ({
     expect,
   }) =>
     tell(async ({ world, take, granted, give }) => {
@@ -145,7 +145,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       }
     }));
 
-  it("keeps its place after a lost connection, and nobody waits for it", ({ expect }) =>
+  it("keeps its position after a lost connection, without delaying others", ({ expect }) =>
     tell(async (space) => {
       const { world, take, granted, give } = space;
       const ann = await granted(take("ann"));
@@ -170,9 +170,7 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
       expect(world.clock() - startedMs).toBeLessThan(TRAVEL_MS);
     }));
 
-  it("waits behind who came in the meantime if its old place would cause a deadlock", ({
-    expect,
-  }) =>
+  it("queues behind later arrivals if its old position would cause a deadlock", ({ expect }) =>
     tell(async (space) => {
       const { world, take, granted, give } = space;
       const ann = await granted(take("ann"));

@@ -33,7 +33,7 @@ const ANSWERS_OF_NODES: readonly (readonly [Form, readonly string[]])[] = [
 ];
 
 describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNodes]) => {
-  it("never have two holders, lose no waiter, and get rising fencing tokens", {
+  it("never have two holders, lose no waiter, and get increasing fencing tokens", {
     timeout: LONG_MS,
   }, async ({ expect }) => {
     const seen = new Set<string>();
@@ -235,7 +235,7 @@ const PLANTED_IN_SHARED: typeof PLANTED = [
 ];
 
 describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
-  it("never have more than one of them allows, and keep all other promises", {
+  it("never exceed any holder's limit, and keep all other guarantees", {
     timeout: LONG_MS,
   }, async ({ expect }) => {
     const seen = new Set<string>();
@@ -252,7 +252,7 @@ describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
   });
 
   for (const [name, says, options] of PLANTED_IN_SHARED) {
-    it(`show ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
+    it(`reveal ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
         const { wrongs } = await simulatedRun(seed, {
           sql: memorySql(),

@@ -4,7 +4,9 @@ import { FORMS, NODES } from "./simulated-space.ts";
 import { newSpace, SPACE, storiesIn, TTL_MS } from "./space-fixture.ts";
 
 describe.for(FORMS)("%s, waiting for a lock", (form) => {
-  it("is counted exactly, also where only the first thousand are listed", async ({ expect }) => {
+  it("is counted exactly, even when only the first thousand waiters are listed", async ({
+    expect,
+  }) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
     const story = async () => {
       await granted(take("ann"));
@@ -16,7 +18,7 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
     await world.run(story());
   });
 
-  it("ends for a caller that disconnects, also while its lease is being taken", async ({
+  it("ends for a caller that disconnects, even while its lease is being acquired", async ({
     expect,
   }) => {
     for (const leavesAfterMs of [100, 1_000, 1_002, 1_004, 1_006, 1_010]) {
@@ -39,7 +41,7 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
   });
 });
 
-it("a space takes 10,000 waiters, and then only calls that do not wait", async ({ expect }) => {
+it("a space accepts 10,000 waiters, and then only calls that do not wait", async ({ expect }) => {
   const { world, take, granted } = newSpace(memorySql, "without Redis");
   const story = async () => {
     await granted(take("ann"));
@@ -55,7 +57,7 @@ it("a space takes 10,000 waiters, and then only calls that do not wait", async (
 });
 
 describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
-  it("stays closed for a while after the lease has expired, but not after a release", async ({
+  it("stays unavailable briefly after the lease expires, but not after a release", async ({
     expect,
   }) => {
     const { world, take, granted, give } = newSpace(memorySql, form);
@@ -75,7 +77,7 @@ describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
 });
 
 describe.for(FORMS)("%s, a lease", (form) => {
-  it("does not end when only the repeated call of its request disconnects", async ({ expect }) => {
+  it("does not end when only a retry of its request disconnects", async ({ expect }) => {
     const { world, take, granted, beat } = newSpace(memorySql, form);
     const story = async () => {
       const hedged = { requestId: "r1" };
@@ -92,7 +94,9 @@ describe.for(FORMS)("%s, a lease", (form) => {
     await world.run(story());
   });
 
-  it("is not given to a caller whose `leave` arrives before its `acquire`", async ({ expect }) => {
+  it("is not granted to a caller whose `leave` arrives before its `acquire`", async ({
+    expect,
+  }) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
     const story = async () => {
       const ref = { lock: "a", owner: "ann", request: "r1", call: "c1" };
@@ -117,9 +121,7 @@ describe.for(FORMS)("%s, a lease", (form) => {
     await world.run(story());
   });
 
-  it("is counted from when the object granted it, not from when the answer arrived", async ({
-    expect,
-  }) => {
+  it("runs from when it was granted, not from when the response arrived", async ({ expect }) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
     const story = async () => {
       space.answersTakeMs = 500;
@@ -131,7 +133,9 @@ describe.for(FORMS)("%s, a lease", (form) => {
 });
 
 describe("a space without Redis whose rows are lost", () => {
-  it("goes on with higher fencing tokens, as they begin at the time", async ({ expect }) => {
+  it("continues with higher fencing tokens, because they start at the current time", async ({
+    expect,
+  }) => {
     const { world, take, granted, loseRows } = newSpace(memorySql, "without Redis");
     const story = async () => {
       const last = await granted(take("ann"));
@@ -221,7 +225,7 @@ describe("on the nodes, a lease", () => {
 });
 
 describe("a node that has lost its data", () => {
-  it("does not let a second owner in where another Redlock client holds the lock", async ({
+  it("does not admit a second owner while another Redlock client holds the lock", async ({
     expect,
   }) => {
     const { world, network, space, take, granted, give, foreign } = newSpace(memorySql);
@@ -246,8 +250,8 @@ describe("a node that has lost its data", () => {
   });
 });
 
-describe("nodes that refuse everything for good", () => {
-  it("are asked once before the caller is told why", async ({ expect }) => {
+describe("nodes that fail with a permanent error", () => {
+  it("are queried only once before the caller gets the reason", async ({ expect }) => {
     const { world, space, take, granted, beat } = newSpace(memorySql);
     const refused = { kind: "too_few_nodes", refusal: "MAX_REQUESTS" };
     const requestsOf = async (calls: readonly ReturnType<typeof take | typeof beat>[]) => {
@@ -298,7 +302,7 @@ describe.for(FORMS)("%s, after a restart", (form) => {
       expect(await msAfterRestart(), "contended earlier").toBeLessThan(100);
     }));
 
-  it("a waiter is served before a newcomer, also if the queue was empty just before it came", ({
+  it("a waiter is served before a newcomer, even if the queue was empty just before it arrived", ({
     expect,
   }) =>
     tell(async ({ world, space, take, granted, give }) => {

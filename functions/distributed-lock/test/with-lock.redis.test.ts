@@ -47,7 +47,7 @@ async function run(program: string) {
 }
 
 // These tests run concurrently, because they wait for heartbeats.
-describe.concurrent("`withLock` in a Node process of its own", () => {
+describe.concurrent("`withLock` in a dedicated Node.js process", () => {
   it("keeps the lock over several heartbeats, and leaves no timer behind", async ({ expect }) => {
     const ended = await run(`
       let beats = 0;
@@ -66,7 +66,7 @@ describe.concurrent("`withLock` in a Node process of its own", () => {
     expect(ended).toEqual({ code: 0, said, errors: "" });
   });
 
-  it("tells the work when the service dies during a heartbeat, and returns its result", async ({
+  it("signals the work when the service dies during a heartbeat, and returns its result", async ({
     expect,
   }) => {
     const ended = await run(`

@@ -14,7 +14,7 @@ const optionsOf = (owner: string, space: string) => ({ space, name: "a", owner, 
 const newSpace = () => `w-${crypto.randomUUID()}`;
 
 describe("work under a lock", () => {
-  it("is done by one owner at a time, with rising fencing tokens", async ({ expect }) => {
+  it("is done by one owner at a time, with increasing fencing tokens", async ({ expect }) => {
     const space = newSpace();
     const fences: number[] = [];
     let inside = 0;
@@ -42,9 +42,7 @@ describe("work under a lock", () => {
     expect(isLost).toBe(false);
   });
 
-  it("keeps its lock when a heartbeat hangs, and repeats a release that failed", async ({
-    expect,
-  }) => {
+  it("keeps its lock when a heartbeat hangs, and retries a failed release", async ({ expect }) => {
     const space = newSpace();
     const silent = new Set(["/heartbeat", "/release"]);
     const patient: LockService = {
@@ -82,7 +80,7 @@ describe("work under a lock", () => {
     expect(reason).toBeInstanceOf(LockLost);
   });
 
-  it("ends at its maxHoldMs although heartbeats go on, and is told before the next owner begins", async ({
+  it("ends at its maxHoldMs despite heartbeats, and is notified before the next owner starts", async ({
     expect,
   }) => {
     const space = newSpace();
@@ -98,7 +96,7 @@ describe("work under a lock", () => {
     expect(told).toEqual(["The lock is lost: it was held for maxHoldMs.", "bob begins"]);
   });
 
-  it("does not begin when the service refuses the request", async ({ expect }) => {
+  it("does not start when the service rejects the request", async ({ expect }) => {
     const options = { ...optionsOf("ann", newSpace()), ttlMs: 1 };
     await expect(withLock(service, options, async () => {})).rejects.toBeInstanceOf(LockRefused);
   });

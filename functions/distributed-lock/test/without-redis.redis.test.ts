@@ -41,14 +41,14 @@ describe("a deployment without Redis", () => {
     }
   });
 
-  it("says what it does not promise", async ({ expect }) => {
+  it("reports which guarantees it lacks", async ({ expect }) => {
     const { body } = await callsTo(deployments.urls[0]).call("/health/ready");
     expect(body.notPromised).toEqual([expect.stringContaining("other Redlock clients")]);
   });
 });
 
 describe("Redis that is added, switched off and on with LOCK_STORE, and removed again,", () => {
-  it("leaves each lock with its holder, and fencing tokens go on rising", async ({ expect }) => {
+  it("leaves each lock with its holder, and fencing tokens keep increasing", async ({ expect }) => {
     const { url, token } = inject("redis");
     const redis = new Redis({ url, token });
     const workers = deployments.urls.map(callsTo);

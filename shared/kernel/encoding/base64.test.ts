@@ -3,7 +3,7 @@ import { describe, it } from "vitest";
 import { fromBase64Url, toBase64Url } from "./base64.ts";
 
 describe("base64url", () => {
-  it("is written and read as Node does it", ({ expect }) => {
+  it("is encoded and decoded as in Node.js", ({ expect }) => {
     const same = (bytes: Uint8Array) => {
       const text = Buffer.from(bytes).toString("base64url");
       expect(toBase64Url(bytes)).toBe(text);
@@ -12,7 +12,7 @@ describe("base64url", () => {
     fc.assert(fc.property(fc.uint8Array(), same), { seed: 1 });
   });
 
-  it("is not read with padding, spaces, the other alphabet, or a character too many", ({
+  it("is rejected with padding, spaces, the standard alphabet, or an extra character", ({
     expect,
   }) => {
     for (const text of ["YQ==", "Y Q", "YQ\n", "+/8", "YWJjZ"]) {

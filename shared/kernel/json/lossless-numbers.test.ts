@@ -4,8 +4,8 @@ import { parseExactly, roundedJson } from "./lossless-numbers.ts";
 
 const exactly = (text: string) => JSON.stringify(parseExactly(text));
 
-describe("JSON with its numbers as they were written", () => {
-  it("keeps what JSON.parse rounds and JSON.stringify shortens", ({ expect }) => {
+describe("lossless JSON", () => {
+  it("preserves numbers that JSON.parse rounds or JSON.stringify shortens", ({ expect }) => {
     for (const text of [
       '{"steamId":76561198012345679,"list":[-9007199254740993,1]}',
       "123456789012345678901234567890",
@@ -19,7 +19,7 @@ describe("JSON with its numbers as they were written", () => {
     );
   });
 
-  it("keeps any number, and the value of any other JSON", ({ expect }) => {
+  it("preserves any number, and the value of any other JSON", ({ expect }) => {
     const digits = fc.stringMatching(/^-?(?:0|[1-9]\d{0,20})(?:\.\d{1,20})?(?:[eE][+-]?\d{1,2})?$/);
     fc.assert(
       fc.property(digits, (number) => {
@@ -33,7 +33,7 @@ describe("JSON with its numbers as they were written", () => {
     );
   });
 
-  it("shows that a number is beyond the range of a double, if asked to", ({ expect }) => {
+  it("optionally turns a number outside the range of a double into Infinity", ({ expect }) => {
     for (const text of ["1e400", "9".repeat(400)]) {
       expect(exactly(text)).toBe(text);
       expect(parseExactly(text, Number.isFinite)).toBe(Number.POSITIVE_INFINITY);

@@ -19,7 +19,7 @@ describe("a value for JSON", () => {
     expect(() => jsonValue("value", value)).toThrow(`cannot hold this ${kind}.`);
   });
 
-  it("can be whatever JSON keeps", ({ expect }) => {
+  it("can be anything that JSON preserves", ({ expect }) => {
     const custom = Object.assign(new Map(), { toJSON: () => [] });
     for (const value of [null, 1, {}, [], new Date(0), new Empty(), Object(1), custom]) {
       expect(jsonValue("value", value)).toBe(value);

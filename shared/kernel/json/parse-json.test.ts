@@ -8,13 +8,13 @@ const faultOf = (text: string) => {
 };
 
 describe("parsing JSON", () => {
-  it("takes a byte-order mark in front as no content", ({ expect }) => {
+  it("ignores a leading byte-order mark", ({ expect }) => {
     expect(parseJson('\ufeff{"a":1}')).toEqual({ kind: "json", value: { a: 1 } });
     expect(faultOf("\ufeff")).toContain("is empty");
     expect(faultOf('\ufeff\ufeff{"a":1}')).toContain("line 1, column 1: an invisible character");
   });
 
-  it("says of an empty text that it is empty", ({ expect }) => {
+  it("reports empty input as empty", ({ expect }) => {
     for (const text of ["", " \r\n\t"]) expect(faultOf(text)).toContain("is empty");
   });
 
@@ -58,7 +58,7 @@ describe("parsing JSON", () => {
     });
   }
 
-  it("finds the place of an unexpected token wherever it is", ({ expect }) => {
+  it("finds the position of an unexpected token anywhere in the text", ({ expect }) => {
     fc.assert(
       fc.property(fc.json(), fc.json(), (before, after) => {
         const column = `[${before},`.length + 1;
@@ -67,7 +67,7 @@ describe("parsing JSON", () => {
     );
   });
 
-  it("does not search for that place beyond 32 KiB", ({ expect }) => {
+  it("does not search for that position beyond 32 KiB", ({ expect }) => {
     const spaces = " ".repeat(32 * 1024 - 2);
     expect(faultOf(`[${spaces}?${spaces}]`)).toContain("at line 1, column 32768: ");
     expect(faultOf(`[${spaces} ?]`)).toBe("is not valid JSON");

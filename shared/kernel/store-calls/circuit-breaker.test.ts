@@ -17,7 +17,7 @@ function opened(nowMs: number) {
 }
 
 describe("the breaker", () => {
-  it("admits requests until the store has failed often enough in a row", ({ expect }) => {
+  it("admits requests until the store has failed enough times in a row", ({ expect }) => {
     const guard = breaker();
     const seen = () => [guard.admits(0), guard.state(0), guard.retryAfterMs(0)];
     guard.failed("unreachable", 1_000, -OPEN_AFTER_MS);
@@ -27,9 +27,7 @@ describe("the breaker", () => {
     expect(seen()).toEqual([false, "open", OPEN_MS]);
   });
 
-  it("does not open for failures at one instant: they come from a pause of the isolate", ({
-    expect,
-  }) => {
+  it("does not open for simultaneous failures, which a paused isolate causes", ({ expect }) => {
     const guard = breaker();
     for (let i = 0; i < 4 * FAILURES_TO_OPEN; i += 1) {
       guard.failed("timeout", 1_000, i % OPEN_AFTER_MS);
@@ -39,7 +37,7 @@ describe("the breaker", () => {
     expect(guard.admits(OPEN_AFTER_MS)).toBe(false);
   });
 
-  it("starts counting again after any answer", ({ expect }) => {
+  it("resets its count after any response", ({ expect }) => {
     const guard = breaker();
     for (let i = 1; i < FAILURES_TO_OPEN; i += 1) {
       guard.failed("unreachable", 1_000, -OPEN_AFTER_MS);
@@ -49,14 +47,14 @@ describe("the breaker", () => {
     expect(guard.admits(0)).toBe(true);
   });
 
-  it("admits a single trial after its time", ({ expect }) => {
+  it("admits a single trial after the open period", ({ expect }) => {
     const guard = opened(0);
     expect(guard.admits(OPEN_MS - 1)).toBe(false);
     expect(guard.state(OPEN_MS)).toBe("half_open");
     expect([guard.admits(OPEN_MS), guard.admits(OPEN_MS)]).toEqual([true, false]);
   });
 
-  it("closes when the trial is answered", ({ expect }) => {
+  it("closes when the trial gets a response", ({ expect }) => {
     const guard = opened(0);
     guard.admits(OPEN_MS);
     guard.succeeded();
@@ -71,14 +69,14 @@ describe("the breaker", () => {
     expect(guard.admits(OPEN_MS + 10 + OPEN_MS)).toBe(true);
   });
 
-  it("gives up a trial that never ends", ({ expect }) => {
+  it("abandons a trial that never ends", ({ expect }) => {
     const guard = opened(0);
     guard.admits(OPEN_MS);
     expect(guard.admits(2 * OPEN_MS - 1)).toBe(false);
     expect(guard.admits(2 * OPEN_MS)).toBe(true);
   });
 
-  it("treats a refusal as an answer", ({ expect }) => {
+  it("treats a rejection as a response", ({ expect }) => {
     const guard = opened(0);
     guard.failed("refused", 1_000, 0);
     expect(guard.admits(0)).toBe(true);

@@ -39,14 +39,14 @@ function stage() {
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 describe("the traffic of a request", () => {
-  it("counts calls one after another as round trips", async ({ expect }) => {
+  it("counts sequential calls as separate round trips", async ({ expect }) => {
     const traffic = storeTraffic(() => 0);
     await traffic.run("redis", async () => undefined);
     await traffic.run("postgres", async () => undefined);
     expect(traffic.spent()).toMatchObject({ trips: 2, requests: 2 });
   });
 
-  it("counts what an object asked of stores in the same way", async ({ expect }) => {
+  it("counts a Durable Object's store calls in the same way", async ({ expect }) => {
     const traffic = storeTraffic(() => 0);
     traffic.add({ trips: 1, requests: 3 });
     await traffic.run("redis", async () => undefined);
@@ -96,7 +96,7 @@ describe("the traffic of a request", () => {
     expect(traffic.spent()).toMatchObject({ trips: 1, requests: 2 });
   });
 
-  it("counts a call after an answer as a further round trip, even while another call is open", async ({
+  it("counts a call after a response as another round trip, even while another call is open", async ({
     expect,
   }) => {
     const { traffic, call, end } = stage();
@@ -109,7 +109,7 @@ describe("the traffic of a request", () => {
     expect(traffic.spent()).toMatchObject({ trips: 2, requests: 3 });
   });
 
-  it("runs six calls at once and lets the seventh wait for a place", async ({ expect }) => {
+  it("runs six calls at once and makes the seventh wait for a slot", async ({ expect }) => {
     const { traffic, call, end, begun } = stage();
     const calls = Array.from({ length: STORE_CALLS_IN_FLIGHT_MAX + 1 }, () => call());
     await settled();
@@ -121,7 +121,7 @@ describe("the traffic of a request", () => {
     expect(traffic.spent()).toMatchObject({ trips: 2, requests: 7 });
   });
 
-  it("gives a free place to the call that has waited longest", async ({ expect }) => {
+  it("gives a free slot to the call that has waited longest", async ({ expect }) => {
     for (let moment = 0; moment < 8; moment += 1) {
       const { call, end, begun, openMost } = stage();
       const calls = Array.from({ length: STORE_CALLS_IN_FLIGHT_MAX + 1 }, () => call());
@@ -136,7 +136,7 @@ describe("the traffic of a request", () => {
     }
   });
 
-  it("frees the place of a failed call", async ({ expect }) => {
+  it("frees the slot of a failed call", async ({ expect }) => {
     const traffic = storeTraffic(() => 0);
     const failing = () =>
       traffic.run("redis", async () => {
@@ -148,7 +148,7 @@ describe("the traffic of a request", () => {
     expect(await traffic.run("redis", async () => "ok")).toBe("ok");
   });
 
-  it("refuses thousands of waiting calls", async ({ expect }) => {
+  it("rejects thousands of waiting calls", async ({ expect }) => {
     const { call, end, begun } = stage();
     const calls = Array.from({ length: STORE_CALLS_IN_FLIGHT_MAX + 1_000 }, () => call());
     await expect(call()).rejects.toThrow(RangeError);

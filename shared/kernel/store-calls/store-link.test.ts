@@ -54,7 +54,7 @@ describe("a request to a store", () => {
     expect(await setUp().series(20, 400, 350)).toEqual(Array(20).fill("ok 350"));
   });
 
-  it("gives up quickly on a store that was near, and then stops calling it", async ({ expect }) => {
+  it("times out quickly on a nearby store, and then stops calling it", async ({ expect }) => {
     const { series } = setUp();
     await series(3, 10, 2);
     expect(await series(6, 300, NEVER)).toEqual([

@@ -71,7 +71,7 @@ describe("a simulated network", () => {
     return { world, network, call, calls: () => calls };
   };
 
-  it("refuses calls to a node that is down at once, and does not answer over a cut link", async ({
+  it("fails calls to a stopped node immediately, and drops messages over a cut link", async ({
     expect,
   }) => {
     const { world, network, call, calls } = between();
@@ -94,7 +94,7 @@ describe("a simulated network", () => {
     expect(calls()).toBe(1);
   });
 
-  it("gives a paused caller its answer after the pause", async ({ expect }) => {
+  it("delivers a response to a paused caller after the pause", async ({ expect }) => {
     const { world, network, call } = between();
     const startMs = world.clock();
     network.pause("worker", 50);
@@ -102,7 +102,7 @@ describe("a simulated network", () => {
     expect(world.clock() - startMs).toBe(50);
   });
 
-  it("delivers a duplicated request twice and answers once", async ({ expect }) => {
+  it("delivers a duplicated request twice and responds once", async ({ expect }) => {
     const { world, network, call, calls } = between();
     network.conditions = { ...RELIABLE_NETWORK, duplicated: 1, lateMs: 100 };
     expect(await world.run(call(1_000))).toBe(1);
@@ -110,7 +110,7 @@ describe("a simulated network", () => {
     expect(calls()).toBe(2);
   });
 
-  it("can lose requests and answers independently", async ({ expect }) => {
+  it("can lose requests and responses independently", async ({ expect }) => {
     const { world, network, call, calls } = between();
     network.conditions = { ...RELIABLE_NETWORK, lostRequest: 1 };
     await expect(world.run(call())).rejects.toThrow();
