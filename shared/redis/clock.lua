@@ -1,7 +1,7 @@
 #!lua flags=no-writes,allow-key-locking
 -- Fragment: Redis's clock. `withClock` prepends it to a script, which keeps its own flags.
 --
--- Each call of now_ms runs TIME, which counts as a command, so call it once and only on paths that need the time.
+-- Each call of now_ms runs TIME, which counts as a command, so call it at most once, and only where it is needed.
 --
 -- Defines: now_ms
 

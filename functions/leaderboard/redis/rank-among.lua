@@ -15,5 +15,5 @@
 local metadata_key = KEYS[4]
 
 local metadata = redis.call('HMGET', metadata_key, '\255', unpack(members))
-local revision = table.remove(metadata, 1)
-return validated(revision, { 'among', elements, scores, metadata })
+local metadata_revision = table.remove(metadata, 1)
+return validated(metadata_revision, { 'among', elements, scores, metadata })

@@ -81,7 +81,7 @@ if now < tonumber(day_from_ms) or now >= tonumber(day_until_ms) then
   return { 'day', now }
 end
 
--- These are read only now, because adopt may have replaced them.
+-- Read these after adopt, which may have replaced them.
 local all_time_key = KEYS[6]
 local mode = ARGV[8]
 local tie = ARGV[9]
@@ -175,7 +175,7 @@ local function store_record(member, before, after)
   return after
 end
 
--- A move replaces element `from` with score `old` by element `to` with score `new` in ranking i.
+-- A move in ranking i replaces the element `from` (score `old`) with the element `to` (score `new`).
 local function add(i, to, new, from, old)
   local key, scores_key = KEYS[5 + i], KEYS[5 + ranking_count + i]
   redis.call('ZADD', key, format_integer(new), to)
@@ -211,6 +211,7 @@ local function apply()
   for at = first_score, #ARGV, 3 do
     local member = ARGV[at]
     local score = tonumber(ARGV[at + 1])
+    local new_metadata = ARGV[at + 2]
     local entry = entries[member]
     local previous = entry.score[1]
     local to = nil
@@ -230,12 +231,8 @@ local function apply()
         moves[#moves + 1] = { i, to, new, old and (entry.element[i] or member), old }
         entry.score[i], entry.element[i] = new, to
       end
-      parts[i + 1] = format_integer(new)
-        .. ' '
-        .. string.sub(entry.element[i] or '', 1, 16)
-        .. ' '
-        .. ARGV[12 + 2 * i]
-        .. ';'
+      local place = string.sub(entry.element[i] or '', 1, 16)
+      parts[i + 1] = format_integer(new) .. ' ' .. place .. ' ' .. ARGV[12 + 2 * i] .. ';'
     end
     for _, move in ipairs(moves) do
       add(unpack(move, 1, 5))
@@ -250,9 +247,9 @@ local function apply()
     local is_better = not previous or score < previous
     local keeps_metadata = mode == 'best' and is_worse or mode == 'keep' or mode == 'add'
     if
-      ARGV[at + 2] ~= '' and (not keeps_metadata or mode ~= 'best' and redis.call('HEXISTS', metadata_key, member) == 0)
+      new_metadata ~= '' and (not keeps_metadata or mode ~= 'best' and redis.call('HEXISTS', metadata_key, member) == 0)
     then
-      metadata[#metadata + 1], metadata[#metadata + 2] = member, ARGV[at + 2]
+      metadata[#metadata + 1], metadata[#metadata + 2] = member, new_metadata
     end
     local stored = format_integer(entry.score[1])
     local ahead = nil

@@ -21,9 +21,11 @@
 
 local level_key = KEYS[2]
 local ttl_ms_min = ARGV[5]
+local revision, since, limit, window_ms, burst, periods, others = unpack(ARGV, 6, 12)
+local hold_id = ARGV[13]
 local units = ARGV[14]
 
-local state = read_level(stored[2], now, unpack(ARGV, 6, 13))
+local state = read_level(stored[2], now, revision, since, limit, window_ms, burst, periods, others, hold_id)
 if not state.level then
   return { 'clock', now }
 end

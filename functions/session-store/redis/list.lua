@@ -18,19 +18,18 @@ local linked_user_key = KEYS[3]
 local token_hash = ARGV[1]
 
 local now = now_ms()
-local current_hash, until_ms, epoch, predecessor, absolute_until_ms, public_id, idle_ms = unpack(
-  redis.call(
-    'HMGET',
-    session_key,
-    'm:token',
-    'm:until',
-    'm:epoch',
-    'p:' .. token_hash,
-    'm:absolute',
-    'm:public',
-    'm:idle'
-  )
+local session = redis.call(
+  'HMGET',
+  session_key,
+  'm:token',
+  'm:until',
+  'm:epoch',
+  'p:' .. token_hash,
+  'm:absolute',
+  'm:public',
+  'm:idle'
 )
+local current_hash, until_ms, epoch, predecessor, absolute_until_ms, public_id, idle_ms = unpack(session)
 local grace_until_ms, kid = string.match(predecessor or '', '^(%S+) (%S+)$')
 if not current_hash or tonumber(until_ms) <= now then
   return { 'no_session' }

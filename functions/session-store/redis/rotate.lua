@@ -47,8 +47,8 @@ if not user_entry or tonumber(session['m:epoch']) < tonumber(user_epoch or 0) th
   return { 'no_session' }
 end
 
-local function rotated(kid)
-  return { 'rotated', kid, session['m:created'], until_ms, session['m:absolute'], now, session['m:idle'] }
+local function rotated(stored_kid)
+  return { 'rotated', stored_kid, session['m:created'], until_ms, session['m:absolute'], now, session['m:idle'] }
 end
 
 if current_hash ~= token_hash and not is_login then

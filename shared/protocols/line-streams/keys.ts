@@ -20,8 +20,8 @@
  *
  * A delayed message that becomes due is appended like a new message, after everything that was sent before. If its
  * partition is full, the partition's first delayed message stays in place and is retried, and its score then ends in
- * .5. The partition's other due messages are parked at scores from `ASIDE * (partition + 1)`, so that they do not hide
- * the messages of other partitions. They follow once the first has been appended.
+ * .5. The partition's other due messages are parked at scores from `PARKED_OFFSET * (partition + 1)`, so that they
+ * do not hide the messages of other partitions. They follow once the first has been appended.
  */
 import { type KeySpace, storeKey } from "../../redis/keys.ts";
 

@@ -11,7 +11,7 @@ import conditionsSource from "./write-conditions.lua";
 import { type ConditionalWrite, retentionMs } from "./write-conditions.ts";
 import type { RecordWritten } from "./write-types.ts";
 
-/** Prepends `write-conditions.lua` to a script, for `defineScript`. */
+/** Prepends `clock.lua` and `write-conditions.lua` to a script, for `defineScript`. */
 export function conditionalScript(source: string): string {
   return withClock(conditionsSource, source);
 }

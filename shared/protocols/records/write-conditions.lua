@@ -5,7 +5,7 @@
 -- ARGV[1]  expires_at_ms
 -- ARGV[2]  retain_until_ms
 -- ARGV[3]  operation id
--- ARGV[4]  operation body: the request's fingerprint, or '' without an idempotency key
+-- ARGV[4]  operation body: a hash of the request's body, or '' without an idempotency key
 -- ARGV[5]  operation nonce
 -- ARGV[6]  condition, or `<condition> <lock> <number>` if the write has a fencing token
 -- ARGV[7]  the version that the condition refers to
@@ -28,6 +28,11 @@ local operation_nonce = ARGV[5]
 local condition = ARGV[6]
 local expected_version = ARGV[7]
 
+-- write-conditions.ts explains these limits.
+local OPS_MAX = 256
+local REPEATS_MAX = 64
+local FENCES_MAX = 4
+
 local now = now_ms()
 
 local function append_operation(ops, effect, version)
@@ -36,6 +41,7 @@ local function append_operation(ops, effect, version)
     .. ';'
 end
 
+-- The nonce of a conditional write ends with a dot and a hash of the condition.
 local function condition_suffix(nonce)
   return string.match(nonce, '%..*')
 end
@@ -75,6 +81,7 @@ local function evaluate_write(version, ops)
       if body ~= '' then
         keyed_count = keyed_count + 1
       end
+      -- No duplicate of such a write can still be in flight, so only its caller could send it again.
       if body ~= '' and until_ms - 59000 < now then
         evictable[#evictable + 1] = live_count
       elseif effect == 'refused' then
@@ -90,7 +97,7 @@ local function evaluate_write(version, ops)
       end
     end
   end
-  local may_have_forgotten = stored_count >= 63 and 1 or 0
+  local may_have_forgotten = stored_count >= REPEATS_MAX - 1 and 1 or 0
   if replay then
     replay[5] = may_have_forgotten
     return replay
@@ -98,18 +105,18 @@ local function evaluate_write(version, ops)
   if now > expires_at_ms then
     return { 'expired', now }
   end
-  for i = 1, math.min(keyed_count - 63, #evictable) do
+  for i = 1, math.min(keyed_count - (REPEATS_MAX - 1), #evictable) do
     live[evictable[i]] = ''
   end
   local used = is_met and active_count or rejection_count
-  if used >= 256 then
+  if used >= OPS_MAX then
     return { 'too_many_ops' }
   end
   if fence ~= '' then
     if highest_fence > tonumber(fence) then
       return { 'stale_fence', highest_fence }
     end
-    if not own_fence_index and fence_count >= 4 then
+    if not own_fence_index and fence_count >= FENCES_MAX then
       return { 'too_many_fences' }
     end
   end

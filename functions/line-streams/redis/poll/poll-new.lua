@@ -36,7 +36,8 @@ while #readable > 0 and math.min(batch_room, capacity) > 0 and skipped < 1000 do
     local entries = n <= stream_count and entries_by_stream[stream_key(i)] or {}
     local delivered = 0
     for _, entry in ipairs(entries) do
-      -- A redriven message is only for the group that redrove it, not for a newer group of the same name.
+      -- A redriven message has two more fields, the name and revision of the group that redrove it, and is only for
+      -- that group.
       local is_ours = (entry[2][6] or group_name) == group_name and (entry[2][8] or revision) == revision
       if is_ours then
         deliver(i, entry[1], entry[2], 0)

@@ -32,7 +32,6 @@ local function deliver(i, id, fields, deliveries, holder)
   local is_over_size = bytes > 0 and bytes + #fields[2] > bytes_max
   local dues = batch.dues
   local records = batch.records
-  local rows = batch.rows
   dues[#dues + 1], dues[#dues + 2] = is_over_size and now or now + visibility_ms, id
   records[#records + 1] = id
   records[#records + 1] = (is_over_size and '- ' .. deliveries or nonce .. ' ' .. deliveries + 1) .. ' ' .. consumer
@@ -48,7 +47,7 @@ local function deliver(i, id, fields, deliveries, holder)
   end
   batch.delivery_log = batch.delivery_log .. i .. ' ' .. id .. ' ' .. deliveries + 1 .. ';'
   for _, value in ipairs({ ARGV[16 + i], id, deliveries + 1, fields[4], fields[2] }) do
-    rows[#rows + 1] = value
+    batch.rows[#batch.rows + 1] = value
   end
 end
 

@@ -1,5 +1,5 @@
 #!lua flags=allow-key-locking
--- Fragment, step 4 of poll.lua: builds the reply, and tells producers about a consumer that is going to wait.
+-- Fragment, step 4 of poll.lua: builds the reply, and records for producers that the consumer is going to wait.
 --
 -- Needs from add.lua: new_letters
 -- Needs from poll.lua: batch_room, batches, capacity, consumer, delayed_ms, due_key, failure, group_key,
@@ -52,22 +52,22 @@ if is_ordered and not has_no_pending or next_due_ms <= now then
     end
   end
 end
--- A wait ends after at most the maximum, so later delayed messages only matter to a consumer that sleeps.
+-- A wait never exceeds wait_ms_max, so later delayed messages only matter to a consumer that sleeps.
 if is_sleeping and has_delayed() or not is_sleeping and delayed_ms <= now + wait_ms_max then
   next_due_ms = math.min(next_due_ms, delayed_ms)
 end
-local wait_ms, longest_wait_ms = tonumber(requested_wait_ms), tonumber(wait_ms_max)
-local goes_idle = wait_ms > longest_wait_ms
+local wait_ms = tonumber(requested_wait_ms)
+local goes_idle = wait_ms > wait_ms_max
   and next_due_ms == math.huge
   and skipped < 1000
   and tonumber(pending_count or 0) == 0
 if goes_idle then
   redis.call('HSET', group_key, 's ' .. consumer, string.format('%.0f', now + wait_ms))
 else
-  wait_ms = math.min(wait_ms, longest_wait_ms)
+  wait_ms = math.min(wait_ms, wait_ms_max)
 end
 -- This time outlasts the wait or the idle period.
-local new_until_ms = string.format('%.0f', now + math.max(wait_ms, longest_wait_ms) + longest_wait_ms)
+local new_until_ms = string.format('%.0f', now + math.max(wait_ms, wait_ms_max) + wait_ms_max)
 if not is_sleeping and until_ms <= now + wait_ms then
   -- All groups share the marks, and another group's consumer may idle for longer.
   local is_marked = not goes_idle

@@ -23,7 +23,7 @@
 -- ARGV[11..14]  limits: pending messages, consumers, bytes, dead letters
 -- ARGV[15]      group name
 -- ARGV[16]      wait_ms_max
--- ARGV[17..]    partitions
+-- ARGV[17..]    partitions to poll
 --
 -- Returns { 'messages', ms until the next one is due or -1, whether a poll may be waiting,
 --   { partition, id, deliveries, key, payload, ... }, now, whether there may be more, whether these are the last ones
@@ -60,23 +60,23 @@ local consumers_max = tonumber(ARGV[12])
 local bytes_max = tonumber(ARGV[13])
 local letters_max = tonumber(ARGV[14])
 local group_name = ARGV[15]
-local wait_ms_max = ARGV[16]
+local wait_ms_max = tonumber(ARGV[16])
+local polled_count = #ARGV - 16
 
 local QUIET_MS_MAX = 5000
 local revision, partitions = string.match(cached_config, '^%S+ (%S+) %S+ (%d+)')
-local config, pending_count, seen_ms, consumer_count, waiting_until_ms, quiet_until_ms, delayed_until_ms = unpack(
-  redis.call(
-    'HMGET',
-    group_key,
-    'config',
-    'c ' .. consumer,
-    's ' .. consumer,
-    'consumers',
-    'waiting',
-    'quiet',
-    'delayed'
-  )
+local group = redis.call(
+  'HMGET',
+  group_key,
+  'config',
+  'c ' .. consumer,
+  's ' .. consumer,
+  'consumers',
+  'waiting',
+  'quiet',
+  'delayed'
 )
+local config, pending_count, seen_ms, consumer_count, waiting_until_ms, quiet_until_ms, delayed_until_ms = unpack(group)
 if config ~= cached_config then
   return { 'stale', config }
 end
@@ -87,7 +87,7 @@ local capacity = pending_max - (pending_count or 0)
 local rows = {}
 local delivery_log = '' -- `<partition index> <id> <deliveries>;` per message, stored for retries
 local bytes = 0
-local skipped = 0
+local skipped = 0 -- messages that another group has redriven
 local failure = nil
 local pending_delta = setmetatable({}, {
   __index = function()
@@ -134,7 +134,7 @@ if not seen_ms and tonumber(consumer_count or 0) >= consumers_max then
   return { 'too_many_consumers' }
 end
 if (pending_count or 0) + batch_room > PARTITION_PENDING_MAX then -- see pending-limit.lua
-  for i = 1, #ARGV - 16 do
+  for i = 1, polled_count do
     capacity = math.min(capacity, PARTITION_PENDING_MAX - (pending_counts(stream_key(i), group_name)[consumer] or 0))
   end
 end
@@ -144,9 +144,9 @@ end
 local is_sleeping = requested_wait_ms == '-1'
 local has_no_pending = false
 local may_have_delayed = true
-if is_sleeping and tonumber(pending_count or 0) == 0 and tonumber(partitions) == #ARGV - 16 then
+if is_sleeping and tonumber(pending_count or 0) == 0 and tonumber(partitions) == polled_count then
   local keys = { KEYS[3 * partitions + 5] }
-  for i = 1, #ARGV - 16 do
+  for i = 1, polled_count do
     keys[i + 1] = due_key(i)
   end
   local found = redis.call('EXISTS', unpack(keys))
@@ -156,9 +156,9 @@ end
 
 local batches = {}
 local next_due_ms = math.huge
-local tracks_quiet = not is_ordered and tonumber(partitions) == #ARGV - 16
+local tracks_quiet = not is_ordered and tonumber(partitions) == polled_count
 local is_quiet = tracks_quiet and requested_wait_ms == '0' and tonumber(quiet_until_ms or 0) > now
-for i = 1, #ARGV - 16 do
+for i = 1, polled_count do
   local batch = { ids = {}, dues = {}, records = {}, unread = {}, holders = {}, rows = {}, delivery_log = '' }
   batches[i] = batch
   local may_be_due = not is_ordered and not is_quiet and not has_no_pending

@@ -21,9 +21,9 @@
 local RECORD_ARGS = 8
 
 local function guard(key, epoch, min_epoch)
-  local promised_epoch, complete_epoch, counter, digest_1, digest_2, configuration, marked_digest = unpack(
+  local state =
     redis.call('HMGET', key, 'epoch', 'complete', 'counter', 'digest_1', 'digest_2', 'configuration', 'marked_digest')
-  )
+  local promised_epoch, complete_epoch, counter, digest_1, digest_2, configuration, marked_digest = unpack(state)
   if not promised_epoch or tonumber(promised_epoch) < tonumber(min_epoch) then
     return { 'absent' }
   end

@@ -47,16 +47,18 @@ local at = 1
 for i = 3, #ARGV, 4 do
   local promised_epoch, complete_epoch = unpack(redis.call('HMGET', KEYS[at], 'epoch', 'complete'))
   local epoch = tonumber(ARGV[i])
+  local reads_whole = ARGV[i + 1] == '1'
   local count = tonumber(ARGV[i + 2])
+  local min_epoch = tonumber(ARGV[i + 3])
   local promised = promised_epoch and tonumber(promised_epoch)
   local reply = { 'read', promised, complete_epoch and tonumber(complete_epoch) == epoch and 1 or 0 }
-  if not promised or promised < tonumber(ARGV[i + 3]) then
+  if not promised or promised < min_epoch then
     reply = { 'absent' }
   elseif epoch < promised then
     reply = { 'stale', promised }
   else
     for record = at + 1, at + count do
-      reply[#reply + 1] = ARGV[i + 1] == '1' and read_whole(KEYS[record]) or read_without_value(KEYS[record])
+      reply[#reply + 1] = reads_whole and read_whole(KEYS[record]) or read_without_value(KEYS[record])
     end
   end
   replies[#replies + 1] = reply
