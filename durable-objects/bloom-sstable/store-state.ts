@@ -69,7 +69,7 @@ export class StoreState {
     this.reader = reader;
     this.#account = account;
     this.#levels = rows.levels();
-    this.#tableBytes = sizeOf(this.#levels);
+    this.#tableBytes = totalBytes(this.#levels);
     this.#sequence = rows.metadata.flushedSequence;
     for (const row of rows.log()) {
       // Copied, because the entry is a view of the row: one entry would keep the whole row in memory.
@@ -213,7 +213,7 @@ export class StoreState {
 
   #setLevels(levels: Levels): void {
     this.#levels = levels;
-    this.#tableBytes = sizeOf(levels);
+    this.#tableBytes = totalBytes(levels);
   }
 
   #put({ key, sequence, content }: KeyedEntry): void {
@@ -228,6 +228,6 @@ export class StoreState {
   }
 }
 
-function sizeOf(levels: Levels): number {
+function totalBytes(levels: Levels): number {
   return levels.reduce((sum, level) => sum + sizeOfLevel(level), 0);
 }

@@ -8,7 +8,7 @@ const NODES = ["n1", "n2", "n3"];
 /** Three nodes whose replies the test controls. */
 function threeNodes() {
   const sent: string[] = [];
-  const answers: (() => void)[] = [];
+  const replies: (() => void)[] = [];
   const timers = new Set<() => void>();
   const gate = new BatchScheduler((_, work) => {
     timers.add(work);
@@ -18,7 +18,7 @@ function threeNodes() {
     const send = (steps: readonly Step[]) =>
       new Promise<readonly StepResult[]>((resolve) => {
         sent.push(`${id}: ${steps.map(({ lock }) => lock).join(" ")}`);
-        answers.push(() => resolve(steps.map(() => DONE)));
+        replies.push(() => resolve(steps.map(() => DONE)));
       });
     return new NodeBatcher(id, () => 0, send, gate);
   });
@@ -35,7 +35,7 @@ function threeNodes() {
   const expire = () => {
     for (const work of [...timers]) work();
   };
-  return { runStep, answers, sentAfter, expire, timers };
+  return { runStep, answers: replies, sentAfter, expire, timers };
 }
 
 const toAll = (locks: string) => NODES.map((id) => `${id}: ${locks}`);
@@ -44,14 +44,14 @@ describe("steps for three nodes", () => {
   it("are sent to all nodes simultaneously, and steps that arrive meanwhile are batched", async ({
     expect,
   }) => {
-    const { runStep, answers, sentAfter, timers } = threeNodes();
+    const { runStep, answers: replies, sentAfter, timers } = threeNodes();
     expect(await sentAfter(() => runStep("a"))).toEqual(toAll("a"));
-    const askMore = () => {
+    const runMore = () => {
       runStep("b");
       runStep("c");
     };
-    expect(await sentAfter(askMore)).toEqual([]);
-    const [first, second, third] = answers;
+    expect(await sentAfter(runMore)).toEqual([]);
+    const [first, second, third] = replies;
     expect(await sentAfter(() => first?.())).toEqual([]);
     expect(await sentAfter(() => second?.())).toEqual([]);
     expect(await sentAfter(() => third?.())).toEqual(toAll("b c"));

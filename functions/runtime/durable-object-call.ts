@@ -148,12 +148,12 @@ export function callObject<Reply>(
       after,
       deadlines: [deadline],
       send: call,
-      failureOf: (error) => failureOf(error, options.outcome),
+      toFailure: (error) => toFailure(error, options.outcome),
     }),
   );
 }
 
-export function failureOf(error: unknown, outcome: Outcome): UpstreamError {
+export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");
   if (isUsedUp(error)) return failure("refused", "not_applied", "FREE_TIER");

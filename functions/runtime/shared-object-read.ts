@@ -4,7 +4,7 @@
  */
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { TimedOut, within } from "../../shared/kernel/time.ts";
-import { failureOf, type ObjectCallScope } from "./durable-object-call.ts";
+import { type ObjectCallScope, toFailure } from "./durable-object-call.ts";
 
 /**
  * Returns a function that runs one `read` for all callers in a tick that pass the same key: that of the caller with the latest
@@ -20,7 +20,7 @@ export function sharedObjectRead<Reply>(): (
     try {
       return await within(after, deadline.remainingMs(), share(key, read, deadline.expiresAtMs));
     } catch (error) {
-      throw error instanceof TimedOut ? failureOf(error, "not_applied") : error;
+      throw error instanceof TimedOut ? toFailure(error, "not_applied") : error;
     }
   };
 }

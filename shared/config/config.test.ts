@@ -168,11 +168,15 @@ describe("the configuration", () => {
     ["CORS_ORIGINS", "a.example", "CORS_ORIGINS is malformed: each must be * or an origin"],
     ["CORS_ORIGINS", "https://a.example/path", "CORS_ORIGINS is malformed"],
   ];
-  for (const [name, value, said] of malformed) {
-    it(`reports for ${name}=${String(value).slice(0, 60)}: ${said}`, ({ expect }) => {
+  for (const [name, value, message] of malformed) {
+    it(`reports for ${name}=${String(value).slice(0, 60)}: ${message}`, ({ expect }) => {
       const { faults } = readConfig({ ...WHOLE, [name]: value });
       const [fault, ...more] = Object.values(faults).filter((fault) => fault !== null);
-      expect(fault).toEqual({ kind: "malformed", name, sentence: expect.stringContaining(said) });
+      expect(fault).toEqual({
+        kind: "malformed",
+        name,
+        sentence: expect.stringContaining(message),
+      });
       expect(fault?.sentence.startsWith(name)).toBe(true);
       expect(more).toEqual([]);
     });
@@ -288,15 +292,15 @@ describe("a list that is split across several variables", () => {
   });
 
   it("is malformed if any variable is, and the error names that variable", ({ expect }) => {
-    const faultOf = (API_KEYS_2: string) => readConfig({ ...WHOLE, API_KEYS_2 });
-    expect(faultOf("[").apiKeys).toBeNull();
-    expect(faultOf("[").faults.apiKeys?.sentence).toContain(
+    const readFault = (API_KEYS_2: string) => readConfig({ ...WHOLE, API_KEYS_2 });
+    expect(readFault("[").apiKeys).toBeNull();
+    expect(readFault("[").faults.apiKeys?.sentence).toContain(
       "API_KEYS_2 is not valid JSON at line 1",
     );
-    expect(faultOf("{}").faults.apiKeys?.sentence).toBe(
+    expect(readFault("{}").faults.apiKeys?.sentence).toBe(
       "API_KEYS_2 is malformed: it must be a list.",
     );
-    expect(faultOf(listed(key("b"), { ...key("c"), sha256: "x" })).faults.apiKeys?.sentence).toBe(
+    expect(readFault(listed(key("b"), { ...key("c"), sha256: "x" })).faults.apiKeys?.sentence).toBe(
       "API_KEYS_2.1.sha256 is malformed: it must be 64 lower-case hexadecimal digits.",
     );
   });

@@ -6,37 +6,46 @@ const LOST = failure("unreachable", "unknown");
 const OPEN = failure("circuit_open", "not_applied");
 
 describe("a read", () => {
-  const asking = (...script: readonly (string | Error)[]) => {
+  const reading = (...script: readonly (string | Error)[]) => {
     const timeouts: number[] = [];
     const send = async (timeoutMs: number) => {
-      const answer = script[Math.min(timeouts.length, script.length - 1)];
+      const reply = script[Math.min(timeouts.length, script.length - 1)];
       timeouts.push(timeoutMs);
-      if (typeof answer !== "string") throw answer;
-      return answer;
+      if (typeof reply !== "string") throw reply;
+      return reply;
     };
     return { send, timeouts };
   };
 
   it("is retried after a lost response, with a longer timeout", async ({ expect }) => {
     const { attempts } = slowWorld();
-    const { send, timeouts } = asking(LOST, "value");
+    const { send, timeouts } = reading(LOST, "value");
     expect(await attemptRead(attempts, send)).toBe("value");
     expect(timeouts).toEqual([500, 1_000]);
   });
 
   it("is sent a limited number of times", async ({ expect }) => {
     const { attempts } = slowWorld();
-    const { send, timeouts } = asking(LOST);
+    const { send, timeouts } = reading(LOST);
     expect(await thrownBy(attemptRead(attempts, send))).toBe(LOST);
     expect(timeouts.length).toBe(READ_ATTEMPTS_MAX);
   });
 
   it("is not retried when the circuit is open, or when a retry cannot help", async ({ expect }) => {
-    const refusals = ["NOAUTH", "WRONGPASS", "NOPERM", "28P01", "28000", "42501", "25006", "3D000"];
-    const finals = refusals.map((code) => failure("refused", "not_applied", code));
+    const rejections = [
+      "NOAUTH",
+      "WRONGPASS",
+      "NOPERM",
+      "28P01",
+      "28000",
+      "42501",
+      "25006",
+      "3D000",
+    ];
+    const finals = rejections.map((code) => failure("refused", "not_applied", code));
     for (const final of [OPEN, ...finals]) {
       const { attempts } = slowWorld();
-      const { send, timeouts } = asking(final);
+      const { send, timeouts } = reading(final);
       expect(await thrownBy(attemptRead(attempts, send))).toBe(final);
       expect(timeouts.length).toBe(1);
     }
@@ -45,7 +54,7 @@ describe("a read", () => {
   it("has an unknown outcome if any of its attempts had one", async ({ expect }) => {
     for (const final of [OPEN, failure("refused", "not_applied", "NOAUTH")]) {
       const { attempts } = slowWorld();
-      const { send } = asking(LOST, final);
+      const { send } = reading(LOST, final);
       const error = await thrownBy(attemptRead(attempts, send));
       expect([error.fault, error.storeCode]).toEqual([final.fault, final.storeCode]);
       expect(error.outcome).toBe("unknown");
@@ -54,7 +63,7 @@ describe("a read", () => {
 
   it("is not retried when the deadline leaves no time", async ({ expect }) => {
     const { attempts, pass } = slowWorld({ deadlineMs: 700 });
-    const { send, timeouts } = asking(LOST);
+    const { send, timeouts } = reading(LOST);
     const slow = async (timeoutMs: number) => {
       pass(500);
       return send(timeoutMs);
@@ -65,7 +74,7 @@ describe("a read", () => {
 
   it("does not retry after a bug", async ({ expect }) => {
     const { attempts } = slowWorld();
-    const { send, timeouts } = asking(new TypeError("bug"));
+    const { send, timeouts } = reading(new TypeError("bug"));
     await expect(attemptRead(attempts, send)).rejects.toThrow(TypeError);
     expect(timeouts.length).toBe(1);
   });

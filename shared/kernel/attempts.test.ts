@@ -24,10 +24,10 @@ const OPEN = failure("circuit_open", "not_applied");
 function store(...script: readonly (Reply | Expired | Error)[]) {
   const sent: WriteAttempt[] = [];
   const send = async (attempt: WriteAttempt) => {
-    const answer = script[Math.min(sent.length, script.length - 1)];
+    const step = script[Math.min(sent.length, script.length - 1)];
     sent.push(attempt);
-    if (answer === undefined || answer instanceof Error) throw answer;
-    return answer;
+    if (step === undefined || step instanceof Error) throw step;
+    return step;
   };
   return { send, sent };
 }
@@ -75,12 +75,12 @@ describe("a write", () => {
     expect,
   }) => {
     const { attempts, pass } = slowWorld();
-    const refusing = async ({ timeoutMs }: WriteAttempt): Promise<Reply> => {
+    const rejecting = async ({ timeoutMs }: WriteAttempt): Promise<Reply> => {
       if (timeoutMs >= 500) throw LOADING;
       pass(timeoutMs);
       throw failure("timeout", "unknown");
     };
-    const error = await thrownBy(attemptWrite("redis", attempts, refusing));
+    const error = await thrownBy(attemptWrite("redis", attempts, rejecting));
     expect([error.storeCode, error.outcome]).toEqual(["LOADING", "unknown"]);
   });
 
@@ -206,19 +206,19 @@ describe("a write", () => {
   });
 
   it("always reports an accurate outcome, whatever the store replies", async ({ expect }) => {
-    const answer = fc.oneof(
+    const step = fc.oneof(
       fc.constantFrom<Reply | Error>(DONE, { kind: "refused" }, LOST, LOADING, OPEN),
       fc
         .integer({ min: -5_000, max: 5_000 })
         .map((aheadMs): Expired => ({ kind: "expired", storeNowMs: START_MS + aheadMs })),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(answer, { minLength: 1, maxLength: 8 }), async (script) => {
+      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), async (script) => {
         const { attempts, clock } = slowWorld();
         const { send, sent } = store(...script);
         const result = await attemptWrite("redis", attempts, send).catch((error: unknown) => error);
-        const answers = sent.map((_, i) => script[Math.min(i, script.length - 1)]);
-        const mayHaveBeenApplied = answers.includes(LOST);
+        const steps = sent.map((_, i) => script[Math.min(i, script.length - 1)]);
+        const mayHaveBeenApplied = steps.includes(LOST);
         if (result instanceof UpstreamError) {
           expect(result.outcome).toBe(mayHaveBeenApplied ? "unknown" : "not_applied");
           if (mayHaveBeenApplied) expect(clock()).toBeGreaterThanOrEqual(EXPIRY_MS);

@@ -64,11 +64,11 @@ describe("a bounded cache", () => {
           nowMs += stepMs;
           cache.set(name, value, nowMs);
           last.set(name, { value, atMs: nowMs });
-          const held = [...last.keys()].filter((each) => cache.get(each, nowMs) !== undefined);
+          const held = [...last.keys()].filter((item) => cache.get(item, nowMs) !== undefined);
           expect(held.length).toBeLessThanOrEqual(3);
-          for (const each of held) {
-            expect(cache.get(each, nowMs)).toBe(last.get(each)?.value);
-            expect(nowMs - (last.get(each)?.atMs ?? 0)).toBeLessThan(50);
+          for (const item of held) {
+            expect(cache.get(item, nowMs)).toBe(last.get(item)?.value);
+            expect(nowMs - (last.get(item)?.atMs ?? 0)).toBeLessThan(50);
           }
         });
       }),

@@ -36,7 +36,7 @@ function inject(fault: Omit<FaultSpec, "target">): void {
   stores.faults.add({ target: "postgres", ...fault });
 }
 
-async function errorOf(work: Promise<unknown>): Promise<UpstreamError> {
+async function catchError(work: Promise<unknown>): Promise<UpstreamError> {
   const error = await work.then(
     (reply) => new Error(`got ${JSON.stringify(reply)}`),
     (thrown: unknown) => thrown,
@@ -117,7 +117,7 @@ describe("the Neon adapter", () => {
       it(`classifies ${name} as ${fault}, with outcome unknown`, async ({ expect }) => {
         const { port } = connect();
         inject({ ...injected, count: 1 });
-        const error = await inTime(LATE_MS, errorOf(raise(port, name, GIVEN_MS)));
+        const error = await inTime(LATE_MS, catchError(raise(port, name, GIVEN_MS)));
         expect(error).toMatchObject({
           fault,
           outcome: "unknown",
@@ -141,7 +141,7 @@ describe("the Neon adapter", () => {
       ["SELEC", "42601"],
     ] as const;
     for (const [sql, storeCode] of cases) {
-      expect(await errorOf(port.query(sql, []))).toMatchObject({
+      expect(await catchError(port.query(sql, []))).toMatchObject({
         fault: "refused",
         storeCode,
         outcome: "not_applied",
@@ -154,7 +154,7 @@ describe("the Neon adapter", () => {
     const { port } = connect();
     for (const sqlstate of ["57P01", "08006", "58030", "XX000"]) {
       const sql = `DO $$ BEGIN RAISE EXCEPTION 'x' USING ERRCODE = '${sqlstate}'; END $$`;
-      expect(await errorOf(port.query(sql, []))).toMatchObject({
+      expect(await catchError(port.query(sql, []))).toMatchObject({
         fault: "refused",
         storeCode: sqlstate,
         outcome: "unknown",
@@ -168,7 +168,7 @@ describe("the Neon adapter", () => {
     const { port } = connect();
     for (const sqlstate of ["57014", "40001", "40P01"]) {
       const sql = `DO $$ BEGIN RAISE EXCEPTION 'x' USING ERRCODE = '${sqlstate}'; END $$`;
-      expect(await errorOf(port.query(sql, []))).toMatchObject({
+      expect(await catchError(port.query(sql, []))).toMatchObject({
         fault: "refused",
         storeCode: sqlstate,
         outcome: "not_applied",
@@ -191,7 +191,7 @@ describe("the Neon adapter", () => {
     ];
     for (const prepare of faults) {
       prepare();
-      const error = await errorOf(port.query(sql, [CANARY], { timeoutMs: 100 }));
+      const error = await catchError(port.query(sql, [CANARY], { timeoutMs: 100 }));
       const all = [error.message, error.stack, error.cause, JSON.stringify(error)].join("\n");
       expect(all).not.toContain(CANARY);
       expect(all).not.toContain(password);
@@ -201,7 +201,7 @@ describe("the Neon adapter", () => {
   it("never shows a rejected password", async ({ expect }) => {
     const url = new URL(stores.databaseUrl);
     url.password = CANARY;
-    const error = await errorOf(connect({ url: url.href }).port.query("SELECT 1", []));
+    const error = await catchError(connect({ url: url.href }).port.query("SELECT 1", []));
     expect(error).toMatchObject({ outcome: "not_applied", storeCode: "28P01" });
     expect(`${error.stack}${JSON.stringify(error)}`).not.toContain(CANARY);
   });
@@ -213,7 +213,7 @@ describe("the Neon adapter", () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
     const { port: tcpPort } = server.address() as AddressInfo;
     const { port } = connect({ url: `postgres://u:p@127.0.0.1:${tcpPort}/d` });
-    const error = await errorOf(port.query("SELECT 1", [], { timeoutMs: 100 }));
+    const error = await catchError(port.query("SELECT 1", [], { timeoutMs: 100 }));
     server.closeAllConnections();
     server.close();
     expect(error).toMatchObject({ fault: "timeout", outcome: "unknown" });
@@ -224,13 +224,13 @@ describe("the Neon adapter", () => {
     const { portFor } = connect({ clock: () => nowMs });
     const { port } = portFor(100);
     inject({ kind: "delay", delayMs: 400, count: 1 });
-    expect(await errorOf(raise(port, "late"))).toMatchObject({
+    expect(await catchError(raise(port, "late"))).toMatchObject({
       fault: "timeout",
       outcome: "unknown",
     });
     nowMs = 100;
     const before = stores.http.counters().requests;
-    expect(await errorOf(raise(port, "late"))).toMatchObject({
+    expect(await catchError(raise(port, "late"))).toMatchObject({
       fault: "timeout",
       outcome: "not_applied",
     });
@@ -242,9 +242,9 @@ describe("the Neon adapter", () => {
     const { port, breaker } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN });
     const openAtMs = FAILURES_TO_OPEN * OPEN_AFTER_MS;
-    for (; nowMs < openAtMs; nowMs += OPEN_AFTER_MS) await errorOf(port.query("SELECT 1", []));
+    for (; nowMs < openAtMs; nowMs += OPEN_AFTER_MS) await catchError(port.query("SELECT 1", []));
     const before = stores.http.counters().requests;
-    expect(await errorOf(port.query("SELECT 1", []))).toMatchObject({
+    expect(await catchError(port.query("SELECT 1", []))).toMatchObject({
       fault: "circuit_open",
       outcome: "not_applied",
     });
@@ -258,20 +258,20 @@ describe("the Neon adapter", () => {
     const { port, breaker } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN - 1 });
     for (let failures = 1; failures < FAILURES_TO_OPEN; failures += 1) {
-      await errorOf(port.query("SELECT 1", []));
+      await catchError(port.query("SELECT 1", []));
       nowMs += OPEN_AFTER_MS;
     }
     await port.query("SELECT 1", []);
     inject({ kind: "drop-request", count: 1 });
-    await errorOf(port.query("SELECT 1", []));
+    await catchError(port.query("SELECT 1", []));
     expect(breaker.state(nowMs)).toBe("closed");
   });
 
   it("keeps calling a database that responds with rejections", async ({ expect }) => {
     let nowMs = 0;
     const { port, breaker } = connect({ clock: () => nowMs });
-    for (let refusals = 0; refusals <= FAILURES_TO_OPEN; refusals += 1) {
-      const error = await errorOf(port.query("SELECT 1 / 0", []));
+    for (let rejections = 0; rejections <= FAILURES_TO_OPEN; rejections += 1) {
+      const error = await catchError(port.query("SELECT 1 / 0", []));
       expect(error).toMatchObject({ fault: "refused" });
       nowMs += OPEN_AFTER_MS;
     }
@@ -281,7 +281,7 @@ describe("the Neon adapter", () => {
   it("never sends a statement twice", async ({ expect }) => {
     const { port } = connect();
     inject({ kind: "drop-response", count: 1 });
-    await errorOf(raise(port, "once"));
+    await catchError(raise(port, "once"));
     expect(await countOf("once")).toBe("1");
   });
 });

@@ -40,10 +40,10 @@ describe("a store error", () => {
       "attempt to compare nil with string": "ERR",
     };
     for (const [error, storeCode] of Object.entries(codes)) {
-      const refusal = classifyRedisError(
+      const classified = classifyRedisError(
         `ERR Error running script: @user_script:2: ${error}${trace}`,
       );
-      expect(refusal, error).toEqual({ storeCode, outcome: "unknown" });
+      expect(classified, error).toEqual({ storeCode, outcome: "unknown" });
     }
   });
 

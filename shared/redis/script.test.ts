@@ -10,15 +10,15 @@ const READ = "#!lua flags=no-writes,allow-key-locking\nreturn redis.call('GET', 
 
 /** A port that returns the same reply for every script, and records its calls. */
 function portAnswering(reply: RedisReply) {
-  const asked: { script: Script; keys: readonly string[]; args: readonly unknown[] }[] = [];
+  const calls: { script: Script; keys: readonly string[]; args: readonly unknown[] }[] = [];
   const redis: RedisPort = {
     command: async () => null,
     script: async (script, keys, args) => {
-      asked.push({ script, keys, args });
+      calls.push({ script, keys, args });
       return reply;
     },
   };
-  return { redis, asked };
+  return { redis, asked: calls };
 }
 
 describe("defining a script", () => {
@@ -41,19 +41,19 @@ describe("defining a script", () => {
       [WRITE, false],
       [READ, true],
     ] as const) {
-      const { redis, asked } = portAnswering(1);
+      const { redis, asked: calls } = portAnswering(1);
       await defineScript<[string], [], number>(source, integer)(redis, ["k"], []);
-      expect(asked[0]?.script.isReadOnly).toBe(isReadOnly);
+      expect(calls[0]?.script.isReadOnly).toBe(isReadOnly);
     }
   });
 
   it("sends the stripped source with its SHA-1, keys and arguments", async ({ expect }) => {
-    const { redis, asked } = portAnswering(3);
+    const { redis, asked: calls } = portAnswering(3);
     const commented = WRITE.replace(")\n", ") -- counts\n");
     const run = defineScript<[string], [number, string], number>(commented, integer);
     expect(await run(redis, ["k"], [5, "ü"])).toBe(3);
     const sha1 = createHash("sha1").update(WRITE).digest("hex");
-    expect(asked).toEqual([
+    expect(calls).toEqual([
       { script: { source: WRITE, sha1, isReadOnly: false }, keys: ["k"], args: [5, "ü"] },
     ]);
   });

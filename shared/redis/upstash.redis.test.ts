@@ -51,7 +51,7 @@ function inject(fault: Omit<FaultSpec, "target">): void {
   stores.faults.add({ target: "main", ...fault });
 }
 
-async function errorOf(work: Promise<unknown>): Promise<UpstreamError> {
+async function catchError(work: Promise<unknown>): Promise<UpstreamError> {
   const error = await work.then(
     (reply) => new Error(`got ${String(reply)}`),
     (thrown: unknown) => thrown,
@@ -139,7 +139,7 @@ describe("the Upstash adapter", () => {
         await direct.del(key);
         inject({ ...injected, count: 1 });
         const sent = port.command(["INCR", key], { timeoutMs: LATE_MS / 2 });
-        const error = await inTime(LATE_MS, errorOf(sent));
+        const error = await inTime(LATE_MS, catchError(sent));
         expect(error).toMatchObject({ fault, ...unanswered });
         if (isApplied) await expect.poll(() => direct.get(key), { timeout: 10_000 }).toBe("1");
       });
@@ -159,14 +159,14 @@ describe("the Upstash adapter", () => {
       }) => {
         const { port } = connect();
         inject({ kind: "error", count: 1, status: 400, message });
-        const error = await errorOf(incr(port, "k"));
+        const error = await catchError(incr(port, "k"));
         expect(error).toMatchObject({ fault: "refused", storeCode, outcome });
       });
     }
 
     it("reports a wrong token as such", async ({ expect }) => {
       const { port } = connect({ token: "wrong" });
-      expect(await errorOf(incr(port, "k"))).toMatchObject({
+      expect(await catchError(incr(port, "k"))).toMatchObject({
         fault: "refused",
         storeCode: "WRONGPASS",
         outcome: "not_applied",
@@ -187,7 +187,7 @@ describe("the Upstash adapter", () => {
     for (const fault of faults) {
       inject({ ...fault, count: 1 });
       const work = port.command(["SET", CANARY, CANARY], { timeoutMs: 100 });
-      const error = await errorOf(work);
+      const error = await catchError(work);
       const all = [error.message, error.stack, error.cause, JSON.stringify(error)].join("\n");
       expect(all).not.toContain(CANARY);
       expect(all).not.toContain(stores.token);
@@ -198,7 +198,7 @@ describe("the Upstash adapter", () => {
     const { port } = await connectTo((_, response) => {
       response.writeHead(200, { "Content-Length": "100" }).write('{"result":');
     });
-    const error = await errorOf(port.command(["PING"], { timeoutMaxMs: 100 }));
+    const error = await catchError(port.command(["PING"], { timeoutMaxMs: 100 }));
     expect(error).toMatchObject({ fault: "timeout", outcome: "unknown" });
   });
 
@@ -218,13 +218,13 @@ describe("the Upstash adapter", () => {
     const { portFor } = connect({ clock: () => nowMs });
     const { port } = portFor(100);
     inject({ kind: "delay", delayMs: LATE_MS, count: 1 });
-    expect(await inTime(LATE_MS, errorOf(incr(port, "late")))).toMatchObject({
+    expect(await inTime(LATE_MS, catchError(incr(port, "late")))).toMatchObject({
       fault: "timeout",
       outcome: "unknown",
     });
     nowMs = 100;
     const before = requests();
-    expect(await errorOf(incr(port, "late"))).toMatchObject({
+    expect(await catchError(incr(port, "late"))).toMatchObject({
       fault: "timeout",
       outcome: "not_applied",
     });
@@ -238,10 +238,10 @@ describe("the Upstash adapter", () => {
     const { port, breaker } = connect({ clock: () => nowMs });
     inject({ kind: "drop-request", count: FAILURES_TO_OPEN });
     const openAtMs = FAILURES_TO_OPEN * OPEN_AFTER_MS;
-    for (; nowMs < openAtMs; nowMs += OPEN_AFTER_MS) await errorOf(incr(port, "k"));
+    for (; nowMs < openAtMs; nowMs += OPEN_AFTER_MS) await catchError(incr(port, "k"));
     const before = requests();
-    const refused = { fault: "circuit_open", outcome: "not_applied" };
-    expect(await errorOf(incr(port, "k"))).toMatchObject(refused);
+    const rejected = { fault: "circuit_open", outcome: "not_applied" };
+    expect(await catchError(incr(port, "k"))).toMatchObject(rejected);
     expect(requests()).toBe(before);
     nowMs += breaker.retryAfterMs(nowMs);
     expect(await port.command(["PING"])).toBe("PONG");
@@ -252,7 +252,9 @@ describe("the Upstash adapter", () => {
     const { port, breaker } = connect();
     inject({ kind: "delay-response", delayMs: 50, count: 2 * FAILURES_TO_OPEN });
     for (let i = 0; i < 2 * FAILURES_TO_OPEN; i += 1) {
-      expect((await errorOf(port.command(["PING"], { timeoutMaxMs: 10 }))).fault).toBe("timeout");
+      expect((await catchError(port.command(["PING"], { timeoutMaxMs: 10 }))).fault).toBe(
+        "timeout",
+      );
     }
     expect(breaker.state(Date.now())).toBe("closed");
   });
@@ -268,7 +270,7 @@ describe("the Upstash adapter", () => {
       });
     });
     const timeouts = { timeoutMs: 500, timeoutMaxMs: 500 };
-    for (let i = 0; i < 3; i += 1) await errorOf(port.command(["PING"], timeouts));
+    for (let i = 0; i < 3; i += 1) await catchError(port.command(["PING"], timeouts));
     await expect.poll(() => aborted, { timeout: 20_000 }).toEqual([true, true, true]);
   });
 
@@ -276,7 +278,9 @@ describe("the Upstash adapter", () => {
     const { port, breaker } = connect();
     await direct.set("string", "x");
     for (let i = 0; i < 2 * FAILURES_TO_OPEN; i += 1) {
-      expect((await errorOf(port.command(["LPUSH", "string", "y"]))).storeCode).toBe("WRONGTYPE");
+      expect((await catchError(port.command(["LPUSH", "string", "y"]))).storeCode).toBe(
+        "WRONGTYPE",
+      );
     }
     expect(breaker.state(Date.now())).toBe("closed");
   });

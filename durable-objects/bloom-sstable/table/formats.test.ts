@@ -24,7 +24,7 @@ const ENTRIES: readonly KeyedEntry[] = [
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 const fromHex = (text: string) => new Uint8Array(Buffer.from(text, "hex"));
 
-function tableOf(entries: readonly KeyedEntry[]) {
+function buildTable(entries: readonly KeyedEntry[]) {
   const writer = new TableWriter({ blockBytes: 100, tableBytes: 100 });
   for (const { key, ...entry } of entries) writer.add(key, entry);
   return writer.finish("id");
@@ -33,7 +33,7 @@ function tableOf(entries: readonly KeyedEntry[]) {
 describe("entries that do not expire", () => {
   it("are encoded and decoded exactly as in earlier versions", ({ expect }) => {
     const { bytes, keys } = logRow(PREVIOUS, ENTRIES);
-    const { meta, bytes: table } = tableOf(ENTRIES);
+    const { meta, bytes: table } = buildTable(ENTRIES);
     expect({ bytes: hex(bytes), keys: hex(keys), table: hex(table) }).toEqual(EARLIER);
     expect(meta).not.toHaveProperty("expiry");
     const row: LogRow = {
@@ -56,7 +56,7 @@ describe("an entry that expires", () => {
   ])("%s is stored in a format version that earlier releases reject", ([, content], { expect }) => {
     const entries = [{ key: "apple", sequence: PREVIOUS + 1, content }];
     const row = logRow(PREVIOUS, entries);
-    const { meta, bytes } = tableOf([...entries, { key: "pear", sequence: 1, content: LOST }]);
+    const { meta, bytes } = buildTable([...entries, { key: "pear", sequence: 1, content: LOST }]);
     expect([row.bytes[0], row.keys[0], bytes[meta.indexAt]]).toEqual([3, 3, 4]);
     expect(readLogRow(row)?.entries).toEqual(entries);
   });

@@ -7,7 +7,7 @@ import type { Sql } from "../rows/sql.ts";
 import { DEFAULT_SIZES } from "../size-settings.ts";
 import { ByteWriter } from "../table/byte-writer.ts";
 import { crc32c, sealed, unsealed } from "../table/checksum.ts";
-import { answerOf, cellsOf, damage, filled, LOGGED } from "./filled-store.ts";
+import { damage, filled, LOGGED, listCells, readResult } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const encoder = new TextEncoder();
@@ -61,7 +61,7 @@ describe("a store that damage has closed", () => {
     damage(store.sql, "wal", "keys", 1);
     expect(() => store.restarted()).toThrow(Corrupt);
     const next = withoutDamage(store);
-    const found = LOGGED.flat().map((key) => answerOf(next, key));
+    const found = LOGGED.flat().map((key) => readResult(next, key));
     expect(await Promise.all(found)).toEqual(["1", "2", "1", "1"]);
     await next.put("after", "1");
     expect(await next.restarted().get("after")).toBe("1");
@@ -79,7 +79,7 @@ describe("a store that damage has closed", () => {
     const { store } = await filled(nodeSql());
     for (const column of ["bytes", "keys"]) damage(store.sql, "wal", column, 0);
     store.sql.run("UPDATE wal SET last_sequence = 20 WHERE last_sequence = 7");
-    const found = LOGGED.flat().map((key) => answerOf(withoutDamage(store), key));
+    const found = LOGGED.flat().map((key) => readResult(withoutDamage(store), key));
     expect(await Promise.all(found)).toEqual([null, "1", null, "1"]);
   });
 
@@ -88,19 +88,19 @@ describe("a store that damage has closed", () => {
     store.sql.run("DELETE FROM wal WHERE last_sequence = 8");
     expect(() => store.restarted()).toThrow(Corrupt);
     const next = withoutDamage(store);
-    const found = LOGGED.flat().map((key) => answerOf(next, key));
+    const found = LOGGED.flat().map((key) => readResult(next, key));
     expect(await Promise.all(found)).toEqual(["1", "2", "1", "1"]);
   });
 
   it("reopens without the table of a damaged manifest row", async ({ expect }) => {
     const { store } = await filled(nodeSql());
     const [newest] = store.lsm.tables();
-    const cells = cellsOf(store.sql, "manifest", "meta");
+    const cells = listCells(store.sql, "manifest", "meta");
     const cell = cells.find(({ bytes }) => decoder.decode(bytes).includes(newest?.id ?? "?"));
     cell?.write(cell.bytes.map((byte) => byte ^ 1));
     expect(() => store.restarted()).toThrow(Corrupt);
     const next = withoutDamage(store);
-    const found = ["both", "old", "ü"].map((key) => answerOf(next, key));
+    const found = ["both", "old", "ü"].map((key) => readResult(next, key));
     expect(await Promise.all(found)).toEqual(["2", "1", "1"]);
   });
 
@@ -140,7 +140,7 @@ describe("a store that damage has closed", () => {
       const { store } = await filled(nodeSql());
       const writer = new ByteWriter();
       writer.bytes(Uint8Array.of(99, 1, 1, 1));
-      cellsOf(store.sql, "wal", column)[2]?.write(sealed(writer));
+      listCells(store.sql, "wal", column)[2]?.write(sealed(writer));
       if (column === "keys") damage(store.sql, "wal", "bytes", 2);
       for (const damaged of ["bytes", "keys"]) damage(store.sql, "wal", damaged, 0);
       const rows = () => store.sql.all("SELECT * FROM wal");
@@ -157,7 +157,7 @@ describe("a store of an earlier version", () => {
    * Each value has only one copy, the level is stored only in its column, and the log has no second copy of the keys.
    */
   function makeEarlier(sql: Sql): void {
-    for (const { bytes, write } of cellsOf(sql, "wal", "bytes")) {
+    for (const { bytes, write } of listCells(sql, "wal", "bytes")) {
       const [, previousSequence = 0, , ...writes] = unsealed(bytes) ?? [];
       const writer = new ByteWriter();
       writer.bytes(Uint8Array.of(1, previousSequence, ...writes));
@@ -168,7 +168,7 @@ describe("a store of an earlier version", () => {
       ["manifest", "meta"],
       ["facts", "facts"],
     ] as const) {
-      for (const { bytes, write } of cellsOf(sql, table, column)) {
+      for (const { bytes, write } of listCells(sql, table, column)) {
         const { level: _, ...value } =
           parseChecksummedText<{ level?: number }>(decoder.decode(bytes)) ?? {};
         const json = encoder.encode(JSON.stringify(value));

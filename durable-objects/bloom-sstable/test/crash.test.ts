@@ -44,13 +44,13 @@ const SMALL: SizeSettings = {
 async function live(store: TestStore, seed: number) {
   const random = seededRandom(seed);
   const acknowledged = new Map<string, string | null>();
-  let [asked, value]: [string, string | null] = ["", null];
+  let [requested, value]: [string, string | null] = ["", null];
   try {
     for (let step = 0; step < STEPS; step += 1) {
-      asked = `key-${Math.floor(random() * KEYS)}`;
+      requested = `key-${Math.floor(random() * KEYS)}`;
       value = random() < 0.2 ? null : `${step}`;
-      await store.put(asked, value);
-      acknowledged.set(asked, value);
+      await store.put(requested, value);
+      acknowledged.set(requested, value);
       if (step % 6 === 5) await store.lsm.flush();
       if (step === STEPS / 2) store.lsm.compactAll({ dropsDamage: false });
       if (step % 4 === 3) await store.lsm.work();
@@ -58,7 +58,7 @@ async function live(store: TestStore, seed: number) {
   } catch (error) {
     if (!(error instanceof Crash)) throw error;
   }
-  return { acknowledged, asked, value };
+  return { acknowledged, asked: requested, value };
 }
 
 describe("a store that crashes", () => {
@@ -74,7 +74,7 @@ describe("a store that crashes", () => {
       const mortal = new Mortal();
       const store = new TestStore({ sql: mortal.sql, settings: SMALL });
       mortal.crashAt = crashAt;
-      const { acknowledged, asked, value } = await live(store, 1);
+      const { acknowledged, asked: requested, value } = await live(store, 1);
       mortal.revive();
       const next = store.restarted();
       await next.lsm.removeOrphans();
@@ -86,7 +86,7 @@ describe("a store that crashes", () => {
         const name = `key-${key}`;
         const found = await next.get(name);
         const known = acknowledged.get(name) ?? null;
-        if (name === asked && found === value) continue;
+        if (name === requested && found === value) continue;
         expect(found, `${name}, crash at ${crashAt}`).toBe(known);
       }
       expect(await next.put("key-0", "after")).toMatchObject({ kind: "written" });

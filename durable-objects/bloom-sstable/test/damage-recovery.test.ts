@@ -128,8 +128,8 @@ describe("the log", () => {
     const store = new TestStore({ sql: nodeSql(), clock: () => nowMs });
     for (let second = 0; second < 200; second += 1) {
       nowMs += 1_000;
-      const refused = await store.write({ key: "a", text: "1", condition: { kind: "exists" } });
-      expect(refused.kind).toBe("refused");
+      const rejected = await store.write({ key: "a", text: "1", condition: { kind: "exists" } });
+      expect(rejected.kind).toBe("refused");
     }
     const [row] = store.sql.all<{ rows: number }>("SELECT COUNT(*) AS rows FROM ops");
     expect(row?.rows).toBeLessThan(20);

@@ -3,7 +3,7 @@ import { nodeSql } from "../../../local/testing/node-sql.ts";
 import type { Sql } from "../rows/sql.ts";
 import { sqliteTables } from "../storage/sqlite-tables.ts";
 import type { TableStorage } from "../storage/table-storage.ts";
-import { answerOf, filled } from "./filled-store.ts";
+import { filled, readResult } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 /** Columns whose value is also inside the row, or in a second row. */
@@ -38,7 +38,7 @@ describe("a flipped bit", () => {
           flip(store.sql, column, row, bit);
           const next = store.restarted();
           expect(next.lsm.parts.state.sequence, place).toBe(sequence);
-          for (const [key, value] of model) expect(await answerOf(next, key), place).toBe(value);
+          for (const [key, value] of model) expect(await readResult(next, key), place).toBe(value);
           expect((await next.lsm.verify("")).corrupt, place).toEqual([]);
         }
       }
@@ -54,7 +54,7 @@ describe("a row whose number is too large for JavaScript", () => {
     const { store, model } = await filled(nodeSql());
     flip(store.sql, column, 0, 60);
     const next = store.restarted();
-    for (const [key, value] of model) expect(await answerOf(next, key)).toBe(value);
+    for (const [key, value] of model) expect(await readResult(next, key)).toBe(value);
   });
 });
 
@@ -74,7 +74,7 @@ describe("a log row that has the number of another row", () => {
     await store.lsm.flush();
     expect(store.sql.all("SELECT * FROM wal")).toEqual([]);
     const next = store.restarted();
-    for (const [key, value] of model) expect(await answerOf(next, key)).toBe(value);
+    for (const [key, value] of model) expect(await readResult(next, key)).toBe(value);
   });
 
   it("is not deleted by a flush of other rows", async ({ expect }) => {

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
-import { answerOf, cellsOf, damage, filled, LOGGED } from "./filled-store.ts";
+import { damage, filled, LOGGED, listCells, readResult } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 /** All columns with bytes or text in these rows. */
@@ -21,7 +21,7 @@ describe("a corrupted byte", () => {
     const { sql } = first;
     let store = first;
     for (const [table, column] of COLUMNS) {
-      const cells = cellsOf(sql, table, column);
+      const cells = listCells(sql, table, column);
       expect(cells.length).toBeGreaterThan(0);
       for (const [row, { bytes, write }] of cells.entries()) {
         const lost = column === "bytes" ? LOGGED[row] : [];
@@ -30,7 +30,7 @@ describe("a corrupted byte", () => {
           write(bytes.with(at, (bytes[at] ?? 0) ^ 0x80));
           store = store.restarted();
           for (const [key, value] of model) {
-            expect(await answerOf(store, key), `${key}, ${place}`).toBe(
+            expect(await readResult(store, key), `${key}, ${place}`).toBe(
               lost?.includes(key) ? "wal" : value,
             );
           }
@@ -61,8 +61,8 @@ describe("a key whose last write was damaged in the log", () => {
   }) => {
     let store = await withLostKeys();
     const check = async () => {
-      expect(await answerOf(store, "both")).toBe("wal");
-      expect(await answerOf(store, "old")).toBe("2");
+      expect(await readResult(store, "both")).toBe("wal");
+      expect(await readResult(store, "old")).toBe("2");
       await expect(store.list("", null, 10)).rejects.toThrow(Corrupt);
       await expect(store.list("a", "z", 1)).rejects.toThrow(Corrupt);
       expect(await store.list("c", null, 10)).toEqual([
@@ -128,13 +128,13 @@ describe("a key whose last write was damaged in the log", () => {
         for (const step of steps)
           await (step === "flush" ? first.lsm.flush() : first.put("a", step));
         const lost = steps.length - steps.indexOf("2");
-        const rows = cellsOf(first.sql, "wal", "bytes").length;
+        const rows = listCells(first.sql, "wal", "bytes").length;
         for (let row = rows - lost; row < rows; row += 1) damage(first.sql, "wal", "bytes", row);
         const store = first.restarted();
         await store.lsm.flush();
         if (isCompacted) store.lsm.compactAll({ dropsDamage: false });
         await store.rest();
-        expect(await answerOf(store, "a")).toBe("wal");
+        expect(await readResult(store, "a")).toBe("wal");
         store.lsm.compactAll({ dropsDamage: true });
         await store.rest();
         expect(await store.get("a")).toBe(before);

@@ -111,12 +111,12 @@ describe("a value that expires", () => {
       time.nowMs += upTo(40);
       const key = keyOf(step);
       await store.write({ key, text: "x", ttlMs: 1 + upTo(200) });
-      const asked = keyOf(Math.max(0, step - upTo(40)));
+      const requested = keyOf(Math.max(0, step - upTo(40)));
       const way = upTo(3);
-      if (way === 0 && (await store.get(asked)) === null) gone.add(asked);
+      if (way === 0 && (await store.get(requested)) === null) gone.add(requested);
       if (way === 1) {
-        const [one] = await store.lsm.getMany([asked], 1_000);
-        if (one === null) gone.add(asked);
+        const [one] = await store.lsm.getMany([requested], 1_000);
+        if (one === null) gone.add(requested);
       }
       if (way === 2) {
         const listed = new Set((await store.list("", null, 10_000)).map(([name]) => name));

@@ -8,7 +8,7 @@ interface Cell {
   readonly write: (bytes: Uint8Array<ArrayBuffer>) => void;
 }
 
-export function cellsOf(sql: Sql, table: string, column: string): readonly Cell[] {
+export function listCells(sql: Sql, table: string, column: string): readonly Cell[] {
   const type = table === "wal" && column !== "known" ? "BLOB" : "TEXT";
   // `fences` has no other number, and at most one token.
   const rowid = table === "fences" ? "copy" : "rowid";
@@ -26,11 +26,11 @@ export function cellsOf(sql: Sql, table: string, column: string): readonly Cell[
 }
 
 export function damage(sql: Sql, table: string, column: string, row: number): void {
-  const cell = cellsOf(sql, table, column)[row];
+  const cell = listCells(sql, table, column)[row];
   cell?.write(cell.bytes.map((byte, at) => (at % 20 === 10 ? byte ^ 1 : byte)));
 }
 
-export const answerOf = (store: TestStore, key: string) =>
+export const readResult = (store: TestStore, key: string) =>
   store.get(key).catch((error) => {
     if (error instanceof Corrupt) return error.place.table;
     throw error;

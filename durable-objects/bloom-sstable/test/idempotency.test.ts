@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { nodeSql } from "../../../local/testing/node-sql.ts";
 import { Corrupt } from "../corruption.ts";
 import { decodeSingleCopy, parseChecksummedText } from "../rows/checksummed-text.ts";
-import { cellsOf, damage } from "./filled-store.ts";
+import { damage, listCells } from "./filled-store.ts";
 import { TestStore } from "./store.ts";
 
 const START_MS = 1_000_000;
@@ -60,7 +60,7 @@ describe("the stored results of recent writes", () => {
     "survive a corrupted byte anywhere in %s.%s, which `verify` reports",
     async ([table, column], { expect }) => {
       let store = await filled(table);
-      for (const [row, { bytes, write }] of cellsOf(store.sql, table, column).entries()) {
+      for (const [row, { bytes, write }] of listCells(store.sql, table, column).entries()) {
         for (const at of bytes.keys()) {
           const place = `row ${row}, byte ${at}`;
           write(bytes.with(at, (bytes[at] ?? 0) ^ 0x01));
@@ -120,7 +120,7 @@ describe("a store of an earlier version", () => {
         store.sql.run(`INSERT INTO ${table} VALUES (?, ?, ?)`, row.name, row.until_ms, text);
       }
     }
-    for (const { bytes, write } of cellsOf(store.sql, "ops", "known")) {
+    for (const { bytes, write } of listCells(store.sql, "ops", "known")) {
       const text = parseChecksummedText<string>(new TextDecoder().decode(bytes)) ?? "";
       write(new TextEncoder().encode(text));
     }

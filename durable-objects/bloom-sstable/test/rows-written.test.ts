@@ -19,8 +19,8 @@ describe("the store's row writes", () => {
     await store.put("a", "1");
     expect(await rowsOf(store, () => store.put("a", "2"))).toBe(1);
     expect(await rowsOf(store, () => store.put("a", null))).toBe(1);
-    const refused = { key: "b", text: "1", condition: { kind: "exists" } } as const;
-    expect(await rowsOf(store, () => store.write(refused))).toBe(1);
+    const rejected = { key: "b", text: "1", condition: { kind: "exists" } } as const;
+    expect(await rowsOf(store, () => store.write(rejected))).toBe(1);
     const group = Array.from({ length: 8 }, (_, at) => `k${at}`);
     expect(await rowsOf(store, () => Promise.all(group.map((key) => store.put(key, "1"))))).toBe(1);
     const few = await rowsOf(store, () => store.lsm.flush());

@@ -63,7 +63,7 @@ interface Planted {
 /**
  * One run. The seed is its only source of randomness: the clock is frozen, and all pauses are turns of the event loop.
  */
-async function story(
+async function scenario(
   seed: number,
   { write = (store, batch) => store.writeBatch(batch), atKill }: Planted = {},
 ) {
@@ -86,12 +86,12 @@ async function story(
   /** Retries a call until its response arrives. */
   async function answerTo<Result>(call: (store: LsmStore) => Promise<Result>): Promise<Result> {
     for (;;) {
-      const asked = store;
-      const [told] = await Promise.allSettled([call(asked.lsm)]);
+      const requested = store;
+      const [reported] = await Promise.allSettled([call(requested.lsm)]);
       await pause(3);
-      if (asked !== store) seen.add("killed");
-      else if (told.status === "rejected") throw told.reason;
-      else if (random() > 0.1) return told.value;
+      if (requested !== store) seen.add("killed");
+      else if (reported.status === "rejected") throw reported.reason;
+      else if (random() > 0.1) return reported.value;
     }
   }
 
@@ -117,14 +117,16 @@ async function story(
       }),
     );
     const [id, isBrief] = [`op${ticks}`, random() < 0.5];
-    const told = await answerTo((lsm) => {
+    const reported = await answerTo((lsm) => {
       const op = { id, body: "body", nonce: `${++ticks}.condition` };
       return write(lsm, { operations, op, isBrief, expiresAtMs: NOW_MS + 1 });
     });
-    if (told.kind !== "written" && told.kind !== "refused") throw new Error(told.kind);
-    seen.add(told.isReplayed ? `${told.kind} before` : told.kind);
+    if (reported.kind !== "written" && reported.kind !== "refused") throw new Error(reported.kind);
+    seen.add(reported.isReplayed ? `${reported.kind} before` : reported.kind);
     pending.ended(
-      told.kind === "written" ? { version: told.version } : { refusedAt: Number(told.version) },
+      reported.kind === "written"
+        ? { version: reported.version }
+        : { refusedAt: Number(reported.version) },
     );
   }
 
@@ -193,16 +195,16 @@ const PLANTED: Readonly<Record<string, Planted>> = {
   },
   "a batch that is applied key by key": {
     async write(store, { operations, op, ...batch }) {
-      let told: StoreWritten = { kind: "full" };
+      let reported: StoreWritten = { kind: "full" };
       for (const [at, one] of operations.entries()) {
-        told = await store.writeBatch({
+        reported = await store.writeBatch({
           ...batch,
           operations: [one],
           op: { ...op, id: `${op.id}-${at}` },
         });
-        if (told.kind === "refused") return { ...told, version: `${at}` };
+        if (reported.kind === "refused") return { ...reported, version: `${at}` };
       }
-      return told;
+      return reported;
     },
   },
   "an answer that a kill forgets": { atKill: (sql) => sql.run("DELETE FROM batches") },
@@ -214,7 +216,7 @@ describe("transfers between the keys of a store that is killed", { timeout: 3_60
   }) => {
     const all = new Set<string>();
     for (let seed = 1; seed <= RUNS / 4; seed += 1) {
-      const { sum, seen, verdict } = await story(seed);
+      const { sum, seen, verdict } = await scenario(seed);
       expect([verdict, sum], `seed ${seed}`).toEqual([{ kind: "linearizable" }, 12]);
       for (const one of seen) all.add(one);
     }
@@ -228,7 +230,8 @@ describe("transfers between the keys of a store that is killed", { timeout: 3_60
   });
 
   it.for(Object.entries(PLANTED))("reveal %s", async ([name, planted], { expect }) => {
-    const shows = async (seed: number) => (await story(seed, planted)).verdict.kind === "violation";
+    const shows = async (seed: number) =>
+      (await scenario(seed, planted)).verdict.kind === "violation";
     expect((await findingSeeds(name, shows)).first).not.toBeNull();
   });
 });

@@ -32,8 +32,8 @@ describe("the disk latency", () => {
     const { lsm } = new TestStore({ sql: nodeSql(), clock: () => START_MS, commitWindow });
     const late = await lsm.write(write("1", "late", { expiresAtMs: START_MS - 1 }));
     expect([late.kind, syncs]).toEqual(["expired", 0]);
-    const told = await lsm.write(write("2", "in time"));
-    expect([told.kind, syncs]).toEqual(["written", 1]);
+    const reported = await lsm.write(write("2", "in time"));
+    expect([reported.kind, syncs]).toEqual(["written", 1]);
   });
 });
 
@@ -43,14 +43,14 @@ describe("a resent write", () => {
   }) => {
     const first = new TestStore({ sql: nodeSql(), clock: () => START_MS });
     const condition = { kind: "absent" } as const;
-    const told = await first.lsm.write(write("1", "one", { condition }));
-    const refused = await first.lsm.write(write("2", "two", { condition }));
-    expect([told.kind, refused.kind]).toEqual(["written", "refused"]);
+    const reported = await first.lsm.write(write("1", "one", { condition }));
+    const rejected = await first.lsm.write(write("2", "two", { condition }));
+    expect([reported.kind, rejected.kind]).toEqual(["written", "refused"]);
     await first.lsm.write(write("3", "three"));
     await first.lsm.flush();
     const next = first.restarted();
-    expect(await next.lsm.write(write("1", "one", { condition }))).toEqual(told);
-    expect(await next.lsm.write(write("2", "two", { condition }))).toEqual(refused);
+    expect(await next.lsm.write(write("1", "one", { condition }))).toEqual(reported);
+    expect(await next.lsm.write(write("2", "two", { condition }))).toEqual(rejected);
     expect(await next.get("a")).toBe("three");
   });
 
@@ -71,9 +71,9 @@ describe("a resent write", () => {
   it("applies once if it arrives together with its first copy", async ({ expect }) => {
     const { lsm } = new TestStore({ sql: nodeSql(), clock: () => START_MS });
     const create = write("1", "one", { condition: { kind: "absent" } });
-    const [told, again] = await Promise.all([lsm.write(create), lsm.write(create)]);
-    expect(told).toMatchObject({ kind: "written", version: "1" });
-    expect(again).toEqual(told);
+    const [reported, again] = await Promise.all([lsm.write(create), lsm.write(create)]);
+    expect(reported).toMatchObject({ kind: "written", version: "1" });
+    expect(again).toEqual(reported);
     const { content, expiresAtMs } = create;
     const op = { id: "2", body: "b", nonce: "" };
     const batch = { operations: [{ key: "b", content }], op, expiresAtMs };

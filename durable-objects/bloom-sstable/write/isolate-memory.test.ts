@@ -76,11 +76,11 @@ describe("an isolate that is nearly out of memory", () => {
 
   it("flushes the large stores one after another", async ({ expect }) => {
     const ledger = new IsolateMemory();
-    const asked: string[] = [];
+    const requested: string[] = [];
     let end = () => {};
     const accounts = ["a", "b", "small"].map((name) => {
       return ledger.open(() => {
-        asked.push(name);
+        requested.push(name);
         return new Promise<void>((resolve) => {
           end = resolve;
         });
@@ -93,19 +93,19 @@ describe("an isolate that is nearly out of memory", () => {
       end();
       await turn();
     }
-    expect(asked).toEqual(["a", "b", "a", "b"]);
+    expect(requested).toEqual(["a", "b", "a", "b"]);
   });
 
   it("flushes the next store when a flush fails or hangs", async ({ expect }) => {
     const ledger = new IsolateMemory();
-    const asked: string[] = [];
+    const requested: string[] = [];
     const accounts = [
       ledger.open(() => {
-        asked.push("fails");
+        requested.push("fails");
         return Promise.reject(new Error("no table can be written"));
       }),
       ledger.open(() => {
-        asked.push("hangs");
+        requested.push("hangs");
         return new Promise(() => {});
       }),
     ];
@@ -114,6 +114,6 @@ describe("an isolate that is nearly out of memory", () => {
       ledger.reclaim(nowMs);
       await turn();
     }
-    expect(asked).toEqual(["fails", "hangs", "fails"]);
+    expect(requested).toEqual(["fails", "hangs", "fails"]);
   });
 });

@@ -25,9 +25,9 @@ describe("a group of writes", () => {
   it("waits 1 ms for each other write in the last group, at most 6 ms", async ({ expect }) => {
     const { group, waitsMs, commits, wake } = newGroup();
     for (const count of [1, 3, 10, 1, 1]) {
-      const answers = Promise.all(numbers(count).map((item) => group.add(item)));
+      const results = Promise.all(numbers(count).map((item) => group.add(item)));
       wake();
-      expect(await answers).toEqual(numbers(count));
+      expect(await results).toEqual(numbers(count));
     }
     expect(waitsMs).toEqual([0, 0, 2, 6, 0]);
     expect(commits.map(({ length }) => length)).toEqual([1, 3, 10, 1, 1]);

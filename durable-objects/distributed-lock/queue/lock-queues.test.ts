@@ -13,7 +13,7 @@ function params(lock: string, owner: string): AcquireRequest {
   return { lock, owner, request, call: request, isRemembered: false, ...times };
 }
 
-const queuesOf = (holderOf: (lock: string) => string | undefined) =>
+const createQueues = (holderOf: (lock: string) => string | undefined) =>
   new LockQueues(
     () => ({ cancel() {} }),
     (lock) => [holderOf(lock) ?? []].flat(),
@@ -68,7 +68,7 @@ describe("a wait in the queues", () => {
               held[at] === undefined ? [] : [[lock, held[at]] as const],
             ),
           );
-          const queues = queuesOf((lock) => holders.get(lock));
+          const queues = createQueues((lock) => holders.get(lock));
           const waits: AcquireRequest[] = [];
           for (const [lock, owner] of wanted) {
             const waiter = new Waiter(params(lock, owner), waits.length);
@@ -89,7 +89,7 @@ describe("a wait in the queues", () => {
     expect,
   }) => {
     let [looks, holdersAsked] = [0, 0];
-    const queues = queuesOf(() => {
+    const queues = createQueues(() => {
       holdersAsked += 1;
       return "holder";
     });
@@ -109,7 +109,7 @@ describe("a wait in the queues", () => {
 
   it("is checked without visiting owners that wait for nothing else", ({ expect }) => {
     let looks = 0;
-    const queues = queuesOf(() => "holder");
+    const queues = createQueues(() => "holder");
     for (const lock of LOCKS) queues.add(new Waiter(params(lock, "a"), 0));
     const look = () => {
       looks += 1;
@@ -125,7 +125,7 @@ describe("a wait in the queues", () => {
   });
 
   it("also reports a cycle that a waiter behind it closes", ({ expect }) => {
-    const queues = queuesOf((lock) => (lock === "2" ? "b" : "c"));
+    const queues = createQueues((lock) => (lock === "2" ? "b" : "c"));
     const cycles = [
       new Waiter(params("1", "b"), 2),
       new Waiter(params("2", "a"), 3),
@@ -146,7 +146,7 @@ describe("a wait in the queues", () => {
   });
 
   it("gets its position back when it is requeued", ({ expect }) => {
-    const queues = queuesOf(() => "holder");
+    const queues = createQueues(() => "holder");
     const waiters = ["a", "b", "c"].map((owner) => new Waiter(params("1", owner), 0));
     for (const waiter of waiters) queues.add(waiter);
     for (const waiter of waiters.slice(0, 2)) {
@@ -157,7 +157,7 @@ describe("a wait in the queues", () => {
   });
 
   it("blocks no other waiter after it has ended", ({ expect }) => {
-    const queues = queuesOf((lock) => (lock === "3" ? "b" : "c"));
+    const queues = createQueues((lock) => (lock === "3" ? "b" : "c"));
     const over = ["1", "2"].map((lock) => new Waiter(params(lock, "a"), 0));
     for (const waiter of over) queues.add(waiter);
     for (const waiter of over) queues.remove(waiter);

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../shared/kernel/time.ts";
 import type { Step, StepResult } from "../lock-node.ts";
 
-interface Entry {
+interface LockKey {
   readonly value: string;
   endsAtMs: number;
 }
@@ -9,7 +9,7 @@ interface Entry {
 /** An in-memory model of `lock-steps.lua`. `nodes.redis.test.ts` compares the two. */
 export class ModelNode {
   readonly #clock: Clock;
-  readonly #locks = new Map<string, Entry>();
+  readonly #locks = new Map<string, LockKey>();
   #highest = 0;
 
   constructor(clock: Clock) {
@@ -36,13 +36,13 @@ export class ModelNode {
 
   run(object: string, steps: readonly Step[]): StepResult[] {
     const highest = this.#highest;
-    const answers = steps.map((step) => {
+    const results = steps.map((step) => {
       const isDone = this.#step(object, step);
       const entry = this.#entry(step.lock);
       const leftMs = isDone || entry === null ? null : entry.endsAtMs - this.#clock();
       return { isDone, leftMs };
     });
-    return answers.map((answer) => ({ ...answer, highest }));
+    return results.map((result) => ({ ...result, highest }));
   }
 
   #step(object: string, { verb, lock, fence, value, ttlMs }: Step): boolean {
@@ -72,7 +72,7 @@ export class ModelNode {
     }
   }
 
-  #entry(lock: string): Entry | null {
+  #entry(lock: string): LockKey | null {
     const entry = this.#locks.get(lock);
     if (entry === undefined || entry.endsAtMs > this.#clock()) return entry ?? null;
     this.#locks.delete(lock);

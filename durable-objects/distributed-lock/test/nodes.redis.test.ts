@@ -14,7 +14,7 @@ let spaces = 0;
 const keysOfNew = () =>
   spaceKeys({ instance: `locks-${Date.now()}`, tenant: "t", space: `${++spaces}` });
 
-const stepOf = (verb: Step["verb"], fence: number, ttlMs = 60_000): Step => {
+const buildStep = (verb: Step["verb"], fence: number, ttlMs = 60_000): Step => {
   return { verb, lock: "a", fence, value: `me.${fence}.x`, ttlMs };
 };
 
@@ -45,7 +45,7 @@ describe("locks on a node", () => {
     const pick = <Item>(items: readonly Item[]) =>
       items[Math.floor(random() * items.length)] as Item;
     const seen = new Set<string>();
-    for (let story = 0; story < 60; story += 1) {
+    for (let scenario = 0; scenario < 60; scenario += 1) {
       const keys = keysOfNew();
       // No key expires during the test.
       const model = new ModelNode(() => 0);
@@ -57,13 +57,13 @@ describe("locks on a node", () => {
           const verb = pick(["take", "take", "keep", "free", "drop", "look"] as const);
           return { verb, lock: pick(["a", "b"]), fence, value: `${object}.${fence}.x`, ttlMs };
         });
-        const answers = await runStepsOnRedis(redis, { keys, object }, steps, 5_000);
+        const results = await runStepsOnRedis(redis, { keys, object }, steps, 5_000);
         const inMegaMs = (ms: number | null) => (ms === null ? null : Math.ceil(ms / 1_000_000));
-        const rounded = (all: typeof answers) =>
-          all.map((answer) => ({ ...answer, leftMs: inMegaMs(answer?.leftMs ?? null) }));
-        expect(rounded(answers)).toEqual(rounded(model.run(object, steps)));
+        const rounded = (all: typeof results) =>
+          all.map((result) => ({ ...result, leftMs: inMegaMs(result?.leftMs ?? null) }));
+        expect(rounded(results)).toEqual(rounded(model.run(object, steps)));
         steps.forEach(({ verb }, at) => {
-          seen.add(`${verb} ${answers[at]?.isDone}`);
+          seen.add(`${verb} ${results[at]?.isDone}`);
         });
       }
     }
@@ -81,20 +81,20 @@ describe("locks on a node", () => {
 
   it("expire automatically, while the highest fencing token persists", async ({ expect }) => {
     const keys = keysOfNew();
-    const ask = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
-    await ask(stepOf("take", 7, 50));
+    const run = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
+    await run(buildStep("take", 7, 50));
     expect(await redis.command(["PTTL", keys.lock("a")])).toBeLessThanOrEqual(50);
     expect(await redis.command(["PTTL", keys.highest])).toBe(-1);
     while ((await redis.command(["EXISTS", keys.lock("a")])) === 1);
-    expect(await ask(stepOf("look", 0))).toEqual([{ isDone: true, leftMs: null, highest: 7 }]);
+    expect(await run(buildStep("look", 0))).toEqual([{ isDone: true, leftMs: null, highest: 7 }]);
   });
 
   it("work even alongside a key of another type", async ({ expect }) => {
     const keys = keysOfNew();
     await redis.command(["RPUSH", keys.lock("b"), "x"]);
-    const steps = [{ ...stepOf("take", 1), lock: "b" }, stepOf("take", 2)];
-    const answers = await runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
-    expect(answers.map((answer) => answer?.isDone)).toEqual([false, true]);
+    const steps = [{ ...buildStep("take", 1), lock: "b" }, buildStep("take", 2)];
+    const results = await runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
+    expect(results.map((result) => result?.isDone)).toEqual([false, true]);
   });
 
   it("can be extended and removed when the node has no room for new locks", async ({ expect }) => {
@@ -102,48 +102,48 @@ describe("locks on a node", () => {
     await runStepsOnRedis(
       redis,
       { keys, object: "me" },
-      [{ ...stepOf("take", 1), lock: "b" }],
+      [{ ...buildStep("take", 1), lock: "b" }],
       5_000,
     );
     const steps = [
-      stepOf("take", 2),
-      { ...stepOf("keep", 1, 90_000), lock: "b" },
-      { ...stepOf("free", 1), lock: "b" },
+      buildStep("take", 2),
+      { ...buildStep("keep", 1, 90_000), lock: "b" },
+      { ...buildStep("free", 1), lock: "b" },
     ];
-    const ask = (fullKey: string) =>
+    const run = (fullKey: string) =>
       runStepsOnRedis(fullFor(fullKey), { keys, object: "me" }, steps, 5_000);
-    const answers = await ask(keys.lock("a"));
-    expect(answers.map((answer) => answer?.isDone)).toEqual([undefined, true, true]);
+    const results = await run(keys.lock("a"));
+    expect(results.map((result) => result?.isDone)).toEqual([undefined, true, true]);
     // A lock counts only on nodes that have also stored its fencing token.
-    expect((await ask(keys.highest))[0]).toBeNull();
+    expect((await run(keys.highest))[0]).toBeNull();
   });
 
   it("renew and release on a full Redis, also in a batch with a rejected lease", async ({
     expect,
   }) => {
     const keys = keysOfNew();
-    const ask = (...steps: Step[]) =>
+    const run = (...steps: Step[]) =>
       runStepsOnRedis(small.port, { keys, object: "me" }, steps, 5_000);
-    await ask(stepOf("take", 1));
+    await run(buildStep("take", 1));
     await small.direct.config("SET", "maxmemory", 1);
-    const take = { ...stepOf("take", 2), lock: "b" };
-    await expect(ask(take)).rejects.toMatchObject({ storeCode: "OOM" });
-    expect(await ask(stepOf("keep", 1))).toMatchObject([{ isDone: true }]);
-    expect(await ask(take, stepOf("free", 1))).toMatchObject([null, { isDone: true }]);
+    const take = { ...buildStep("take", 2), lock: "b" };
+    await expect(run(take)).rejects.toMatchObject({ storeCode: "OOM" });
+    expect(await run(buildStep("keep", 1))).toMatchObject([{ isDone: true }]);
+    expect(await run(take, buildStep("free", 1))).toMatchObject([null, { isDone: true }]);
     expect(await small.direct.exists(keys.lock("a"), keys.lock("b"))).toBe(0);
   });
 
   it("interoperate with other Redlock clients", async ({ expect }) => {
     const keys = keysOfNew();
-    const ask = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
+    const run = (...steps: Step[]) => runStepsOnRedis(redis, { keys, object: "me" }, steps, 5_000);
     const set = () => redis.command(["SET", keys.lock("a"), "f00", "NX", "PX", 60_000]);
     expect(await set()).toBe("OK");
     expect(
-      (await ask(stepOf("take", 1), stepOf("free", 9))).map((answer) => answer?.isDone),
+      (await run(buildStep("take", 1), buildStep("free", 9))).map((result) => result?.isDone),
     ).toEqual([false, true]);
     expect(await redis.command(["GET", keys.lock("a")])).toBe("f00");
     await redis.command(["DEL", keys.lock("a")]);
-    expect((await ask(stepOf("take", 2)))[0]?.isDone).toBe(true);
+    expect((await run(buildStep("take", 2)))[0]?.isDone).toBe(true);
     expect(await set()).toBeNull();
   });
 });

@@ -9,7 +9,7 @@ import { TimedSpace } from "./timed-space.ts";
 
 /** Runs a scenario in the storage of a new Durable Object, with a function that counts the rows that a call writes. */
 function tell(
-  story: (
+  scenario: (
     timed: TimedSpace,
     rowsOf: (work: () => Promise<unknown>) => Promise<number>,
   ) => Promise<void>,
@@ -30,7 +30,7 @@ function tell(
       sql,
       nodes.map((node) => (object) => async (steps) => node.run(object, steps)),
     );
-    await story(timed, async (work) => {
+    await scenario(timed, async (work) => {
       const before = written;
       await work();
       return written - before;

@@ -54,15 +54,15 @@ export class TimedSpace {
 
   acquire(owner: string, more: Partial<AcquireRequest> = {}) {
     const id = `${owner}${++this.#ids}`;
-    const asked = { lock: "a", owner, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: 10 * TTL_MS };
+    const request = { lock: "a", owner, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: 10 * TTL_MS };
     const call = { request: id, call: id, isRemembered: false, waitedMs: 0 };
-    return this.space.acquire({ ...asked, ...call, ...more });
+    return this.space.acquire({ ...request, ...call, ...more });
   }
 
   async lease(owner: string, more: Partial<AcquireRequest> = {}): Promise<string> {
-    const answer = await this.acquire(owner, more);
-    if (answer.kind !== "granted") throw new Error(answer.kind);
-    return answer.lease;
+    const result = await this.acquire(owner, more);
+    if (result.kind !== "granted") throw new Error(result.kind);
+    return result.lease;
   }
 
   /** Advances the clock, and waits for all work that starts in that time. */
@@ -86,11 +86,11 @@ export class TimedSpace {
   }
 
   #counted(send: SendSteps): SendSteps {
-    return async (...asked) => {
+    return async (...request) => {
       this.requests += 1;
       this.#open += 1;
       try {
-        return await send(...asked);
+        return await send(...request);
       } finally {
         this.#open -= 1;
       }

@@ -12,9 +12,9 @@ import { bloomSstableRoutes } from "./routes.ts";
 function serviceThatAnswers(answers: readonly (StoreWritten | Damaged | null)[]) {
   const left = [...answers];
   const write = async (): Promise<OrDamaged<StoreWritten>> => {
-    const answer = left.shift() ?? null;
-    if (answer === null) throw new Error("The connection was lost.");
-    return answer.kind === "corrupt" ? answer : { kind: "answered", answer };
+    const result = left.shift() ?? null;
+    if (result === null) throw new Error("The connection was lost.");
+    return result.kind === "corrupt" ? result : { kind: "answered", answer: result };
   };
   const env = { SSTABLE_STORE: { getByName: () => ({ write }) } };
   const app = mounted(honoOf(bloomSstableRoutes), { caller: () => ({ tenant: "test" }) });

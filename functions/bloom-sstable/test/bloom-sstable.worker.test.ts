@@ -276,9 +276,9 @@ describe("an operator", () => {
       );
     });
     await evictDurableObject(stub);
-    const refused = await call("GET", "/keys/b");
-    expect([refused.status, refused.body.code]).toEqual([500, "corrupt"]);
-    expect(refused.body.detail).toContain("dropDamage");
+    const rejected = await call("GET", "/keys/b");
+    expect([rejected.status, rejected.body.code]).toEqual([500, "corrupt"]);
+    expect(rejected.body.detail).toContain("dropDamage");
     expect((await call("POST", "/compact")).status).toBe(500);
     expect((await call("POST", "/compact", { body: { dropDamage: true } })).status).toBe(202);
     const reads = [await call("GET", "/keys/a"), await call("GET", "/keys/b")];

@@ -53,11 +53,11 @@ describe("a batch with conditions", () => {
     const { batch, keys } = newBatches();
     const operations = [put("a"), { delete: { key: "ä", ifVersion: "*" } }];
     const once = { "Idempotency-Key": "once" };
-    const refusal = { status: 412, body: { code: "precondition_failed", key: "ä" } };
-    expect(await batch(operations, once)).toMatchObject(refusal);
+    const rejection = { status: 412, body: { code: "precondition_failed", key: "ä" } };
+    expect(await batch(operations, once)).toMatchObject(rejection);
     await batch([put("ä")]);
     const again = await batch(operations, once);
-    expect([again, again.headers.get("Idempotency-Replayed")]).toMatchObject([refusal, "true"]);
+    expect([again, again.headers.get("Idempotency-Replayed")]).toMatchObject([rejection, "true"]);
     expect(await keys()).toEqual(["ä"]);
     expect((await batch(operations)).status).toBe(200);
     expect(await keys()).toEqual(["a"]);

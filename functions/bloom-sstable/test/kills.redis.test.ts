@@ -53,9 +53,9 @@ async function call(method: string, path: string, body?: string, headers = {}) {
 async function read(path: string) {
   const untilMs = Date.now() + BACK_WITHIN_MS;
   for (;;) {
-    const answer = await call("GET", path).catch(() => null);
-    if (answer?.status === 200 || answer?.status === 404) return answer;
-    if (Date.now() > untilMs) throw new Error(`the Worker answers ${answer?.status}`);
+    const result = await call("GET", path).catch(() => null);
+    if (result?.status === 200 || result?.status === 404) return result;
+    if (Date.now() > untilMs) throw new Error(`the Worker answers ${result?.status}`);
     await sleep(50);
   }
 }
@@ -75,10 +75,10 @@ class Writer {
   async writeUntil(stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       this.issued += 1;
-      const answer = await call("PUT", `keys/${this.#key}`, `${this.issued} ${PADDING}`).catch(
+      const result = await call("PUT", `keys/${this.#key}`, `${this.issued} ${PADDING}`).catch(
         () => null,
       );
-      if (answer?.status === 200 || answer?.status === 201) {
+      if (result?.status === 200 || result?.status === 201) {
         this.acknowledged = this.issued;
         this.writes += 1;
       } else await sleep(20);
@@ -101,8 +101,8 @@ class BriefWriter {
     while (!stop.aborted) {
       const key = `brief-${this.keys.length}`;
       await call("PUT", `keys/${key}`, "old").catch(() => null);
-      const answer = await call("PUT", `keys/${key}?ttlMs=${BRIEF_MS}`, PADDING).catch(() => null);
-      if (answer?.status === 200) {
+      const result = await call("PUT", `keys/${key}?ttlMs=${BRIEF_MS}`, PADDING).catch(() => null);
+      if (result?.status === 200) {
         this.keys.push(key);
         this.#expiredMs = Date.now() + BRIEF_MS;
       } else await sleep(20);
@@ -130,9 +130,9 @@ class Mover {
   async settle(stop?: AbortSignal): Promise<void> {
     while (this.#open !== null && !stop?.aborted) {
       const headers = { "Content-Type": "application/json", "Idempotency-Key": this.#open.id };
-      const answer = await call("POST", "batch", this.#open.body, headers).catch(() => null);
-      if (answer?.status === 200) this.moved += 1;
-      if (answer !== null && answer.status < 500) this.#open = null;
+      const result = await call("POST", "batch", this.#open.body, headers).catch(() => null);
+      if (result?.status === 200) this.moved += 1;
+      if (result !== null && result.status < 500) this.#open = null;
       else await sleep(20);
     }
   }

@@ -73,13 +73,13 @@ describe("a list of measurements", () => {
     for (let from = 0; from < 11_000; from += 1_000) {
       await batch(Array.from({ length: 1_000 }, (_, at) => ({ delete: { key: `m${from + at}` } })));
     }
-    const pageOf = async (query: string) => {
+    const fetchPage = async (query: string) => {
       const { items, cursor } = (await call("GET", `/keys?limit=1&${query}`)).body as Listed;
       return [items.map(({ key }) => key), cursor];
     };
-    expect(await pageOf("start=b")).toEqual([["z"], null]);
-    expect(await pageOf("end=z&reverse=true")).toEqual([["a"], null]);
-    expect(await pageOf("start=b&end=z")).toEqual([[], null]);
+    expect(await fetchPage("start=b")).toEqual([["z"], null]);
+    expect(await fetchPage("end=z&reverse=true")).toEqual([["a"], null]);
+    expect(await fetchPage("start=b&end=z")).toEqual([[], null]);
   });
 
   it("omits values on request", async ({ expect }) => {

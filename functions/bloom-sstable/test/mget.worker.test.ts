@@ -39,7 +39,7 @@ describe("several keys of a store", () => {
     ["more than 100 keys", Array(101).fill("a")],
     ["a key that has no UTF-8", ["\ud800"]],
   ] as const)("are rejected with %s", async ([, keys], { expect }) => {
-    const refused = await opened()("POST", "/mget", { body: { keys } });
-    expect([refused.status, refused.body.code]).toEqual([400, "bad_body"]);
+    const rejected = await opened()("POST", "/mget", { body: { keys } });
+    expect([rejected.status, rejected.body.code]).toEqual([400, "bad_body"]);
   });
 });

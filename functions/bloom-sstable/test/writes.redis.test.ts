@@ -25,7 +25,7 @@ const Reply = z.object({
 });
 
 // The store here is the Durable Object's engine on SQLite, not Redis. Faults are injected into the calls to it.
-const driverOf = (kind: "put" | "increment"): WriteDriver => ({
+const createDriver = (kind: "put" | "increment"): WriteDriver => ({
   cost: { roundTrips: 1, requests: 1 },
   async open(link) {
     const settings = { ...DEFAULT_SIZES };
@@ -88,5 +88,5 @@ const driverOf = (kind: "put" | "increment"): WriteDriver => ({
   },
 });
 
-describeWrites("a write of a key", driverOf("put"));
-describeWrites("an increment", driverOf("increment"));
+describeWrites("a write of a key", createDriver("put"));
+describeWrites("an increment", createDriver("increment"));

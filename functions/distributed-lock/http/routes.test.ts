@@ -18,16 +18,16 @@ function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
   const app = mounted(honoOf(distributedLockRoutes), { caller: () => CALLER });
   const works: Promise<unknown>[] = [];
   const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
-  const ask = async (method: string, path: string, body?: object) => {
+  const send = async (method: string, path: string, body?: object) => {
     const headers = { "Content-Type": "application/json" };
     const init = { method, headers, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
     return await app.request(path, init, env, context as never);
   };
-  const call = async (...asked: Parameters<typeof ask>) => {
-    const reply = await ask(...asked);
+  const call = async (...args: Parameters<typeof send>) => {
+    const reply = await send(...args);
     return { status: reply.status, body: (await reply.json()) as Record<string, unknown> };
   };
-  return { ask, call, works };
+  return { ask: send, call, works };
 }
 
 describe("an unusable setting", () => {
@@ -74,19 +74,19 @@ describe("too few nodes", () => {
   });
 
   it("are explained when the databases' quota is exhausted", async ({ expect }) => {
-    const refused = { kind: "too_few_nodes", refusal: "MAX_REQUESTS", ...EFFORT } as const;
+    const rejected = { kind: "too_few_nodes", refusal: "MAX_REQUESTS", ...EFFORT } as const;
     const { call } = serviceOver({
-      acquire: async () => refused,
-      heartbeat: async () => refused,
-      force: async () => ({ ...refused, outcome: "not_applied" }),
+      acquire: async () => rejected,
+      heartbeat: async () => rejected,
+      force: async () => ({ ...rejected, outcome: "not_applied" }),
     });
-    for (const answer of [
+    for (const result of [
       await call("POST", "/s/locks/a/acquire", { owner: "ann", ttlMs: 1_000, waitMs: 0 }),
       await call("POST", "/s/locks/a/heartbeat", { lease: "l" }),
       await call("DELETE", "/s/locks/a"),
     ]) {
       const detail = expect.stringContaining("Upgrade the plan in the Upstash console");
-      expect(answer.body).toMatchObject({ code: "too_few_nodes", retryable: false, detail });
+      expect(result.body).toMatchObject({ code: "too_few_nodes", retryable: false, detail });
     }
   });
 });
@@ -95,17 +95,17 @@ describe("a request that waits for a lock", () => {
   it("is kept alive until it has a result, so that a disconnect is reported", async ({
     expect,
   }) => {
-    const answers: ((answer: Acquired & typeof EFFORT) => void)[] = [];
+    const results: ((result: Acquired & typeof EFFORT) => void)[] = [];
     const { call, works } = serviceOver({
-      acquire: () => new Promise((resolve) => answers.push(resolve)),
+      acquire: () => new Promise((resolve) => results.push(resolve)),
     });
     const reply = call("POST", "/s/locks/a/acquire", { owner: "ann", ttlMs: 1_000, waitMs: 1_000 });
     const atRest = () => new Promise((resolve) => setImmediate(resolve, false));
-    while (answers.length === 0) await atRest();
+    while (results.length === 0) await atRest();
     const [work] = works;
     const isOver = () => Promise.race([work?.then(() => true), atRest()]);
     expect([works.length, await isOver()]).toEqual([1, false]);
-    answers[0]?.({ kind: "held", holder: "bob", position: 1, retryAfterMs: 1, ...EFFORT });
+    results[0]?.({ kind: "held", holder: "bob", position: 1, retryAfterMs: 1, ...EFFORT });
     expect((await reply).status).toBe(423);
     expect(await isOver()).toBe(true);
   });
@@ -120,20 +120,20 @@ describe("a request that waits for a lock", () => {
     });
     const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     const lease = { lease: "l", fence: 1, expiresInMs: 1_000, holdDeadlineInMs: 1_200 };
-    const { ask } = serviceOver({
+    const { ask: send } = serviceOver({
       acquire: async () => {
         await sleep(150);
         return { kind: "granted", ...lease, isReplayed: false, ...EFFORT, tookMs: 150 };
       },
     });
-    const reply = await ask("POST", "/s/locks/a/acquire", {
+    const reply = await send("POST", "/s/locks/a/acquire", {
       owner: "ann",
       ttlMs: 1_000,
       waitMs: 1_000,
     });
     await sleep(300);
-    const told = (await reply.json()) as Record<string, number>;
-    expect(told["expiresInMs"]).toBeLessThanOrEqual(710);
-    expect(told["holdDeadlineInMs"]).toBeLessThanOrEqual(910);
+    const received = (await reply.json()) as Record<string, number>;
+    expect(received["expiresInMs"]).toBeLessThanOrEqual(710);
+    expect(received["holdDeadlineInMs"]).toBeLessThanOrEqual(910);
   });
 });

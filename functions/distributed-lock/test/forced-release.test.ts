@@ -8,7 +8,7 @@ describe("a forced release of another Redlock client's lease", () => {
     const seen = new Set<string>();
     for (let stopsAfterMs = 1; stopsAfterMs < 40; stopsAfterMs += 1) {
       const { world, network, space, foreign } = newSpace(memorySql);
-      const story = async () => {
+      const scenario = async () => {
         foreign("set");
         world.after(stopsAfterMs, () => {
           for (const id of NODES.slice(1)) network.stop(id);
@@ -19,7 +19,7 @@ describe("a forced release of another Redlock client's lease", () => {
         if (outcome === "not_applied") expect(isKept).toBe(true);
         seen.add(`${outcome}, ${isKept ? "kept" : "removed"}`);
       };
-      await world.run(story());
+      await world.run(scenario());
     }
     expect([...seen]).toEqual(expect.arrayContaining(["ended, removed", "unknown, removed"]));
   });

@@ -20,12 +20,12 @@ describe.for(FORMS)("%s, a lock with several holders", (form) => {
 
   it("is granted up to its limit, even to simultaneous requests that do not wait", ({ expect }) =>
     tell(async ({ take }) => {
-      const answers = await Promise.all(
+      const results = await Promise.all(
         Array.from({ length: 20 }, (_, at) => take(`w${at}`, { holders: 12 })),
       );
-      const fences = answers.flatMap((answer) => (answer.kind === "granted" ? answer.fence : []));
+      const fences = results.flatMap((result) => (result.kind === "granted" ? result.fence : []));
       expect([fences.length, new Set(fences).size]).toEqual([12, 12]);
-      expect(answers.filter(({ kind }) => kind === "held")).toHaveLength(8);
+      expect(results.filter(({ kind }) => kind === "held")).toHaveLength(8);
     }));
 
   it("has a lease per holder, which is replayed, extended and ended independently, also after a restart", ({
@@ -166,7 +166,7 @@ it("a lock with room rejects non-waiting requests while its nodes are down", ({ 
     for (const node of NODES) network.stop(node);
     const patient = take("bob", { holders: 5, ...WAIT });
     await world.sleep(TRAVEL_MS);
-    const answers = [take("cid", { holders: 5 }), patient.then(() => ({ kind: "bob first" }))];
-    expect((await Promise.race(answers)).kind).toMatch(/held|too_few_nodes/);
+    const results = [take("cid", { holders: 5 }), patient.then(() => ({ kind: "bob first" }))];
+    expect((await Promise.race(results)).kind).toMatch(/held|too_few_nodes/);
     await patient;
   }));

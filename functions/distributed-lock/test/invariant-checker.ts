@@ -52,7 +52,7 @@ const CYCLE_MS_MAX = 100;
 const CYCLE_MS_MAX_WITH_WRONG_CLOCK = 1_000;
 
 export class InvariantChecker {
-  readonly wrongs: string[] = [];
+  readonly violations: string[] = [];
   readonly #clock: Clock;
   /**
    * After a clock change, only fencing tokens keep holders apart, and a waiter may lose its position after a restart.
@@ -102,7 +102,7 @@ export class InvariantChecker {
         sinceMs + ORDER_SLACK_MS < wait.sinceMs &&
         untilMs > nowMs
       ) {
-        this.wrongs.push(`order: ${wait.owner} got ${lock} before ${owner}`);
+        this.violations.push(`order: ${wait.owner} got ${lock} before ${owner}`);
       }
     }
   }
@@ -121,7 +121,7 @@ export class InvariantChecker {
     if (last?.lease === lease) return;
     // A grant of a shared lock may be replayed after a later grant, so it is ordered by when it was requested.
     const before = (this.#isShared ? this.#floors.get(request) : null) ?? last?.fence ?? 0;
-    if (before >= fence) this.wrongs.push(`fence: ${lock} had ${before} and then ${fence}`);
+    if (before >= fence) this.violations.push(`fence: ${lock} had ${before} and then ${fence}`);
     if (!this.#isShared || fence > (last?.fence ?? 0)) this.#fences.set(lock, { fence, lease });
   }
 
@@ -133,7 +133,7 @@ export class InvariantChecker {
     const others = this.#holds.filter((held) => held.lock === lock);
     if (isFull(hold, others) && this.#areClocksTrue) {
       const names = others.map((other) => other.holder).join(" and ");
-      this.wrongs.push(`overlap: ${holder} got ${lock} while ${names} had it`);
+      this.violations.push(`overlap: ${holder} got ${lock} while ${names} had it`);
     }
     const held = { ...hold, limitMs: nowMs + maxHoldMs, untilMs: nowMs + forMs };
     this.#judgeLimit(held);
@@ -153,7 +153,7 @@ export class InvariantChecker {
 
   #judgeLimit({ lock, holder, untilMs, limitMs }: Hold): void {
     if (untilMs <= limitMs || !this.#areClocksTrue) return;
-    this.wrongs.push(`limit: ${holder} may hold ${lock} beyond its maxHoldMs`);
+    this.violations.push(`limit: ${holder} may hold ${lock} beyond its maxHoldMs`);
   }
 
   /** The owner no longer relies on the lock. */
@@ -165,7 +165,7 @@ export class InvariantChecker {
   accepted(resource: string, fence: number, lease: string): void {
     const last = this.#accepted.get(resource);
     if (last !== undefined && last.lease !== lease && last.fence >= fence) {
-      this.wrongs.push(`resource: ${resource} took ${fence} after ${last.fence}`);
+      this.violations.push(`resource: ${resource} took ${fence} after ${last.fence}`);
     }
     this.#accepted.set(resource, { fence, lease });
   }
@@ -192,7 +192,7 @@ export class InvariantChecker {
     else this.#cycleSinceMs ??= nowMs;
     const longestMs = this.#areClocksTrue ? CYCLE_MS_MAX : CYCLE_MS_MAX_WITH_WRONG_CLOCK;
     if (this.#cycleSinceMs !== null && nowMs - this.#cycleSinceMs > longestMs) {
-      this.wrongs.push("cycle: owners wait for each other and nobody is told");
+      this.violations.push("cycle: owners wait for each other and nobody is told");
       this.#cycleSinceMs = null;
     }
   }

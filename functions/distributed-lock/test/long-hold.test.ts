@@ -12,7 +12,7 @@ describe.for(FORMS)("%s, a lock held for a day", (form) => {
     expect,
   }) => {
     const { world, space, take, granted, beat } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       const startedMs = world.clock();
       const job = await granted(take("job", { ttlMs: LONG_TTL_MS, maxHoldMs: DAY_MS }));
       while (world.clock() - startedMs < DAY_MS - LONG_TTL_MS) {
@@ -32,6 +32,6 @@ describe.for(FORMS)("%s, a lock held for a day", (form) => {
       expect((await beat(job.lease, LONG_TTL_MS)).kind).toBe("hold_limit");
       expect((await beat(next.lease, 2 * TTL_MS)).kind).toBe("kept");
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });

@@ -17,28 +17,28 @@ export class MultiLockChecker {
   readonly #open = new Map<string, string>();
 
   /** @param clock the Durable Object's clock */
-  constructor(sql: Sql, clock: Clock, witness: InvariantChecker) {
+  constructor(sql: Sql, clock: Clock, checker: InvariantChecker) {
     this.#sql = sql;
     this.#clock = clock;
-    this.#witness = witness;
+    this.#witness = checker;
   }
 
   readonly acquireAll =
     (stub: LockServerStub): LockServerStub["acquireAll"] =>
-    async (of, asked) => {
-      const { request, owner, locks = [] } = asked;
+    async (of, sent) => {
+      const { request, owner, locks = [] } = sent;
       this.#open.set(request, owner);
-      const answer = await stub.acquireAll(of, asked);
+      const result = await stub.acquireAll(of, sent);
       this.#open.delete(request);
-      const { kind } = answer;
+      const { kind } = result;
       if (kind === "granted") {
-        for (const lock of locks) this.#witness.granted(owner, lock, answer);
+        for (const lock of locks) this.#witness.granted(owner, lock, result);
       } else if (kind !== "left") {
         for (const { lock } of this.#heldBy(new Map([[request, owner]]))) {
-          this.#witness.wrongs.push(`partial: ${owner} has ${lock} after the answer "${kind}"`);
+          this.#witness.violations.push(`partial: ${owner} has ${lock} after the answer "${kind}"`);
         }
       }
-      return answer;
+      return result;
     };
 
   /** The locks held by requests that are still waiting for other locks. */

@@ -8,7 +8,7 @@ const WAIT = { waitMs: 15_000 };
 /** Messages take a few milliseconds. */
 const TRAVEL_MS = 40;
 
-const stateOf = ({ space }: Space, lock: string) =>
+const getState = ({ space }: Space, lock: string) =>
   space.callSpace((stub) => stub.state(SPACE, lock));
 
 describe.for(FORMS)("%s, several locks", (form) => {
@@ -25,7 +25,7 @@ describe.for(FORMS)("%s, several locks", (form) => {
       await world.sleep(1_000);
       expect(space.requests - before).toBe(form === "with Redis" ? NODES.length : 0);
       for (const lock of ["a", "b"]) {
-        expect(await stateOf(told, lock)).toMatchObject({ holder: "ann", fence });
+        expect(await getState(told, lock)).toMatchObject({ holder: "ann", fence });
         expect(await beat(lease, 2 * TTL_MS, lock)).toMatchObject({ kind: "kept" });
       }
       await world.sleep(TTL_MS);
@@ -38,9 +38,9 @@ describe.for(FORMS)("%s, several locks", (form) => {
   it("are all rejected when one is held, and the result names that lock", ({ expect }) =>
     tell(async ({ take, granted }) => {
       await granted(take("bob", { lock: "b" }));
-      const refused = { kind: "held", lock: "b", holder: "bob", position: 1 };
-      expect(await take("ann", AB)).toMatchObject(refused);
-      expect(await take("ann", { ...AB, waitMs: 1_000 })).toMatchObject(refused);
+      const rejected = { kind: "held", lock: "b", holder: "bob", position: 1 };
+      expect(await take("ann", AB)).toMatchObject(rejected);
+      expect(await take("ann", { ...AB, waitMs: 1_000 })).toMatchObject(rejected);
       await granted(take("cid", { lock: "a" }));
     }));
 
@@ -51,17 +51,17 @@ describe.for(FORMS)("%s, several locks", (form) => {
       const owners = Array.from({ length: 30 }, async (_, at) => {
         const owner = `w${at}`;
         for (let turn = 0; turn < 5; turn += 1) {
-          const wanted = locks.filter(() => world.chance(0.5));
-          if (wanted.length === 0) continue;
-          if (world.chance(0.5)) wanted.reverse();
-          const { lease } = await granted(take(owner, { locks: wanted, waitMs: 30_000 }));
-          for (const lock of wanted) {
+          const requested = locks.filter(() => world.chance(0.5));
+          if (requested.length === 0) continue;
+          if (world.chance(0.5)) requested.reverse();
+          const { lease } = await granted(take(owner, { locks: requested, waitMs: 30_000 }));
+          for (const lock of requested) {
             expect(holders.get(lock)).toBeUndefined();
             holders.set(lock, owner);
           }
           await world.sleep(world.between(0, 50));
-          for (const lock of wanted) holders.delete(lock);
-          await give(lease, wanted[0]);
+          for (const lock of requested) holders.delete(lock);
+          await give(lease, requested[0]);
         }
       });
       await Promise.all(owners);
@@ -89,8 +89,8 @@ describe.for(FORMS)("%s, several locks", (form) => {
         const gone = new AbortController();
         const left = take("ann", { ...AB, ...WAIT }, gone.signal);
         world.after(leavesAfterMs, () => gone.abort());
-        const answer = await left;
-        if (answer.kind === "granted") await give(answer.lease);
+        const result = await left;
+        if (result.kind === "granted") await give(result.lease);
         await world.sleep(TRAVEL_MS);
         const { lease } = await granted(take("bob", AB));
         await give(lease);
@@ -184,7 +184,7 @@ describe.for(FORMS)("%s, a request that waits for several locks", (form) => {
       await give(y.lease, "b");
       await world.sleep(TRAVEL_MS);
       // Both locks have been available to ann once, so b is reserved for her while she waits for a.
-      expect(await stateOf(told, "b")).toMatchObject({
+      expect(await getState(told, "b")).toMatchObject({
         state: "held",
         holder: "ann",
         fence: y.fence,

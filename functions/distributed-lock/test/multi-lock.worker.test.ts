@@ -56,7 +56,7 @@ describe("a request for several locks", () => {
 
   it("must list one to eight valid lock names", async ({ expect }) => {
     const { call } = newSpace();
-    const ask = async (locks: unknown) => {
+    const tryAcquire = async (locks: unknown) => {
       const { status, body } = await call("POST", "/acquire", {
         locks,
         owner: "ann",
@@ -65,12 +65,12 @@ describe("a request for several locks", () => {
       return [status, body.code ?? "granted"];
     };
     const names = Array.from({ length: 9 }, (_, at) => `l${at}`);
-    expect(await ask(names)).toEqual([400, "bad_body"]);
-    expect(await ask([])).toEqual([400, "bad_body"]);
-    expect(await ask("a")).toEqual([400, "bad_body"]);
-    expect(await ask(["a", "b/c"])).toEqual([400, "bad_name"]);
-    expect(await ask(names.slice(1))).toEqual([200, "granted"]);
-    expect(await ask(["a", "a"])).toEqual([200, "granted"]);
+    expect(await tryAcquire(names)).toEqual([400, "bad_body"]);
+    expect(await tryAcquire([])).toEqual([400, "bad_body"]);
+    expect(await tryAcquire("a")).toEqual([400, "bad_body"]);
+    expect(await tryAcquire(["a", "b/c"])).toEqual([400, "bad_name"]);
+    expect(await tryAcquire(names.slice(1))).toEqual([200, "granted"]);
+    expect(await tryAcquire(["a", "a"])).toEqual([200, "granted"]);
   });
 
   it("gets a lease that an operator ends as a whole, and the log has each lock", async ({

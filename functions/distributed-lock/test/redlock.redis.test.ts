@@ -38,7 +38,7 @@ beforeAll(() => {
 
 function acquire(waitMs: number) {
   const id = crypto.randomUUID();
-  const asked: AcquireRequest = {
+  const sent: AcquireRequest = {
     lock: "a",
     owner: "us",
     ttlMs: TTL_MS,
@@ -49,7 +49,7 @@ function acquire(waitMs: number) {
     isRemembered: false,
     waitedMs: 0,
   };
-  return space.acquire(asked);
+  return space.acquire(sent);
 }
 
 describe("a Redlock client on the same nodes", () => {

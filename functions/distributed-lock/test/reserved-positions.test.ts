@@ -105,10 +105,10 @@ describe.for(FORMS)("%s, a request whose wait has ended", (form) => {
     tell(async ({ world, take, give }) => {
       const turns = Array.from({ length: 500 }, async (_, at) => {
         await world.sleep(at * 20);
-        const answer = await take(`w${at}`, { waitMs: 200, requestId: `${at}` });
-        if (answer.kind !== "granted") return 0;
+        const result = await take(`w${at}`, { waitMs: 200, requestId: `${at}` });
+        if (result.kind !== "granted") return 0;
         await world.sleep(50);
-        await give(answer.lease);
+        await give(result.lease);
         return 1;
       });
       const served = (await Promise.all(turns)).filter((turn) => turn === 1).length;

@@ -36,7 +36,7 @@ const STORY_MS = 12_000;
 const SPACE = { instance: "i", tenant: "t", space: "s" };
 
 export interface SimulationReport {
-  readonly wrongs: readonly string[];
+  readonly violations: readonly string[];
   readonly answers: readonly string[];
 }
 
@@ -47,12 +47,12 @@ export interface StoryOptions extends SimulatedSpaceOptions {
 
 export async function simulatedRun(seed: number, options: StoryOptions): Promise<SimulationReport> {
   const world = new Simulation(seed, setImmediate);
-  const story = new LockStory(world, options, {
+  const scenario = new LockStory(world, options, {
     areClocksTrue: seed % 3 !== 0,
     isDataKept: seed % 5 !== 0,
   });
-  await world.run(story.run());
-  return { wrongs: story.witness.wrongs, answers: story.answers };
+  await world.run(scenario.run());
+  return { violations: scenario.checker.violations, answers: scenario.answers };
 }
 
 interface Promises {
@@ -61,7 +61,7 @@ interface Promises {
 }
 
 class LockStory {
-  readonly witness: InvariantChecker;
+  readonly checker: InvariantChecker;
   readonly answers: string[] = [];
   readonly #world: Simulation;
   readonly #network: Network;
@@ -77,9 +77,9 @@ class LockStory {
     this.#kept = kept;
     this.#form = options.form ?? "with Redis";
     this.#isShared = options.isShared ?? false;
-    this.witness = new InvariantChecker(world.clock, kept.areClocksTrue, this.#isShared);
+    this.checker = new InvariantChecker(world.clock, kept.areClocksTrue, this.#isShared);
     const objectClock = () => world.clock() + this.#space.clockStepMs;
-    this.#several = new MultiLockChecker(options.sql, objectClock, this.witness);
+    this.#several = new MultiLockChecker(options.sql, objectClock, this.checker);
     this.#network = new Network(world);
     const conditions = { lostRequest: 0.02, lostResponse: 0.03, duplicated: 0.03, late: 0.03 };
     this.#network.conditions = { ...conditions, travelMs: [1, 12], lateMs: 1_500 };
@@ -106,12 +106,12 @@ class LockStory {
     return {
       ...stub,
       acquireAll: this.#several.acquireAll(stub),
-      acquire: async (of, asked) => {
-        const { owner, lock, request } = asked;
-        this.witness.asks(request, lock);
-        const answer = await stub.acquire(of, asked);
-        if (answer.kind === "granted") this.witness.granted(owner, lock, answer, request);
-        return answer;
+      acquire: async (of, sent) => {
+        const { owner, lock, request } = sent;
+        this.checker.asks(request, lock);
+        const result = await stub.acquire(of, sent);
+        if (result.kind === "granted") this.checker.granted(owner, lock, result, request);
+        return result;
       },
     };
   }
@@ -160,24 +160,24 @@ class LockStory {
     const params = { locks, owner, ttlMs, waitMs, maxHoldMs, holders };
     const requestId = world.chance(0.5) ? this.#space.newId() : null;
     const waited = waitMs > 0 ? locks : [];
-    const waits = waited.map((lock) => this.witness.waits(owner, lock, waitMs, isSeveral, holders));
-    let answer = await this.#acquire({ ...params, requestId });
-    for (let times = 1; times < WAITS_MAX && answer.kind === "held"; times += 1) {
+    const waits = waited.map((lock) => this.checker.waits(owner, lock, waitMs, isSeveral, holders));
+    let result = await this.#acquire({ ...params, requestId });
+    for (let times = 1; times < WAITS_MAX && result.kind === "held"; times += 1) {
       if (waitMs === 0 || requestId === null) break;
       this.answers.push("held and asked again");
-      for (const wait of waits) this.witness.waitsOn(wait, waitMs);
-      answer = await this.#acquire({ ...params, requestId });
+      for (const wait of waits) this.checker.waitsOn(wait, waitMs);
+      result = await this.#acquire({ ...params, requestId });
     }
-    this.answers.push(isSeveral ? `all ${answer.kind}` : answer.kind);
+    this.answers.push(isSeveral ? `all ${result.kind}` : result.kind);
     for (const wait of waits) {
-      if (answer.kind === "granted") this.witness.served(wait);
-      else this.witness.waitsNoMore(wait);
+      if (result.kind === "granted") this.checker.served(wait);
+      else this.checker.waitsNoMore(wait);
     }
-    if (answer.kind !== "granted") return;
-    const { lease, fence, expiresInMs } = answer;
+    if (result.kind !== "granted") return;
+    const { lease, fence, expiresInMs } = result;
     for (const lock of locks) {
       const hold = { lock, lease, holder: owner, holders };
-      this.answers.push(`holder ${this.witness.holds(hold, expiresInMs, maxHoldMs)}`);
+      this.answers.push(`holder ${this.checker.holds(hold, expiresInMs, maxHoldMs)}`);
     }
     // Any one lock identifies the whole lease.
     const lock = world.pick(locks);
@@ -185,19 +185,19 @@ class LockStory {
     await world.sleep(world.between(0, 300));
     if (world.chance(0.3)) {
       const kept = await keep(this.#access(1_000), lock, lease, null).catch(failure);
-      if (kept.kind === "kept") this.witness.keeps(lease, kept.expiresInMs);
+      if (kept.kind === "kept") this.checker.keeps(lease, kept.expiresInMs);
       this.answers.push(kept.kind);
     }
     // Sometimes the owner sleeps far beyond the end of its lease, and does not notice.
     if (world.chance(0.15)) await world.sleep(world.between(500, 6_000));
     const check = async (stub: LockServerStub) => {
-      const answer = await stub.check(lock, fence);
-      if (answer.kind === "accepted") this.witness.accepted(lock, fence, lease);
-      return answer;
+      const result = await stub.check(lock, fence);
+      if (result.kind === "accepted") this.checker.accepted(lock, fence, lease);
+      return result;
     };
     const checked = await this.#space.callSpace(check).catch(failure);
     this.answers.push(checked.kind);
-    this.witness.drops(lease);
+    this.checker.drops(lease);
     this.answers.push(await release(this.#access(2_000), lock, lease).catch(() => "failed"));
   }
 
@@ -211,17 +211,17 @@ class LockStory {
       for (const call of calls) call.abort();
     };
     if (world.chance(0.1)) world.after(world.between(1, 1_000), leave);
-    const asked = calls.map(async ({ signal }, at) => {
+    const sent = calls.map(async ({ signal }, at) => {
       await world.sleep(at * world.between(1, 300));
       const context = this.#access(params.waitMs + 2_000);
       return { at, answer: await acquire(context, params, signal).catch(failure) };
     });
-    const first = await Promise.race(asked);
+    const first = await Promise.race(sent);
     calls.forEach((call, at) => {
       if (at !== first.at) call.abort();
     });
     const tookMs = world.clock() - startedMs;
-    if (tookMs > params.waitMs + 2_100) this.witness.wrongs.push("late: told too late");
+    if (tookMs > params.waitMs + 2_100) this.checker.violations.push("late: told too late");
     return first.answer;
   }
 
@@ -244,9 +244,9 @@ class LockStory {
       const leftMs = validityMs(ttlMs) - (world.clock() - startedMs);
       if (set.filter(Boolean).length >= 2 && leftMs > 0) {
         this.answers.push("foreign");
-        this.witness.holds({ lock, lease, holder: "foreigner" }, leftMs);
+        this.checker.holds({ lock, lease, holder: "foreigner" }, leftMs);
         await world.sleep(world.between(0, 900));
-        this.witness.drops(lease);
+        this.checker.drops(lease);
       }
       await onAllNodes((id) => {
         node(id)?.deleteForeign(lock, lease);
@@ -286,7 +286,7 @@ class LockStory {
   async #lookOut(): Promise<void> {
     while (!this.#isOver) {
       await this.#world.sleep(50);
-      this.witness.look(this.#several.partial());
+      this.checker.look(this.#several.partial());
     }
   }
 }

@@ -98,14 +98,14 @@ export class SimulatedSpace {
         this.#life ??= this.#begin();
         const life = this.#life;
         life.open.add(fail);
-        const end = (answer: () => void) => {
+        const end = (result: () => void) => {
           if (life.isOver) return;
           life.open.delete(fail);
           const isLost = world.chance(this.#options.lostAnswers ?? 0);
-          world.after(world.between(1, 3) + this.answersTakeMs, isLost ? fail : answer);
+          world.after(world.between(1, 3) + this.answersTakeMs, isLost ? fail : result);
         };
         call(life.stub).then(
-          (answer) => end(() => resolve(answer)),
+          (result) => end(() => resolve(result)),
           (error) => end(() => reject(error)),
         );
       });
@@ -154,10 +154,10 @@ export class SimulatedSpace {
       this.requests += 1;
       const action = () => this.nodes.get(id)?.run(object, steps) ?? [];
       try {
-        const answer = await this.#network.call({ from: "object", to: id, timeoutMs, action });
-        if (this.refusal === null) return answer;
-        const refused = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
-        throw new UpstreamError({ ...refused, storeCode: this.refusal });
+        const result = await this.#network.call({ from: "object", to: id, timeoutMs, action });
+        if (this.refusal === null) return result;
+        const rejected = { dependency: "redis", fault: "refused", outcome: "not_applied" } as const;
+        throw new UpstreamError({ ...rejected, storeCode: this.refusal });
       } finally {
         if (isOver()) await NEVER;
       }
@@ -166,13 +166,13 @@ export class SimulatedSpace {
 }
 
 type Check = (
-  ...asked: Parameters<LockServerStub["check"]>
+  ...sent: Parameters<LockServerStub["check"]>
 ) => Awaited<ReturnType<LockServerStub["check"]>>;
 
 export function stubOf(space: LockSpace, check: Check, turn: GroupCommit): LockServerStub {
   return {
-    acquire: (_, asked) => space.acquire(asked),
-    acquireAll: (_, asked) => space.acquire(asked),
+    acquire: (_, sent) => space.acquire(sent),
+    acquireAll: (_, sent) => space.acquire(sent),
     leave: async (_, call) => space.leave(call),
     heartbeat: (_, lock, lease, ttlMs) => space.heartbeat(lock, lease, ttlMs),
     async release(_, lock, lease, op) {

@@ -38,9 +38,9 @@ describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNode
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { wrongs, answers } = await simulatedRun(seed, { sql: memorySql(), form });
-      expect(wrongs, `seed ${seed}`).toEqual([]);
-      for (const answer of answers) seen.add(answer);
+      const { violations, answers: results } = await simulatedRun(seed, { sql: memorySql(), form });
+      expect(violations, `seed ${seed}`).toEqual([]);
+      for (const result of results) seen.add(result);
     }
     expect([...seen]).toEqual(expect.arrayContaining([...ANSWERS, ...ofNodes]));
   });
@@ -48,13 +48,13 @@ describe.for(ANSWERS_OF_NODES)("locks in a simulated world, %s,", ([form, ofNode
 
 /** Takes the locks of a request one after the other, in any order, and holds them while it waits for the next one. */
 function oneByOne(stub: LockServerStub, givesBack: boolean): LockServerStub["acquireAll"] {
-  return async (of, { locks = [], ...asked }) => {
-    const { owner, request } = asked;
+  return async (of, { locks = [], ...sent }) => {
+    const { owner, request } = sent;
     const taken: { readonly lock: string; readonly lease: string }[] = [];
     let last: Awaited<ReturnType<LockServerStub["acquire"]>> | null = null;
     for (const lock of owner < "c" ? locks : locks.toReversed()) {
       // Uses a different owner for each lock, so that the Durable Object detects no deadlock.
-      last = await stub.acquire(of, { ...asked, lock, owner: `${owner}/${lock}` });
+      last = await stub.acquire(of, { ...sent, lock, owner: `${owner}/${lock}` });
       if (last.kind !== "granted") break;
       taken.push({ lock, lease: last.lease });
     }
@@ -123,9 +123,9 @@ const PLANTED: readonly (readonly [
     {
       disguise: (stub) => ({
         ...stub,
-        async acquire(of, asked) {
-          const answer = await stub.acquire(of, asked);
-          return answer.kind === "granted" ? { ...answer, expiresInMs: asked.ttlMs } : answer;
+        async acquire(of, sent) {
+          const result = await stub.acquire(of, sent);
+          return result.kind === "granted" ? { ...result, expiresInMs: sent.ttlMs } : result;
         },
       }),
     },
@@ -136,7 +136,7 @@ const PLANTED: readonly (readonly [
     {
       disguise: (stub) => ({
         ...stub,
-        acquire: (of, asked) => stub.acquire(of, { ...asked, waitedMs: 0 }),
+        acquire: (of, sent) => stub.acquire(of, { ...sent, waitedMs: 0 }),
       }),
     },
   ],
@@ -146,8 +146,8 @@ const PLANTED: readonly (readonly [
     {
       disguise: (stub) => ({
         ...stub,
-        acquire: (of, asked) =>
-          stub.acquire(of, { ...asked, request: `${asked.request}/${asked.call}` }),
+        acquire: (of, sent) =>
+          stub.acquire(of, { ...sent, request: `${sent.request}/${sent.call}` }),
       }),
     },
   ],
@@ -157,8 +157,7 @@ const PLANTED: readonly (readonly [
     {
       disguise: (stub) => ({
         ...stub,
-        acquire: (of, asked) =>
-          stub.acquire(of, { ...asked, owner: `${asked.owner}/${asked.call}` }),
+        acquire: (of, sent) => stub.acquire(of, { ...sent, owner: `${sent.owner}/${sent.call}` }),
       }),
     },
   ],
@@ -168,7 +167,7 @@ const PLANTED: readonly (readonly [
     {
       disguise: (stub) => ({
         ...stub,
-        acquire: (of, asked) => stub.acquire(of, { ...asked, maxHoldMs: 60_000 }),
+        acquire: (of, sent) => stub.acquire(of, { ...sent, maxHoldMs: 60_000 }),
       }),
     },
   ],
@@ -188,8 +187,8 @@ describe.for(FORMS)("%s, the simulation finds", (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
-        const { wrongs } = await simulatedRun(seed, { sql: memorySql(), form, ...options });
-        return wrongs.some((wrong) => wrong.startsWith(says));
+        const { violations } = await simulatedRun(seed, { sql: memorySql(), form, ...options });
+        return violations.some((wrong) => wrong.startsWith(says));
       });
       expect(found.first).not.toBeNull();
     });
@@ -204,8 +203,8 @@ const PLANTED_IN_SHARED: typeof PLANTED = [
     {
       disguise: (stub) => ({
         ...stub,
-        acquire: (of, { holders = 1, ...asked }) =>
-          stub.acquire(of, { ...asked, holders: holders === 1 ? 1 : holders + 1 }),
+        acquire: (of, { holders = 1, ...sent }) =>
+          stub.acquire(of, { ...sent, holders: holders === 1 ? 1 : holders + 1 }),
       }),
     },
   ],
@@ -240,13 +239,13 @@ describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
   }, async ({ expect }) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= SEEDS / 2; seed += 1) {
-      const { wrongs, answers } = await simulatedRun(seed, {
+      const { violations, answers: results } = await simulatedRun(seed, {
         sql: memorySql(),
         form,
         isShared: true,
       });
-      expect(wrongs, `seed ${seed}`).toEqual([]);
-      for (const answer of answers) seen.add(answer);
+      expect(violations, `seed ${seed}`).toEqual([]);
+      for (const result of results) seen.add(result);
     }
     expect([...seen]).toEqual(expect.arrayContaining([...ANSWERS, "holder 3"]));
   });
@@ -254,13 +253,13 @@ describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
   for (const [name, says, options] of PLANTED_IN_SHARED) {
     it(`reveal ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
       const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
-        const { wrongs } = await simulatedRun(seed, {
+        const { violations } = await simulatedRun(seed, {
           sql: memorySql(),
           form,
           isShared: true,
           ...options,
         });
-        return wrongs.some((wrong) => wrong.startsWith(says));
+        return violations.some((wrong) => wrong.startsWith(says));
       });
       expect(found.first).not.toBeNull();
     });

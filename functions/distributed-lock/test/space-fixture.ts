@@ -33,9 +33,9 @@ export function newSpace(newRows: () => Sql, form: Form = "with Redis") {
     return acquire(context(), { ...options, requestId: null, ...more }, signal);
   };
   const granted = async (taken: ReturnType<typeof take>) => {
-    const answer = await taken;
-    if (answer.kind !== "granted") throw new Error(answer.kind);
-    return answer;
+    const result = await taken;
+    if (result.kind !== "granted") throw new Error(result.kind);
+    return result;
   };
   const beat = (lease: string, ttlMs = TTL_MS, lock = "a") => keep(context(), lock, lease, ttlMs);
   const give = (lease: string, lock = "a") => release(context(), lock, lease);
@@ -56,8 +56,8 @@ export type Space = ReturnType<typeof newSpace>;
 
 /** Runs scenarios, each in a new space with this mode. */
 export function storiesIn(newRows: () => Sql, form: Form) {
-  return (story: (space: Space) => Promise<void>): Promise<void> => {
+  return (scenario: (space: Space) => Promise<void>): Promise<void> => {
     const space = newSpace(newRows, form);
-    return space.world.run(story(space));
+    return space.world.run(scenario(space));
   };
 }

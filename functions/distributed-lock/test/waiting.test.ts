@@ -8,14 +8,14 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
     expect,
   }) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       await granted(take("ann"));
       for (let at = 0; at < 1_001; at += 1) void take(`w${at}`, { waitMs: 15_000 });
       await world.sleep(1_000);
       const state = await space.callSpace((stub) => stub.state(SPACE, "a"));
       expect([state?.waiting, state?.waiters.length]).toEqual([1_001, 1_000]);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 
   it("ends for a caller that disconnects, even while its lease is being acquired", async ({
@@ -23,7 +23,7 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
   }) => {
     for (const leavesAfterMs of [100, 1_000, 1_002, 1_004, 1_006, 1_010]) {
       const { world, take, granted, give } = newSpace(memorySql, form);
-      const story = async () => {
+      const scenario = async () => {
         const first = await granted(take("ann"));
         const gone = new AbortController();
         const left = take("bob", { waitMs: 15_000 }, gone.signal);
@@ -36,14 +36,14 @@ describe.for(FORMS)("%s, waiting for a lock", (form) => {
         await granted(next);
         expect(world.clock()).toBeLessThan(1_000_000 + 1_200);
       };
-      await world.run(story());
+      await world.run(scenario());
     }
   });
 });
 
 it("a space accepts 10,000 waiters, and then only calls that do not wait", async ({ expect }) => {
   const { world, take, granted } = newSpace(memorySql, "without Redis");
-  const story = async () => {
+  const scenario = async () => {
     await granted(take("ann"));
     const ended: string[] = [];
     for (let at = 0; at < 10_001; at += 1) {
@@ -53,7 +53,7 @@ it("a space accepts 10,000 waiters, and then only calls that do not wait", async
     expect(ended).toEqual(["too_many_waiters"]);
     await granted(take("bob", { lock: "b" }));
   };
-  await world.run(story());
+  await world.run(scenario());
 });
 
 describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
@@ -61,7 +61,7 @@ describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
     expect,
   }) => {
     const { world, take, granted, give } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       const startedMs = world.clock();
       const first = await granted(take("ann", { ttlMs: 2_000 }));
       const second = await granted(take("bob", { waitMs: 15_000 }));
@@ -72,14 +72,14 @@ describe.for(FORMS)("%s, a lock whose lease is over", (form) => {
       await granted(take("cid"));
       expect(world.clock() - releasedMs).toBeLessThan(50);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 
 describe.for(FORMS)("%s, a lease", (form) => {
   it("does not end when only a retry of its request disconnects", async ({ expect }) => {
     const { world, take, granted, beat } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       const hedged = { requestId: "r1" };
       const second = new AbortController();
       const first = await granted(take("ann", hedged));
@@ -91,14 +91,14 @@ describe.for(FORMS)("%s, a lease", (form) => {
       expect((await beat(first.lease)).kind).toBe("kept");
       expect((await take("bob")).kind).toBe("held");
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 
   it("is not granted to a caller whose `leave` arrives before its `acquire`", async ({
     expect,
   }) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       const ref = { lock: "a", owner: "ann", request: "r1", call: "c1" };
       const options = { ...ref, ttlMs: TTL_MS, waitMs: 0, maxHoldMs: TTL_MS };
       await space.callSpace((stub) => stub.leave(SPACE, ref));
@@ -106,29 +106,29 @@ describe.for(FORMS)("%s, a lease", (form) => {
       expect((await space.callSpace((stub) => stub.acquire(SPACE, late))).kind).toBe("left");
       await granted(take("bob"));
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 
   it("stays held when the object is restarted during a heartbeat", async ({ expect }) => {
     const { world, space, take, granted, beat } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       const { lease } = await granted(take("ann"));
       await world.sleep(1_000);
       const kept = beat(lease);
       world.after(4, () => space.restart());
       expect((await kept).kind).toBe("kept");
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 
   it("runs from when it was granted, not from when the response arrived", async ({ expect }) => {
     const { world, space, take, granted } = newSpace(memorySql, form);
-    const story = async () => {
+    const scenario = async () => {
       space.answersTakeMs = 500;
       const { expiresInMs } = await granted(take("ann"));
       expect(expiresInMs).toBeLessThanOrEqual(TTL_MS - 500);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 
@@ -137,19 +137,19 @@ describe("a space without Redis whose rows are lost", () => {
     expect,
   }) => {
     const { world, take, granted, loseRows } = newSpace(memorySql, "without Redis");
-    const story = async () => {
+    const scenario = async () => {
       const last = await granted(take("ann"));
       loseRows();
       expect((await granted(take("bob", { lock: "b" }))).fence).toBeGreaterThan(last.fence);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 
 describe("on the nodes, waiting for a lock", () => {
   it("sends no request to the nodes until the lock is free", async ({ expect }) => {
     const { world, space, take, granted, give } = newSpace(memorySql);
-    const story = async () => {
+    const scenario = async () => {
       const first = await granted(take("w"));
       await world.sleep(500);
       const before = space.requests;
@@ -163,14 +163,14 @@ describe("on the nodes, waiting for a lock", () => {
       expect(world.clock() - startedMs).toBeLessThan(50);
       expect(space.requests).toBe(before + NODES.length);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 
   it("lets only the first waiter poll the nodes when another Redlock client holds the lock", async ({
     expect,
   }) => {
     const { world, space, take, granted, foreign } = newSpace(memorySql);
-    const story = async () => {
+    const scenario = async () => {
       foreign("set");
       const waits = Array.from({ length: 100 }, (_, at) => take(`w${at}`, { waitMs: 15_000 }));
       await world.sleep(10_000);
@@ -181,14 +181,14 @@ describe("on the nodes, waiting for a lock", () => {
       await granted(Promise.race(waits));
       expect(world.clock() - startedMs).toBeLessThan(1_100);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 
 describe("on the nodes, a lease", () => {
   it("is extended by the remaining nodes, also by one that did not hold it", async ({ expect }) => {
     const { world, network, space, take, granted, beat, give } = newSpace(memorySql);
-    const story = async () => {
+    const scenario = async () => {
       network.stop("n3");
       const { lease } = await granted(take("ann"));
       network.start("n3");
@@ -203,12 +203,12 @@ describe("on the nodes, a lease", () => {
       const isFree = (id: string) => space.nodes.get(id)?.setForeign("a", "f", TTL_MS);
       expect(["n2", "n3"].map(isFree)).toEqual([true, true]);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 
   it("has a higher fencing token also after the rows of its space are lost", async ({ expect }) => {
     const { world, take, granted, give, loseRows } = newSpace(memorySql);
-    const story = async () => {
+    const scenario = async () => {
       let last = await granted(take("ann"));
       for (let times = 0; times < 5; times += 1) {
         await give(last.lease);
@@ -220,7 +220,7 @@ describe("on the nodes, a lease", () => {
       const next = await granted(take("bob", { waitMs: 30_000 }));
       expect(next.fence).toBeGreaterThan(last.fence);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 
@@ -229,7 +229,7 @@ describe("a node that has lost its data", () => {
     expect,
   }) => {
     const { world, network, space, take, granted, give, foreign } = newSpace(memorySql);
-    const story = async () => {
+    const scenario = async () => {
       // After this, the nodes have the space's fencing token.
       await give((await granted(take("ann"))).lease);
       await world.sleep(1_000);
@@ -246,20 +246,20 @@ describe("a node that has lost its data", () => {
       await world.sleep(300_000);
       await granted(take("cid", { lock: "b" }));
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 
 describe("nodes that fail with a permanent error", () => {
   it("are queried only once before the caller gets the reason", async ({ expect }) => {
     const { world, space, take, granted, beat } = newSpace(memorySql);
-    const refused = { kind: "too_few_nodes", refusal: "MAX_REQUESTS" };
+    const rejected = { kind: "too_few_nodes", refusal: "MAX_REQUESTS" };
     const requestsOf = async (calls: readonly ReturnType<typeof take | typeof beat>[]) => {
       const before = space.requests;
-      for (const answer of await Promise.all(calls)) expect(answer).toMatchObject(refused);
+      for (const result of await Promise.all(calls)) expect(result).toMatchObject(rejected);
       return space.requests - before;
     };
-    const story = async () => {
+    const scenario = async () => {
       space.refusal = "MAX_REQUESTS";
       // The first call loads the highest fencing token.
       expect(await requestsOf([take("ann")])).toBe(NODES.length);
@@ -274,7 +274,7 @@ describe("nodes that fail with a permanent error", () => {
       expect(await requestsOf(waits)).toBe(NODES.length);
       expect(world.clock() - startedMs).toBeLessThan(100);
     };
-    await world.run(story());
+    await world.run(scenario());
   });
 });
 

@@ -37,12 +37,12 @@ async function run(program: string) {
   const child = spawn(process.execPath, ["--input-type=module", "--eval", source], {
     timeout: ENDS_WITHIN_MS,
   });
-  const [[code], said, errors] = await Promise.all([
+  const [[code], output, errors] = await Promise.all([
     once(child, "close"),
     text(child.stdout),
     text(child.stderr),
   ]);
-  const lines = said.trim().split("\n");
+  const lines = output.trim().split("\n");
   return { code, said: lines.map((line) => JSON.parse(line || "null")), errors };
 }
 
@@ -62,8 +62,8 @@ describe.concurrent("`withLock` in a dedicated Node.js process", () => {
       });
       say({ isLost, isBeating: beats >= 3, timers: timers() });
     `);
-    const said = [{ isLost: false, isBeating: true, timers: 0 }];
-    expect(ended).toEqual({ code: 0, said, errors: "" });
+    const output = [{ isLost: false, isBeating: true, timers: 0 }];
+    expect(ended).toEqual({ code: 0, said: output, errors: "" });
   });
 
   it("signals the work when the service dies during a heartbeat, and returns its result", async ({

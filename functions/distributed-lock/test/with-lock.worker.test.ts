@@ -84,16 +84,20 @@ describe("work under a lock", () => {
     expect,
   }) => {
     const space = newSpace();
-    const told: unknown[] = [];
+    const notified: unknown[] = [];
     const options = { ...optionsOf("ann", space), ttlMs: 2_400, maxHoldMs: 3_000 };
     let next = Promise.resolve();
     await withLock(service, options, async ({ signal }) => {
-      next = withLock(service, optionsOf("bob", space), async () => void told.push("bob begins"));
+      next = withLock(
+        service,
+        optionsOf("bob", space),
+        async () => void notified.push("bob begins"),
+      );
       await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      told.push(signal.reason.message);
+      notified.push(signal.reason.message);
       await next;
     });
-    expect(told).toEqual(["The lock is lost: it was held for maxHoldMs.", "bob begins"]);
+    expect(notified).toEqual(["The lock is lost: it was held for maxHoldMs.", "bob begins"]);
   });
 
   it("does not start when the service rejects the request", async ({ expect }) => {

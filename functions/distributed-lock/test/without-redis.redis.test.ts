@@ -36,8 +36,8 @@ describe("a deployment without Redis", () => {
     const state = await onLock("fields");
     expect(state.body).toMatchObject({ state: "free", redisKey, redisNodes: [] });
     for (const { headers, body } of [granted, beat, released, state]) {
-      const told = [body.code, headers.get("Kv-Cost"), headers.get("Kv-Durability")];
-      expect(told).toEqual([undefined, "trips=0, requests=0", null]);
+      const reported = [body.code, headers.get("Kv-Cost"), headers.get("Kv-Durability")];
+      expect(reported).toEqual([undefined, "trips=0, requests=0", null]);
     }
   });
 

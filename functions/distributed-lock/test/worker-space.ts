@@ -3,15 +3,15 @@ import { sleep } from "../../../shared/kernel/time.ts";
 
 /** A space of the running Worker, with helpers for calls to it. */
 export function workerSpace(key: string, name = `s-${crypto.randomUUID()}`) {
-  const ask = (method: string, path: string, body?: unknown, signal?: AbortSignal) =>
+  const send = (method: string, path: string, body?: unknown, signal?: AbortSignal) =>
     exports.default.fetch(`http://x/distributed-lock/${name}${path}`, {
       method,
       headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       ...(signal === undefined ? {} : { signal }),
     });
-  const call = async (...asked: Parameters<typeof ask>) => {
-    const reply = await ask(...asked);
+  const call = async (...sent: Parameters<typeof send>) => {
+    const reply = await send(...sent);
     const text = await reply.text();
     return { status: reply.status, headers: reply.headers, body: text ? JSON.parse(text) : null };
   };
@@ -26,5 +26,5 @@ export function workerSpace(key: string, name = `s-${crypto.randomUUID()}`) {
   const waiting = async (count: number, lock = "a") => {
     while ((await call("GET", `/locks/${lock}`)).body.waiters.length < count) await sleep(5);
   };
-  return { name, ask, call, acquire, release, waiting, stub };
+  return { name, ask: send, call, acquire, release, waiting, stub };
 }

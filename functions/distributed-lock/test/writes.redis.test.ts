@@ -36,14 +36,14 @@ describeWrites("an acquisition of a lock", {
             countTrips: () => {},
             afterReply: (work) => void work({ callSpace }).catch(() => {}),
           };
-          const answer = await acquire(
+          const result = await acquire(
             context,
             { ...OPTIONS, locks: [lock] },
             new AbortController().signal,
           );
-          if (answer.kind === "too_few_nodes") return "not_applied";
-          expect(answer.kind).toBe("granted");
-          if (answer.kind === "granted") fence = answer.fence;
+          if (result.kind === "too_few_nodes") return "not_applied";
+          expect(result.kind).toBe("granted");
+          if (result.kind === "granted") fence = result.fence;
           return "applied";
         },
         async timesApplied() {

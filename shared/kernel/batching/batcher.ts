@@ -140,7 +140,7 @@ async function exchange<Command, Reply>(
   }
   if (calls.length === 0) return;
 
-  const failureOf = (error: unknown) => {
+  const toFailure = (error: unknown) => {
     if (error instanceof UpstreamError) return error;
     const fault = error instanceof TimedOut ? "timeout" : "unreachable";
     return new UpstreamError({ dependency, fault, outcome: "unknown" });
@@ -159,7 +159,7 @@ async function exchange<Command, Reply>(
       for (const timed of due) {
         const graceMs = link.graceMs({ ...timed, timeoutMs: ms });
         if (graceMs > 0) timeOutAfter(graceMs, [{ ...timed, failsOpen: false }]);
-        else timed.call.reject(failureOf(new TimedOut()));
+        else timed.call.reject(toFailure(new TimedOut()));
       }
     });
   };
@@ -169,7 +169,7 @@ async function exchange<Command, Reply>(
   const commands = calls.map(({ call }) => call.command);
   try {
     const send = (signal: AbortSignal | null) => store.send(commands, signal);
-    const results = await link.request({ ...longest, deadlines, send, failureOf });
+    const results = await link.request({ ...longest, deadlines, send, toFailure });
     for (const [index, result] of results.entries()) {
       if (result instanceof UpstreamError) calls[index]?.call.reject(result);
       else calls[index]?.call.resolve(result);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { parseJson } from "./parse-json.ts";
 
-const faultOf = (text: string) => {
+const parseFault = (text: string) => {
   const parsed = parseJson(text);
   return parsed.kind === "malformed" ? parsed.fault : "is JSON";
 };
@@ -10,12 +10,12 @@ const faultOf = (text: string) => {
 describe("parsing JSON", () => {
   it("ignores a leading byte-order mark", ({ expect }) => {
     expect(parseJson('\ufeff{"a":1}')).toEqual({ kind: "json", value: { a: 1 } });
-    expect(faultOf("\ufeff")).toContain("is empty");
-    expect(faultOf('\ufeff\ufeff{"a":1}')).toContain("line 1, column 1: an invisible character");
+    expect(parseFault("\ufeff")).toContain("is empty");
+    expect(parseFault('\ufeff\ufeff{"a":1}')).toContain("line 1, column 1: an invisible character");
   });
 
   it("reports empty input as empty", ({ expect }) => {
-    for (const text of ["", " \r\n\t"]) expect(faultOf(text)).toContain("is empty");
+    for (const text of ["", " \r\n\t"]) expect(parseFault(text)).toContain("is empty");
   });
 
   const cases: readonly [text: string, line: number, column: number, cause: string][] = [
@@ -52,7 +52,7 @@ describe("parsing JSON", () => {
   ];
   for (const [text, line, column, cause] of cases) {
     it(`finds the fault in ${JSON.stringify(text.slice(0, 40))}`, ({ expect }) => {
-      const fault = faultOf(text);
+      const fault = parseFault(text);
       expect(fault).toContain(`is not valid JSON at line ${line}, column ${column}: `);
       expect(fault).toContain(cause);
     });
@@ -62,15 +62,15 @@ describe("parsing JSON", () => {
     fc.assert(
       fc.property(fc.json(), fc.json(), (before, after) => {
         const column = `[${before},`.length + 1;
-        expect(faultOf(`[${before},?${after}]`)).toContain(`at line 1, column ${column}: `);
+        expect(parseFault(`[${before},?${after}]`)).toContain(`at line 1, column ${column}: `);
       }),
     );
   });
 
   it("does not search for that position beyond 32 KiB", ({ expect }) => {
     const spaces = " ".repeat(32 * 1024 - 2);
-    expect(faultOf(`[${spaces}?${spaces}]`)).toContain("at line 1, column 32768: ");
-    expect(faultOf(`[${spaces} ?]`)).toBe("is not valid JSON");
+    expect(parseFault(`[${spaces}?${spaces}]`)).toContain("at line 1, column 32768: ");
+    expect(parseFault(`[${spaces} ?]`)).toBe("is not valid JSON");
   });
 
   it("quotes no letter of the text, because it may be secret", ({ expect }) => {
@@ -85,7 +85,7 @@ describe("parsing JSON", () => {
       "QQQ at position 1",
       `[${" ".repeat(300_000)}QQQ]`,
     ]) {
-      expect(faultOf(text)).toMatch(/^is not valid JSON[^Q]*$/);
+      expect(parseFault(text)).toMatch(/^is not valid JSON[^Q]*$/);
     }
   });
 });

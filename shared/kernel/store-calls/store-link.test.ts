@@ -31,7 +31,7 @@ function setUp() {
           await sleep(takesMs);
           return "ok";
         },
-        failureOf: () => failure("timeout", "unknown"),
+        toFailure: () => failure("timeout", "unknown"),
       })
       .catch((error: UpstreamError) => error.fault);
     return `${ended} ${clock() - startMs}`;

@@ -52,7 +52,7 @@ export interface StoreRequest<Reply> extends Timeouts {
   readonly deadlines: readonly Deadline[];
   readonly send: (signal: AbortSignal | null) => Promise<Reply>;
   /** Converts `TimedOut` and the errors of `send`. The fault `refused` means that the store has responded. */
-  readonly failureOf: (error: unknown) => UpstreamError;
+  readonly toFailure: (error: unknown) => UpstreamError;
 }
 
 export interface StoreLink {
@@ -124,7 +124,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
 
       const onError = (error: unknown) => {
         timer.cancel();
-        const failure = call.failureOf(error);
+        const failure = call.toFailure(error);
         reject(failure);
         if (isUpstreamSubrequestLimit(failure)) return;
         if (failure.fault === "refused") onResponse();
@@ -149,7 +149,7 @@ export function storeLink({ dependency, clock, breaker }: StoreLinkOptions): Sto
         isSilent ||= wasFair && timeoutMs >= SILENCE_MS;
         const nowMs = clock();
         breaker?.failed("timeout", wasFair ? timeoutMs : 0, nowMs);
-        reject(call.failureOf(new TimedOut()));
+        reject(call.toFailure(new TimedOut()));
         if (controller === null) return;
         const openMs = endsAtMs(TIMEOUT_MAX_MS) - nowMs;
         if (nowMs < leftOpenUntilMs || openMs <= 0) return controller.abort();

@@ -40,14 +40,14 @@ export interface Call<Reply> {
 
 export class Network {
   conditions: NetworkConditions = RELIABLE_NETWORK;
-  readonly #world: Simulation;
+  readonly #simulation: Simulation;
   readonly #down = new Set<string>();
   readonly #cuts = new Set<string>();
   readonly #pausedUntilMs = new Map<string, number>();
   readonly #slowMs = new Map<string, number>();
 
-  constructor(world: Simulation) {
-    this.#world = world;
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation;
   }
 
   /** Makes requests to this node fail immediately, until `start` is called. */
@@ -74,7 +74,7 @@ export class Network {
 
   /** Pauses a node or caller. It handles the messages that arrive in the meantime when the pause ends. */
   pause(party: string, ms: number): void {
-    const until = this.#world.clock() + ms;
+    const until = this.#simulation.clock() + ms;
     this.#pausedUntilMs.set(party, Math.max(until, this.#pausedUntilMs.get(party) ?? 0));
   }
 
@@ -84,13 +84,13 @@ export class Network {
   }
 
   call<Reply>({ from, to, timeoutMs, action }: Call<Reply>): Promise<Reply> {
-    const world = this.#world;
+    const simulation = this.#simulation;
     const { conditions } = this;
     return new Promise((resolve, reject) => {
       const fail = (fault: UpstreamFault, ms: number) =>
         this.#deliver(from, ms, () => reject(failure(fault)));
       const respond = (reply: Reply) => {
-        if (!world.chance(conditions.lostResponse) && !this.#cuts.has(linkKey(from, to))) {
+        if (!simulation.chance(conditions.lostResponse) && !this.#cuts.has(linkKey(from, to))) {
           this.#deliver(from, this.#travelMs(), () => resolve(reply));
         }
       };
@@ -104,25 +104,25 @@ export class Network {
         if (isFirst) respond(reply);
       };
       fail("timeout", timeoutMs);
-      if (world.chance(conditions.lostRequest)) return;
-      const isLate = world.chance(conditions.late);
-      const ms = this.#travelMs() + (isLate ? world.random() * conditions.lateMs : 0);
+      if (simulation.chance(conditions.lostRequest)) return;
+      const isLate = simulation.chance(conditions.late);
+      const ms = this.#travelMs() + (isLate ? simulation.random() * conditions.lateMs : 0);
       this.#deliver(to, ms + (this.#slowMs.get(to) ?? 0), () => arrive(true));
-      if (world.chance(conditions.duplicated)) {
-        this.#deliver(to, ms + world.random() * conditions.lateMs, () => arrive(false));
+      if (simulation.chance(conditions.duplicated)) {
+        this.#deliver(to, ms + simulation.random() * conditions.lateMs, () => arrive(false));
       }
     });
   }
 
   #travelMs(): number {
     const [min, max] = this.conditions.travelMs;
-    return min + this.#world.random() * (max - min);
+    return min + this.#simulation.random() * (max - min);
   }
 
   /** Runs `action` at a node or caller after `ms`, or when its pause ends if that is later. */
   #deliver(party: string, ms: number, action: () => void): void {
-    this.#world.after(ms, () => {
-      const pausedMs = (this.#pausedUntilMs.get(party) ?? 0) - this.#world.clock();
+    this.#simulation.after(ms, () => {
+      const pausedMs = (this.#pausedUntilMs.get(party) ?? 0) - this.#simulation.clock();
       if (pausedMs > 0) this.#deliver(party, pausedMs, action);
       else action();
     });
