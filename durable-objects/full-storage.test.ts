@@ -68,29 +68,35 @@ beforeAll(async () => {
 afterAll(() => worker?.dispose());
 
 describe("a Durable Object at its storage limit", () => {
-  it("makes a store throw store_full, and accepts writes again after deletes", async ({
-    expect,
-  }) => {
-    const value = "x".repeat(200_000);
-    const store = (method: string, key: string, ...args: unknown[]) =>
-      call("store", "files", method, key, ...args, { deadlineMs: 20_000 });
-    const keys: string[] = [];
-    let reply: CallResult = {};
-    while (reply.code === undefined || reply.code === "stalled") {
-      const key = crypto.randomUUID();
-      reply = await store("set", key, value);
-      if (reply.code === undefined) keys.push(key);
-    }
-    expect(reply).toMatchObject({ code: "store_full", outcome: "not_applied" });
-    expect(reply.message).toContain("Delete keys and write again");
-    expect(keys.length).toBeGreaterThan(20);
+  it.for(["delete", "clear"])(
+    "makes a store throw store_full, and accepts writes again after %s",
+    async (freeing, { expect }) => {
+      const value = "x".repeat(200_000);
+      const options = { deadlineMs: 20_000 };
+      const store = (method: string, key: string, ...args: unknown[]) =>
+        call("store", freeing, method, key, ...args, options);
+      const keys: string[] = [];
+      let reply: CallResult = {};
+      while (reply.code === undefined || reply.code === "stalled") {
+        const key = `${keys.length < 10 ? "old:" : ""}${crypto.randomUUID()}`;
+        reply = await store("set", key, value);
+        if (reply.code === undefined) keys.push(key);
+      }
+      expect(reply).toMatchObject({ code: "store_full", outcome: "not_applied" });
+      expect(reply.message).toContain("Delete keys and write again");
+      expect(keys.length).toBeGreaterThan(20);
 
-    for (const key of keys.splice(0, 10)) expect((await store("delete", key)).code).toBeUndefined();
-    await expect
-      .poll(async () => (await store("set", "new", value)).code, POLL_OPTIONS)
-      .toBeUndefined();
-    for (const key of keys) expect((await store("get", key)).result).toBe(value);
-  });
+      const old = keys.splice(0, 10);
+      if (freeing === "clear") {
+        const { result } = await call("store", freeing, "clear", { prefix: "old:", ...options });
+        expect(result).toEqual({ deleted: 10, cursor: null });
+      } else for (const key of old) expect((await store("delete", key)).code).toBeUndefined();
+      await expect
+        .poll(async () => (await store("set", "new", value)).code, POLL_OPTIONS)
+        .toBeUndefined();
+      for (const key of keys) expect((await store("get", key)).result).toBe(value);
+    },
+  );
 
   it("makes a limiter report the limit, and recovers when its counters expire", async ({
     expect,

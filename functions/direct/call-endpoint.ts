@@ -95,7 +95,10 @@ function answerFrom({ reply, headers }: Performed): Answer {
     case "json_text":
       return { data: JSON.parse(reply.text), response: responseLike(reply.text, headers) };
     case "content": {
-      const response = responseLike(reply.content, headers);
+      const response = responseLike(reply.content, {
+        ...headers,
+        "Content-Type": reply.contentType,
+      });
       return { data: response, response };
     }
     case "empty":
@@ -105,22 +108,22 @@ function answerFrom({ reply, headers }: Performed): Answer {
   }
 }
 
-const DECODER = new TextDecoder();
+const ENCODER = new TextEncoder();
 
 /** A real `Response` costs more than the rest of a call. Header names must be spelled as the endpoint spells them. */
 function responseLike(body: ContentReply["content"], headers: ReplyHeaders): ResponseLike {
   return {
     ok: true,
     headers: { get: (name) => headers[name] ?? null },
-    text: async () => (typeof body === "string" ? body : DECODER.decode(body)),
+    // Copied, because `body` may be a view of a larger buffer, or shared with concurrent reads.
+    arrayBuffer: async () =>
+      new Uint8Array(typeof body === "string" ? ENCODER.encode(body) : body).buffer,
   };
 }
 
 function errorOf(problem: Problem): Answer {
   return { error: JSON.parse(problemParts(problem).body) };
 }
-
-const ENCODER = new TextEncoder();
 
 interface CallContext {
   readonly deps: Deps;
@@ -166,8 +169,13 @@ class DirectArrival implements Arrival {
   }
 
   body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody {
-    // Methods send only text.
-    const text = String(this.#request.body ?? "");
+    const { body } = this.#request;
+    if (body instanceof Uint8Array) {
+      if (body.length > bytesMax) return tooLarge({ what: "body", bytesMax });
+      if (!hasRoomFor(body.length)) throw new Overloaded();
+      return body as Uint8Array<ArrayBuffer>;
+    }
+    const text = String(body ?? "");
     if (!isUtf8Within(text, bytesMax)) return tooLarge({ what: "body", bytesMax });
     if (!hasRoomFor(text.length)) throw new Overloaded();
     return this.#context.takesBytes ? (ENCODER.encode(text) as Uint8Array<ArrayBuffer>) : text;

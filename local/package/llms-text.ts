@@ -21,10 +21,11 @@ const TYPE_FILES: Readonly<Record<(typeof PATTERNS)[number]["id"], readonly stri
     "patterns/key-value.ts",
     "patterns/many-keys.ts",
     "patterns/watch.ts",
+    "patterns/value-codec.ts",
   ],
   "quorum-consistency": [],
   "sharding-replica": [],
-  "bloom-sstable": ["patterns/bloom-sstable.ts"],
+  "bloom-sstable": ["patterns/bloom-sstable.ts", "patterns/clear-keys.ts"],
 };
 
 const CONCEPTS = "docs/concepts.md";
@@ -75,6 +76,8 @@ The package includes these pages. A running service describes its HTTP API at \`
 - [Getting started](docs/getting-started.md): installation, secrets and Durable Objects
 - [Concepts](${CONCEPTS}): failures, batching, tenants, names and lists
 - [Recipes](docs/recipes.md): logins, plans, cron jobs, frameworks and tests
+- [Key-value methods](docs/key-value.md): conditions, expiry, bytes and limits
+- [Moving from Workers KV](docs/workers-kv.md): a store as a \`KVNamespace\`
 - [The shop](examples/shop/README.md): a complete app
 `;
 }

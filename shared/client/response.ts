@@ -16,7 +16,7 @@ export interface Answer {
 }
 
 /** What the methods read of a response. */
-export interface ResponseLike extends Pick<Response, "ok" | "text"> {
+export interface ResponseLike extends Pick<Response, "ok" | "arrayBuffer"> {
   readonly headers: Pick<Headers, "get">;
 }
 

@@ -79,8 +79,8 @@ export async function listKeys(call: StoreCall, params: z.output<typeof LIST.que
   });
   if (page === BAD_CURSOR) return reject("bad_cursor");
   const next = page.next === null ? null : encodeCursor(list, page.next);
-  const items = page.items.map(({ key, version, value, expiresInMs }) => {
-    return { key, version, bytes: value, expiresInMs };
+  const items = page.items.map(({ key, version, type, value, expiresInMs }) => {
+    return { key, version, contentType: type, bytes: value, expiresInMs };
   });
   return jsonOrBytes({ items, cursor: next }, () => {
     return {

@@ -243,6 +243,9 @@ const batch: Story = async (kv, name) => {
   await refused(bank.batch([{ delete: { key: "cid" } }], { held: earlier }), {
     code: "stale_fence",
   });
+  await bank.set("ann:logo", Uint8Array.of(0, 255));
+  expect(await bank.get("ann:logo")).toEqual(Uint8Array.of(0, 255));
+  expect(await bank.clear({ prefix: "ann" })).toEqual({ deleted: 2, cursor: null });
 };
 
 const request: Story = async (kv, name) => {

@@ -38,12 +38,26 @@ describe("a value whose content JSON drops", () => {
       session: async (value) => fieldJson("a", value),
     }),
   )("is rejected by %s, and logged if it is nested", async ([, write], { expect }) => {
-    for (const value of [new Map([[1, 2]]), new ArrayBuffer(1), new Response("a")]) {
+    for (const value of [new Map([[1, 2]]), new Blob(["a"]), new Response("a")]) {
       await expect(write(value)).rejects.toThrow(`cannot hold this ${value.constructor.name}`);
     }
     const field = newName();
     await write({ [field]: new Set([1]) });
     expect(logged(`${field} is stored as {}`)).toBe(1);
+  });
+
+  it("includes an ArrayBuffer where only JSON can be stored", async ({ expect }) => {
+    const bytes = new ArrayBuffer(1);
+    for (const write of [
+      () => kv.items.set(newName(), bytes),
+      () => kv.cached(newName(), () => bytes),
+      () => kv.topic(newName()).send(bytes),
+      () => kv.topic(newName()).sendAll([{ payload: bytes }]),
+      () => kv.leaderboard(newName(), BOARD).submit("a", 1, { metadata: bytes }),
+      async () => fieldJson("a", bytes),
+    ]) {
+      await expect(write()).rejects.toThrow("cannot hold this ArrayBuffer");
+    }
   });
 });
 

@@ -52,6 +52,6 @@ export function checkOptions(
   }
 }
 
-function badOption(detail: string): KvError {
+export function badOption(detail: string): KvError {
   return new KvError({ code: "bad_query", status: 400, retryable: false, detail });
 }

@@ -2,6 +2,7 @@
  * @module
  * `kv.store`: keys in a Durable Object. The methods for single keys are in `key-value.ts`.
  */
+import { toBase64 } from "../../kernel/encoding/base64.ts";
 import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
@@ -10,6 +11,7 @@ import { dispatcher, invoker } from "../methods/invoke.ts";
 import { isEmptyList, mapList, roundDurations, splitOptions } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
+import { type ClearOptions, type ClearResult, clearKeys } from "./clear-keys.ts";
 import {
   fenceOf,
   type KeyOptions,
@@ -19,6 +21,7 @@ import {
   type WriteOptions,
 } from "./key-value.ts";
 import type { ListEntry, ListOptions, ListPage } from "./many-keys.ts";
+import { BYTES_TYPE, type Codec, copyBytes, type ValueOf } from "./value-codec.ts";
 
 export interface BloomSstableApi {
   /**
@@ -39,7 +42,7 @@ export interface Store<Stored = unknown> extends Values<KeyOptions, object, Stor
    * @example
    * const { items, cursor } = await chats.list({ prefix: `${userId}:`, reverse: true, limit: 20 });
    */
-  list<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  list<Value extends ValueOf<Stored> = ValueOf<Stored>>(
     options?: RangeOptions,
   ): Pages<ListPage<Value>, ListEntry<Value>>;
   /**
@@ -61,6 +64,14 @@ export interface Store<Stored = unknown> extends Values<KeyOptions, object, Stor
     operations: readonly BatchOperation<Stored | JsonOf<Stored>>[],
     options?: BatchOptions,
   ): Promise<{ version: string }>;
+  /**
+   * Deletes all keys, or those with a prefix, in batches of up to 1,000. It is not atomic, and `deadlineMs` applies to each
+   * request. If it throws, as when a Worker runs out of subrequests, call it again to delete the rest.
+   *
+   * @example
+   * await chats.clear({ prefix: `${userId}:` });
+   */
+  clear(options?: ClearOptions): Promise<ClearResult>;
 }
 
 export interface RangeOptions extends ListOptions {
@@ -100,14 +111,20 @@ export function bloomSstableApi(service: Service): BloomSstableApi {
   return { store: <Stored>(store: string) => storeOf(service, store) as Store<Stored> };
 }
 
+/** The member of a store that gives the adapters its values without JSON. Registered, so that two copies of the package share it. */
+export const WITH_CODEC: unique symbol = /* @__PURE__ */ Symbol.for("edge-kv-patterns.withCodec@1");
+
 const STORE = "/bloom-sstable/stores/{store}";
 
 function storeOf(service: Service, store: string): Store {
   const path = { store };
   const dispatch = dispatcher(service);
   const invoke = invoker(dispatch);
-  return {
-    ...valuesOf(service, `${STORE}/keys/{key}`, { store }),
+  const keyPath = `${STORE}/keys/{key}` as const;
+  const methods: Store & { [WITH_CODEC]: (codec: Codec) => Values } = {
+    ...valuesOf(service, keyPath, { store }),
+    [WITH_CODEC]: (codec) => valuesOf(service, keyPath, { store, codec }),
+    clear: (options) => clearKeys(methods, options),
 
     async increment(key, options) {
       checkOptions("increment", options, ["by", "ttlMs", "held", "idempotencyKey"]);
@@ -126,12 +143,16 @@ function storeOf(service: Service, store: string): Store {
       return await invoke(`POST ${STORE}/batch`, { ...call, path, headers, body });
     },
   };
+  return methods;
 }
 
-function toWire(operation: BatchOperation): BatchOperation {
+function toWire(operation: BatchOperation) {
   const { put } = Object(operation);
   if (!put) return operation;
   checkOptions("put", put, ["key", "value", "ttlMs", "ifVersion", "ifAbsent"]);
-  jsonValue("The value", put.value);
-  return { ...operation, put: roundDurations(put) };
+  const bytes = copyBytes(put.value);
+  const content = bytes
+    ? { value: undefined, valueBase64: toBase64(bytes), contentType: BYTES_TYPE }
+    : { value: jsonValue("The value", put.value) };
+  return { ...operation, put: { ...roundDurations(put), ...content } };
 }

@@ -1,9 +1,9 @@
 /**
  * @module
- * JSON values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
+ * Values under keys: the methods that `kv.store`, `kv.ring`, `kv.quorum`, `kv.shards` and `kv.items` share.
  */
 
-import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
+import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
@@ -12,7 +12,7 @@ import { roundDurations } from "../methods/options.ts";
 import type { Pages } from "../methods/pages.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import type { Input } from "../request.ts";
-import { parsed, type ResponseLike } from "../response.ts";
+import type { ResponseLike } from "../response.ts";
 import { isRaw } from "../routes.ts";
 import type { HeldLock } from "../with-lock.ts";
 import {
@@ -24,16 +24,17 @@ import {
   list,
 } from "./many-keys.ts";
 import { updateValue, type VersionedKey } from "./update-value.ts";
+import { type Codec, JSON_OR_BYTES, readValue, type ValueOf } from "./value-codec.ts";
 
-/** `Stored` is the type of the values. Reads return it as JSON does, so a `Date` comes back as a string. */
+/** `Stored` is the type of the values. Reads return bytes as a `Uint8Array`, and the rest as JSON does: a `Date` becomes a string. */
 export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unknown> {
   /**
-   * Returns the value, or `null` if there is none. A value that is not JSON is returned as a string.
+   * Returns the value, or `null` if there is none. Bytes are returned as a `Uint8Array`, and text that is not JSON as a string.
    *
    * @example
    * const settings = await kv.ring.get<Settings>("settings");
    */
-  get<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  get<Value extends ValueOf<Stored> = ValueOf<Stored>>(
     key: string,
     options?: ReadOptions & CallOptions,
   ): Promise<Value | null>;
@@ -44,7 +45,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    * @example
    * const [ann, bob] = await kv.store<Profile>("profiles").getMany(["ann", "bob"]);
    */
-  getMany<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  getMany<Value extends ValueOf<Stored> = ValueOf<Stored>>(
     keys: readonly string[],
     options?: ReadOptions & CallOptions,
   ): Promise<(Value | null)[]>;
@@ -55,16 +56,17 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    * @example
    * for await (const { key, value } of kv.ring.list({ prefix: "flag:" })) console.log(key, value);
    */
-  list<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  list<Value extends ValueOf<Stored> = ValueOf<Stored>>(
     options?: ReadOptions & ListOptions,
   ): Pages<ListPage<Value>, ListEntry<Value>>;
   /** Returns the value with its version, for use with `ifVersion`, and its remaining TTL, or `null` if there is none. */
-  entry<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  entry<Value extends ValueOf<Stored> = ValueOf<Stored>>(
     key: string,
     options?: ReadOptions & CallOptions,
   ): Promise<Entry<Value> | null>;
   /**
-   * Stores the value as JSON. Throws `precondition_failed` if a condition does not hold.
+   * Stores the value as JSON or, except in `kv.items`, a `Uint8Array` or `ArrayBuffer` as bytes. Throws
+   * `precondition_failed` if a condition does not hold.
    *
    * @example
    * await kv.ring.set("settings", { theme: "dark" }, { ttlMs: 60_000 });
@@ -83,7 +85,7 @@ export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unk
    * @example
    * const visits = await kv.ring.update<number>("visits", (count) => (count ?? 0) + 1);
    */
-  update<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  update<Value extends JsonOf<Stored> = ValueOf<Stored>>(
     key: string,
     change: (value: Value | null) => Value | Promise<Value>,
     options?: Options & UpdateOptions,
@@ -151,10 +153,16 @@ export function withTyped<Methods extends object>(methods: Methods): Methods & {
   return all;
 }
 
+interface KeyspaceOptions {
+  readonly store?: string;
+  readonly readDefaults?: ReplicaOptions | undefined;
+  readonly codec?: Codec;
+}
+
 export function valuesOf(
   service: Service,
   keyPath: KeyPath,
-  { store, readDefaults }: { store?: string; readDefaults?: ReplicaOptions | undefined } = {},
+  { store, readDefaults, codec = JSON_OR_BYTES }: KeyspaceOptions = {},
 ): Values<KeyOptions, ReplicaOptions> {
   const dispatch = dispatcher(service);
   const isBytes = isRaw(`GET ${keyPath}`);
@@ -162,11 +170,11 @@ export function valuesOf(
     method: "GET" | "PUT" | "DELETE",
     key: string,
     options: AnyOptions = {},
-    body?: unknown,
+    { body, contentType = "application/json" }: { body?: unknown; contentType?: string } = {},
   ) => {
     const { ttlMs, read, ifVersion, ifAbsent } = options;
     const headers = {
-      "Content-Type": "application/json",
+      "Content-Type": contentType,
       "If-Match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       "If-None-Match": ifAbsent ? "*" : undefined,
       "Kv-Fence": fenceOf(options),
@@ -182,16 +190,15 @@ export function valuesOf(
     const result = await call("GET", key, { deadlineMs, signal, read });
     if (result.error?.code === "not_found") return null;
     const data = unwrap(result);
-    const text = isBytes ? await (data as ResponseLike).text() : "";
     // A proxy that compresses the response puts `W/` before the quotes. The service rejects a condition with an empty version.
     const version = result.response?.headers.get("ETag")?.split('"')[1] ?? "";
     const expiresIn = result.response?.headers.get("Kv-Expires-In-Ms");
-    const value = isBytes ? parsed(text, text) : data;
+    const value = isBytes ? await readValue(data as ResponseLike, codec) : data;
     return { value, version, ...(expiresIn && { expiresInMs: Number(expiresIn) }) };
   };
   const set = async (key: string, value: unknown = null, options?: AnyOptions) => {
-    jsonValue("The value", value);
-    return unwrap(await call("PUT", key, options, isBytes ? toJson(value, "value") : value));
+    const content = isBytes ? codec.encode(value) : { body: jsonValue("The value", value) };
+    return unwrap(await call("PUT", key, options, content));
   };
   const update = (key: string, change: (value: unknown) => unknown, options?: AnyOptions) => {
     const versioned: VersionedKey = {
@@ -210,7 +217,7 @@ export function valuesOf(
   };
   const get = async (key: string, options?: AnyOptions) =>
     (await entry(key, options))?.value ?? null;
-  const space = { dispatch, keyPath, store, read: readDefaults?.read, get };
+  const space = { dispatch, keyPath, store, read: readDefaults?.read, codec, get };
   return {
     async get(key: string, options?: AnyOptions) {
       checkOptions("get", options, READ_OPTIONS);

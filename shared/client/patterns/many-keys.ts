@@ -7,15 +7,12 @@ import type { CallOptions } from "../call-types.ts";
 import { type Dispatch, unwrap } from "../methods/invoke.ts";
 import { splitOptions } from "../methods/options.ts";
 import { type PageOptions, type Pages, paginate } from "../methods/pages.ts";
-import { parsed } from "../response.ts";
+import type { Codec } from "./value-codec.ts";
 
 /** The most keys that one request reads. */
 const KEYS_PER_REQUEST = 100;
 /** Responses can have 4 MiB each, and a Worker has six connections. */
 const PARALLEL_REQUESTS = 4;
-
-/** Created on first use, so that the client also loads where there is no `TextDecoder`. */
-let decoder: InstanceType<typeof TextDecoder> | undefined;
 
 export interface ListOptions extends PageOptions {
   /** List only keys that start with this. */
@@ -67,6 +64,7 @@ export interface Keyspace {
   readonly store: string | undefined;
   /** The default of the option `read`. */
   readonly read: string | undefined;
+  readonly codec: Codec;
   /** Reads one key. */
   readonly get: (key: string, options: CallOptions) => Promise<unknown>;
 }
@@ -77,8 +75,8 @@ interface ReadOptions extends CallOptions {
 
 /** Items of cache-aside have an `id` and a JSON `value`; keys of the other patterns have bytes, in base64 if they went through JSON. */
 type WireValue =
-  | { readonly valueBase64: string }
-  | { readonly bytes: Uint8Array }
+  | { readonly contentType: string; readonly valueBase64: string }
+  | { readonly contentType: string; readonly bytes: Uint8Array<ArrayBuffer> }
   | { readonly value: unknown };
 type WireResult = WireValue & { readonly status: number };
 type WireEntry = WireValue &
@@ -119,7 +117,7 @@ async function readInto(
     const results = await mget(space, left.map(keyText), options);
     for (const [at, key] of left.entries()) {
       const result = results[at];
-      if (result?.status === 200) values.set(key, decode(result));
+      if (result?.status === 200) values.set(key, decode(result, space.codec));
       else if (result?.status === 404) values.set(key, null);
     }
     // Without progress, a single read either makes some or throws the cause.
@@ -142,7 +140,7 @@ async function mget(
 }
 
 export function list(
-  { dispatch, keyPath, store, read }: Keyspace,
+  { dispatch, keyPath, store, read, codec }: Keyspace,
   options: (ListOptions & ReadOptions) | undefined,
 ): Pages<ListPage, ListEntry> {
   const [call, fields] = splitOptions(options);
@@ -150,20 +148,24 @@ export function list(
     const query = { ...fields, read: fields.read ?? read, cursor: cursor ?? undefined };
     const result = await dispatch(ROUTES[keyPath].list, { ...call, path: { store }, query });
     const page = unwrap(result) as { items: WireEntry[]; cursor: string | null };
-    return { items: page.items.map(entryOf), cursor: page.cursor };
+    return { items: page.items.map((item) => entryOf(item, codec)), cursor: page.cursor };
   };
   return paginate(fields.cursor, readPage, (page) => page.items);
 }
 
-function entryOf(entry: WireEntry): ListEntry {
+function entryOf(entry: WireEntry, codec: Codec): ListEntry {
   const { version, expiresInMs } = entry;
   const key = "key" in entry ? entry.key : entry.id;
-  return { key, value: decode(entry), version, ...(expiresInMs !== undefined && { expiresInMs }) };
+  return {
+    key,
+    value: decode(entry, codec),
+    version,
+    ...(expiresInMs !== undefined && { expiresInMs }),
+  };
 }
 
-function decode(wire: WireValue): unknown {
+function decode(wire: WireValue, codec: Codec): unknown {
   if ("value" in wire) return wire.value;
-  decoder ??= new TextDecoder();
-  const text = decoder.decode("bytes" in wire ? wire.bytes : fromBase64(wire.valueBase64));
-  return parsed(text, text);
+  const body = "bytes" in wire ? wire.bytes : fromBase64(wire.valueBase64);
+  return codec.decode({ body, contentType: wire.contentType });
 }

@@ -31,6 +31,7 @@ export type {
   Store,
 } from "./bloom-sstable.ts";
 export type { Items } from "./cache-aside.ts";
+export type { ClearOptions, ClearResult } from "./clear-keys.ts";
 export type { Kv } from "./create-kv.ts";
 export type {
   Entry,
@@ -103,4 +104,5 @@ export type {
   SessionUserPage,
 } from "./session-store.ts";
 export type { TopicDefinition } from "./topic-definition.ts";
+export type { ValueOf } from "./value-codec.ts";
 export type { Watching, WatchOptions } from "./watch.ts";

@@ -5,11 +5,11 @@
 
 import { pause } from "../abortable.ts";
 import { untilAnswered } from "../consumer/poll-loop.ts";
-import type { JsonOf } from "../json-of.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
 import type { Dispatch } from "../methods/invoke.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
-import { parsed, type ResponseLike } from "../response.ts";
+import type { ResponseLike } from "../response.ts";
+import { JSON_OR_BYTES, readValue, type ValueOf } from "./value-codec.ts";
 
 export interface Watching<Stored = unknown> {
   /**
@@ -22,7 +22,7 @@ export interface Watching<Stored = unknown> {
    * @example
    * await kv.ring.watch("watched:flags", (flags) => apply(flags), { signal });
    */
-  watch<Value extends JsonOf<Stored> = JsonOf<Stored>>(
+  watch<Value extends ValueOf<Stored> = ValueOf<Stored>>(
     key: string,
     listener: (value: Value | null) => unknown,
     options?: WatchOptions,
@@ -57,8 +57,7 @@ export function watchOf(dispatch: Dispatch, keyPath: WatchablePath): Watching["w
       const response = (await untilAnswered(next, onError, signal)) as ResponseLike | null;
       if (response?.ok && known !== response.headers.get("ETag")) {
         known = response.headers.get("ETag");
-        const text = await response.text();
-        await listener(parsed(text, text) as never);
+        await listener((await readValue(response, JSON_OR_BYTES)) as never);
       }
       await pause(WATCH_PAUSE_MS, signal);
     }

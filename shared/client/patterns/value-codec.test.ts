@@ -1,0 +1,22 @@
+import { runInNewContext } from "node:vm";
+import { it, onTestFinished, vi } from "vitest";
+import { BYTES_TYPE, JSON_OR_BYTES } from "./value-codec.ts";
+
+it("stores a Buffer and the bytes of another realm as bytes", ({ expect }) => {
+  for (const value of [Buffer.from("hi"), runInNewContext("Uint8Array.of(104, 105).buffer")]) {
+    const expected = { body: Uint8Array.of(104, 105), contentType: BYTES_TYPE };
+    expect(JSON_OR_BYTES.encode(value)).toStrictEqual(expected);
+  }
+});
+
+it("keeps the numbers of other typed arrays", ({ expect }) => {
+  expect(JSON_OR_BYTES.encode(Float32Array.of(1.5)).body).toBe('{"0":1.5}');
+});
+
+it("reads values in a runtime without TextDecoder", ({ expect }) => {
+  vi.stubGlobal("TextDecoder", undefined);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const decode = (body: Uint8Array<ArrayBuffer>) => JSON_OR_BYTES.decode({ body, contentType: "" });
+  expect(decode(new TextEncoder().encode('["\\té"]\n'))).toEqual(["\té"]);
+  expect(decode(Uint8Array.of(255))).toEqual(Uint8Array.of(255));
+});

@@ -1,0 +1,73 @@
+/**
+ * @module
+ * Converts the values of the key-value methods to and from what a pattern stores: bytes with a content type.
+ */
+import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
+import type { JsonOf } from "../json-of.ts";
+import { parsed, type ResponseLike } from "../response.ts";
+
+/** The type of a value when it is read back: bytes become a `Uint8Array`, and anything else passes through JSON. */
+export type ValueOf<Stored> = JsonOf<Stored> &
+  (Stored extends Uint8Array | ArrayBuffer | DataView ? Uint8Array<ArrayBuffer> : unknown);
+
+export interface Content<Body = string | Uint8Array<ArrayBuffer>> {
+  readonly body: Body;
+  readonly contentType: string;
+}
+
+export interface Codec {
+  encode(value: unknown): Content;
+  decode(content: Content<Uint8Array<ArrayBuffer>>): unknown;
+}
+
+/** Plain `application/octet-stream` would not do: it is also the type of JSON and text that were sent over HTTP without one. */
+export const BYTES_TYPE = "application/octet-stream; kv=bytes";
+
+export const JSON_OR_BYTES: Codec = {
+  encode(value) {
+    const body = copyBytes(value);
+    if (body) return { body, contentType: BYTES_TYPE };
+    return {
+      body: toJson(jsonValue("The value", value), "value"),
+      contentType: "application/json",
+    };
+  },
+  decode({ body, contentType }) {
+    const text = contentType === BYTES_TYPE ? null : utf8Text(body);
+    return text === null ? body : parsed(text, text);
+  },
+};
+
+export async function readValue(response: ResponseLike, codec: Codec): Promise<unknown> {
+  const body = new Uint8Array(await response.arrayBuffer());
+  return codec.decode({ body, contentType: response.headers.get("Content-Type") ?? "" });
+}
+
+/**
+ * Returns a copy, so that a retry sends the same bytes even if the caller has reused its buffer. Returns `null` for other
+ * values, including typed arrays such as `Float32Array`, which a read could not restore from their bytes.
+ */
+export function copyBytes(value: unknown): Uint8Array<ArrayBuffer> | null {
+  // Unlike `instanceof`, the tag also works across realms, as in Jest.
+  const tag = Object.prototype.toString.call(value);
+  if (!/ (Uint8Array|ArrayBuffer|DataView)]/.test(tag)) return null;
+  const { buffer = value, byteOffset, byteLength } = Object(value);
+  return new Uint8Array(buffer as ArrayBuffer, byteOffset, byteLength).slice();
+}
+
+let decoder: InstanceType<typeof TextDecoder> | undefined;
+
+/** Returns `null` if the bytes are not valid UTF-8. */
+function utf8Text(bytes: Uint8Array): string | null {
+  const percentEncode = (byte: number) => `%${byte.toString(16).padStart(2, "0")}`;
+  try {
+    // Some runtimes, such as older versions of React Native, have no `TextDecoder`.
+    if (typeof TextDecoder === "undefined") {
+      return decodeURIComponent(Array.from(bytes, percentEncode).join(""));
+    }
+    decoder ??= new TextDecoder("utf-8", { fatal: true });
+    return decoder.decode(bytes);
+  } catch {
+    return null;
+  }
+}
