@@ -39,6 +39,7 @@ const inWorkerd = () =>
       // Each runtime has Durable Objects of its own. On one instance they would take each other's nodes and shards.
       bindings: { ...inject("workerBindings"), INSTANCE: `test-${randomUUID().slice(0, 8)}` },
       r2Buckets: ["TEST_TABLES"],
+      kvNamespaces: ["TEST_KV"],
     },
   }));
 

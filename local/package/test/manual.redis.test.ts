@@ -36,7 +36,9 @@ let worker: Miniflare;
 beforeAll(async () => {
   installed = await installPackage(join(import.meta.dirname, "manual"));
   const { folder } = installed;
-  await symlink(join(ROOT, "node_modules/better-auth"), join(folder, "node_modules/better-auth"));
+  for (const name of ["better-auth", "unstorage"]) {
+    await symlink(join(ROOT, "node_modules", name), join(folder, "node_modules", name));
+  }
   for (const { name, examples } of PAGES) {
     for (const [file, code] of modulesOf(name, examples)) await writeFile(join(folder, file), code);
   }
@@ -54,6 +56,7 @@ beforeAll(async () => {
     compatibilityDate: "2026-10-23",
     compatibilityFlags: ["enable_request_signal"],
     bindings: { ...inject("workerBindings"), INSTANCE: `manual-${crypto.randomUUID()}` },
+    kvNamespaces: ["SETTINGS"],
     additionalUnboundDurableObjects: [...OBJECTS, "StreamMonitor"].map((className) => ({
       className,
       useSQLite: true,

@@ -2,6 +2,7 @@
 interface Env {
   BETTER_AUTH_SECRET: string;
   DATABASE_URL: string;
+  SETTINGS: KVNamespace;
   UPSTASH_REDIS_REST_URL: string;
   UPSTASH_REDIS_REST_TOKEN: string;
 }

@@ -1,0 +1,34 @@
+/**
+ * @module
+ * Stores a key's metadata in the same record as its value, so that both change together. A value without metadata is stored as
+ * it is. One with metadata gets its own content type, and begins with the metadata as one line of JSON.
+ */
+import { type RawValue, utf8Bytes, utf8String } from "../raw-store.ts";
+
+const WITH_METADATA = "application/vnd.edge-kv-patterns.metadata-and-value";
+const NEWLINE = 0x0a;
+/** The limit of Workers KV. */
+const METADATA_BYTES_MAX = 1_024;
+
+export const hasMetadata = ({ contentType }: RawValue): boolean => contentType === WITH_METADATA;
+
+export function attachMetadata(value: RawValue, metadata: unknown): RawValue {
+  if (metadata === undefined || metadata === null) return value;
+  const json = utf8Bytes(JSON.stringify(metadata) ?? "null");
+  if (json.length > METADATA_BYTES_MAX) {
+    throw new RangeError(
+      `metadata must be at most ${METADATA_BYTES_MAX} bytes of JSON, but has ${json.length}.`,
+    );
+  }
+  const body = new Uint8Array(json.length + 1 + value.body.length);
+  body.set([...json, NEWLINE]);
+  body.set(value.body, json.length + 1);
+  return { body, contentType: WITH_METADATA };
+}
+
+export function splitMetadata(stored: RawValue): { bytes: RawValue["body"]; metadata: unknown } {
+  const { body } = stored;
+  if (!hasMetadata(stored)) return { bytes: body, metadata: null };
+  const end = body.indexOf(NEWLINE);
+  return { bytes: body.subarray(end + 1), metadata: JSON.parse(utf8String(body.subarray(0, end))) };
+}

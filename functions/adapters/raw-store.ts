@@ -1,0 +1,62 @@
+/**
+ * @module
+ * A store whose values are bytes with a content type. The adapters need them exactly as written, which parsing them as JSON
+ * would not preserve.
+ */
+import type { Pages } from "../../shared/client/methods/pages.ts";
+import { type Store, WITH_CODEC } from "../../shared/client/patterns/bloom-sstable.ts";
+import type { Entry, KeyOptions } from "../../shared/client/patterns/key-value.ts";
+import type { ListEntry, ListOptions, ListPage } from "../../shared/client/patterns/many-keys.ts";
+import {
+  BYTES_TYPE,
+  type Codec,
+  type Content,
+  copyBytes,
+} from "../../shared/client/patterns/value-codec.ts";
+
+/** A `kv.store(name)` with any type of values. */
+export type AnyStore = Pick<Store, "clear" | "delete">;
+
+export type RawValue = Content<Uint8Array<ArrayBuffer>>;
+
+export interface RawStore {
+  get(key: string): Promise<RawValue | null>;
+  getMany(keys: readonly string[]): Promise<(RawValue | null)[]>;
+  entry(key: string): Promise<Entry<RawValue> | null>;
+  /** Without `values`, each `body` is empty. */
+  list(options: ListOptions & { readonly values: boolean }): Pages<ListPage<RawValue>, ListEntry>;
+  set(key: string, value: RawValue, options: KeyOptions): Promise<unknown>;
+}
+
+const IDENTITY: Codec = { encode: (content: RawValue) => content, decode: (content) => content };
+
+const ENCODER = /* @__PURE__ */ new TextEncoder();
+const DECODER = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
+
+/** @param name what the caller knows the store as, for the start of a sentence */
+export function rawStore(store: AnyStore, name: string): RawStore {
+  const withCodec: ((codec: Codec) => RawStore) | undefined = Object(store)[WITH_CODEC];
+  if (withCodec === undefined) throw new TypeError(`${name} must be the result of kv.store(name).`);
+  return withCodec(IDENTITY);
+}
+
+/** Returns `null` unless the value is a string, an `ArrayBuffer` or a view of one. */
+export function toRawValue(value: unknown): RawValue | null {
+  if (typeof value === "string") {
+    return { body: utf8Bytes(value), contentType: "text/plain; charset=utf-8" };
+  }
+  const body = copyBytes(
+    ArrayBuffer.isView(value)
+      ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+      : value,
+  );
+  return body && { body, contentType: BYTES_TYPE };
+}
+
+export function utf8Bytes(text: string): Uint8Array<ArrayBuffer> {
+  return ENCODER.encode(text) as Uint8Array<ArrayBuffer>;
+}
+
+export function utf8String(bytes: Uint8Array): string {
+  return DECODER.decode(bytes);
+}

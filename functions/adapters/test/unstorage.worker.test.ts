@@ -1,0 +1,78 @@
+import { createStorage } from "unstorage";
+import { describe, it } from "vitest";
+import { newName, TRANSPORTS } from "../../direct/test/transports.ts";
+import storeDriver from "../unstorage/index.ts";
+
+describe.for(Object.entries(TRANSPORTS))("the unstorage driver %s", ([, transport]) => {
+  const newStore = () => transport().store(newName());
+
+  it("returns the same items as unstorage's memory driver", async ({ expect }) => {
+    const values = [
+      "text",
+      "",
+      "\uFEFFa",
+      '"quoted"',
+      "12345678901234567890",
+      0,
+      false,
+      null,
+      { a: ["é"] },
+    ];
+    const results = [];
+    for (const storage of [
+      createStorage({ driver: storeDriver({ store: newStore() }) }),
+      createStorage(),
+    ]) {
+      await storage.setItems(values.map((value, index) => ({ key: `a/${index}`, value })));
+      await storage.setItem("ab", 1);
+      await storage.removeItem("a:0");
+      const keys = ["missing", ...values.map((_, index) => `a:${index}`)];
+      results.push([
+        await Promise.all(keys.map((key) => storage.getItem(key))),
+        await Promise.all(keys.map((key) => storage.hasItem(key))),
+        await storage.getItems(keys),
+        await storage.getKeys("a"),
+        await storage.getKeys("", { maxDepth: 0 }),
+      ]);
+    }
+    expect(results[0]).toEqual(results[1]);
+    expect(results[0]?.[0]).toContainEqual({ a: ["é"] });
+  });
+
+  it("stores raw bytes, and rejects other raw values", async ({ expect }) => {
+    const store = newStore();
+    const storage = createStorage({ driver: storeDriver({ store }) });
+    const bytes = Uint8Array.of(0, 255, 128);
+    await storage.setItemRaw("logo", bytes);
+    expect([await storage.getItemRaw("logo"), await store.get("logo")]).toEqual([bytes, bytes]);
+    expect(await storage.getItemRaw("missing")).toBeNull();
+    await expect(storage.setItemRaw("logo", new Map())).rejects.toThrow("Use setItem");
+  });
+
+  it("expires items after their own ttl or the default one", async ({ expect }) => {
+    const storage = createStorage({ driver: storeDriver({ store: newStore(), ttl: 3_600 }) });
+    await storage.setItem("default", "abc");
+    await storage.setItem("forever", "abc", { ttl: 0 });
+    await storage.setItem("brief", "abc", { ttl: 0.001 });
+    expect(Math.ceil(Number((await storage.getMeta("default")).ttl) / 60)).toBe(60);
+    expect(await storage.getMeta("forever")).toEqual({ size: 3 });
+    await expect.poll(() => storage.getKeys()).toEqual(["default", "forever"]);
+  });
+
+  it("lists and clears more than one page, in the store that its function returns", async ({
+    expect,
+  }) => {
+    const [first, second] = [newStore(), newStore()];
+    let current = first;
+    const storage = createStorage().mount("data", storeDriver({ store: () => current }));
+    await storage.setItem("data:kept", { a: 1 });
+    current = second;
+    await storage.setItem("data:one", 1);
+    await second.batch(
+      Array.from({ length: 1_000 }, (_, n) => ({ put: { key: `${n}`, value: n } })),
+    );
+    expect(await storage.getKeys("data")).toHaveLength(1_001);
+    await storage.clear("data");
+    expect([await storage.getKeys(), await first.get("kept")]).toEqual([[], { a: 1 }]);
+  });
+});

@@ -1,0 +1,92 @@
+/**
+ * @module
+ * `edge-kv-patterns/unstorage`: an unstorage driver for `kv.store`. It declares its own types, so that it needs no dependency.
+ */
+import { checkOptions } from "../../../shared/client/methods/unknown-options.ts";
+import { type AnyStore, type RawValue, rawStore, toRawValue, utf8String } from "../raw-store.ts";
+
+export interface StoreDriverOptions {
+  /** A `kv.store(name)`, or a function that returns one. The function is called for each operation. */
+  readonly store: AnyStore | (() => AnyStore);
+  /** The time to live, in seconds, of items that are written without their own `ttl`. Default: they never expire. */
+  readonly ttl?: number | undefined;
+}
+
+type ItemOptions = Pick<StoreDriverOptions, "ttl">;
+
+/** The part of unstorage's `Driver` that a store supports. It cannot watch keys. */
+export interface StoreDriver {
+  readonly name: string;
+  readonly options: StoreDriverOptions;
+  readonly flags: { readonly ttl: boolean };
+  getInstance(): AnyStore;
+  hasItem(key: string): Promise<boolean>;
+  getItem(key: string): Promise<string | null>;
+  getItems(items: { key: string }[]): Promise<{ key: string; value: string | null }[]>;
+  getItemRaw(key: string): Promise<Uint8Array | null>;
+  getMeta(key: string): Promise<{ size: number; ttl?: number } | null>;
+  setItem(key: string, value: string, options?: ItemOptions): Promise<void>;
+  setItemRaw(key: string, value: unknown, options?: ItemOptions): Promise<void>;
+  removeItem(key: string): Promise<void>;
+  getKeys(base?: string): Promise<string[]>;
+  clear(base?: string): Promise<void>;
+}
+
+const KEYS_PER_PAGE = 1_000;
+
+/**
+ * Creates a strongly consistent unstorage driver.
+ *
+ * @example
+ * const storage = createStorage({ driver: storeDriver({ store: () => patterns(env).store("cache") }) });
+ */
+export default function storeDriver(options: StoreDriverOptions): StoreDriver {
+  checkOptions("The unstorage driver", options, ["store", "ttl"]);
+  const given = options?.store;
+  const store = typeof given === "function" ? given : () => given;
+  const raw = () => rawStore(store(), "The unstorage driver's option store");
+  const toText = (found: RawValue | null = null) => found && utf8String(found.body);
+
+  async function write(key: string, value: unknown, itemOptions?: ItemOptions) {
+    const content = toRawValue(value);
+    if (content === null) {
+      throw new TypeError("setItemRaw takes a string or bytes. Use setItem for other values.");
+    }
+    // As in unstorage's own drivers, 0 means no expiry.
+    const ttl = itemOptions?.ttl ?? options.ttl ?? 0;
+    await raw().set(key, content, { ttlMs: ttl === 0 ? undefined : ttl * 1_000 });
+  }
+
+  return {
+    name: "edge-kv-patterns",
+    options,
+    flags: { ttl: true },
+    getInstance: store,
+    hasItem: async (key) => (await raw().get(key)) !== null,
+    getItem: async (key) => toText(await raw().get(key)),
+    async getItems(items) {
+      const keys = items.map(({ key }) => key);
+      const found = await raw().getMany(keys);
+      return keys.map((key, index) => ({ key, value: toText(found[index]) }));
+    },
+    getItemRaw: async (key) => (await raw().get(key))?.body ?? null,
+    async getMeta(key) {
+      const entry = await raw().entry(key);
+      if (entry === null) return null;
+      const { value, expiresInMs } = entry;
+      const expiry = expiresInMs === undefined ? {} : { ttl: Math.ceil(expiresInMs / 1_000) };
+      return { size: value.body.length, ...expiry };
+    },
+    setItem: write,
+    setItemRaw: write,
+    removeItem: async (key) => await store().delete(key),
+    async getKeys(prefix = "") {
+      const keys: string[] = [];
+      for await (const { key } of raw().list({ prefix, limit: KEYS_PER_PAGE, values: false })) {
+        keys.push(key);
+      }
+      return keys;
+    },
+    clear: async (prefix = "") => void (await store().clear({ prefix })),
+  };
+}
