@@ -7,7 +7,7 @@
  */
 import type { StoreWrite, StoreWritten } from "./write-types.ts";
 
-const LISTED = "listed";
+const REGISTERED_KEY = "listed";
 const WRITE_MS = 10_000;
 const STORE_NAME = /^([^/]+)\/(.+\/.+)$/;
 
@@ -27,7 +27,8 @@ export class StoreRegistry {
   constructor(ctx: DurableObjectState, stores: () => Stores | undefined) {
     this.#ctx = ctx;
     this.#stores = stores;
-    this.isDone = !STORE_NAME.test(ctx.id.name ?? "") || ctx.storage.kv.get(LISTED) === true;
+    this.isDone =
+      !STORE_NAME.test(ctx.id.name ?? "") || ctx.storage.kv.get(REGISTERED_KEY) === true;
   }
 
   /** Registers the store. Concurrent calls share one write. Rejects if the registry does not accept the write. */
@@ -52,7 +53,7 @@ export class StoreRegistry {
       });
     if (reply?.answer?.kind !== "written")
       throw new Error("Could not add this store to the registry of stores. Retry the write.");
-    this.#ctx.storage.kv.put(LISTED, true);
+    this.#ctx.storage.kv.put(REGISTERED_KEY, true);
     this.isDone = true;
   }
 }

@@ -74,7 +74,7 @@ import { runStepsOnRedis } from "./redis-node.ts";
 const clock = () => Date.now();
 const newId = () => crypto.randomUUID().replaceAll("-", "");
 
-const LISTED = "listed";
+const REGISTERED_KEY = "listed";
 
 interface Lists {
   getByName(name: string): { addSpace(space: string): Promise<void> };
@@ -88,7 +88,7 @@ export class LockServer extends DurableObject<WorkerEnv> {
   readonly #commitWindow = new GroupCommitWindow(() => this.ctx.storage.sync());
   readonly #groupCommit = new GroupCommit(after, this.#commitWindow);
   #space: LockSpace | null = null;
-  #isListed = false;
+  #isRegistered = false;
 
   constructor(ctx: DurableObjectState, env: WorkerEnv) {
     super(ctx, env);
@@ -179,19 +179,19 @@ export class LockServer extends DurableObject<WorkerEnv> {
    * after a failure.
    */
   #registerSpace({ instance, tenant, space }: SpaceRef): void {
-    if (this.#isListed) return;
-    this.#isListed = true;
+    if (this.#isRegistered) return;
+    this.#isRegistered = true;
     const { kv } = this.ctx.storage;
     const add = async () => {
-      if (kv.get(LISTED)) return;
+      if (kv.get(REGISTERED_KEY)) return;
       const lists =
         (this.env as { LOCK_SERVER?: Lists }).LOCK_SERVER ??
         exportedNamespace<Lists>("LOCK_SERVER");
       await lists?.getByName(`${instance}/${tenant}`).addSpace(space);
-      kv.put(LISTED, true);
+      kv.put(REGISTERED_KEY, true);
     };
     add().catch(() => {
-      this.#isListed = false;
+      this.#isRegistered = false;
     });
   }
 

@@ -12,7 +12,7 @@ import type { Held, InvariantChecker } from "./invariant-checker.ts";
 export class MultiLockChecker {
   readonly #sql: Sql;
   readonly #clock: Clock;
-  readonly #witness: InvariantChecker;
+  readonly #checker: InvariantChecker;
   /** The owners of pending requests. */
   readonly #open = new Map<string, string>();
 
@@ -20,7 +20,7 @@ export class MultiLockChecker {
   constructor(sql: Sql, clock: Clock, checker: InvariantChecker) {
     this.#sql = sql;
     this.#clock = clock;
-    this.#witness = checker;
+    this.#checker = checker;
   }
 
   readonly acquireAll =
@@ -32,10 +32,10 @@ export class MultiLockChecker {
       this.#open.delete(request);
       const { kind } = result;
       if (kind === "granted") {
-        for (const lock of locks) this.#witness.granted(owner, lock, result);
+        for (const lock of locks) this.#checker.granted(owner, lock, result);
       } else if (kind !== "left") {
         for (const { lock } of this.#heldBy(new Map([[request, owner]]))) {
-          this.#witness.violations.push(`partial: ${owner} has ${lock} after the answer "${kind}"`);
+          this.#checker.violations.push(`partial: ${owner} has ${lock} after the answer "${kind}"`);
         }
       }
       return result;

@@ -84,7 +84,7 @@ class LockStory {
     const conditions = { lostRequest: 0.02, lostResponse: 0.03, duplicated: 0.03, late: 0.03 };
     this.#network.conditions = { ...conditions, travelMs: [1, 12], lateMs: 1_500 };
     const disguise = (stub: LockServerStub, ...rest: [never]) =>
-      this.#witnessed(options.disguise?.(stub, ...rest) ?? stub);
+      this.#observed(options.disguise?.(stub, ...rest) ?? stub);
     this.#space = new SimulatedSpace(world, this.#network, {
       lostAnswers: 0.03,
       ...options,
@@ -102,7 +102,7 @@ class LockStory {
   }
 
   /** Shows each grant to the checker as the Durable Object sends it, which is where fencing tokens must increase. */
-  #witnessed(stub: LockServerStub): LockServerStub {
+  #observed(stub: LockServerStub): LockServerStub {
     return {
       ...stub,
       acquireAll: this.#several.acquireAll(stub),
