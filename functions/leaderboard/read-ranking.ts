@@ -215,8 +215,6 @@ function toPage(slice: RankingSlice, { board, rankingId, ending }: Target): Page
   };
 }
 
-// Ranks a set of members relative to each other, such as a player and their friends.
-
 export interface RelativeRanking extends PeriodEnd {
   readonly kind: "among";
   /** Best first. The ranks count only the requested members. */
@@ -225,7 +223,10 @@ export interface RelativeRanking extends PeriodEnd {
   readonly unknown: readonly string[];
 }
 
-/** Accepts at most `RANKS_MAX` members. A member that is listed twice gets one entry. */
+/**
+ * Ranks at most `RANKS_MAX` members relative to each other, such as a player and their friends. A member that is listed
+ * twice gets one entry.
+ */
 export async function rankAmong(
   context: LeaderboardContext,
   name: string,

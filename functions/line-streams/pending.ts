@@ -22,19 +22,6 @@ import pendingSource from "./redis/pending.lua";
 import { toRows } from "./redis/reply-rows.ts";
 import { listPartitions } from "./topic-config.ts";
 
-/** Reads unacknowledged messages, ordered by partition and id. */
-const runPending = defineScript<
-  [group: string, ...partitions: string[]],
-  [group: string, name: string, consumer: string, limit: number, from: string],
-  { readonly kind: "found"; readonly rows: readonly RedisReply[][] } | Stale
->(pendingSource, (reply) => {
-  const [kind, flat] = list(reply);
-  if (kind === "pending") return { kind: "found", rows: toRows(list(flat), 5) };
-  const correction = staleOrExpired(reply);
-  if (correction.kind === "expired") throw new MalformedReply();
-  return correction;
-});
-
 export const PENDING_PAGE_MAX = 1_000;
 
 export interface PendingMessage extends MessagePosition {
@@ -112,3 +99,16 @@ function decodePending(
     idleMs: integer(idleMs),
   };
 }
+
+/** Reads unacknowledged messages, ordered by partition and id. */
+const runPending = defineScript<
+  [group: string, ...partitions: string[]],
+  [group: string, name: string, consumer: string, limit: number, from: string],
+  { readonly kind: "found"; readonly rows: readonly RedisReply[][] } | Stale
+>(pendingSource, (reply) => {
+  const [kind, flat] = list(reply);
+  if (kind === "pending") return { kind: "found", rows: toRows(list(flat), 5) };
+  const correction = staleOrExpired(reply);
+  if (correction.kind === "expired") throw new MalformedReply();
+  return correction;
+});

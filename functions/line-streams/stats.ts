@@ -20,62 +20,6 @@ import statsSource from "./redis/stats.lua";
 import { listPartitions } from "./topic-config.ts";
 import { readTopicWithGroups } from "./topics.ts";
 
-export interface PartitionReply {
-  readonly length: number;
-  /** The redriven entries, each of which belongs to only one group. */
-  readonly redriven: RedrivenEntries;
-}
-
-export interface StatsReply {
-  readonly kind: "stats";
-  readonly nowMs: number;
-  readonly partitions: readonly PartitionReply[];
-  /**
-   * One row per group: its progress (`decodeReads`), its pending count, the id of its oldest pending message or "", its
-   * dead-letter count, and the fields of its hash.
-   */
-  readonly rows: readonly RedisReply[][];
-  /** Number of delayed messages that have not been appended yet. */
-  readonly delayed: number;
-  /** Number of delayed messages that are due, which the next poll will append. */
-  readonly due: number;
-}
-
-/**
- * Reads a consistent snapshot of a topic and all its groups. The cost depends on the number of partitions and groups,
- * not on the number of messages.
- */
-const runStats = defineScript<
-  [topic: string, ...rest: string[]],
-  [topic: string, partitions: number, lagCountedMax: number, ...groups: string[]],
-  StatsReply | { readonly kind: "stale" }
->(withClock(statsSource), (reply) => {
-  const [kind, nowMs, partitions, flat, delayed, due] = list(reply);
-  if (kind === "stale") return { kind };
-  if (kind !== "stats") throw new MalformedReply();
-  return {
-    kind,
-    nowMs: integer(nowMs),
-    partitions: toRows(list(partitions), 3).map(([length, firstId, redriven]) => ({
-      length: integer(length),
-      redriven: parseRedriven(text(redriven), text(firstId)),
-    })),
-    rows: toRows(list(flat), 5),
-    delayed: integer(delayed),
-    due: integer(due),
-  };
-});
-
-/** Decodes a group's progress on each partition. */
-function decodeReads(reply: RedisReply | undefined): PartitionRead[] {
-  return toRows(list(reply), 4).map(([index, lastId, unread, isTruncated]) => ({
-    partition: integer(index) - 1,
-    lastId: text(lastId),
-    unread: integer(unread),
-    isTruncated: integer(isTruncated) === 1,
-  }));
-}
-
 /**
  * Redis does not know the lag of a group that started in the middle of a stream, so its messages are counted, up to
  * this limit.
@@ -199,4 +143,60 @@ function toConsumerStats(
   });
   // Omit consumers that are silent and hold no messages, even though their names may still be stored.
   return all.filter(({ alive, pending }) => alive || pending > 0);
+}
+
+interface PartitionReply {
+  readonly length: number;
+  /** The redriven entries, each of which belongs to only one group. */
+  readonly redriven: RedrivenEntries;
+}
+
+interface StatsReply {
+  readonly kind: "stats";
+  readonly nowMs: number;
+  readonly partitions: readonly PartitionReply[];
+  /**
+   * One row per group: its progress (`decodeReads`), its pending count, the id of its oldest pending message or "", its
+   * dead-letter count, and the fields of its hash.
+   */
+  readonly rows: readonly RedisReply[][];
+  /** Number of delayed messages that have not been appended yet. */
+  readonly delayed: number;
+  /** Number of delayed messages that are due, which the next poll will append. */
+  readonly due: number;
+}
+
+/**
+ * Reads a consistent snapshot of a topic and all its groups. The cost depends on the number of partitions and groups,
+ * not on the number of messages.
+ */
+const runStats = defineScript<
+  [topic: string, ...rest: string[]],
+  [topic: string, partitions: number, lagCountedMax: number, ...groups: string[]],
+  StatsReply | { readonly kind: "stale" }
+>(withClock(statsSource), (reply) => {
+  const [kind, nowMs, partitions, flat, delayed, due] = list(reply);
+  if (kind === "stale") return { kind };
+  if (kind !== "stats") throw new MalformedReply();
+  return {
+    kind,
+    nowMs: integer(nowMs),
+    partitions: toRows(list(partitions), 3).map(([length, firstId, redriven]) => ({
+      length: integer(length),
+      redriven: parseRedriven(text(redriven), text(firstId)),
+    })),
+    rows: toRows(list(flat), 5),
+    delayed: integer(delayed),
+    due: integer(due),
+  };
+});
+
+/** Decodes a group's progress on each partition. */
+function decodeReads(reply: RedisReply | undefined): PartitionRead[] {
+  return toRows(list(reply), 4).map(([index, lastId, unread, isTruncated]) => ({
+    partition: integer(index) - 1,
+    lastId: text(lastId),
+    unread: integer(unread),
+    isTruncated: integer(isTruncated) === 1,
+  }));
 }

@@ -25,40 +25,6 @@ import { reject } from "./problems.ts";
 import { createReadContext } from "./request-context.ts";
 import { CacheId } from "./schema.ts";
 
-// Lists the ids of the values that `kv.cached` has stored. There is no index, so it scans Redis.
-
-const KEYS_PER_STEP = 1_000;
-
-const LIST_LOADED = {
-  operation: "cache-aside.list-loaded",
-  summary: "List the ids of the cached values that callers have loaded themselves",
-  scope: "read",
-  mutates: false,
-  query: z.strictObject({ cursor: pageCursor(isScanCursor) }),
-  replies: {
-    200: {
-      description: SCAN_PAGE,
-      schema: z.object({ ids: z.array(z.string()), cursor: NextNames }),
-    },
-  },
-  problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
-} as const satisfies EndpointSpec;
-
-export const listLoadedRoute: Endpoint = endpoint("GET /loaded", LIST_LOADED, async (call) => {
-  const { config, redis, attempts } = call.deps;
-  const { tenant } = call.principal;
-  const prefix = dataKey({ instance: config.instance, tenant, id: "", kind: "loaded" });
-  const step = async (cursor: string | null) => {
-    const from = cursor ?? (call.query.cursor || SCAN_START);
-    const { keys, next } = await attemptRead(attempts, (timeoutMs) =>
-      scanKeys(redis, { from, glob: `${prefix}*`, count: KEYS_PER_STEP }, { timeoutMs }),
-    );
-    return { items: keys.map((key) => decodeURIComponent(key.slice(prefix.length))), next };
-  };
-  const { items, next } = await scanPage(attempts.deadline, step, SCAN_REQUESTS_MAX);
-  return json({ ids: items, cursor: next }, 200);
-});
-
 const TTL_MS_DEFAULT = 60_000;
 
 const TOKEN = /^[\w-]{1,64}$/;
@@ -238,3 +204,38 @@ function parseGrant(text: string): Grant {
   const [, token = "", grant = ""] = GRANT.exec(text) ?? [];
   return { token, grant };
 }
+
+const KEYS_PER_STEP = 1_000;
+
+const LIST_LOADED = {
+  operation: "cache-aside.list-loaded",
+  summary: "List the ids of the cached values that callers have loaded themselves",
+  scope: "read",
+  mutates: false,
+  query: z.strictObject({ cursor: pageCursor(isScanCursor) }),
+  replies: {
+    200: {
+      description: SCAN_PAGE,
+      schema: z.object({ ids: z.array(z.string()), cursor: NextNames }),
+    },
+  },
+  problems: { 503: ["redis_unavailable"], 504: ["deadline"] },
+} as const satisfies EndpointSpec;
+
+/**
+ * Lists the ids of the values that `kv.cached` has stored. There is no index, so it scans Redis.
+ */
+export const listLoadedRoute: Endpoint = endpoint("GET /loaded", LIST_LOADED, async (call) => {
+  const { config, redis, attempts } = call.deps;
+  const { tenant } = call.principal;
+  const prefix = dataKey({ instance: config.instance, tenant, id: "", kind: "loaded" });
+  const step = async (cursor: string | null) => {
+    const from = cursor ?? (call.query.cursor || SCAN_START);
+    const { keys, next } = await attemptRead(attempts, (timeoutMs) =>
+      scanKeys(redis, { from, glob: `${prefix}*`, count: KEYS_PER_STEP }, { timeoutMs }),
+    );
+    return { items: keys.map((key) => decodeURIComponent(key.slice(prefix.length))), next };
+  };
+  const { items, next } = await scanPage(attempts.deadline, step, SCAN_REQUESTS_MAX);
+  return json({ ids: items, cursor: next }, 200);
+});

@@ -35,16 +35,6 @@ import {
 } from "./request-context.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
 
-/** The tenants that have items. */
-export const itemTenants: TenantSource = async (deps, after) => {
-  const { databaseUrl, instance } = deps.config;
-  if (databaseUrl === null) return null;
-  const names = await attemptRead(deps.attempts, (timeoutMs) =>
-    listItemTenants(getCacheStores(deps).postgres, { instance, after }, timeoutMs),
-  );
-  return { names, next: names.at(-1) ?? null };
-};
-
 export const cacheAsideRoutes = explaining(explainOutdatedTables, [
   endpoint("GET /items", LIST_ITEMS, async (call) => {
     const { cursor: after, ...query } = call.query;
@@ -200,3 +190,13 @@ function toItemResponse(
   if (isUnchanged(call, version)) return empty(304, headers);
   return jsonText(value, headers);
 }
+
+/** Lists the tenants that have items. */
+export const itemTenants: TenantSource = async (deps, after) => {
+  const { databaseUrl, instance } = deps.config;
+  if (databaseUrl === null) return null;
+  const names = await attemptRead(deps.attempts, (timeoutMs) =>
+    listItemTenants(getCacheStores(deps).postgres, { instance, after }, timeoutMs),
+  );
+  return { names, next: names.at(-1) ?? null };
+};

@@ -17,11 +17,12 @@ import {
 } from "../../http/request/utf8-text.ts";
 import { PAGE_BYTES_MAX } from "../postgres/item-list.ts";
 
-// Schema for the id of a value that callers load themselves.
-
 /** The escaped form in which the library sends strings that are not valid ids (`shared/client/cache/stored-id.ts`). */
 const ESCAPED = /^[\w.~:@=-]{128}={129}$/;
 
+/**
+ * Schema for the id of a value that callers load themselves.
+ */
 export const CacheId = z
   .string()
   .refine((id) => isForeignId(id) || ESCAPED.test(id), {

@@ -1,12 +1,12 @@
 /**
  * @module
- * Preserves numbers in metadata exactly as they were sent, such as the long ids that game platforms give to players.
+ * Handles the numbers in a request body that `JSON.parse` would round, by going back to the body's source text.
+ *
+ * Numbers in metadata, such as the long player ids of game platforms, are preserved exactly. Scores that only became
+ * integers by rounding, such as 9007199254740990.5 and 1e-400, are detected so that they can be rejected.
  */
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { SubmissionInput } from "../submission.ts";
-
-// Detects non-integer scores that `JSON.parse` rounds to integers, such as 9007199254740990.5 and 1e-400. This requires
-// checking the body's source text whenever it contains a fraction or an exponent.
 
 /** The reviver's third argument (ECMA-262, JSON.parse source text access). */
 interface Source {

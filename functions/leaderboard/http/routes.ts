@@ -1,7 +1,7 @@
 /**
  * @module
  * The leaderboard's routes. Each parses the request, calls one operation and chooses a status. The routes that write
- * scores are in `score-routes.ts`, and the routes that read a ranking are in `ranking-routes.ts`.
+ * scores are in `score-routes.ts`.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
@@ -50,8 +50,7 @@ import { createContext, toDefinition } from "./request-context.ts";
 import { RANGE_DEFAULT } from "./schema.ts";
 import { rejectInvalid, scoreRoutes } from "./score-routes.ts";
 
-// The routes that read a ranking.
-
+/** The routes that read a ranking. */
 const rankingRoutes = [
   endpoint("GET /boards/{board}/top", TOP, async (call) => {
     const { limit, cursor: cursorText, ...query } = call.query;
@@ -109,30 +108,6 @@ const rankingRoutes = [
     return json({ entries: entries.map(toEntryJson), unknown, ...toEndsAtJson(among) }, 200);
   }),
 ];
-
-function notReadable({ kind }: NotReadable): Refusal {
-  return reject(kind);
-}
-
-function toRankingChoice(query: {
-  readonly window?: Window | undefined;
-  readonly period?: RankingChoice["period"] | undefined;
-}): RankingChoice {
-  return { window: query.window, period: query.period ?? "current" };
-}
-
-function toPageJson(page: Page) {
-  return { entries: page.entries.map(toEntryJson), total: page.total, ...toEndsAtJson(page) };
-}
-
-function toEndsAtJson({ endsAtMs }: PeriodEnd) {
-  return endsAtMs === undefined ? {} : { endsAt: endsAtMs };
-}
-
-function toEntryJson({ rank, member, score, metadata }: RankingEntry) {
-  if (metadata === null) return { rank, member, score };
-  return { rank, member, score, metadata: parseExactly(metadata) };
-}
 
 export const leaderboardRoutes = [
   endpoint("GET /boards", LIST_BOARDS, async (call) => {
@@ -211,4 +186,28 @@ function toBoardJson(board: string, stored: Board) {
     revision,
     createdAt,
   };
+}
+
+function notReadable({ kind }: NotReadable): Refusal {
+  return reject(kind);
+}
+
+function toRankingChoice(query: {
+  readonly window?: Window | undefined;
+  readonly period?: RankingChoice["period"] | undefined;
+}): RankingChoice {
+  return { window: query.window, period: query.period ?? "current" };
+}
+
+function toPageJson(page: Page) {
+  return { entries: page.entries.map(toEntryJson), total: page.total, ...toEndsAtJson(page) };
+}
+
+function toEndsAtJson({ endsAtMs }: PeriodEnd) {
+  return endsAtMs === undefined ? {} : { endsAt: endsAtMs };
+}
+
+function toEntryJson({ rank, member, score, metadata }: RankingEntry) {
+  if (metadata === null) return { rank, member, score };
+  return { rank, member, score, metadata: parseExactly(metadata) };
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The scripts that create, reset and delete a board, with their types.
+ * Typed wrappers for the scripts that manage a board and its members.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
@@ -13,46 +13,6 @@ import { type OtherDay, otherDayOrExpired } from "./corrections.ts";
 import createSource from "./create-board.lua";
 import removeSource from "./remove-member.lua";
 import setSource from "./set-metadata.lua";
-
-export type RemoveResult = { readonly kind: "removed" } | NoSuchBoard;
-
-export const runRemoveMember = defineScript<
-  [operation: string, board: string, metadata: string, members: string, ...rankings: string[]],
-  [
-    member: string,
-    expiresAtMs: number,
-    answerUntilMs: number,
-    day: number,
-    ...idsThenDefinition: string[],
-  ],
-  RemoveResult | OtherDay | Expired
->(withClock(removeSource), (reply) => {
-  const [kind] = list(reply);
-  if (kind === "removed" || kind === "no_such_board") return { kind };
-  return otherDayOrExpired(reply);
-});
-
-export interface SetMetadataResult {
-  /** `metadata_full`: the store has no room for more metadata of this board. */
-  readonly kind: "replaced" | "no_such_board" | "no_such_member" | "metadata_full";
-}
-
-export const runSetMetadata = defineScript<
-  [operation: string, board: string, metadata: string, members: string, ranking: string],
-  [member: string, metadata: string, expiresAtMs: number, answerUntilMs: number],
-  SetMetadataResult | Expired
->(withClock(setSource), (reply) => {
-  const [kind] = list(reply);
-  switch (kind) {
-    case "replaced":
-    case "no_such_board":
-    case "no_such_member":
-    case "metadata_full":
-      return { kind };
-    default:
-      return expired(reply);
-  }
-});
 
 export interface CreateResult {
   /** `differs`: a board with this name exists with a different configuration. */
@@ -93,5 +53,45 @@ export const runClearBoard = defineScript<
       return { kind };
     default:
       return otherDayOrExpired(reply);
+  }
+});
+
+export type RemoveResult = { readonly kind: "removed" } | NoSuchBoard;
+
+export const runRemoveMember = defineScript<
+  [operation: string, board: string, metadata: string, members: string, ...rankings: string[]],
+  [
+    member: string,
+    expiresAtMs: number,
+    answerUntilMs: number,
+    day: number,
+    ...idsThenDefinition: string[],
+  ],
+  RemoveResult | OtherDay | Expired
+>(withClock(removeSource), (reply) => {
+  const [kind] = list(reply);
+  if (kind === "removed" || kind === "no_such_board") return { kind };
+  return otherDayOrExpired(reply);
+});
+
+export interface SetMetadataResult {
+  /** `metadata_full`: the store has no room for more metadata of this board. */
+  readonly kind: "replaced" | "no_such_board" | "no_such_member" | "metadata_full";
+}
+
+export const runSetMetadata = defineScript<
+  [operation: string, board: string, metadata: string, members: string, ranking: string],
+  [member: string, metadata: string, expiresAtMs: number, answerUntilMs: number],
+  SetMetadataResult | Expired
+>(withClock(setSource), (reply) => {
+  const [kind] = list(reply);
+  switch (kind) {
+    case "replaced":
+    case "no_such_board":
+    case "no_such_member":
+    case "metadata_full":
+      return { kind };
+    default:
+      return expired(reply);
   }
 });

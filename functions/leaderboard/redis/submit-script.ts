@@ -1,6 +1,6 @@
 /**
  * @module
- * Typed wrapper for the submit script, which lays out its KEYS and ARGV.
+ * Typed wrapper for the submit script: its KEYS and ARGV, its stored result, and the fingerprint of a submit.
  */
 import type { Expired } from "../../../shared/kernel/attempts.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
@@ -19,36 +19,6 @@ import adoptSource from "./adopt-board.lua";
 import { type Correction, decodeCorrection } from "./corrections.ts";
 import type { BoardKeys } from "./keys.ts";
 import submitSource from "./submit.lua";
-
-/**
- * Members that can be stored verbatim, because they are short and contain no space. This is part of the stored format,
- * so it must not follow changes to `PLAIN_NAME`.
- */
-const PLAIN_MEMBER = /^[A-Za-z0-9._~:@-]{1,128}$/;
-
-/**
- * Distinguishes different submits that use the same idempotency key. Contains no space. A fingerprint is stored for a
- * day with every submit, so it is short: plain text for a single score of a member with a plain name, and a hash
- * otherwise.
- */
-export function fingerprint(submissions: readonly Submission[]): string {
-  const [first] = submissions;
-  const isShort = first !== undefined && submissions.length === 1 && first.metadata === null;
-  if (isShort && PLAIN_MEMBER.test(first.member)) return `${first.member}=${first.score}`;
-  return shortHash(
-    submissions
-      .map(
-        ({ member, score, metadata }) =>
-          `${escapeMember(member)} ${score} ${metadata === null ? "" : roundedJson(metadata)}`,
-      )
-      .join("\n"),
-  );
-}
-
-/** Escapes spaces, so that a space always marks the end of the member. */
-function escapeMember(member: string): string {
-  return member.replaceAll("%", "%25").replaceAll(" ", "%20");
-}
 
 export type SubmitOutcome =
   /** `isReplay`: this is the stored result of an earlier request with the same idempotency key. */
@@ -160,16 +130,6 @@ const runSubmit = defineScript<
   return board ? { kind: "adopted", board: parseBoard(text(board)), outcome } : outcome;
 });
 
-// The result of a submission, as it is stored for retries.
-//
-//     done <order> <applied> <previous or n> <score> <rank> <total>;...
-//     score_range <which>
-//     board_full
-//     board_full metadata
-//
-// Scores are in their stored form (`score-encoding.ts`). The order is stored with them, because a copy of the request
-// may arrive after the board has been recreated with the opposite order.
-
 export interface SubmitResult {
   /** False if the mode is `best` and the all-time score is already as good or better. */
   readonly applied: boolean;
@@ -179,6 +139,17 @@ export interface SubmitResult {
   readonly total: number;
 }
 
+/**
+ * The result of a submission, as it is stored for retries.
+ *
+ *     done <order> <applied> <previous or n> <score> <rank> <total>;...
+ *     score_range <index>
+ *     board_full
+ *     board_full metadata
+ *
+ * Scores are in their stored form (`score-encoding.ts`). The order is stored with them, because a copy of the request
+ * may arrive after the board has been recreated with the opposite order.
+ */
 export type StoredResult =
   | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
   /** An increment would take the score out of range. `which` is the index of that submission. */
@@ -206,4 +177,34 @@ function parseSubmitResult(text: string, order: Order): SubmitResult {
     rank: integer(rank),
     total: integer(total),
   };
+}
+
+/**
+ * Members that can be stored verbatim, because they are short and contain no space. This is part of the stored format,
+ * so it must not follow changes to `PLAIN_NAME`.
+ */
+const PLAIN_MEMBER = /^[A-Za-z0-9._~:@-]{1,128}$/;
+
+/**
+ * Distinguishes different submits that use the same idempotency key. Contains no space. A fingerprint is stored for a
+ * day with every submit, so it is short: plain text for a single score of a member with a plain name, and a hash
+ * otherwise.
+ */
+export function fingerprint(submissions: readonly Submission[]): string {
+  const [first] = submissions;
+  const isShort = first !== undefined && submissions.length === 1 && first.metadata === null;
+  if (isShort && PLAIN_MEMBER.test(first.member)) return `${first.member}=${first.score}`;
+  return shortHash(
+    submissions
+      .map(
+        ({ member, score, metadata }) =>
+          `${escapeMember(member)} ${score} ${metadata === null ? "" : roundedJson(metadata)}`,
+      )
+      .join("\n"),
+  );
+}
+
+/** Escapes spaces, so that a space always marks the end of the member. */
+function escapeMember(member: string): string {
+  return member.replaceAll("%", "%25").replaceAll(" ", "%20");
 }

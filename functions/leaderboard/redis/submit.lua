@@ -22,7 +22,7 @@
 -- ARGV[13]    order
 -- ARGV[14..]  per ranking: id, expires_at_ms (0 for never). Then per score: member, stored score, metadata or ''
 --
--- Returns { 'answer', text, replayed, the stored board after a guess } (submit-result.ts describes the text), or an OOM
+-- Returns { 'answer', text, replayed, the stored board after a guess } (submit-script.ts describes the text), or an OOM
 --   error if the store is full; or, without any change, { 'mismatch' }, { 'stale', board }, { 'expired', now } or
 --   { 'day', now }.
 -- Retry: returns the stored result. After the board was reset or deleted, it counts as a new submit.

@@ -290,8 +290,6 @@ export class MessageFetcher {
   }
 }
 
-// Stores the topic definition that comes with a push consumer. A conflict is logged, and never stops delivery.
-
 /**
  * Stores the topic definition of a push consumer. A conflict is logged, and never stops delivery. Returns false if the
  * topic does not exist and the tenant has reached its topic limit.

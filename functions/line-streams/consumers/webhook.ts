@@ -19,54 +19,6 @@ import type { After, Clock } from "../../../shared/kernel/time.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import type { ConsumerDefinition } from "./registry.ts";
 
-// Records that a receiver has asked for no requests, either temporarily (`Retry-After`) or permanently (410 Gone). The
-// pause is persisted, so it survives a restart. It ends early when the webhook's `url` or `revision` changes.
-
-const KEY = "paused";
-
-interface StoredPause {
-  /** A hash, because the URL may contain a token. */
-  readonly endpoint: string;
-  readonly untilMs: number;
-}
-
-export class WebhookPause {
-  readonly #kv: SyncKvStorage;
-
-  constructor(kv: SyncKvStorage) {
-    this.#kv = kv;
-  }
-
-  /**
-   * Returns the end of the pause: a past time if there is none, or Infinity if the webhook is disabled, which is also
-   * logged.
-   */
-  untilMs(declared: ConsumerDefinition): number {
-    if ("handle" in declared) return 0;
-    const stored = this.#kv.get<StoredPause>(KEY);
-    if (stored === undefined || stored.endpoint !== hashEndpoint(declared)) return 0;
-    if (stored.untilMs === Infinity)
-      warnOnce(`${declared.topic}.${declared.group}: ${GONE_ADVICE}`);
-    return stored.untilMs;
-  }
-
-  /** Starts or extends a pause, but never shortens one. */
-  set(declared: ConsumerDefinition, untilMs: number): void {
-    if ("handle" in declared || untilMs <= this.untilMs(declared)) return;
-    this.#kv.put<StoredPause>(KEY, { endpoint: hashEndpoint(declared), untilMs });
-  }
-}
-
-function hashEndpoint({
-  url,
-  revision,
-}: {
-  readonly url: string;
-  readonly revision: number;
-}): string {
-  return shortHash(`${revision} ${url}`);
-}
-
 /** Default timeout for receiving the response headers. */
 const TIMEOUT_MS = 15_000;
 /** Workers send no User-Agent by default, and common firewall rules block requests without one. */
@@ -79,7 +31,7 @@ const OVERLOADED = [429, 502, 504];
 /** The statuses with which Cloudflare reports error 1042. */
 const SAME_ZONE = [404, 530];
 
-export const GONE_ADVICE =
+const GONE_ADVICE =
   "The webhook responded with 410 Gone and is disabled. Its messages wait in the topic. " +
   "To resume, change its url or raise its revision in WEBHOOKS. To drop them, remove the entry and delete the group.";
 
@@ -208,4 +160,53 @@ function adviceFor(status: number, bodyStart: string): string {
 function parseRetryAfter(header: string, nowMs: number): number {
   const ms = /^\d+(?:\.\d+)?$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
   return ms > 0 ? Math.ceil(Math.min(ms, RETRY_AFTER_MS_MAX)) : 0;
+}
+
+const PAUSE_KEY = "paused";
+
+interface StoredPause {
+  /** A hash, because the URL may contain a token. */
+  readonly endpoint: string;
+  readonly untilMs: number;
+}
+
+/**
+ * Records that a receiver has asked for no requests, either temporarily (`Retry-After`) or permanently (410 Gone). The
+ * pause is persisted, so it survives a restart. It ends early when the webhook's `url` or `revision` changes.
+ */
+export class WebhookPause {
+  readonly #kv: SyncKvStorage;
+
+  constructor(kv: SyncKvStorage) {
+    this.#kv = kv;
+  }
+
+  /**
+   * Returns the end of the pause: a past time if there is none, or Infinity if the webhook is disabled, which is also
+   * logged.
+   */
+  untilMs(declared: ConsumerDefinition): number {
+    if ("handle" in declared) return 0;
+    const stored = this.#kv.get<StoredPause>(PAUSE_KEY);
+    if (stored === undefined || stored.endpoint !== hashEndpoint(declared)) return 0;
+    if (stored.untilMs === Infinity)
+      warnOnce(`${declared.topic}.${declared.group}: ${GONE_ADVICE}`);
+    return stored.untilMs;
+  }
+
+  /** Starts or extends a pause, but never shortens one. */
+  set(declared: ConsumerDefinition, untilMs: number): void {
+    if ("handle" in declared || untilMs <= this.untilMs(declared)) return;
+    this.#kv.put<StoredPause>(PAUSE_KEY, { endpoint: hashEndpoint(declared), untilMs });
+  }
+}
+
+function hashEndpoint({
+  url,
+  revision,
+}: {
+  readonly url: string;
+  readonly revision: number;
+}): string {
+  return shortHash(`${revision} ${url}`);
 }

@@ -33,43 +33,6 @@ import { type Resumed, runResume } from "../redis/settle-scripts.ts";
 import { listPartitions } from "../topic-config.ts";
 import { serializeMessage } from "./message-json.ts";
 
-// The id of a server-sent event. A reconnecting consumer sends it back, which identifies what the consumer has missed.
-// The id holds the time and nonce of the delivery, and the messages that were claimed in the same fetch but not yet
-// sent.
-//
-//     1.<claimedAtMs>.<nonce>.<partition>:<stream id>,…
-
-export interface EventId {
-  /** When the messages were claimed, by the store's clock. */
-  readonly claimedAtMs: number;
-  readonly nonce: string;
-  readonly unsent: readonly MessagePosition[];
-}
-
-const EVENT_ID_CHARACTERS_MAX = 2_048;
-
-const EVENT_ID = /^1\.(\d{1,15})\.([A-Za-z0-9_-]{16,64})\.((?:\d{1,2}:\d{1,15}-\d{1,15},)*)$/;
-
-export function encodeEventId({ claimedAtMs, nonce, unsent }: EventId): string {
-  const rest = unsent.map(({ partition, streamId }) => `${partition}:${streamId},`).join("");
-  return `1.${claimedAtMs}.${nonce}.${rest}`;
-}
-
-/** Returns null for text that `encodeEventId` cannot have produced. */
-export function decodeEventId(text: string): EventId | null {
-  if (text.length > EVENT_ID_CHARACTERS_MAX) return null;
-  const [, claimedAt, nonce, rest] = EVENT_ID.exec(text) ?? [];
-  if (nonce === undefined || rest === undefined) return null;
-  const unsent = rest
-    .split(",")
-    .filter((position) => position !== "")
-    .map((position) => {
-      const [partition, streamId = ""] = position.split(":");
-      return { partition: Number(partition), streamId };
-    });
-  return { claimedAtMs: Number(claimedAt), nonce, unsent };
-}
-
 const SUBSCRIPTION_MS = 5 * 60_000;
 /** Interval of keep-alive comments on an idle connection: one in the middle of each wait, and one at its end. */
 const HEARTBEAT_MS = WAIT_MS_MAX / 2;
@@ -244,4 +207,42 @@ async function* eventTexts(
 function eventText(message: Delivery, id: EventId): string {
   const data = serializeMessage(message).replace(/\r\n?|\n/g, "\ndata: ");
   return `id: ${encodeEventId(id)}\nevent: message\ndata: ${data}\n\n`;
+}
+
+/**
+ * The id of a server-sent event. A reconnecting consumer sends it back, which identifies what the consumer has missed.
+ * The id holds the time and nonce of the delivery, and the messages that were claimed in the same fetch but not yet
+ * sent.
+ *
+ *     1.<claimedAtMs>.<nonce>.<partition>:<stream id>,…
+ */
+export interface EventId {
+  /** When the messages were claimed, by the store's clock. */
+  readonly claimedAtMs: number;
+  readonly nonce: string;
+  readonly unsent: readonly MessagePosition[];
+}
+
+const EVENT_ID_CHARACTERS_MAX = 2_048;
+
+const EVENT_ID = /^1\.(\d{1,15})\.([A-Za-z0-9_-]{16,64})\.((?:\d{1,2}:\d{1,15}-\d{1,15},)*)$/;
+
+export function encodeEventId({ claimedAtMs, nonce, unsent }: EventId): string {
+  const rest = unsent.map(({ partition, streamId }) => `${partition}:${streamId},`).join("");
+  return `1.${claimedAtMs}.${nonce}.${rest}`;
+}
+
+/** Returns null for text that `encodeEventId` cannot have produced. */
+export function decodeEventId(text: string): EventId | null {
+  if (text.length > EVENT_ID_CHARACTERS_MAX) return null;
+  const [, claimedAt, nonce, rest] = EVENT_ID.exec(text) ?? [];
+  if (nonce === undefined || rest === undefined) return null;
+  const unsent = rest
+    .split(",")
+    .filter((position) => position !== "")
+    .map((position) => {
+      const [partition, streamId = ""] = position.split(":");
+      return { partition: Number(partition), streamId };
+    });
+  return { claimedAtMs: Number(claimedAt), nonce, unsent };
 }

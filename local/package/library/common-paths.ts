@@ -21,7 +21,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/cache-aside":
     "custom-loader entry freshness http/custom-loader-routes http/request-context lookup redis/",
   "functions/leaderboard":
-    "board-config context http/exact-metadata http/request-context http/schema http/score-routes redis/fingerprint redis/keys redis/submit score-encoding submission/submission submit-scores",
+    "board-config context http/exact-numbers http/request-context http/schema http/score-routes redis/keys redis/submit score-encoding submission.ts submit-scores",
   "functions/rate-limiting":
     "blocked-cache check context exhausted-keys gcra http/caller http/middleware-response http/rate-limit-headers inline/ limiter middleware parse-definition redis/",
   "functions/session-store":
