@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
-import { SCORE_MAX } from "../score-encoding.ts";
-import { METADATA_BYTES_MAX, validateSubmission } from "../submission.ts";
+import { SCORE_MAX } from "./score-encoding.ts";
+import { METADATA_BYTES_MAX, validateSubmission } from "./submission.ts";
 
 describe("submissions", () => {
   it("are accepted with an integer score, and keep metadata as JSON text", ({ expect }) => {
