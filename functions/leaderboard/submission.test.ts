@@ -1,6 +1,44 @@
+import fc from "fast-check";
 import { describe, it } from "vitest";
 import { SCORE_MAX } from "./score-encoding.ts";
-import { METADATA_BYTES_MAX, validateSubmission } from "./submission.ts";
+import { encodeMetadata, METADATA_BYTES_MAX, validateSubmission } from "./submission.ts";
+
+describe("metadata", () => {
+  it("is kept as the JSON text of the value", ({ expect }) => {
+    fc.assert(
+      fc.property(fc.jsonValue({ maxDepth: 3 }), (value) => {
+        const given: unknown = JSON.parse(JSON.stringify(value));
+        const text = JSON.stringify(given);
+        if (text.length * 3 > METADATA_BYTES_MAX) return;
+        expect(encodeMetadata(given)).toEqual({ kind: "text", text });
+      }),
+    );
+  });
+
+  it("may be as long as the limit, counted in bytes of UTF-8, and not one byte longer", ({
+    expect,
+  }) => {
+    const fits = "x".repeat(METADATA_BYTES_MAX - 2);
+    expect(encodeMetadata(fits).kind).toBe("text");
+    expect(encodeMetadata(`${fits}x`)).toEqual({ kind: "too_large" });
+    expect(encodeMetadata("é".repeat((METADATA_BYTES_MAX - 2) / 2)).kind).toBe("text");
+    expect(encodeMetadata(`${"é".repeat((METADATA_BYTES_MAX - 2) / 2)}x`).kind).toBe("too_large");
+  });
+
+  it("rejects a number that is too large for a double", ({ expect }) => {
+    expect(encodeMetadata(JSON.parse('{"a":[1,{"b":1e400}]}'))).toEqual({ kind: "not_finite" });
+  });
+
+  it("rejects a value with a million levels or a million items without reading all of it", ({
+    expect,
+  }) => {
+    const deep: unknown = JSON.parse("[".repeat(1_000_000) + "]".repeat(1_000_000));
+    expect(encodeMetadata(deep)).toEqual({ kind: "too_large" });
+    expect(encodeMetadata(Array.from({ length: 1_000_000 }, () => 1))).toEqual({
+      kind: "too_large",
+    });
+  });
+});
 
 describe("submissions", () => {
   it("are accepted with an integer score, and keep metadata as JSON text", ({ expect }) => {

@@ -1,6 +1,43 @@
 import { describe, it } from "vitest";
 import { MalformedReply } from "../../../shared/redis/reply.ts";
-import { parseStoredResult } from "./submit-script.ts";
+import { fingerprint, parseStoredResult } from "./submit-script.ts";
+
+describe("fingerprints", () => {
+  it("differ when members, scores, metadata or their order differ", ({ expect }) => {
+    const of = (member: string, score: number, metadata: string | null = null) => ({
+      member,
+      score,
+      metadata,
+    });
+    const lists = [
+      [of("a", 1), of("b", 2)],
+      [of("b", 2), of("a", 1)],
+      [of("a", 1)],
+      [of("a", 2)],
+      [of("a", 1, "1")],
+      [of("a", 1, "null")],
+      [of("a", 11)],
+      [of("a 1", 2)],
+      [of("a", 1, "2")],
+      [of("a%201", 2)],
+      [of("auth0|62", 1)],
+      [of("é", 1)],
+      [of("a=1", 1)],
+    ];
+    const prints = lists.map(fingerprint);
+    expect(new Set(prints).size).toBe(lists.length);
+    expect(prints.join("")).not.toContain(" ");
+  });
+
+  it("match those that version 543c6cd stored, for the members that it accepted", ({ expect }) => {
+    const ann = { member: "ann:1@x", score: -5, metadata: null };
+    expect(fingerprint([ann])).toBe("ann:1@x=-5");
+    expect(fingerprint([{ ...ann, metadata: '{"a":"b c"}' }])).toBe(
+      "eda7da95489cd97b2e5d1cf26381b899",
+    );
+    expect(fingerprint([ann, { ...ann, score: 7 }])).toBe("9191360c76346f9ae6b88f7c7d4ecf94");
+  });
+});
 
 describe("stored submit results", () => {
   it("contain the result of every score, in request order", ({ expect }) => {
