@@ -126,7 +126,7 @@ interface GroupWrite {
   /** The Redis key of the operation. */
   readonly operation: string;
   /** When the write expires, and until when its result is retained. */
-  readonly until: readonly [expiresAtMs: number, answerUntilMs: number];
+  readonly until: readonly [expiresAtMs: number, resultUntilMs: number];
   readonly timeoutMs: number;
 }
 

@@ -26,7 +26,7 @@ export type ClearResult = { readonly kind: "cleared"; readonly removed: number }
 
 export const runCreateBoard = defineScript<
   [operation: string, board: string, metadata: string],
-  [definition: string, revision: string, expiresAtMs: number, answerUntilMs: number],
+  [definition: string, revision: string, expiresAtMs: number, resultUntilMs: number],
   CreateResult | Expired
 >(withClock(createSource), (reply) => {
   const [kind, stored] = list(reply);
@@ -42,7 +42,7 @@ export const runCreateBoard = defineScript<
 
 export const runClearBoard = defineScript<
   [operation: string, board: string, ...rest: string[]],
-  [revision: string, expiresAtMs: number, answerUntilMs: number, day: number],
+  [revision: string, expiresAtMs: number, resultUntilMs: number, day: number],
   ClearResult | OtherDay | Expired
 >(withClock(clearSource), (reply) => {
   const [kind, removed] = list(reply);
@@ -63,7 +63,7 @@ export const runRemoveMember = defineScript<
   [
     member: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     day: number,
     ...idsThenDefinition: string[],
   ],
@@ -81,7 +81,7 @@ export interface SetMetadataResult {
 
 export const runSetMetadata = defineScript<
   [operation: string, board: string, metadata: string, members: string, ranking: string],
-  [member: string, metadata: string, expiresAtMs: number, answerUntilMs: number],
+  [member: string, metadata: string, expiresAtMs: number, resultUntilMs: number],
   SetMetadataResult | Expired
 >(withClock(setSource), (reply) => {
   const [kind] = list(reply);

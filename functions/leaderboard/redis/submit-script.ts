@@ -108,8 +108,8 @@ const runSubmit = defineScript<
   [
     board: string,
     expiresAtMs: number,
-    answerUntilMs: number,
-    refusalUntilMs: number,
+    resultUntilMs: number,
+    rejectionUntilMs: number,
     fingerprint: string,
     nonce: string,
     day: string,

@@ -27,7 +27,7 @@ export const runPutGroup = defineScript<
     definition: string,
     behind: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     groupsMax: number,
     definitionRevision: number,
     sinceMs: number,
@@ -69,7 +69,7 @@ export const runRemoveIdle = defineScript<
 /** Deletes a group with its pending messages and dead letters. */
 export const runDeleteGroup = defineScript<
   [operation: string, topic: string, group: string, ...rest: string[]],
-  [group: string, name: string, expiresAtMs: number, answerUntilMs: number],
+  [group: string, name: string, expiresAtMs: number, resultUntilMs: number],
   { readonly kind: "deleted" } | Stale | Expired
 >(withClock(deleteSource), (reply) => {
   const [kind] = list(reply);

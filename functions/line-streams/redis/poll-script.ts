@@ -68,7 +68,7 @@ export const runPoll = defineScript<
   [
     group: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     nonce: string,
     consumer: string,
     max: number,

@@ -64,8 +64,8 @@ export const runProduce = defineScript<
   [
     topic: string,
     expiresAtMs: number,
-    answerUntilMs: number,
-    refusalUntilMs: number,
+    resultUntilMs: number,
+    rejectionUntilMs: number,
     fingerprint: string,
     nonce: string,
     lengthMax: number,
@@ -149,8 +149,8 @@ export const runDelay = defineScript<
   [
     topic: string,
     expiresAtMs: number,
-    answerUntilMs: number,
-    refusalUntilMs: number,
+    resultUntilMs: number,
+    rejectionUntilMs: number,
     fingerprint: string,
     nonce: string,
     delayedMax: number,
@@ -170,7 +170,7 @@ export type Cancelled =
 /** Deletes the messages of one `runDelay` call that have not been appended yet. */
 export const runCancel = defineScript<
   [operation: string, sent: string, topic: string, delayed: string, messages: string],
-  [expiresAtMs: number, answerUntilMs: number],
+  [expiresAtMs: number, resultUntilMs: number],
   Cancelled | Expired
 >(withClock(cancelSource), (reply) => {
   const [kind, cancelled, tooLate] = list(reply);

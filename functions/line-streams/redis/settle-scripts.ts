@@ -20,7 +20,7 @@ export const runSettle = defineScript<
   [
     group: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     kind: "ack" | "nack" | "return" | "extend",
     ms: number,
     ordered: number,
@@ -74,7 +74,7 @@ export const runResume = defineScript<
   [
     group: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     name: string,
     consumer: string,
     pendingMax: number,

@@ -67,7 +67,7 @@ export const runRedrive = defineScript<
   [
     group: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     name: string,
     callsListedMax: number,
     ...letters: (string | number)[],
@@ -99,7 +99,7 @@ export const runDiscard = defineScript<
   [
     group: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     which: "all" | "some",
     ...ids: readonly string[],
   ],

@@ -36,7 +36,7 @@ export const runPutTopic = defineScript<
     partitions: number,
     limits: string,
     expiresAtMs: number,
-    answerUntilMs: number,
+    resultUntilMs: number,
     topicsMax: number,
     mode: PutMode,
     definitionRevision: number,
@@ -61,7 +61,7 @@ export const runPutTopic = defineScript<
 /** Deletes a topic that has no group. */
 export const runDeleteTopic = defineScript<
   [operation: string, topics: string, names: string, topic: string, ...rest: string[]],
-  [topic: string, name: string, expiresAtMs: number, answerUntilMs: number],
+  [topic: string, name: string, expiresAtMs: number, resultUntilMs: number],
   { readonly kind: "deleted" | "has_groups" } | Stale | Expired
 >(withClock(deleteSource), (reply) => {
   const [kind] = list(reply);
