@@ -3,8 +3,8 @@
  * The format of a cached entry: one Redis string with a header line, then the value exactly as the caller sent it. A
  * hit can therefore be returned without parsing the value.
  *
- *     1 <version or -> <loaded at, ms> <fresh until, ms> <load took, ms>\n <JSON text; nothing when the item does not
- *     exist>
+ *     1 <version or -> <loaded at, ms> <fresh until, ms> <load took, ms>\n
+ *     <JSON text; nothing when the item does not exist>
  *
  * The leading 1 is the version of the format. Anything else under the key decodes to null, and is replaced like a
  * missing entry.

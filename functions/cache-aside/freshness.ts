@@ -5,8 +5,8 @@
  * Invalidation removes entries that this service has changed. The ages below limit how long a change by another program
  * goes unnoticed:
  *
- *     loaded ── fresh ── [early] ──│── revalidate ──│── last resort ──│ gone fresh until        + 30 s            + 5
- *     min
+ *     loaded ── fresh ── [early] ──│── revalidate ──│── last resort ──│ gone
+ *                            fresh until        + 30 s            + 5 min
  *
  * - early: served. Near expiry, some reads also refresh the entry in the background, so that it rarely becomes stale.
  *   The slower the load, the earlier the refresh (XFetch: Vattani, Chierichetti, Lowenstein, VLDB 2015).

@@ -114,7 +114,10 @@ async function waitForMessages(
   } finally {
     const last = found !== "unknown" && found.kind === "messages" ? found : null;
     const wakesNext = last?.hasMore === true || signal.aborted;
-    context.afterReply(({ monitor }) => monitor.done(waiter, wakesNext), last?.rest === "goes_on");
+    context.afterReply(
+      ({ monitor }) => monitor.done(waiter, wakesNext),
+      last?.idlePeriod === "goes_on",
+    );
   }
 }
 
@@ -158,7 +161,7 @@ async function fetchUntil(
       return { ...found, hasWaited: hasWaited || fetches > 1 };
     }
     // An idle consumer needs no last fetch, because the next poll's check finds anything that a wake-up missed.
-    const isFinal: boolean = isLast || found.rest !== undefined;
+    const isFinal: boolean = isLast || found.idlePeriod !== undefined;
     const waitMs: number = leftMs() - (isFinal ? 0 : lastFetchLeadMs);
     const dueInMs: number | null =
       found.dueInMs === null ? null : Math.max(DUE_MS_MIN, found.dueInMs);

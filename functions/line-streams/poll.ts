@@ -91,7 +91,7 @@ export interface Messages extends PollResult {
    * Set if there are no messages and the consumer is idle: `begins` after a fetch, and `goes_on` after just an idle
    * check.
    */
-  readonly rest?: "begins" | "goes_on";
+  readonly idlePeriod?: "begins" | "goes_on";
 }
 
 export type FetchResult =
@@ -116,7 +116,7 @@ export async function fetchUnlessIdle(
   }
   const { visibilityMs } = idle.group;
   const empty = { messages: [], dueInMs: null, visibilityMs, claimedAtMs: idle.sinceMs };
-  return { kind: "messages", ...empty, isAwaited: true, hasMore: false, rest: "goes_on" };
+  return { kind: "messages", ...empty, isAwaited: true, hasMore: false, idlePeriod: "goes_on" };
 }
 
 /**
@@ -182,7 +182,7 @@ export async function fetchMessages(
           return { kind: "messages", ...empty, hasMore: false };
         }
         context.idle.set(key, { group, sinceMs, storeAheadMs: sinceMs - startedAtMs }, startedAtMs);
-        return { kind: "messages", ...empty, hasMore: false, rest: "begins" };
+        return { kind: "messages", ...empty, hasMore: false, idlePeriod: "begins" };
       },
     ),
   );

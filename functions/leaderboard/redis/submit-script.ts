@@ -152,7 +152,7 @@ export interface SubmitResult {
  */
 export type StoredResult =
   | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
-  /** An increment would take the score out of range. `which` is the index of that submission. */
+  /** An increment would take the score out of range. `index` identifies that submission. */
   | { readonly kind: "score_range"; readonly which: number }
   | { readonly kind: "board_full" }
   /** The store has no room for more metadata of this board. */
