@@ -55,7 +55,7 @@ describe("stored submit results", () => {
   });
 
   it("contain the reason for a rejection", ({ expect }) => {
-    expect(parseStoredResult("score_range 12")).toEqual({ kind: "score_range", which: 12 });
+    expect(parseStoredResult("score_range 12")).toEqual({ kind: "score_range", index: 12 });
     expect(parseStoredResult("board_full")).toEqual({ kind: "board_full" });
   });
 

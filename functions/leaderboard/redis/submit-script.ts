@@ -153,7 +153,7 @@ export interface SubmitResult {
 export type StoredResult =
   | { readonly kind: "done"; readonly results: readonly SubmitResult[] }
   /** An increment would take the score out of range. `index` identifies that submission. */
-  | { readonly kind: "score_range"; readonly which: number }
+  | { readonly kind: "score_range"; readonly index: number }
   | { readonly kind: "board_full" }
   /** The store has no room for more metadata of this board. */
   | { readonly kind: "metadata_full" };
@@ -162,7 +162,7 @@ export type StoredResult =
 export function parseStoredResult(text: string): StoredResult {
   const [kind, detail, ...rest] = text.split(" ");
   if (kind === "board_full") return { kind: detail === "metadata" ? "metadata_full" : kind };
-  if (kind === "score_range") return { kind, which: integer(detail) };
+  if (kind === "score_range") return { kind, index: integer(detail) };
   if (kind !== "done" || (detail !== "desc" && detail !== "asc")) throw new MalformedReply();
   const results = rest.join(" ").split(";");
   return { kind, results: results.map((result) => parseSubmitResult(result, detail)) };

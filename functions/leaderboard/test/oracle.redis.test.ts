@@ -124,8 +124,8 @@ function judge(
   nowMs: number,
 ) {
   const ids = openRankings(definition, toDay(nowMs)).map(({ id }) => id);
-  const which = definition.mode === "increment" ? firstOutOfRange(oracle, ids, submissions) : -1;
-  if (which !== -1) return { kind: "score_range", which } as const;
+  const index = definition.mode === "increment" ? firstOutOfRange(oracle, ids, submissions) : -1;
+  if (index !== -1) return { kind: "score_range", index } as const;
   return { kind: "done", results: submissions.map((one) => oracle.submit(ids, one)) } as const;
 }
 
@@ -190,15 +190,15 @@ async function compareMembers(
     })),
     ...(choice.window === undefined ? {} : { endsAtMs: expect.any(Number) }),
   });
-  const friends = names.filter((_, which) => which % 4 === entries.length % 4);
+  const friends = names.filter((_, index) => index % 4 === entries.length % 4);
   const among = await rankAmong(fixture.request(), "board", choice, friends);
   const ranked = entries.filter(({ member }) => friends.includes(member));
   const scores = ranked.map(({ score }) => score);
   const counted = definition.rankMode === "dense" ? [...new Set(scores)] : scores;
-  const ahead = (which: number) =>
-    definition.rankMode === "ordinal" ? which : counted.indexOf(scores[which] ?? 0);
+  const ahead = (index: number) =>
+    definition.rankMode === "ordinal" ? index : counted.indexOf(scores[index] ?? 0);
   expect(among).toMatchObject({
-    entries: ranked.map((entry, which) => ({ ...entry, rank: 1 + ahead(which) })),
+    entries: ranked.map((entry, index) => ({ ...entry, rank: 1 + ahead(index) })),
     unknown: friends.filter((friend) => !ranked.some(({ member }) => member === friend)),
   });
   const radius = Math.floor(random() * 6);

@@ -132,7 +132,7 @@ describe("the range of scores", () => {
       ["ann", -5],
       ["ann", 6],
     ]);
-    expect(beyond).toEqual({ kind: "score_range", which: 2, isReplay: false });
+    expect(beyond).toEqual({ kind: "score_range", index: 2, isReplay: false });
     expect(await standings(board)).toEqual([`ann ${SCORE_MAX}`]);
     expect(await standings(board, windowed("daily"))).toEqual([`ann ${SCORE_MAX}`]);
   });
