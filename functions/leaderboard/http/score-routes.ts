@@ -105,7 +105,7 @@ function rejectScores(rejected: Rejected, at: ScorePath): Refusal {
   switch (rejected.kind) {
     case "score_range":
       return reject("score_range", {
-        errors: [{ at: `${at(rejected.which)}.score`, message: SUM_OUT_OF_RANGE }],
+        errors: [{ at: `${at(rejected.index)}.score`, message: SUM_OUT_OF_RANGE }],
       });
     case "idempotency_mismatch":
       return idempotencyMismatch();
