@@ -28,7 +28,7 @@ export interface NewMessage {
 export interface EarlierSend {
   readonly fingerprint: string;
   /** Each `streamId` begins with the message's due time. */
-  readonly places: readonly MessagePosition[];
+  readonly positions: readonly MessagePosition[];
   /** The longest `delayMs` of its messages. */
   readonly longestDelayMs: number;
   readonly isCancelled: boolean;
@@ -51,7 +51,7 @@ export function fingerprintMessages(messages: readonly NewMessage[]): string {
 }
 
 export function isRetryOf(earlier: EarlierSend, messages: readonly NewMessage[]): boolean {
-  const dueAtMs = (index: number) => Number.parseInt(earlier.places[index]?.streamId ?? "", 10);
+  const dueAtMs = (index: number) => Number.parseInt(earlier.positions[index]?.streamId ?? "", 10);
   const relative = messages.flatMap(({ deliverAtMs }, index) =>
     deliverAtMs === undefined ? dueAtMs(index) : [],
   );

@@ -86,7 +86,7 @@ export type { NewMessage };
 export interface Delayed {
   readonly kind: "delayed";
   /** Each message's partition, with `<due time>-<number in the topic>` as its `streamId`. */
-  readonly places: readonly MessagePosition[];
+  readonly positions: readonly MessagePosition[];
   readonly isReplay: boolean;
 }
 
@@ -135,16 +135,16 @@ export async function produce(
     if (earlier.isCancelled) return { kind: "already_cancelled" };
     // The original send may have died before it could wake the waiting polls.
     await notifyMonitor(context, (monitor) => monitor.appended(name));
-    return { kind: "delayed", places: earlier.places, isReplay: true };
+    return { kind: "delayed", positions: earlier.positions, isReplay: true };
   }
   if (reply.kind !== "appended") return reply;
   // Waiting polls fetch again. For a delayed message, that tells them when it is due.
   if (reply.isAwaited) await notifyMonitor(context, (monitor) => monitor.appended(name));
-  const { places, isReplay } = reply;
+  const { positions, isReplay } = reply;
   if (!hasDelays && !isReplay) {
-    context.note(name, { kind: "sent", atMs: parseProducedAt(places[0]?.streamId ?? "0-0") });
+    context.note(name, { kind: "sent", atMs: parseProducedAt(positions[0]?.streamId ?? "0-0") });
   }
-  return hasDelays ? { kind: "delayed", places, isReplay } : reply;
+  return hasDelays ? { kind: "delayed", positions, isReplay } : reply;
 }
 
 /**
@@ -228,7 +228,7 @@ async function append(
   if (idleMs !== null && result.kind === "appended") {
     const idle = idleUntilMs.get(stored) ?? new Map<number, number>();
     idleUntilMs.set(stored, idle);
-    for (const { partition } of result.places) idle.set(partition, nowMs + idleMs);
+    for (const { partition } of result.positions) idle.set(partition, nowMs + idleMs);
   }
   return result;
 }

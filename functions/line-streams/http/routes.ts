@@ -94,7 +94,7 @@ export const lineStreamsRoutes = [
       case "appended":
       case "delayed": {
         if (produced.isReplay) call.setHeader("Idempotency-Replayed", "true");
-        const results = produced.places.map(
+        const results = produced.positions.map(
           produced.kind === "delayed" ? toDelayedJson : toSentJson,
         );
         if (body.messages !== undefined) return json({ results }, 201);

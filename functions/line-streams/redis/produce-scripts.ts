@@ -27,7 +27,7 @@ const PRODUCE_SOURCE = withClock(trimmingSource(trimSource, produceSource, appen
 export type Appended =
   | {
       readonly kind: "appended";
-      readonly places: readonly MessagePosition[];
+      readonly positions: readonly MessagePosition[];
       /** Whether this is the stored result of an earlier request with the same idempotency key. */
       readonly isReplay: boolean;
       /** Whether a poll may be waiting for messages of this topic. */
@@ -99,7 +99,7 @@ function decodeOutcome(reply: RedisReply): Appended | Stale | Expired {
   if (isRejection(resultText)) return { kind: resultText };
   return {
     kind: "appended",
-    places: resultText.split(";").map(parsePosition),
+    positions: resultText.split(";").map(parsePosition),
     isReplay: integer(isReplay) === 1,
     isAwaited: integer(isAwaited) === 1,
   };
@@ -113,12 +113,12 @@ const DELAYED_RESULT = /^(\S+) delayed:(\d+):(?:(\d+):)?[^, ]+(,\d+)? (.+)$/;
 
 function decodeEarlierSend(reply: RedisReply): EarlierSend | undefined {
   const [, stored, nowMs] = list(reply);
-  const [, fingerprint, keptMs, delayMs, cancelled, places] =
+  const [, fingerprint, keptMs, delayMs, cancelled, positions] =
     DELAYED_RESULT.exec(text(stored)) ?? [];
-  if (fingerprint === undefined || places === undefined) return undefined;
+  if (fingerprint === undefined || positions === undefined) return undefined;
   return {
     fingerprint,
-    places: places.split(";").map(parsePosition),
+    positions: positions.split(";").map(parsePosition),
     longestDelayMs: integer(delayMs ?? keptMs),
     isCancelled: cancelled !== undefined,
     nowMs: integer(nowMs),

@@ -39,8 +39,8 @@ describe("a message", () => {
       { partition: 0, key: "k", payload: '"a"', deliveries: 1 },
       { partition: 0, key: null, payload: '"b"', deliveries: 1 },
     ]);
-    const places = produced.kind === "appended" ? produced.places : [];
-    expect(messages.map(({ partition, streamId }) => ({ partition, streamId }))).toEqual(places);
+    const positions = produced.kind === "appended" ? produced.positions : [];
+    expect(messages.map(({ partition, streamId }) => ({ partition, streamId }))).toEqual(positions);
     expect(await calls.take(topic, { consumer: "bob" })).toEqual([]);
   });
 

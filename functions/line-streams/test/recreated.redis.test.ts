@@ -29,7 +29,9 @@ describe("an idempotency key that was used for a deleted topic", () => {
     for (const isReplay of [false, true]) {
       const again = await other.produce(topic, ["a"], { key: "k" });
       expect(again).toMatchObject({ kind: "appended", isReplay });
-      expect(again).not.toMatchObject({ places: first.kind === "appended" ? first.places : [] });
+      expect(again).not.toMatchObject({
+        positions: first.kind === "appended" ? first.positions : [],
+      });
     }
     await calls.newGroup(topic);
     expect(payloadsOf(await calls.take(topic))).toEqual(["a"]);

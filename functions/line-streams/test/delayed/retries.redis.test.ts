@@ -69,11 +69,11 @@ describe("the retry of a delayed send", () => {
     const first = await send([{ delayMs: HOUR_MS }]);
     const { redis } = fixture.request();
     const key = fixture.keys(topic).operation(callerOperationId("messages", "once"));
-    const places = String(await redis.command(["GET", key]))
+    const positions = String(await redis.command(["GET", key]))
       .split(" ")
       .slice(2)
       .join(" ");
-    const released = `e50adb29421162e6cdb2c18359052bac delayed:3600000:Vq3fJ0c1uYk8Zp2sLw9xTg ${places}`;
+    const released = `e50adb29421162e6cdb2c18359052bac delayed:3600000:Vq3fJ0c1uYk8Zp2sLw9xTg ${positions}`;
     await redis.command(["SET", key, released, "KEEPTTL"]);
     aheadMs += MINUTE_MS;
     for (const delayMs of [HOUR_MS, HOUR_MS - MINUTE_MS]) {
@@ -86,7 +86,7 @@ describe("`deliverAt`", () => {
   it("is the due time, and a retry is a replay even after it", async ({ expect }) => {
     const deliverAtMs = clock() + HOUR_MS;
     const first = await send([{ deliverAtMs }]);
-    expect(first).toMatchObject({ places: [{ streamId: `${deliverAtMs}-1` }] });
+    expect(first).toMatchObject({ positions: [{ streamId: `${deliverAtMs}-1` }] });
     expect(await send([{ deliverAtMs: deliverAtMs + 1 }])).toEqual(MISMATCH);
     expect(await takeAfter(HOUR_MS - MINUTE_MS)).toEqual([]);
     expect(await takeAfter(2 * MINUTE_MS)).toEqual(["m0"]);
