@@ -94,9 +94,9 @@ export async function queryShards<TQuery extends SlotQuery, TResult extends Slot
   { queries, from, execute }: QueryRequest<TQuery, TResult>,
 ): Promise<QueryResults<TQuery, TResult>> {
   const { attempts } = context;
-  const send = (map: ShardMap, entry: readonly PendingQuery<TQuery>[]) =>
+  const send = (map: ShardMap, batch: readonly PendingQuery<TQuery>[]) =>
     Promise.all(
-      byStore(context, map, entry, session).map((item) => queryGroup(context, item, execute)),
+      byStore(context, map, batch, session).map((group) => queryGroup(context, group, execute)),
     );
   const isStrict = from === "primary";
   let left: readonly PendingQuery<TQuery>[] = queries.map((query) => ({
@@ -109,7 +109,7 @@ export async function queryShards<TQuery extends SlotQuery, TResult extends Slot
   const confirming = mapFor(context, session, from);
   let early = expired === null ? null : send(expired, left).catch(() => null);
   let { map, isReset } = await confirming;
-  if (isReset) left = left.map((entry) => ({ ...entry, from: "primary" }));
+  if (isReset) left = left.map((pending) => ({ ...pending, from: "primary" }));
   if (isReset || expired === null || !isSameMap(expired, map)) early = null;
   const results = new Map<TQuery, QueryResult<TResult>>();
   while (left.length > 0) {
@@ -250,8 +250,8 @@ function evaluateGroup<TQuery extends SlotQuery, TResult extends SlotReply>(
     return group.pending.map((pending) => ({ pending, freshness, result }));
   }
   return replies.flatMap((shardReply, index) => {
-    const item = group.pending[index];
-    return item === undefined ? [] : [evaluateReply(session, map, group, item, shardReply)];
+    const pending = group.pending[index];
+    return pending === undefined ? [] : [evaluateReply(session, map, group, pending, shardReply)];
   });
 }
 
