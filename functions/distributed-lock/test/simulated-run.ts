@@ -86,7 +86,7 @@ class LockStory {
     const disguise = (stub: LockServerStub, ...rest: [never]) =>
       this.#observed(options.disguise?.(stub, ...rest) ?? stub);
     this.#space = new SimulatedSpace(world, this.#network, {
-      lostAnswers: 0.03,
+      lostResponses: 0.03,
       ...options,
       disguise: disguise as NonNullable<SimulatedSpaceOptions["disguise"]>,
     });

@@ -48,7 +48,7 @@ export interface SimulatedSpaceOptions {
   /** Wraps the object that callers reach, to inject a bug. */
   readonly disguise?: (stub: LockServerStub, space: LockSpace) => LockServerStub;
   readonly rowsOf?: (sql: Sql, newId: () => string) => LockRows;
-  readonly lostAnswers?: number;
+  readonly lostResponses?: number;
 }
 
 export class SimulatedSpace {
@@ -101,7 +101,7 @@ export class SimulatedSpace {
         const end = (result: () => void) => {
           if (life.isOver) return;
           life.open.delete(fail);
-          const isLost = world.chance(this.#options.lostAnswers ?? 0);
+          const isLost = world.chance(this.#options.lostResponses ?? 0);
           world.after(world.between(1, 3) + this.answersTakeMs, isLost ? fail : result);
         };
         call(life.stub).then(
