@@ -4,7 +4,6 @@
  */
 import type { Store } from "../../shared/client/patterns/bloom-sstable.ts";
 import type { Values } from "../../shared/client/patterns/key-value.ts";
-import { asRecord } from "../../shared/kernel/as-record.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import { PLATFORM } from "../runtime/middleware-redis.ts";
@@ -77,8 +76,8 @@ export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock)
         try {
           return await values.increment(name, { ttlMs });
         } catch (error) {
-          const { code, outcome } = asRecord(error);
-          if (OUTDATED.includes(String(code)) && outcome !== "unknown") break;
+          const { code, outcome } = Object(error);
+          if (OUTDATED.includes(code) && outcome !== "unknown") break;
           if (code !== "not_a_number") throw error;
         }
         // A `Counter` keeps its format until its window ends, because Workers of an earlier version may still share it.
@@ -98,7 +97,7 @@ async function deleteIfUnchanged(values: Storage, key: string, version: string):
     await values.delete(key, { ifVersion: version });
     return true;
   } catch (error) {
-    if (asRecord(error)["code"] === "precondition_failed") return false;
+    if (Object(error).code === "precondition_failed") return false;
     throw error;
   }
 }

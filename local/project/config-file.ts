@@ -5,7 +5,6 @@
  */
 import { type ParseError, parse, printParseErrorCode } from "jsonc-parser";
 import { type AST, getStaticTOMLValue, parseTOML } from "toml-eslint-parser";
-import { asRecord } from "../../shared/kernel/as-record.ts";
 
 export interface TextFile {
   readonly path: string;
@@ -29,8 +28,7 @@ export function parseConfig({ path, text }: TextFile): unknown {
     try {
       return getStaticTOMLValue(tomlTree(text));
     } catch (error) {
-      const { lineNumber, message } = asRecord(error);
-      throw invalid("TOML", lineNumber, message);
+      throw invalid("TOML", Object(error).lineNumber, Object(error).message);
     }
   }
   const errors: ParseError[] = [];

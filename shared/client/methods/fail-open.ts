@@ -3,7 +3,6 @@
  * What a limiter with `onError: "open"` does when its call fails. The service fails open by itself only for checks and
  * reservations, and only if it is reachable and knows the policy.
  */
-import { asRecord } from "../../kernel/as-record.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import {
   INITIAL_TIMEOUT_MS,
@@ -49,15 +48,15 @@ export function failOpen(
   return async (route, input) => {
     const startedAtMs = service.clock();
     const estimate = estimates.get(service.url, startedAtMs);
-    const timeoutMs = Number(asRecord(input.body)["timeoutMs"]);
+    const { timeoutMs } = Object(input.body);
     // The service rejects an invalid `timeoutMs`, so it must get the call.
-    const storeMs = timeoutMs > 0 ? timeoutMs : 0;
+    const storeMs = timeoutMs > 0 ? Number(timeoutMs) : 0;
     const usualMs = OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
     const isLibraryCheck = service.perform !== undefined && !route.includes("settle");
     const { deadlineMs = Math.max(usualMs, isLibraryCheck ? LIBRARY_CHECK_MS : 0) } = input;
     const result = await dispatch(route, { ...input, deadlineMs });
     // A rejection may have come from memory, which says nothing about the distance.
-    if (asRecord(result.data)["allowed"]) observe(service, service.clock() - startedAtMs);
+    if (Object(result.data).allowed) observe(service, service.clock() - startedAtMs);
     const hasFailed = result.error !== undefined && isUnavailable(result.error);
     if (hasFailed || hasFailedOpen(result)) {
       const reason = result.error?.detail ?? "The store failed or did not respond in time.";
@@ -86,7 +85,7 @@ export function failOpen(
 
 /** Whether the service has allowed a check without its store. An older service says so only in a header. */
 export function hasFailedOpen({ data, response }: Answer): boolean {
-  return asRecord(data)["failedOpen"] === true || response?.headers.get("Kv-Limiter") === "fail-open";
+  return Object(data).failedOpen === true || response?.headers.get("Kv-Limiter") === "fail-open";
 }
 
 function observe({ url, clock }: Service, elapsedMs: number): void {
