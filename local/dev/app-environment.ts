@@ -4,6 +4,7 @@ import { basename, join } from "node:path";
 import { parseEnv } from "node:util";
 import { STORES, type Store } from "../project/app-needs.ts";
 import { type Project, variable } from "../project/project.ts";
+import { STORE_VARIABLES } from "../project/store-variables.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { loadSecrets } from "../supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../supervisor/worker/dev-vars.ts";
@@ -13,7 +14,6 @@ import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
   appVariables,
   isExternal,
-  STORE_VARIABLES,
   undeclaredNotice,
   type Variables,
   type VariablesFile,

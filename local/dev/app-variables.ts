@@ -11,6 +11,7 @@ import type { Store } from "../project/app-needs.ts";
 import { asList, asText, isTable } from "../project/config-file.ts";
 import { type Invocation, optionValues } from "../project/invocation.ts";
 import { type Project, setting, usesCf, variable } from "../project/project.ts";
+import { STORE_VARIABLES } from "../project/store-variables.ts";
 import { userVariables } from "../supervisor/worker/dev-vars.ts";
 
 export type Variables = Readonly<Record<string, string>>;
@@ -109,12 +110,6 @@ function envFilesIn(args: readonly string[]): string[] {
       words.slice(0, at).findLast((earlier) => earlier.startsWith("-")) === "--env-file",
   );
 }
-
-export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
-  redis: ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
-  "redis-nodes": ["REDIS_NODES", "REDIS_SHARDS"],
-  postgres: ["DATABASE_URL"],
-};
 
 /** Whether the user's variables point this store somewhere else. Values that were copied from `start` contain a local secret. */
 export function isExternal(store: Store, own: Variables, localSecrets: readonly string[]): boolean {

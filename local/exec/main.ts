@@ -11,11 +11,11 @@ import { commandText, DATA_DIR, IS_PACKAGE, pagePath, ROOT } from "../command/in
 import { STOP_SIGNALS } from "../command/stop-signals.ts";
 import { withArguments } from "../command/suggest-command.ts";
 import { startStores } from "../dev/app-stores.ts";
-import { STORE_VARIABLES } from "../dev/app-variables.ts";
 import { installParts } from "../package/install-dependencies.ts";
 import { usedMiniflare } from "../package/on-demand-dependencies.ts";
 import { neededStores } from "../project/app-needs.ts";
 import { findProject, projectSources, unconfiguredProject } from "../project/project.ts";
+import { pickStoreVariables, RUN_STORES, STORE_VARIABLES } from "../project/store-variables.ts";
 import { readStack } from "../stack-file.ts";
 import { HOST_OPTION } from "../supervisor/host-forwarding.ts";
 import { whenLauncherGone } from "../supervisor/processes/exit-with-parent.ts";
@@ -107,6 +107,7 @@ async function exec(program: string): Promise<number> {
         CLOUDFLARE_INCLUDE_PROCESS_ENV: "true",
         ...usersEnvironment,
         ...stack.variables,
+        [RUN_STORES]: JSON.stringify(pickStoreVariables(stack.variables)),
       };
       return await runCommand({ program, args, env, stopped, say });
     } finally {
@@ -133,7 +134,7 @@ async function startFullStack(run: Run): Promise<RunStack> {
 }
 
 function devVarsNotice(): string {
-  return `Wrangler prefers .dev.vars to this run's variables, so tests may write to the databases in that file. See "Tests" in ${pagePath("docs/local-development.md")}.`;
+  return `Wrangler prefers .dev.vars to this run's variables, so tests that do not use edge-kv-patterns/testing may write to the databases in that file. See "Tests" in ${pagePath("docs/local-development.md")}.`;
 }
 
 /**

@@ -15,12 +15,16 @@ import { lightStart } from "./library/plugin.ts";
 /** The folder of the package; default: this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
 
+/** `edge-kv-patterns/testing`, the one entry point that needs Node.js. */
+const HARNESS = "local/package/harness/index.ts";
+const sources = entryPoints().map(({ source }) => source);
+
 const common = {
   config: false,
   cwd: ROOT,
   root: ROOT,
   outDir: resolve(PACKAGE, "dist"),
-  entry: entryPoints().map(({ source }) => source),
+  entry: sources.filter((source) => source !== HARNESS),
   tsconfig: "local/package/tsconfig.json",
   platform: "neutral",
   target: "es2023",
@@ -36,8 +40,20 @@ const common = {
 // made from annotations alone, which takes seconds instead of half a minute.
 await build({
   ...common,
+  entry: sources,
+  deps: { ...common.deps, neverBundle: [/^(?:cloudflare|node):/] },
   unbundle: true,
   dts: { generator: "oxc", dtsOnly: true },
+});
+
+// In a file of its own, so that it has no effect on the chunks that Workers import.
+await build({
+  ...common,
+  entry: [HARNESS],
+  platform: "node",
+  fixedExtension: false,
+  clean: false,
+  dts: false,
 });
 
 const withEffects = new Set<string>();

@@ -48,7 +48,8 @@ export function keyHash(key: string): string {
   return createHash("sha256").update(key).digest("hex");
 }
 
-function readSavedSecrets(path: string): Partial<Secrets> {
+/** Empty if there is no such file. */
+export function readSavedSecrets(path: string): Partial<Secrets> {
   if (!existsSync(path)) return {};
   const parsed = parseJson(readTextFile(path));
   if (parsed.kind === "json") return parsed.value as Partial<Secrets>;

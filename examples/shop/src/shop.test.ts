@@ -1,25 +1,21 @@
-/** Runs the real Worker. `edge-kv-patterns exec` provides Redis, Postgres and keys that only this run uses. */
-import { createClient } from "edge-kv-patterns/client";
+/** Runs the real Worker. `edge-kv-patterns exec` provides a Redis and a Postgres that only this run uses. */
+import { createTestApp } from "edge-kv-patterns/testing";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { createTestHarness } from "wrangler";
 import { database } from "./database.ts";
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
-const { DATABASE_URL = "", KEY } = process.env;
-// Otherwise Wrangler would use the secrets in .dev.vars.
-const secrets = process.env as Record<string, string>;
-const worker = createTestHarness({ workers: [{ configPath: "wrangler.toml", secrets }] });
+const { DATABASE_URL = "" } = process.env;
+const app = createTestApp();
 const sql = database({ DATABASE_URL });
 let url = "";
-const kv = () => createClient({ url: `${url}/_kv`, key: KEY });
 
 beforeAll(async () => {
-  url = (await worker.listen()).url.origin;
+  url = (await app.listen()).url.origin;
   expect(await page()).toContain("Teapot");
 });
 
-afterAll(() => worker.close());
+afterAll(() => app.close());
 
 let visitors = 0;
 
@@ -40,8 +36,7 @@ const page = async () => (await fetch(url)).text();
 
 /** All invoices, once the consumer has nothing left to do. */
 async function invoices() {
-  const stats = () => kv().topic("orders").stats();
-  await expect.poll(stats, { timeout: 50_000 }).toMatchObject({ groups: [{ lag: 0, pending: 0 }] });
+  expect(await app.drain("orders", { timeoutMs: 50_000 })).toEqual([]);
   return await sql`SELECT number, customer, cents::integer FROM invoices ORDER BY number`;
 }
 
@@ -69,7 +64,7 @@ it("numbers invoices without gaps, even when messages are duplicated", async () 
   const messages = [..."aabbccddee"].map((id) => ({
     payload: { id, customer: "Bob", lines: [], cents: 100 },
   }));
-  await kv().topic("orders").sendAll(messages);
+  await app.kv.topic("orders").sendAll(messages);
   const numbers = (await invoices()).map(({ number }) => number);
   expect(numbers).toEqual(numbers.map((_, index) => index + 1));
   expect(await page()).toContain("Bob <b>€5.00</b>");
@@ -79,7 +74,7 @@ it("rejects an order if the price has changed since the visitor saw it", async (
   const post = await visitor();
   const setPrice = async (cents: number) => {
     await sql`UPDATE products SET cents = ${cents} WHERE sku = 'mug'`;
-    await kv().forget("products");
+    await app.kv.forget("products");
   };
   await setPrice(1300);
   expect(await post("/orders", "id=a&customer=Cy&cents=2400")).toBe(409);

@@ -212,31 +212,48 @@ export default tooling({
 `;
 }
 
-export function testModule(configPath: string, ids: readonly PatternId[]): string {
+/** The tests that show what a pattern needs beyond a request. */
+const PATTERN_TESTS: Readonly<Partial<Record<PatternId, string>>> = {
+  "session-store": `it("recognizes a user until they are signed out", async () => {
+  const grace = await app.signIn({ userId: "grace" });
+  expect(await (await grace.fetch("/me")).json()).toEqual({ userId: "grace" });
+
+  await app.kv.sessions("grace").endAll();
+  expect((await grace.fetch("/me")).status).toBe(401);
+});`,
+  "line-streams": `it("handles an order without dead letters", async () => {
+  await app.reset();
+  await app.fetch("/orders/teapot", { method: "POST" });
+
+  expect(await app.drain("orders")).toEqual([]);
+  expect(await app.kv.topic("orders").stats()).toMatchObject({ length: 1 });
+});`,
+};
+
+export function testModule(ids: readonly PatternId[]): string {
   const requests = ids.map((id) => {
     const [method, path] = REQUESTS[id].split(" ");
-    return `  expect(await statusOf("${method}", "${path}")).toBe(200);`;
+    const init = method === "GET" ? "" : `, { method: "${method}" }`;
+    return `  expect((await app.fetch("${path}"${init})).status).toBe(200);`;
   });
-  return `import { afterAll, beforeAll, expect, it } from "vitest";
-import { createTestHarness } from "wrangler";
+  const tests = [
+    `it("serves a request with each pattern", async () => {\n${requests.join("\n")}\n});`,
+    ...ids.flatMap((id) => PATTERN_TESTS[id] ?? []),
+  ];
+  return `import { createTestApp } from "edge-kv-patterns/testing";
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 
-// Runs the real Worker, with empty storage. The variables of the test run take precedence over .dev.vars.
-const secrets = process.env as Record<string, string>;
-const worker = createTestHarness({ workers: [{ configPath: "${configPath}", secrets }] });
+vi.setConfig({ testTimeout: 30_000, hookTimeout: 60_000 });
 
-beforeAll(() => worker.listen(), 60_000);
-afterAll(() => worker.close());
+// Runs the real Worker, with data that only this file sees. app.reset() empties it again.
+const app = createTestApp();
 
-async function statusOf(method: string, path: string) {
-  const response = await worker.fetch(path, { method });
-  const body = await response.text();
-  if (response.status >= 500) console.error(body);
-  return response.status;
-}
+beforeAll(() => app.listen());
+afterAll(() => app.close());
+// Prints the Worker's log when a test fails.
+beforeEach(({ onTestFailed }) => onTestFailed(() => app.debug()));
 
-it("serves a request with each pattern", { timeout: 30_000 }, async () => {
-${requests.join("\n")}
-});
+${tests.join("\n\n")}
 `;
 }
 

@@ -61,8 +61,7 @@ export function writeProject(options: InitOptions): InitOutcome {
   else planConfig(plan, project, worker);
   const hasNewTest = worker.isNew && !usesCf(project);
   if (worker.isNew) plan.create("tsconfig.json", files.TSCONFIG);
-  if (hasNewTest)
-    plan.create(files.TEST_MODULE, files.testModule(basename(configPath ?? "wrangler.toml"), ids));
+  if (hasNewTest) plan.create(files.TEST_MODULE, files.testModule(ids));
   planIgnored(plan);
   const setup = { project, ids, worker, source, needsNode, hasNewTest };
   if (manifest !== null) planManifest(plan, setup);

@@ -182,6 +182,13 @@ describe("an existing Worker after init --apply", () => {
 });
 
 describe("exec --stores-only", () => {
+  it("runs the tests that init writes for sessions and topics", async () => {
+    await init("queued", "--with", "session-store,line-streams");
+    const args = ["--stores-only", "--", tool("vitest"), "run", "--no-color"];
+    const { stdout } = await command("queued", "exec/main.ts", ...args);
+    expect(stdout).toMatch(/Tests +3 passed/);
+  });
+
   it("starts Redis, but no Postgres, for an app with a leaderboard", async () => {
     await init("tested", "--with", "leaderboard");
     const script = `const { UPSTASH_REDIS_REST_URL: url, UPSTASH_REDIS_REST_TOKEN: token, DATABASE_URL } = process.env;

@@ -21,6 +21,7 @@ const RECIPE = [
   "package.json",
   "tsconfig.base.json",
   "local/console/api-reference.ts",
+  ...globSync("local/package/harness/*.ts", { cwd: ROOT }).sort(),
   "local/package/build.ts",
   "local/package/entry-points.ts",
   ...globSync("local/package/library/*.ts", { cwd: ROOT, exclude: ["**/*.test.ts"] }).sort(),

@@ -1,0 +1,57 @@
+/** @module Waits until a topic's consumers have nothing left to do. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
+import type { DeadLetter, TopicStats } from "../../../shared/client/patterns/line-streams.ts";
+
+const TIMEOUT_MS = 20_000;
+const POLL_MS = 50;
+
+export interface DrainOptions {
+  /** Waits for this group only. Default: all of the topic's groups. */
+  readonly group?: string | undefined;
+  /** Does not wait for delayed messages that are not due yet. Default: false. */
+  readonly skipDelayed?: boolean | undefined;
+  /** Default: 20 s. Keep it below the test's own timeout, because the error says what is left. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export type GroupDeadLetter<Payload = unknown> = DeadLetter<Payload> & { group: string };
+
+export async function drain<Payload>(
+  kv: Kv,
+  name: string,
+  { group: only, skipDelayed = false, timeoutMs = TIMEOUT_MS }: DrainOptions = {},
+): Promise<GroupDeadLetter<Payload>[]> {
+  const topic = kv.topic<Payload>(name);
+  const timeout = AbortSignal.timeout(Math.ceil(timeoutMs));
+  for (;;) {
+    const stats = await topic.stats();
+    const groups = stats.groups.filter(({ group }) => group === (only ?? group));
+    const left = remainingWork({ groups, delayed: skipDelayed ? 0 : stats.delayed }, only);
+    if (left === null) {
+      const letters: GroupDeadLetter<Payload>[] = [];
+      for (const { group } of groups) {
+        for await (const letter of topic.group(group).deadLetters())
+          letters.push({ ...letter, group });
+      }
+      return letters;
+    }
+    if (timeout.aborted)
+      throw new Error(`The topic "${name}" was not drained within ${timeoutMs} ms. ${left}`);
+    await sleep(POLL_MS);
+  }
+}
+
+/** Describes what is left to do. Null if nothing is. */
+function remainingWork(
+  { groups, delayed }: Pick<TopicStats, "groups" | "delayed">,
+  only: string | undefined,
+): string | null {
+  if (groups.length === 0) return `It has no consumer group${only ? ` "${only}"` : ""}.`;
+  const busy = groups.find(({ lag, pending }) => lag + pending > 0);
+  if (busy !== undefined)
+    return `The group "${busy.group}" has ${busy.lag} undelivered and ${busy.pending} unacknowledged messages. If its handler fails, lower its retryMs or maxDeliveries. debug() prints the Worker's log.`;
+  return delayed > 0
+    ? `It has ${delayed} delayed messages. To ignore them, set skipDelayed.`
+    : null;
+}

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * Keeps a test app away from all other data: that of other test files, of `dev` and of deployments.
+ *
+ * The harness gives each Worker empty Durable Objects. Redis and Postgres are those of the `exec` run, under an
+ * `INSTANCE` that nothing else uses. Without `exec` there are none, whatever `.dev.vars` or the shell says.
+ */
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { SPLITTABLE_LISTS, partNames } from "../../../shared/config/split-variables.ts";
+import { OF_PACKAGE } from "../../command/install-location.ts";
+import { pickStoreVariables, RUN_STORES } from "../../project/store-variables.ts";
+import { keyHash, readSavedSecrets } from "../../supervisor/secrets.ts";
+
+/** Upstash's and Neon's addresses. QStash stores none of the app's data. */
+const HOSTED_STORE = /(?<!qstash[\w-]*)\.upstash\.io\b|\.neon\.tech\b/i;
+
+export function isUnderExec(): boolean {
+  return Boolean(process.env[RUN_STORES]);
+}
+
+export function randomId(): string {
+  return randomBytes(16).toString("hex");
+}
+
+/** The variables that replace the app's own, except for `INSTANCE`. */
+export function testVariables({ key, tenant }: Record<"key" | "tenant", string>) {
+  const stores = runStores();
+  const continuations = SPLITTABLE_LISTS.filter((list) => list in stores).flatMap(partNames);
+  const scopes = ["read", "write", "admin", "operator"];
+  return {
+    ...Object.fromEntries(continuations.map((name) => [name, ""])),
+    ...stores,
+    // Wrangler may pass the whole environment on.
+    [RUN_STORES]: "",
+    SESSION_SECRETS: JSON.stringify({ test: randomId() }),
+    // The last part of the list, so that the app's own keys keep working.
+    API_KEYS_16: JSON.stringify([{ id: "edge-kv-testing", sha256: keyHash(key), tenant, scopes }]),
+  };
+}
+
+/**
+ * Catches the stores that an app configures under names of its own.
+ *
+ * @throws Error if a variable points at a hosted store, or at one that `dev` or `start` runs for this project
+ */
+export function assertNoOtherStores(env: object, projectDir: string): void {
+  const { tokens = {}, postgresPassword = [] } = readSavedSecrets(
+    join(projectDir, OF_PACKAGE, "secrets.json"),
+  );
+  const devSecrets = Object.values(tokens).concat(postgresPassword);
+  // `exec` may reuse the servers of a running stack.
+  const ofRun = Object.values(runStores());
+  const isOther = (value: string) =>
+    HOSTED_STORE.test(value) ||
+    (!ofRun.includes(value) && devSecrets.some((secret) => value.includes(secret)));
+  const names = Object.entries(env)
+    .filter(([, value]) => typeof value === "string" && isOther(value))
+    .map(([name]) => name);
+  if (names.length === 0) return;
+  throw new Error(
+    `Tests must not reach a hosted or development store, but the Worker is given one in ${names.join(", ")}. Override each with an empty string or the test run's value, as in createTestApp({ secrets: { ${names[0]}: process.env.UPSTASH_REDIS_REST_URL } }).`,
+  );
+}
+
+function runStores(): Record<string, string> {
+  return pickStoreVariables(JSON.parse(process.env[RUN_STORES] || "{}"));
+}

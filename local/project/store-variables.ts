@@ -1,0 +1,20 @@
+/** @module The variables that point a Worker at its stores, and how `exec` hands them to `edge-kv-patterns/testing`. */
+import type { Store } from "./app-needs.ts";
+
+export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
+  redis: ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"],
+  "redis-nodes": ["REDIS_NODES", "REDIS_SHARDS"],
+  postgres: ["DATABASE_URL"],
+};
+
+/**
+ * Holds the store variables of an `exec` run as JSON. The variables themselves prove nothing: a shell may have set them
+ * for a deployment, and a test setup that loads `.env` may replace them.
+ */
+export const RUN_STORES = "EDGE_KV_PATTERNS_STORES";
+
+/** Every store variable. Those of a missing store are empty, which the library treats as unset. */
+export function pickStoreVariables(from: Readonly<Record<string, string>>): Record<string, string> {
+  const names = Object.values(STORE_VARIABLES).flat();
+  return Object.fromEntries(names.map((name) => [name, from[name] ?? ""]));
+}
