@@ -37,6 +37,18 @@ describe("the bounds of the user", () => {
     expect(brokenBound(guide, none)).toBeNull();
   });
 
+  it("fail a run whose workload differs from the earlier one's", ({ expect }) => {
+    const changed = {
+      ...run,
+      patterns: run.patterns.map((one) => ({ ...one, workloadVersion: 2 })),
+    };
+    const broken = brokenBound(guideOfRun(changed, run), { ...none, failOnWorse: true });
+    expect(broken).toMatchObject({
+      exitCode: 1,
+      reason: expect.stringMatching(/workload differs/),
+    });
+  });
+
   it("say that the machine may be the reason, if it was another one", ({ expect }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const fingerprint = { ...earlier.fingerprint, calibrationMs: 10 };

@@ -69,7 +69,11 @@ export function brokenBound(
     const worse = `Metrics that are worse than in run ${comparison.baselineId}: ${comparison.worse}.`;
     return { exitCode: EXIT_WORSE, reason: [worse, ...comparison.caveats].join(" ") };
   }
-  if (failOnWorse && comparison !== null && !comparison.isTrusted) {
+  if (
+    failOnWorse &&
+    comparison !== null &&
+    (!comparison.isTrusted || comparison.skipped.length > 0)
+  ) {
     const unknown = "The comparison is inconclusive.";
     return { exitCode: EXIT_FAILED, reason: [unknown, ...comparison.caveats].join(" ") };
   }

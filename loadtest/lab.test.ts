@@ -102,6 +102,21 @@ describe("the lab's exit code", () => {
     );
   });
 
+  it("is 1 if the load did not exercise what defines the pattern", async ({ expect }) => {
+    const out = join(folder, "no-ranks");
+    const { code } = await start(
+      "lab.ts",
+      ["--pattern", "leaderboard", "--out", out, ...SMALL],
+      "no-ranks",
+    ).ended;
+    expect(code).toBe(1);
+    const { verdict, sessions } = runIn(out);
+    expect(verdict.reasons.filter((reason) => reason.includes("did not exercise"))).toEqual([
+      "leaderboard: the load did not exercise the pattern: there were no reads of a member's rank",
+    ]);
+    expect(sessions[0]?.evidence?.map(({ count }) => count > 0)).toEqual([true, false]);
+  });
+
   it("is 2 for a run against a deployment without --yes, and nothing is sent", async ({
     expect,
   }) => {

@@ -1,7 +1,7 @@
 /**
  * @module
  * `npm run lab`: load tests the patterns, checks every response, and recommends a pattern for each use case.
- * `exit-code.ts` lists the exit codes, and `docs/benchmarks.md` describes the method. A run passes through these folders:
+ * `exit-code.ts` lists the exit codes, and `loadtest/README.md` describes the method. A run passes through these folders:
  *
  * - `plan/` reads the options, finds the journeys and chooses the loads.
  * - `runner/` starts k6 once per load, and samples CPU and memory meanwhile.
@@ -56,7 +56,7 @@ function conclude({ run, baseline, folder, options }: LabResult): number {
   say(`run     ${relative(".", folder)}/run.json\n`);
   if (!run.verdict.valid) {
     say(
-      `The run is invalid. What to do: ${pagePath("docs/benchmarks.md")}, "When a run is invalid".`,
+      `The run is invalid. What to do: ${pagePath("loadtest/README.md")}, "When a run is invalid".`,
     );
     if (!isComplete(run))
       say(`To measure the untrustworthy sessions again: ${resumeCommand(folder)}`);

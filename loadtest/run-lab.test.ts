@@ -18,6 +18,7 @@ const META: JourneyMeta = {
   consistency: "linearizable",
   judgedBy: "tokens",
   operations: [{ id: "a", label: "A", kind: "read", share: 1, storeCommands: 1 }],
+  evidence: [],
   sideRequests: 0,
   sideCommands: 0,
 };

@@ -272,6 +272,7 @@ function measuredPattern({ meta }: DiscoveredJourney): Run["patterns"][number] {
     title: known?.title ?? meta.pattern,
     promise: known?.promise ?? "",
     workload: meta.workload,
+    workloadVersion: meta.workloadVersion ?? 1,
     verifies: meta.verifies,
     consistency: meta.consistency,
     operations: meta.operations.map(({ id, label, kind, share }) => ({ id, label, kind, share })),

@@ -1,20 +1,144 @@
-/** @module The k6 scenario for bloom-sstable: reads and writes on one store. */
-import { storeKeyCalls } from "../../local/testing/plain-requests.ts";
+/**
+ * @module
+ * A growing sorted store under load. The heavy tier inserts about 20 MiB, ten times the memtable, so the store flushes
+ * and compacts while it serves reads. The journey never requests either. Inserted and missing keys are scattered over
+ * the same range, so only the bloom filters can rule a table out.
+ */
+import { storeCalls, storeKeyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { defineJourney } from "./lib/journey.ts";
+import type { Counts } from "../protocol/k6-output.ts";
+import { hash32, unit } from "../protocol/random.ts";
+import { pick } from "../protocol/zipf.ts";
+import type { Client } from "./lib/client.ts";
+import { bodyFields, finding, isObject, listIn, wrongStatus } from "./lib/expect.ts";
+import { defineJourney, type FinishedRun, type Outcome, type Run } from "./lib/journey.ts";
 import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";
 
 export const meta = {
   pattern: "bloom-sstable",
   ...REGISTER_WORKLOAD,
+  workload:
+    "40 % inserts of new keys with values of 1,000 bytes, 20 % reads of earlier inserts, 20 % reads of missing keys; 15 % reads and 5 % writes of 500 keys chosen by Zipf 0.99",
+  workloadVersion: 2,
+  verifies: `${REGISTER_WORKLOAD.verifies}; the store lists every inserted key and no other`,
   operations: [
-    { id: "read", label: "Read a key", kind: "read", share: 0.8, storeCommands: 0 },
-    { id: "write", label: "Write a key", kind: "write", share: 0.2, storeCommands: 0 },
+    { id: "read", label: "Read a hot key", kind: "read", share: 0.15, storeCommands: 0 },
+    { id: "write", label: "Overwrite a hot key", kind: "write", share: 0.05, storeCommands: 0 },
+    { id: "insert", label: "Insert a key", kind: "write", share: 0.4, storeCommands: 0 },
+    { id: "reread", label: "Read an inserted key", kind: "read", share: 0.2, storeCommands: 0 },
+    { id: "miss", label: "Read a missing key", kind: "read", share: 0.2, storeCommands: 0 },
+  ],
+  evidence: [
+    { id: "inserted", label: "new keys", required: "always", isGrowth: true },
+    { id: "missing", label: "reads of missing keys", required: "always" },
+    { id: "tables", label: "tables at the end", required: "heavy" },
+    { id: "compactions", label: "compactions", required: "heavy" },
+    { id: "filtered", label: "block reads saved by bloom filters", required: "heavy" },
   ],
   sideRequests: 4_100,
   sideCommands: 0,
 } as const satisfies JourneyMeta;
 
-export const { options, setup, run, teardown } = defineJourney(
-  registerJourney(meta, (name) => storeKeyCalls("lab", name)),
-);
+const SHARES = meta.operations.map((operation) => operation.share);
+const [READ, WRITE, INSERT, REREAD, MISS] = [0, 1, 2, 3, 4] as const;
+/** `operation` is independent of the draws in `register-journey.ts`. */
+const SALT = { operation: 11, name: 12, reread: 13 } as const;
+const PREFIX = "new-";
+/** The most keys that a page lists and a batch deletes. */
+const PAGE = 1_000;
+
+/** Each session has its own store, so that the statistics cover only its requests. */
+const storeName = (run: Run) => `lab-${run.id}`;
+const hotKeys = registerJourney(meta, {
+  calls: (name, run) => storeKeyCalls(storeName(run), name),
+});
+
+const drawOperation = (run: Run, index: number) =>
+  pick(SHARES, unit(run.seed, index, SALT.operation));
+const scramble = (run: Run, index: number) =>
+  hash32(run.seed, index, SALT.name).toString(16).padStart(8, "0");
+/** The key of request `index`. It exists only if that request is an insert. */
+const newKey = (run: Run, index: number) => `${PREFIX}${scramble(run, index)}-${index}`;
+const newValue = (run: Run, index: number) => scramble(run, index).repeat(125);
+
+/** The inserts of this virtual user that were acknowledged. */
+const inserted: number[] = [];
+
+export const { options, setup, run, teardown } = defineJourney({
+  ...hotKeys,
+  request,
+  verify,
+  cleanUp,
+});
+
+function request(service: Client, run: Run, index: number): Outcome {
+  const operation = drawOperation(run, index);
+  if (operation === READ) return hotKeys.send(service, run, index, "read");
+  if (operation === WRITE) return hotKeys.send(service, run, index, "write");
+  const calls = (at: number) => storeKeyCalls(storeName(run), newKey(run, at));
+  if (operation === INSERT) {
+    const put = calls(index).put(newValue(run, index));
+    const reply = service.send({ ...put, idempotencyKey: `lab-${run.id}-insert-${index}` });
+    const wrong = wrongStatus(reply, [201]);
+    if (wrong === null) inserted.push(index);
+    return { operation, reply, wrong, event: "inserted" };
+  }
+  const earlier = inserted[Math.floor(unit(run.seed, index, SALT.reread) * inserted.length)];
+  if (operation === MISS || earlier === undefined) {
+    const reply = service.send(calls(index).get());
+    return { operation: MISS, reply, wrong: wrongStatus(reply, [404]), event: "missing" };
+  }
+  const reply = service.send(calls(earlier).get());
+  const isIntact = reply.json() === newValue(run, earlier);
+  const wrong =
+    wrongStatus(reply, [200]) ?? (isIntact ? null : `wrong_value: insert ${earlier} has changed`);
+  return { operation: REREAD, reply, wrong };
+}
+
+function verify(service: Client, run: FinishedRun) {
+  // Before any other read, which would add to the statistics.
+  const counts = readStatistics(service, run);
+  const { findings, final } = hotKeys.verify(service, run);
+  const expected = new Set(
+    run.indexes
+      .filter((index) => drawOperation(run, index) === INSERT)
+      .map((index) => newKey(run, index)),
+  );
+  const listed = new Set(listPages(service, run, PREFIX).flat());
+  const complete = finding("the store lists every inserted key and no other", expected.size, [
+    ...[...expected].filter((key) => !listed.has(key)).map((key) => `${key} is missing`),
+    ...[...listed].filter((key) => !expected.has(key)).map((key) => `${key} was never inserted`),
+  ]);
+  return { findings: [...findings, complete], final, counts };
+}
+
+function readStatistics(service: Client, run: Run): Counts {
+  const [reply] = service.sendAll([storeCalls(storeName(run)).stats()]);
+  const { compactions = 0, bloom } = bodyFields(reply);
+  return {
+    tables: listIn(reply, "levels").reduce((sum, { tables }) => sum + Number(tables), 0),
+    compactions: Number(compactions),
+    filtered: isObject(bloom) ? Number(bloom["negatives"]) : 0,
+  };
+}
+
+function listPages(service: Client, run: Run, prefix: string): string[][] {
+  const pages: string[][] = [];
+  let cursor: unknown;
+  do {
+    const after = typeof cursor === "string" ? { cursor } : {};
+    const [reply] = service.sendAll([
+      storeCalls(storeName(run)).list({ prefix, limit: PAGE, values: "false", ...after }),
+    ]);
+    pages.push(listIn(reply, "items").map(({ key }) => String(key)));
+    cursor = bodyFields(reply)["cursor"];
+  } while (typeof cursor === "string");
+  return pages;
+}
+
+function cleanUp(service: Client, run: Run): void {
+  for (const keys of listPages(service, run, "").filter((page) => page.length > 0)) {
+    const operations = keys.map((key) => ({ delete: { key } }));
+    service.sendAll([storeCalls(storeName(run)).batch({ operations })]);
+  }
+}

@@ -21,6 +21,11 @@ export const meta = {
     { id: "read", label: "Read an item", kind: "read", share: 0.9, storeCommands: 5 },
     { id: "write", label: "Write an item", kind: "write", share: 0.1, storeCommands: 6 },
   ],
+  evidence: [
+    { id: "hit", label: "cache hits", required: "always" },
+    { id: "miss", label: "misses loaded from Postgres", required: "always" },
+    { id: "invalidation", label: "writes that invalidated an item", required: "always" },
+  ],
   sideRequests: 4_200,
   sideCommands: 26_000,
 } as const satisfies JourneyMeta;
@@ -28,7 +33,14 @@ export const meta = {
 const ITEMS = 400;
 const BATCH = 100;
 
-const items = registerJourney(meta, itemCalls, ITEMS);
+const items = registerJourney(meta, {
+  calls: itemCalls,
+  keys: ITEMS,
+  event(kind, reply) {
+    if (kind === "write") return "invalidation";
+    return /; (?:fwd=)?(hit|miss)\b/.exec(reply.header("Cache-Status") ?? "")?.[1];
+  },
+});
 
 export const { options, setup, run, teardown } = defineJourney({
   ...items,

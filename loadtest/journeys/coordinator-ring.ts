@@ -2,7 +2,7 @@
 import { keyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";
-import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";
+import { REGISTER_WORKLOAD, registerJourney, replicationEvent } from "./lib/register-journey.ts";
 
 export const meta = {
   pattern: "coordinator-ring",
@@ -11,10 +11,13 @@ export const meta = {
     { id: "read", label: "Read a key", kind: "read", share: 0.8, storeCommands: 6 },
     { id: "write", label: "Write a key", kind: "write", share: 0.2, storeCommands: 24 },
   ],
+  evidence: [
+    { id: "replicated-write", label: "writes sent to a leader and a follower", required: "always" },
+  ],
   sideRequests: 4_100,
   sideCommands: 60_000,
 } as const satisfies JourneyMeta;
 
 export const { options, setup, run, teardown } = defineJourney(
-  registerJourney(meta, (name) => keyCalls(meta.pattern, name)),
+  registerJourney(meta, { calls: (name) => keyCalls(meta.pattern, name), event: replicationEvent }),
 );

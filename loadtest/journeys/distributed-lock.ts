@@ -1,6 +1,8 @@
 /**
  * @module
- * Locks under load: each virtual user acquires a lock, shows its fencing token to a resource, and releases the lock.
+ * Locks under load: each virtual user acquires a lock, fails to acquire it again as a rival, shows its fencing token to a
+ * resource, and releases the lock. The rival provides contention even with a single caller. Half of the locks have a
+ * new name, which exposes any state that the lock server retains per name.
  *
  * In the history a grant is a write of its fencing token, and an accepted check a read. So a holder that is accepted after
  * another client got the lock appears as a stale read, and a fencing token that does not rise as a write of an old version.
@@ -17,26 +19,34 @@ import { defineJourney, type Run } from "./lib/journey.ts";
 export const meta = {
   pattern: "distributed-lock",
   workload:
-    "acquire a lock without waiting, check its fencing token, release it; 400 locks in 8 spaces chosen by Zipf 0.99, so some are requested while they are held",
+    "acquire a lock without waiting, let a rival try it, check its fencing token, release it; half of the locks are new, and half are chosen from 400 by Zipf 0.99; 8 spaces",
+  workloadVersion: 2,
   verifies:
-    "no lock has two holders at a time, each fencing token is higher than the one before, and after the load every lock is free",
+    "no lock has two holders at a time, each fencing token is higher than the one before, and after the load the 400 shared locks are free",
   consistency: "linearizable",
   operations: [
-    { id: "acquire", label: "Acquire", kind: "write", share: 0.4, storeCommands: 18 },
-    { id: "check", label: "Check the fencing token", kind: "read", share: 0.3, storeCommands: 0 },
-    { id: "release", label: "Release", kind: "write", share: 0.3, storeCommands: 15 },
+    { id: "acquire", label: "Acquire", kind: "write", share: 0.25, storeCommands: 18 },
+    { id: "contend", label: "Try a held lock", kind: "write", share: 0.25, storeCommands: 0 },
+    { id: "check", label: "Check the fencing token", kind: "read", share: 0.25, storeCommands: 0 },
+    { id: "release", label: "Release", kind: "write", share: 0.25, storeCommands: 15 },
+  ],
+  evidence: [
+    { id: "contended", label: "attempts on a held lock", required: "always" },
+    { id: "reused", label: "grants of a shared lock", required: "always" },
+    { id: "created", label: "grants of a new lock", required: "always", isGrowth: true },
   ],
   needsAdmin: true,
   sideRequests: 1_200,
   sideCommands: 18_000,
 } as const satisfies JourneyMeta;
 
-const [ACQUIRE, CHECK, RELEASE] = [0, 1, 2];
+const [ACQUIRE, CONTEND, CHECK, RELEASE] = [0, 1, 2, 3];
+/** The locks that all callers share. Higher numbers are used once. */
 const LOCKS = 400;
 const SPACES = 8;
 /** Longer than any holder needs. */
 const TTL_MS = 300_000;
-const SALT = 2;
+const SALT = { isNew: 1, lock: 2 } as const;
 
 const lockRank = zipf(LOCKS);
 
@@ -44,7 +54,8 @@ interface Held {
   readonly lock: number;
   readonly lease: string;
   readonly fence: number;
-  isChecked: boolean;
+  /** The holder's next operation. */
+  next: number;
 }
 
 /** The lease of this virtual user. */
@@ -54,10 +65,18 @@ export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: () => [],
   request(service, run, index) {
-    if (held === null) return acquire(service, run, lockRank(unit(run.seed, index, SALT)));
-    return held.isChecked ? release(service, run, held) : check(service, run, held);
+    if (held === null) {
+      const isNew = unit(run.seed, index, SALT.isNew) < 0.5;
+      return acquire(
+        service,
+        run,
+        isNew ? LOCKS + index : lockRank(unit(run.seed, index, SALT.lock)),
+      );
+    }
+    if (held.next === CONTEND) return contend(service, run, held);
+    return held.next === CHECK ? check(service, run, held) : release(service, run, held);
   },
-  // Otherwise the others would find a hot lock held for as long as this user pauses.
+  // Otherwise a hot lock would stay held throughout the next load.
   leave(service, run) {
     if (held !== null) release(service, run, held);
   },
@@ -72,20 +91,31 @@ function acquire(service: Client, run: Run, lock: number) {
   const owner = `vu-${exec.vu.idInTest}`;
   const reply = service.send(callsOf(run, lock).acquire({ owner, ttlMs: TTL_MS }));
   const outcome = judged(reply, [200, 423], ({ fence, lease }) => {
-    if (reply.status === 423) return { wrong: null };
+    if (reply.status === 423) return { wrong: null, event: "contended" };
     if (typeof fence !== "number" || typeof lease !== "string") {
       return { wrong: "wrong_answer: lease or fencing token is missing" };
     }
-    held = { lock, lease, fence, isChecked: false };
-    return { wrong: null, history: [observed("write", `lock-${lock}`, fence)] };
+    held = { lock, lease, fence, next: CONTEND };
+    const history = [observed("write", `lock-${lock}`, fence)];
+    return { wrong: null, history, event: lock < LOCKS ? "reused" : "created" };
   });
   return { operation: ACQUIRE, ...outcome };
+}
+
+function contend(service: Client, run: Run, holder: Held) {
+  const reply = service.send(callsOf(run, holder.lock).acquire({ owner: "rival", ttlMs: TTL_MS }));
+  holder.next = CHECK;
+  const wrong =
+    reply.status === 200
+      ? "wrong_holder: a held lock was granted to a rival"
+      : wrongStatus(reply, [423]);
+  return { operation: CONTEND, reply, wrong, event: "contended" };
 }
 
 function check(service: Client, run: Run, holder: Held) {
   const { lock, fence } = holder;
   const reply = service.send(callsOf(run, lock).check({ fence }));
-  holder.isChecked = true;
+  holder.next = RELEASE;
   const history = [observed("read", `lock-${lock}`, fence)];
   return { operation: CHECK, ...judged(reply, [200], () => ({ wrong: null, history })) };
 }

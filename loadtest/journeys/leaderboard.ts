@@ -45,6 +45,10 @@ export const meta = {
     { id: "rank", label: "Rank of a member", kind: "read", share: 0.15, storeCommands: 5 },
     { id: "around", label: "Around a member", kind: "read", share: 0.1, storeCommands: 6 },
   ],
+  evidence: [
+    { id: "raised", label: "submits that raised a score", required: "always" },
+    { id: "ranked", label: "reads of a member's rank", required: "always" },
+  ],
   needsAdmin: true,
   sideRequests: 60,
   sideCommands: 12_000,
@@ -119,7 +123,11 @@ function judgeSubmit({ board, member, score }: Step, body: Fields): Judged {
   const misplaced = wrongPlace(rank, total);
   // A submit that changes nothing returns the current score, so it counts as a read.
   const kind = now > previous ? "write" : "read";
-  return { wrong: misplaced, history: [observation(kind, board, member, now)] };
+  return {
+    wrong: misplaced,
+    history: [observation(kind, board, member, now)],
+    event: applied ? "raised" : undefined,
+  };
 }
 
 function judgeRank({ board, member }: Step, body: Fields): Judged {
@@ -130,6 +138,7 @@ function judgeRank({ board, member }: Step, body: Fields): Judged {
   return {
     wrong: wrongPlace(rank, total),
     history: [observation("read", board, member, score)],
+    event: "ranked",
   };
 }
 

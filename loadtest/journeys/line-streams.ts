@@ -16,28 +16,43 @@ import { isBehind, type Message, messageViolations, step } from "./models/messag
 export const meta = {
   pattern: "line-streams",
   workload:
-    "50 % produces of one message, 25 % polls of up to 20 messages, 25 % acknowledgements; 200 keys chosen by Zipf 0.99, four partitions, two groups",
+    "50 % produces of one message, 25 % polls of up to 20 messages, 25 % acknowledgements; one message in 20 fails once and is redelivered; 200 keys chosen by Zipf 0.99, four partitions, two groups",
+  workloadVersion: 2,
   verifies:
     "an unused group receives every message once and in order for each key, and the group of the load has no message left and no dead letter",
   consistency: "session",
   operations: [
     { id: "produce", label: "Produce a message", kind: "write", share: 0.5, storeCommands: 7 },
     { id: "poll", label: "Poll", kind: "write", share: 0.25, storeCommands: 24 },
-    { id: "ack", label: "Acknowledge", kind: "write", share: 0.25, storeCommands: 22 },
+    { id: "ack", label: "Acknowledge", kind: "write", share: 0.225, storeCommands: 22 },
+    {
+      id: "nack",
+      label: "Return a failed message",
+      kind: "write",
+      share: 0.025,
+      storeCommands: 22,
+    },
+  ],
+  evidence: [
+    { id: "produced", label: "messages retained", required: "always", isGrowth: true },
+    { id: "redelivery", label: "polls that redelivered a failed message", required: "always" },
   ],
   needsAdmin: true,
   sideRequests: 1_300,
   sideCommands: 120_000,
 } as const satisfies JourneyMeta;
 
-const SHARES = meta.operations.map((operation) => operation.share);
-const [PRODUCE, POLL, ACK] = [0, 1, 2] as const;
+/** A nack takes the turn of an acknowledgement whenever a message has failed. */
+const SHARES = [0.5, 0.25, 0.25];
+const [PRODUCE, POLL, ACK, NACK] = [0, 1, 2, 3] as const;
+/** The first delivery of one message in this many fails. */
+const FAILS_EVERY = 20;
 
 const PARTITIONS = 4;
 const POLL_MAX = 20;
 const PAGE = 100;
 const RECEIPTS_MAX = 100;
-/** The visibility timeout is longer than a load, so no message is delivered twice. */
+/** The visibility timeout is longer than a load, so only failed messages are redelivered. */
 const WORK = { from: "earliest", visibilityMs: 3_600_000, maxDeliveries: 10 };
 const AUDIT = { from: "earliest", visibilityMs: 60_000, maxDeliveries: 10, ordered: true };
 
@@ -50,7 +65,8 @@ export const { options, setup, run, teardown } = defineJourney({
   setup: prepare,
   request,
   leave(service, run) {
-    while (held.length > 0) acknowledge(service, run);
+    held.push(...failed.splice(0));
+    while (held.length > 0) settle(service, run, "ack");
   },
   verify,
   cleanUp: (service, run) => service.sendAll([topic(run).delete()]),
@@ -67,16 +83,20 @@ function prepare(service: Client, run: Run): Observation[] {
   return [];
 }
 
-/** The receipts of this virtual user, and its last message on each partition. */
+/** The receipts that this virtual user has yet to acknowledge, and those that it has yet to return. */
 const held: string[] = [];
+const failed: string[] = [];
+/** The last message that this virtual user received from each partition. */
 const lastIdOn = new Map<number, string>();
 const partitionOf = new Map<string, number>();
 
 function request(service: Client, run: Run, index: number) {
   const { operation: drawn, key } = step(run.seed, index, SHARES);
-  const operation = drawn === ACK && held.length === 0 ? POLL : drawn;
-  if (operation === PRODUCE) return { operation, ...produce(service, run, index, key) };
-  return { operation, ...(operation === POLL ? poll : acknowledge)(service, run) };
+  if (drawn === PRODUCE) return { operation: PRODUCE, ...produce(service, run, index, key) };
+  if (drawn === ACK && failed.length > 0)
+    return { operation: NACK, ...settle(service, run, "nack") };
+  if (drawn === ACK && held.length > 0) return { operation: ACK, ...settle(service, run, "ack") };
+  return { operation: POLL, ...poll(service, run) };
 }
 
 function produce(service: Client, run: Run, index: number, key: string) {
@@ -86,7 +106,7 @@ function produce(service: Client, run: Run, index: number, key: string) {
     if (typeof partition !== "number") return { wrong: "wrong_answer: the partition is missing" };
     const known = partitionOf.get(key) ?? partition;
     partitionOf.set(key, partition);
-    if (known === partition) return { wrong: null };
+    if (known === partition) return { wrong: null, event: "produced" };
     return { wrong: `wrong_partition: ${key} is on ${known} and ${partition}` };
   });
 }
@@ -97,8 +117,11 @@ function poll(service: Client, run: Run) {
   return judged(reply, [200], (body) => {
     const messages = messagesOf(body);
     if (messages === null) return { wrong: "wrong_answer: the list of messages is missing" };
-    for (const { receipt } of messages) held.push(receipt);
-    return { wrong: judgePoll(run, messages) };
+    for (const { receipt, index, deliveries } of messages) {
+      (deliveries === 1 && index % FAILS_EVERY === 0 ? failed : held).push(receipt);
+    }
+    const hasRedelivery = messages.some(({ deliveries }) => deliveries > 1);
+    return { wrong: judgePoll(run, messages), event: hasRedelivery ? "redelivery" : undefined };
   });
 }
 
@@ -113,6 +136,7 @@ function judgePoll(run: Run, messages: readonly Delivered[]): string | null {
     const wanted = step(run.seed, index, SHARES);
     if (wanted.operation !== PRODUCE || wanted.key !== key)
       return `wrong_message: ${id} is not one that this load produced`;
+    if (deliveries === 2 && index % FAILS_EVERY === 0) continue;
     if (deliveries !== 1) return `handed_out_twice: ${id} was delivered ${deliveries} times`;
     const last = lastIdOn.get(partition);
     if (last !== undefined && !isBehind(id, last)) return `wrong_order: ${id} came after ${last}`;
@@ -121,15 +145,16 @@ function judgePoll(run: Run, messages: readonly Delivered[]): string | null {
   return null;
 }
 
-function acknowledge(service: Client, run: Run) {
-  const receipts = held.splice(0, RECEIPTS_MAX);
-  const reply = service.send(group(run, "work").ack({ receipts }));
+function settle(service: Client, run: Run, action: "ack" | "nack") {
+  const receipts = (action === "ack" ? held : failed).splice(0, RECEIPTS_MAX);
+  const { ack, nack } = group(run, "work");
+  const reply = service.send(action === "ack" ? ack({ receipts }) : nack({ receipts, delayMs: 0 }));
   return judged(reply, [200], ({ results }) => {
     const settled = Array.isArray(results) ? results.map((result) => result?.status) : [];
     if (settled.length === receipts.length && settled.every((status) => status === "ok")) {
       return { wrong: null };
     }
-    return { wrong: `wrong_answer: acknowledgements returned ${settled.join(" ")}` };
+    return { wrong: `wrong_answer: ${action} returned ${settled.join(" ")}` };
   });
 }
 

@@ -2,7 +2,7 @@
 import { keyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { defineJourney } from "./lib/journey.ts";
-import { REGISTER_WORKLOAD, registerJourney } from "./lib/register-journey.ts";
+import { REGISTER_WORKLOAD, registerJourney, replicationEvent } from "./lib/register-journey.ts";
 
 export const meta = {
   pattern: "quorum-consistency",
@@ -11,10 +11,14 @@ export const meta = {
     { id: "read", label: "Read a key", kind: "read", share: 0.8, storeCommands: 9 },
     { id: "write", label: "Write a key", kind: "write", share: 0.2, storeCommands: 39 },
   ],
+  evidence: [
+    { id: "replicated-read", label: "reads from several nodes", required: "never" },
+    { id: "replicated-write", label: "writes to several nodes", required: "always" },
+  ],
   sideRequests: 4_100,
   sideCommands: 90_000,
 } as const satisfies JourneyMeta;
 
 export const { options, setup, run, teardown } = defineJourney(
-  registerJourney(meta, (name) => keyCalls(meta.pattern, name)),
+  registerJourney(meta, { calls: (name) => keyCalls(meta.pattern, name), event: replicationEvent }),
 );

@@ -8,6 +8,7 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
 import {
+  bodyFields,
   type Fields,
   finding,
   isObject,
@@ -38,6 +39,10 @@ export const meta = {
     },
     { id: "fixed", label: "Check a fixed window", kind: "write", share: 0.1, storeCommands: 3 },
     { id: "look", label: "Read current usage", kind: "read", share: 0.2, storeCommands: 3 },
+  ],
+  evidence: [
+    { id: "allowed", label: "allowed checks", required: "always" },
+    { id: "rejected", label: "rejected checks", required: "always" },
   ],
   sideRequests: 2_100,
   sideCommands: 7_000,
@@ -104,7 +109,8 @@ function request(service: Client, run: Run, index: number) {
     }
     return { wrong: "wrong_answer: there are not two results" };
   });
-  return { operation, ...outcome };
+  const decision = reply.status === 200 ? "allowed" : "rejected";
+  return { operation, ...outcome, event: isLook ? undefined : decision };
 }
 
 function check(run: Run, { kind, key: number }: Step): Call {
@@ -156,7 +162,7 @@ function verify(service: Client, run: FinishedRun) {
 function usedOf(service: Client, run: Run, policy: PolicyId, keys: number): number[] {
   const calls = range(keys).map((key) => callsOf(run, policy, key).usage());
   return service.sendAll(calls).map((reply) => {
-    const { remaining } = Object(reply.json());
+    const { remaining } = bodyFields(reply);
     return typeof remaining === "number" ? DEFINITIONS[policy].limit - remaining : -1;
   });
 }

@@ -40,12 +40,20 @@ export const meta = {
       storeCommands: 0,
     },
   ],
+  evidence: [
+    { id: "created", label: "new sessions", required: "always", isGrowth: true },
+    { id: "changed", label: "edits of a session or its cart", required: "always" },
+    { id: "forged", label: "forged cookies rejected", required: "always" },
+  ],
   sideRequests: 2_000,
   sideCommands: 12_000,
 } as const satisfies JourneyMeta;
 
 const SHARES = meta.operations.map((operation) => operation.share);
 const [READ, EDIT, ADD, SIGN_IN] = [0, 1, 2, 3] as const;
+
+/** The evidence that each operation counts toward. */
+const EVENTS = [undefined, "changed", "changed", "created", "forged"];
 
 const userOf = (run: Run, session: number) => `lab-${run.id}-${session}`;
 
@@ -89,7 +97,7 @@ function request(service: Client, run: Run, index: number, cookies: readonly str
     if (operation !== SIGN_IN) return { wrong: judgeForged(reply, body) };
     return { wrong: cookieOf(reply) === null ? "no_cookie: the reply sets no cookie" : null };
   });
-  return { operation, ...outcome };
+  return { operation, ...outcome, event: EVENTS[operation] };
 }
 
 function expectedStatus(operation: number): number {

@@ -29,6 +29,11 @@ export const meta = {
     { id: "put", label: "Write a key", kind: "write", share: 0.2, storeCommands: 8 },
     { id: "mget", label: "Read ten keys", kind: "read", share: 0.05, storeCommands: 23 },
   ],
+  evidence: [
+    { id: "replica", label: "reads served by a replica", required: "never" },
+    { id: "primary", label: "reads served by a primary", required: "never" },
+    { id: "write", label: "writes routed to a shard", required: "always" },
+  ],
   sideRequests: 1_300,
   sideCommands: 35_000,
 } as const satisfies JourneyMeta;
@@ -112,10 +117,16 @@ function request(service: Client, run: Run, index: number) {
   }
   if (operation === PUT) {
     sights.wrote(key, index + 1);
-    return { operation, reply, wrong: null };
+    return { operation, reply, wrong: null, event: "write" };
   }
   const found = operation === GET ? [reply.json()] : valuesIn(reply);
-  return { operation, reply, wrong: judge(run, found, operation === GET ? 1 : KEYS_AT_ONCE) };
+  const event = /(?:primary|replica)$/.exec(reply.header("Kv-Served-By") ?? "")?.[0];
+  return {
+    operation,
+    reply,
+    event,
+    wrong: judge(run, found, operation === GET ? 1 : KEYS_AT_ONCE),
+  };
 }
 
 function callOf(run: Run, operation: number, key: number, index: number): Call {

@@ -19,6 +19,7 @@ const META = {
   consistency: "linearizable",
   judgedBy: "tokens",
   operations: [{ id: "check", label: "Check", kind: "write", share: 1, storeCommands: 3 }],
+  evidence: [],
   sideRequests: 1,
   sideCommands: 3,
 };

@@ -22,6 +22,7 @@ const READ_TIMEOUT_MS = 30_000;
 const metaSchema: z.ZodType<JourneyMeta> = z.strictObject({
   pattern: z.enum(PATTERNS.map((pattern) => pattern.id)),
   workload: z.string().min(1),
+  workloadVersion: z.int().positive().exactOptional(),
   verifies: z.string().min(1),
   consistency: z.enum(CONSISTENCY_LEVELS),
   needsAdmin: z.boolean().exactOptional(),
@@ -40,6 +41,14 @@ const metaSchema: z.ZodType<JourneyMeta> = z.strictObject({
     .refine((operations) => Math.abs(sum(operations.map((one) => one.share)) - 1) < 1e-9, {
       error: "the shares of the operations must add up to 1",
     }),
+  evidence: z.array(
+    z.strictObject({
+      id: z.string().regex(/^[a-z0-9-]+$/),
+      label: z.string().min(1),
+      required: z.enum(["always", "heavy", "never"]),
+      isGrowth: z.boolean().exactOptional(),
+    }),
+  ),
   sideRequests: z.int().nonnegative(),
   sideCommands: z.int().nonnegative(),
 });

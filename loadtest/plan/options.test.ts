@@ -19,6 +19,7 @@ const META: JourneyMeta = {
     { id: "a", label: "A", kind: "read", share: 0.75, storeCommands: 2 },
     { id: "b", label: "B", kind: "write", share: 0.25, storeCommands: 8 },
   ],
+  evidence: [],
   sideRequests: 10,
   sideCommands: 900,
 };

@@ -27,10 +27,26 @@ export interface OperationMeta {
   readonly storeCommands: number;
 }
 
+/**
+ * Something that the lab counts to show that a load exercised what defines the pattern, such as cache misses. A session
+ * in which a required count is zero is invalid.
+ */
+export interface EvidenceMeta {
+  readonly id: string;
+  /** A plural noun phrase that follows the count: `cache misses`. */
+  readonly label: string;
+  /** `heavy`: only the heavy tier is long enough. `never`: the count depends on how the target is configured. */
+  readonly required: "always" | "heavy" | "never";
+  /** Whether each of these adds to the stored data. */
+  readonly isGrowth?: boolean;
+}
+
 export interface JourneyMeta {
   readonly pattern: PatternId;
   /** The workload in one sentence: mix, key distribution, sizes. */
   readonly workload: string;
+  /** Increment it whenever the requests change, so that `--compare` skips earlier runs. Default: 1. */
+  readonly workloadVersion?: number;
   /** What is verified, in one sentence. */
   readonly verifies: string;
   readonly consistency: ConsistencyLevel;
@@ -41,6 +57,7 @@ export interface JourneyMeta {
    */
   readonly judgedBy?: "versions" | "tokens";
   readonly operations: readonly OperationMeta[];
+  readonly evidence: readonly EvidenceMeta[];
   /** Whether deleting the data needs an API key with the scope `admin`. */
   readonly needsAdmin?: boolean;
   /** Requests of setup, verification and clean-up together, as an upper estimate. */

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   asideLine,
+  countsLine,
   type Finding,
   findingLine,
   type Observation,
@@ -46,9 +47,12 @@ describe("lines", () => {
     const history: Observation[] = [{ kind: "write", key: "k", version: 3, token: 4 }];
     const obtained = ["a=b,c", ""];
     const lines = [findingLine(finding), asideLine(12, history), asideLine(13, [])];
-    expect(parseOutput([...lines, obtainedLine(obtained)].join("\n"))).toEqual({
+    expect(
+      parseOutput([...lines, countsLine({ tables: 3 }), obtainedLine(obtained)].join("\n")),
+    ).toEqual({
       records: [],
       findings: [finding],
+      counts: { tables: 3 },
       obtained,
       notes: [],
       asides: [

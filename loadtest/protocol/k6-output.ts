@@ -3,8 +3,9 @@
  * The lines that a journey prints while k6 runs. The lab reads them.
  *
  * ```
- * r,index,startMs,elapsedMs,durationUs,operation,status,error,trips,storeRequests,objectTrips,history
+ * r,index,startMs,elapsedMs,durationUs,operation,status,error,trips,storeRequests,objectTrips,history,event
  * f,{"name":…,"checked":…,"violations":[…]}             a result of the verification
+ * c,{"tables":3}        evidence that the verification counted
  * o,atMs,history        writes before the load, acknowledged by atMs; or reads after it, begun at atMs
  * s,["…"]               what the setup obtained from the service
  * ```
@@ -42,7 +43,12 @@ export interface RequestRecord {
   readonly storeRequests: number;
   readonly objectTrips: number;
   readonly history: readonly Observation[];
+  /** The ID of the journey's evidence that this request counts toward. */
+  readonly event?: string | undefined;
 }
+
+/** Counts of a journey's evidence, by ID. */
+export type Counts = Readonly<Record<string, number>>;
 
 export interface Finding {
   readonly name: string;
@@ -66,6 +72,7 @@ export interface Observed {
 export interface Output {
   readonly records: RequestRecord[];
   readonly findings: Finding[];
+  readonly counts: Record<string, number>;
   /** Writes before the load, and reads after it. */
   readonly asides: Observed[];
   readonly obtained: string[];
@@ -77,11 +84,13 @@ const NOTES_MAX = 20;
 
 export function requestLine(record: RequestRecord): string {
   const { index, startMs, elapsedMs, durationUs, operation, status, error } = record;
-  const { trips, storeRequests, objectTrips, history } = record;
-  return `r,${index},${startMs},${elapsedMs},${durationUs},${operation},${status},${error ?? ""},${trips},${storeRequests},${objectTrips},${historyText(history)}`;
+  const { trips, storeRequests, objectTrips, history, event = "" } = record;
+  return `r,${index},${startMs},${elapsedMs},${durationUs},${operation},${status},${error ?? ""},${trips},${storeRequests},${objectTrips},${historyText(history)},${event}`;
 }
 
 export const findingLine = (finding: Finding): string => `f,${JSON.stringify(finding)}`;
+
+export const countsLine = (counts: Counts): string => `c,${JSON.stringify(counts)}`;
 
 export const asideLine = (atMs: number, history: readonly Observation[]): string =>
   `o,${atMs},${historyText(history)}`;
@@ -89,12 +98,21 @@ export const asideLine = (atMs: number, history: readonly Observation[]): string
 export const obtainedLine = (values: readonly string[]): string => `s,${JSON.stringify(values)}`;
 
 export function parseOutput(text: string): Output {
-  const output: Output = { records: [], findings: [], asides: [], obtained: [], notes: [] };
+  const output: Output = {
+    records: [],
+    findings: [],
+    counts: {},
+    asides: [],
+    obtained: [],
+    notes: [],
+  };
   for (const line of text.split("\n")) {
     const fields = line.split(",");
     const [kind, atMs, history = ""] = fields;
-    if (kind === "r" && fields.length === 12) output.records.push(parseRequest(fields));
+    if (kind === "r" && fields.length === 13) output.records.push(parseRequest(fields));
     else if (kind === "f" && line.endsWith("}")) output.findings.push(JSON.parse(line.slice(2)));
+    else if (kind === "c" && line.endsWith("}"))
+      Object.assign(output.counts, JSON.parse(line.slice(2)));
     else if (kind === "s" && line.endsWith("]")) output.obtained.push(...JSON.parse(line.slice(2)));
     else if (kind === "o") {
       const times = { startMs: Number(atMs), endMs: Number(atMs) };
@@ -118,6 +136,7 @@ function parseRequest(fields: readonly string[]): RequestRecord {
     storeRequests: at(9),
     objectTrips: at(10),
     history: parseHistory(fields[11] ?? ""),
+    event: fields[12] || undefined,
   };
 }
 

@@ -1,4 +1,4 @@
-/** @module A run's results as small files for other programs. `docs/benchmarks.md` describes them. */
+/** @module A run's results as small files for other programs. `loadtest/README.md` describes them. */
 
 import type { Comparison } from "../statistics/compare.ts";
 import { type Advice, figureNames } from "./advice.ts";

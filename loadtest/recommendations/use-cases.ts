@@ -89,7 +89,10 @@ export const JOBS: readonly Job[] = [
     id: "messages",
     need: "messages",
     patterns: [
-      ["line-streams", "At-least-once delivery per group, ordered per key. Cheap in batches."],
+      [
+        "line-streams",
+        "At-least-once delivery per group, optionally ordered per key. Cheap in batches.",
+      ],
     ],
     otherwise: product("line-streams", "each message is an independent job"),
   },

@@ -1,6 +1,7 @@
 /** @module Charts as parts of the page, and as files of their own. */
 import { type Chart, chartSvg } from "./charts/draw.ts";
-import { element, escaped, type Markup, trusted } from "./markup.ts";
+import { element, join, type Markup, trusted } from "./markup.ts";
+import { REFERENCE_SOURCE } from "./reference-figures.ts";
 import { themeCss } from "./theme.ts";
 
 /** The style sheet shows one of the two drawings. */
@@ -17,18 +18,32 @@ export function figure(chart: Chart): Markup {
 
 /** Wider drawings take both columns of the page. */
 const WHOLE_FROM = 500;
-/** Room for the title. */
 const TITLE_PX = 28;
+const LEGEND_PX = 22;
+const PADDING_PX = 12;
 
-/** A chart in its own file contains the styles that it otherwise gets from the page. */
-export function chartFile({ title, note, wide }: Chart): string {
-  const { width, height, content } = wide;
-  const box = `0 ${-TITLE_PX} ${width} ${height + TITLE_PX}`;
-  const style = `${themeCss("svg")}svg{background:var(--paper)}`;
-  const heading = element(
-    "text",
-    { y: 15 - TITLE_PX, "font-size": 15, "font-weight": 600, "text-anchor": "start" },
-    title,
-  );
-  return `<svg xmlns="http://www.w3.org/2000/svg" class="chart" viewBox="${box}" width="${width}"><title>${escaped(title)}</title><desc>${escaped(note)}</desc><style>${trusted(style).markup}</style>${heading.markup}${content.markup}</svg>\n`;
+/**
+ * Renders a chart as a standalone file, with its title, legend and styles. It paints its own background, so that it is
+ * legible as an image on any page.
+ */
+export function chartFile({ title, note, wide, referenceMark }: Chart): string {
+  const width = wide.width + 2 * PADDING_PX;
+  const height = TITLE_PX + wide.height + (referenceMark === null ? 0 : LEGEND_PX) + 2 * PADDING_PX;
+  const [x, y] = [-PADDING_PX, -TITLE_PX - PADDING_PX];
+  const start = { "text-anchor": "start" };
+  const content = join([
+    element("title", {}, title),
+    element("desc", {}, note),
+    element("style", {}, trusted(themeCss("svg"))),
+    element("rect", { x, y, width, height, fill: "var(--paper)" }),
+    element("text", { ...start, y: 15 - TITLE_PX, "font-size": 15, "font-weight": 600 }, title),
+    wide.content,
+    referenceMark &&
+      element(
+        "text",
+        { ...start, y: wide.height + LEGEND_PX - 4, fill: "var(--reference)" },
+        `${referenceMark} Reference: ${REFERENCE_SOURCE.stack}, on another machine`,
+      ),
+  ]);
+  return `<svg xmlns="http://www.w3.org/2000/svg" class="chart" viewBox="${x} ${y} ${width} ${height}" width="${width}" height="${height}">${content.markup}</svg>\n`;
 }

@@ -19,7 +19,12 @@ import { chartsNote, referenceSection } from "./sections/reference-comparison.ts
 import { sdkSection } from "./sections/sdk-comparison.ts";
 import { firstScreen } from "./sections/summary.ts";
 import { section } from "./sections/table.ts";
-import { errorsSection, reliabilitySection, verificationSection } from "./sections/verification.ts";
+import {
+  errorsSection,
+  evidenceSection,
+  reliabilitySection,
+  verificationSection,
+} from "./sections/verification.ts";
 import { themeCss } from "./theme.ts";
 
 export interface Report {
@@ -69,6 +74,7 @@ function pageBody(guide: Guide, charts: readonly Chart[]): Markup {
       chartsNote(results),
       element("div", { class: "charts" }, ...charts.map(figure)),
     ),
+    evidenceSection(patterns),
     section(
       "details",
       "Details",

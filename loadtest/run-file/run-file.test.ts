@@ -62,7 +62,7 @@ describe("the run file", () => {
   });
 
   it("refuses an unknown version and an unknown field", ({ expect }) => {
-    expect(() => parseRun(JSON.stringify({ ...run, version: 4 }), "x")).toThrow(/version/);
+    expect(() => parseRun(JSON.stringify({ ...run, version: 5 }), "x")).toThrow(/version/);
     expect(() => parseRun(JSON.stringify({ ...run, apiKey: "secret" }), "x")).toThrow(/apiKey/);
   });
 

@@ -5,7 +5,7 @@
  *
  * 1. It contains no absolute path, no key, no token and no stored value.
  * 2. It contains every single request, in columns (see `requests`), so any statistic can be computed later.
- * 3. If the format changes, `version` rises. Version 2 lacks the fields marked "Since version 3". Runs of version 1
+ * 3. If the format changes, `version` rises. Earlier versions lack the fields marked "Since version …". Runs of version 1
  *    (`version-1.ts`) are converted when they are read.
  */
 import * as z from "zod";
@@ -14,7 +14,7 @@ import { CONSISTENCY_LEVELS } from "../protocol/journey-meta.ts";
 import { TIER_IDS } from "../protocol/tiers.ts";
 
 export const RUN_FORMAT = "edge-kv-patterns/run";
-export const RUN_VERSION = 3;
+export const RUN_VERSION = 4;
 
 const patternId = z.enum(PATTERNS.map((pattern) => pattern.id));
 const count = z.int().nonnegative();
@@ -31,6 +31,8 @@ const pattern = z.strictObject({
   title: z.string(),
   promise: z.string(),
   workload: z.string(),
+  /** Since version 4. Earlier runs had workload 1. */
+  workloadVersion: z.int().positive().optional(),
   verifies: z.string(),
   consistency: z.enum(CONSISTENCY_LEVELS),
   operations: z.array(operation).min(1),
@@ -153,6 +155,8 @@ const session = z.strictObject({
     .array(z.strictObject({ id: z.string(), requests: count, commands: count.nullable() }))
     .nullable(),
   findings: z.array(finding).readonly(),
+  /** Since version 4: counts that show what the requests exercised, including those of the warm-up. */
+  evidence: z.array(z.strictObject({ label: z.string(), count, isGrowth: z.boolean() })).optional(),
   resources: resources.nullable(),
   /** What the pattern did wrong: errors, wrong answers, data that does not hold. One sentence for each. */
   failures: z.array(z.string()),
@@ -240,7 +244,7 @@ const discardedAttempt = planned.extend({ part: count, reason: z.string() });
 
 export const runSchema = z.strictObject({
   format: z.literal(RUN_FORMAT),
-  version: z.literal([2, RUN_VERSION]),
+  version: z.literal([2, 3, RUN_VERSION]),
   id: z.string().regex(/^[\w.-]+$/),
   startedAt: z.iso.datetime(),
   seed: z.int(),

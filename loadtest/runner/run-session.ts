@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signals.ts";
 import { judgeHistory, type Page } from "../checks/check-consistency.ts";
+import { checkEvidence } from "../checks/check-evidence.ts";
 import { doubtsOf, judgeAnswers } from "../checks/check-session.ts";
 import { type SendLoad, scheduleOf, type WantedLoad } from "../plan/plan.ts";
 import type { Output, RequestRecord } from "../protocol/k6-output.ts";
@@ -91,6 +92,11 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
   });
   const findings = [...stored, ...history.findings];
   const doubts = doubtsOf({ loads, findings, resources, gaps, isComplete: verified !== null });
+  const coverage = checkEvidence(journey.meta.evidence, {
+    records,
+    loads,
+    counts: verified?.counts ?? {},
+  });
   const measured = loads.reduce((sum, { requests }) => sum + requests.endStepMs.length, 0);
   const session: Session = {
     pattern: journey.meta.pattern,
@@ -101,9 +107,10 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
     cost: costByOperation(records),
     stores,
     findings,
+    evidence: coverage.evidence,
     resources,
     failures,
-    doubts: [...doubts, ...unjudged],
+    doubts: [...doubts, ...unjudged, ...coverage.doubts],
   };
   return { session, notes: outputs.flatMap(({ notes }) => notes), pages: history.pages };
 }

@@ -63,6 +63,18 @@ describe("comparing runs", () => {
     );
   });
 
+  it("skips a pattern whose workload has changed, and says so", ({ expect }) => {
+    const { run: slow } = run(100, { slower: { leaderboard: 4, "coordinator-ring": 4 } });
+    const changed = slow.patterns.map((one) =>
+      one.id === "leaderboard" ? { ...one, workloadVersion: 2 } : one,
+    );
+    const { rows, caveats } = compareRuns(resultsOf({ ...slow, patterns: changed }), run(1));
+    expect(new Set(rows.map(({ pattern }) => pattern))).toEqual(new Set(["coordinator-ring"]));
+    expect(caveats).toEqual([
+      expect.stringMatching(/^leaderboard is not compared, because its workload differs/),
+    ]);
+  });
+
   it("explains why two runs should not be compared", ({ expect }) => {
     const before = run(1);
     const fingerprint = { ...before.run.fingerprint, cpuModel: "Other", calibrationMs: 40 };

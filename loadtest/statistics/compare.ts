@@ -39,16 +39,25 @@ export interface Comparison {
   readonly notDistinguishable: number;
   /** False: no difference in speed is named, because something else may have changed the numbers of a run. */
   readonly isTrusted: boolean;
+  /** The patterns that have no rows because the runs sent them different workloads. */
+  readonly skipped: readonly PatternId[];
   /** Why the numbers should not be compared, if so. */
   readonly caveats: readonly string[];
 }
 
 export function compareRuns(now: Results, before: Results): Comparison {
   const isTrusted = !isDoubtful(now.run) && !isDoubtful(before.run);
-  const rows = now.patterns.flatMap((result) => {
+  const pairs = now.patterns.flatMap((result) => {
     const earlier = before.patterns.find(({ pattern }) => pattern.id === result.pattern.id);
-    return earlier === undefined ? [] : rowsOf(result, earlier, isTrusted);
+    return earlier === undefined ? [] : [{ id: result.pattern.id, result, earlier }];
   });
+  const workload = ({ pattern }: PatternResult) => pattern.workloadVersion ?? 1;
+  const skipped = pairs
+    .filter(({ result, earlier }) => workload(result) !== workload(earlier))
+    .map(({ id }) => id);
+  const rows = pairs.flatMap(({ id, result, earlier }) =>
+    skipped.includes(id) ? [] : rowsOf(result, earlier, isTrusted),
+  );
   const count = (wanted: Compared["difference"]) =>
     rows.filter(({ difference }) => difference === wanted).length;
   return {
@@ -58,7 +67,14 @@ export function compareRuns(now: Results, before: Results): Comparison {
     better: count("better"),
     notDistinguishable: count("none"),
     isTrusted,
-    caveats: caveatsOf(now, before),
+    skipped,
+    caveats: [
+      ...skipped.map(
+        (id) =>
+          `${id} is not compared, because its workload differs between the runs. Measure a new baseline.`,
+      ),
+      ...caveatsOf(now, before),
+    ],
   };
 }
 

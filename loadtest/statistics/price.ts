@@ -20,11 +20,12 @@ const KEYS: Readonly<Record<string, SameWork>> = { read: ["read", 1], write: ["w
 const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> = {
   "coordinator-ring": KEYS,
   "quorum-consistency": KEYS,
-  "bloom-sstable": KEYS,
+  "bloom-sstable": { ...KEYS, insert: ["write", 1], reread: ["read", 1], miss: ["read", 1] },
   "sharding-replica": { get: ["read", 1], put: ["write", 1], mget: ["read", 1] },
   "distributed-lock": {
     acquire: ["acquire and release", 0.5],
     release: ["acquire and release", 0.5],
+    contend: ["acquire and release", 0.5],
     // Both write one row.
     check: ["extend a lease", 1],
   },
@@ -52,6 +53,7 @@ const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> 
     produce: ["send a message", 1],
     poll: ["receive and acknowledge one", 0.5],
     ack: ["receive and acknowledge one", 0.5],
+    nack: ["receive and acknowledge one", 0.5],
   },
 };
 

@@ -4,9 +4,10 @@
  * agree.
  */
 import { type TierId, WORKING_PART } from "../protocol/tiers.ts";
-import type { MeasuredPattern, Outage, Run } from "../run-file/schema.ts";
+import type { MeasuredPattern, Outage, Run, Session } from "../run-file/schema.ts";
 import { type CapacityResult, capacityOf } from "./capacity.ts";
 import { type ErrorCount, errorsOf } from "./errors.ts";
+import { whole } from "./format.ts";
 import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
 import { type LoadNumbers, type Repeated, repeatsOf, sumOf, wrongPart } from "./load-numbers.ts";
 import { usdPerMillion } from "./price.ts";
@@ -46,6 +47,8 @@ export interface PatternResult {
   /** Checks of stored data and histories, and how many failed. */
   readonly checked: number;
   readonly violations: number;
+  /** What the last session of the heaviest tier exercised. Empty in runs before version 4. */
+  readonly evidence: NonNullable<Session["evidence"]>;
   readonly outage: Outage | null;
   /** Estimated cost of a million requests of this mix in a deployment, in US dollars; `null`: not counted. */
   readonly usdPerMillion: number | null;
@@ -97,6 +100,10 @@ export function resultsOf(run: Run): Results {
   };
 }
 
+/** `20,000 new keys, 2 compactions` */
+export const evidenceText = ({ evidence }: PatternResult): string =>
+  evidence.map(({ count, label }) => `${whole(count)} ${label}`).join(", ");
+
 export const atWork = ({ steady }: PatternResult): SteadyResult | null =>
   steady.find(({ part }) => part === WORKING_PART) ?? null;
 
@@ -123,6 +130,9 @@ function resultOf(run: Run, pattern: MeasuredPattern): PatternResult {
     failures: [...new Set(sessions.flatMap((session) => session.failures))],
     checked: sumOf(findings, ({ checked }) => checked),
     violations: sumOf(findings, ({ violations }) => violations.length),
+    evidence:
+      sessions.findLast(({ loads }) => loads.some(({ tier }) => tier === response.at(-1)?.tier))
+        ?.evidence ?? [],
     outage: run.outages.find((outage) => outage.pattern === pattern.id) ?? null,
     usdPerMillion: usdPerMillion(pattern, sessions, response[0]?.meanMs.value ?? 0),
     operations: pattern.operations.map(({ label, share }, operation) => {

@@ -7,6 +7,7 @@
  * |---|---|
  * | `wrong` | one answer of each load is wrong |
  * | `goes-back` | a read returns an older version than an earlier read, while the write is still in progress |
+ * | `no-ranks` | no request reads a rank, which the leaderboard's journey requires as evidence |
  * | `fails` | ends at once, without a request |
  * | `hangs` | from the second session on, no load ends; its pid is in `FAKE_K6_PID`, and a file beside it shows the clean-up |
  */
@@ -66,6 +67,7 @@ function linesOf({ first, requests }: Schedule, startMs: number): string[] {
       storeRequests: 1,
       objectTrips: 1,
       history: seen(index),
+      event: FAKE_K6 === "no-ranks" || index % 2 === 0 ? "raised" : "ranked",
     });
   });
 }

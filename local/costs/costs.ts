@@ -8,16 +8,13 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { replaceOrThrow } from "../../shared/testing/program-edits.ts";
+import { replaceBlocks } from "../../shared/testing/program-edits.ts";
 import { readCommandLine } from "../command/command-line.ts";
 import { ROOT } from "../command/install-location.ts";
 import { adviceText, costsText, logsText } from "./docs-table.ts";
 import { type Measured, measureOperations } from "./measure.ts";
 import { measureConsumer } from "./measure-consumer.ts";
 import { CONSUMER_COUNTS, COUNTS, readRecordedCounts } from "./recorded-counts.ts";
-
-const block = (name: string) =>
-  new RegExp(`(?<=<!-- ${name} -->\\n\\n).*?(?=\\n\\n<!-- end of ${name} -->)`, "s");
 
 export interface Page {
   readonly path: string;
@@ -28,11 +25,7 @@ export interface Page {
 export function costsPageWith(measured: Measured): Page {
   const path = join(ROOT, "docs", "costs.md");
   const blocks = { advice: adviceText(measured), costs: costsText(measured), logs: logsText() };
-  const text = Object.entries(blocks).reduce(
-    (changed, [name, content]) => replaceOrThrow(changed, block(name), content),
-    readFileSync(path, "utf8"),
-  );
-  return { path, text };
+  return { path, text: replaceBlocks(readFileSync(path, "utf8"), blocks) };
 }
 
 if (import.meta.main) {

@@ -70,6 +70,12 @@ export const storeKeyCalls = (store: string, key: string): ValueCalls => ({
   delete: at("DELETE /bloom-sstable/stores/{store}/keys/{key}", { store, key }),
 });
 
+export const storeCalls = (store: string) => ({
+  list: at("GET /bloom-sstable/stores/{store}/keys", { store }),
+  batch: at("POST /bloom-sstable/stores/{store}/batch", { store }),
+  stats: at("GET /bloom-sstable/stores/{store}/stats", { store }),
+});
+
 export const itemCalls = (id: string): ValueCalls => ({
   get: at("GET /cache-aside/items/{id}", { id }),
   put: at("PUT /cache-aside/items/{id}", { id }),
@@ -146,6 +152,7 @@ export const groupCalls = (topic: string, group: string, consumer = "") => ({
   create: at("PUT /line-streams/topics/{topic}/groups/{group}", { topic, group }),
   poll: at("POST /line-streams/topics/{topic}/groups/{group}/poll", { topic, group }),
   ack: at("POST /line-streams/topics/{topic}/groups/{group}/ack", { topic, group }),
+  nack: at("POST /line-streams/topics/{topic}/groups/{group}/nack", { topic, group }),
   leave: at("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
     topic,
     group,

@@ -28,3 +28,14 @@ export function replaceClockReads(source: string, time: string): string {
   }
   return parts.join(time);
 }
+
+/** Fills the generated sections of a Markdown page, each of which lies between `<!-- name -->` and `<!-- end of name -->`. */
+export function replaceBlocks(page: string, blocks: Readonly<Record<string, string>>): string {
+  return Object.entries(blocks).reduce((text, [name, content]) => {
+    const block = new RegExp(
+      `(?<=<!-- ${name} -->\\n\\n).*?(?=\\n\\n<!-- end of ${name} -->)`,
+      "s",
+    );
+    return replaceOrThrow(text, block, content);
+  }, page);
+}

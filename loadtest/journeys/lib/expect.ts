@@ -12,6 +12,7 @@ export type Fields = Record<string, unknown>;
 export interface Judged {
   readonly wrong: string | null;
   readonly history?: readonly Observation[];
+  readonly event?: string | undefined;
 }
 
 /** Asks `judge` if the status is an expected one and the body a JSON object. */
@@ -27,9 +28,15 @@ export function judged(
   return { reply, ...judge(body) };
 }
 
+/** The fields of a JSON response, or none if it is not an object. */
+export function bodyFields(reply: Reply | undefined): Fields {
+  const body = reply?.json();
+  return isObject(body) ? body : {};
+}
+
 /** The objects in a list of the reply; none if there is no such list. */
 export function listIn(reply: Reply | undefined, field: string): Fields[] {
-  const list = Object(reply?.json())[field];
+  const list = bodyFields(reply)[field];
   return Array.isArray(list) ? list.filter(isObject) : [];
 }
 

@@ -18,6 +18,8 @@ import type { Options } from "k6/options";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import {
   asideLine,
+  type Counts,
+  countsLine,
   type Finding,
   findingLine,
   type Observation,
@@ -46,12 +48,16 @@ export interface Outcome {
   /** What is wrong with the answer: a short code, a colon, the detail. `null`: nothing. */
   readonly wrong: string | null;
   readonly history?: readonly Observation[];
+  /** The ID of the entry in `meta.evidence` that this request counts toward. */
+  readonly event?: string | undefined;
 }
 
 export interface Verification {
   readonly findings: readonly Finding[];
   /** Reads after the load. They must show the last acknowledged writes. */
   readonly final: readonly Observation[];
+  /** Evidence that no single response shows, such as a store's statistics. */
+  readonly counts?: Counts;
 }
 
 export interface Journey {
@@ -135,9 +141,14 @@ export function defineJourney(journey: Journey) {
       if (task === null || task.kind === "verify") {
         const indexes = task?.indexes ?? firstIndexes(settings.requests);
         const startMs = Date.now();
-        const { findings, final } = journey.verify(service, { ...run, indexes }, obtained);
+        const {
+          findings,
+          final,
+          counts = {},
+        } = journey.verify(service, { ...run, indexes }, obtained);
         for (const finding of findings) report(finding, task === null);
         say(asideLine(startMs, final));
+        say(countsLine(counts));
       }
       if (task === null || task.kind === "clean-up") journey.cleanUp(service, run, obtained);
     },
@@ -212,6 +223,7 @@ function record(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) 
     storeRequests: cost ? Number(cost[2]) : -1,
     objectTrips: Number(reply.header("Kv-Object-Trips")),
     history: outcome.history ?? [],
+    event: outcome.event,
   };
 }
 

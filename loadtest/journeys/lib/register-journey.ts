@@ -11,7 +11,7 @@ import { pick, zipf } from "../../protocol/zipf.ts";
 import { isValue, valueFor } from "../models/values.ts";
 import type { Client, Reply } from "./client.ts";
 import { finding, type Judged, range, require, wrongStatus } from "./expect.ts";
-import type { Run } from "./journey.ts";
+import type { Outcome, Run } from "./journey.ts";
 
 /** The common part of the `meta` of those with linearizable keys. */
 export const REGISTER_WORKLOAD = {
@@ -23,22 +23,34 @@ export const REGISTER_WORKLOAD = {
   judgedBy: "tokens",
 } as const satisfies Partial<JourneyMeta>;
 
-const READ = 0;
+const [READ, WRITE] = [0, 1];
 /** Keys that the verification creates and deletes. */
 const ABSENT = 20;
 const SALT = { operation: 1, key: 2 } as const;
 
 export const keyName = (run: Run, key: number): string => `lab-${run.id}-${key}`;
 
-/** @param meta its operations must be a read and a write, in this order */
+interface RegisterOptions {
+  readonly calls: (name: string, run: Run) => ValueCalls;
+  readonly keys?: number;
+  /** Names the evidence that a successful request counts toward. */
+  readonly event?: (kind: "read" | "write", reply: Reply) => string | undefined;
+}
+
+/** Counts the reads and writes for which the Worker sent several store requests, as replication requires. */
+export const replicationEvent = (kind: "read" | "write", reply: Reply): string | undefined =>
+  Number(/requests=(\d+)/.exec(reply.header("Kv-Cost") ?? "")?.[1]) > 1
+    ? `replicated-${kind}`
+    : undefined;
+
+/** @param meta its first two operations must be a read and a write, in this order */
 export function registerJourney(
   meta: JourneyMeta,
-  callsOf: (name: string) => ValueCalls,
-  keys = 500,
+  { calls: namedCalls, keys = 500, event }: RegisterOptions,
 ) {
   const shares = meta.operations.map((operation) => operation.share);
   const keyRank = zipf(keys);
-  const calls = (run: Run, key: number) => callsOf(keyName(run, key));
+  const calls = (run: Run, key: number) => namedCalls(keyName(run, key), run);
   const put = (run: Run, key: number, write: number): Call => ({
     ...calls(run, key).put(valueFor(run.seed, key, write)),
     idempotencyKey: `${keyName(run, key)}-${write}`,
@@ -53,6 +65,16 @@ export function registerJourney(
       final: reads.flatMap(({ history }) => history ?? []),
     };
   };
+  /** Sends request `index` as a read or a write of a key that the setup created. */
+  const send = (service: Client, run: Run, index: number, kind: "read" | "write"): Outcome => {
+    const key = keyRank(unit(run.seed, index, SALT.key));
+    const write = index + 1;
+    const reply = service.send(kind === "read" ? calls(run, key).get() : put(run, key, write));
+    const sent = { operation: kind === "read" ? READ : WRITE, reply, event: event?.(kind, reply) };
+    if (kind === "read") return { ...sent, ...judge.read(run, key, reply) };
+    const wrong = wrongStatus(reply, [200]);
+    return { ...sent, ...(wrong ? { wrong } : judge.seen("write", reply, { key, write })) };
+  };
   return {
     meta,
     setup: (service: Client, run: Run) =>
@@ -60,18 +82,10 @@ export function registerJourney(
         require(reply, [200, 201], `writing key ${key}`);
         return judge.seen("write", reply, { key, write: 0 }).history ?? [];
       }),
+    send,
     request(service: Client, run: Run, index: number) {
-      const key = keyRank(unit(run.seed, index, SALT.key));
       const operation = pick(shares, unit(run.seed, index, SALT.operation));
-      const write = index + 1;
-      const reply = service.send(operation === READ ? calls(run, key).get() : put(run, key, write));
-      if (operation === READ) return { operation, reply, ...judge.read(run, key, reply) };
-      const wrong = wrongStatus(reply, [200]);
-      return {
-        operation,
-        reply,
-        ...(wrong ? { wrong } : judge.seen("write", reply, { key, write })),
-      };
+      return send(service, run, index, operation === READ ? "read" : "write");
     },
     readAll,
     verify(service: Client, run: Run) {

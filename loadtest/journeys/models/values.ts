@@ -1,12 +1,13 @@
-/** @module The values of the journeys with keys. Each names its key and the write that it comes from, and has about 250 bytes. */
+/** @module The values that the key-value journeys store. Each identifies its key and the write that produced it. */
 import { hash32 } from "../../protocol/random.ts";
 
+/** Makes a value of about 250 bytes. */
 const PAYLOAD_WORDS = 30;
 const SALT = 3;
 
 export interface Value {
   readonly key: number;
-  /** Write 0 of a key comes from the setup, write n + 1 from request n. */
+  /** Write 0 of a key comes from the setup, and write n + 1 from request n. */
   readonly write: number;
   readonly payload: string;
 }
@@ -16,8 +17,10 @@ export function valueFor(seed: number, key: number, write: number): Value {
   return { key, write, payload: word.padStart(7, "0").repeat(PAYLOAD_WORDS) };
 }
 
-/** Whether a load with this seed could have written it. */
+/** Whether a load with this seed could have written `found`. */
 export function isValue(seed: number, found: unknown): found is Value {
-  const { key, write, payload } = Object(found);
+  if (typeof found !== "object" || found === null) return false;
+  const { key, write, payload }: Partial<Record<keyof Value, unknown>> = found;
+  if (typeof key !== "number" || typeof write !== "number") return false;
   return Number.isInteger(write) && payload === valueFor(seed, key, write).payload;
 }

@@ -18,6 +18,7 @@ export const meta = {
     { id: "check", label: "Our limiter", kind: "write", share: 0.5, storeCommands: 6 },
     { id: "upstash", label: "@upstash/ratelimit", kind: "write", share: 0.5, storeCommands: 6 },
   ],
+  evidence: [],
   sideRequests: 510,
   sideCommands: 3_100,
 } as const satisfies JourneyMeta;

@@ -50,7 +50,8 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
     byLoad(patterns, {
       id: "3-throughput-by-load",
       title: "Responses per second by number of requests",
-      estimate: ({ perSecond }) => perSecond,
+      note: trendNote(patterns),
+      value: ({ perSecond }) => perSecond.value,
       reference: ({ perSecond }) => perSecond,
       unit: "/s",
       text: whole,
@@ -70,20 +71,22 @@ export function chartsOf({ patterns, limit }: Results): Chart[] {
       row: tailRow,
       reference: ({ p95Ms, p99Ms }) => [p95Ms, p99Ms],
     }),
-    barChart(patterns, {
+    byLoad(patterns, {
       id: "6-memory",
-      title: "Worker memory",
-      note: "Peak resident memory of the Worker's process. ◆ is the reference's largest container.",
-      better: "lower",
-      row: ({ workerMib: mib }) =>
-        mib === null ? NOT_SAMPLED : { ends: [mib], label: `${whole(mib)} MiB` },
-      reference: ({ memoryMib }) => [memoryMib],
+      title: "Worker memory by number of requests",
+      note: "Peak resident memory of the Worker's process, and of the reference's largest container. The scale is logarithmic.",
+      value: ({ workerMib }) => workerMib,
+      reference: ({ memoryMib }) => memoryMib,
+      unit: " MiB",
+      text: whole,
+      isLogarithmic: true,
     }),
     priceChart(patterns),
     byLoad(patterns, {
       id: "7-response-time-by-load",
       title: "Mean response time by number of requests",
-      estimate: ({ meanMs }) => meanMs,
+      note: trendNote(patterns),
+      value: ({ meanMs }) => meanMs.value,
       reference: ({ meanMs }) => meanMs,
       unit: " ms",
       text: ms,
@@ -157,10 +160,23 @@ function tailRow({ p95Ms, p99Ms }: ResponseResult): Omit<Row, "name"> {
   return { ends, label };
 }
 
-interface ByLoad extends Pick<Chart, "id" | "title"> {
+/** Only some journeys add data, so a flat line shows more for them than for the others. */
+function trendNote(patterns: readonly PatternResult[]): string {
+  const growing = patterns
+    .filter(({ evidence }) => evidence.some(({ isGrowth, count }) => isGrowth && count > 0))
+    .map(({ pattern }) => pattern.id);
+  const flat = "A flat line means that the pattern keeps its speed over a long series of requests.";
+  return growing.length === 0
+    ? flat
+    : `${flat} The stored data grows for ${new Intl.ListFormat("en").format(growing)}, so there it also means that the pattern does not slow down as its data grows.`;
+}
+
+interface ByLoad extends Pick<Chart, "id" | "title" | "note"> {
+  readonly isLogarithmic?: boolean;
   readonly unit: string;
   text(value: number): string;
-  estimate(response: ResponseResult): Estimate;
+  /** `null`: not sampled. */
+  value(response: ResponseResult): number | null;
   reference(figures: ReferenceFigures): number;
 }
 
@@ -169,10 +185,10 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
   const measured = patterns.filter(({ response }) => response.length > 0);
   const hasOneLoad = measured.every(({ response }) => response.length === 1);
   const panels = measured.map(({ pattern, response }): Panel => {
-    const points = response.map((one) => ({
-      step: STEPS[one.tier],
-      value: chart.estimate(one).value,
-    }));
+    const points = response.flatMap((one) => {
+      const value = chart.value(one);
+      return value === null ? [] : [{ step: STEPS[one.tier], value }];
+    });
     const reference = TIERS.flatMap(({ id }) =>
       referenceOf(pattern.id, id, response[0]?.callers).map((figures) => ({
         step: STEPS[id],
@@ -181,7 +197,10 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
     );
     return {
       name: pattern.id,
-      note: `${points.map(({ value }) => chart.text(value)).join(" → ")}${chart.unit}`,
+      note:
+        points.length === 0
+          ? NOT_SAMPLED.label
+          : `${points.map(({ value }) => chart.text(value)).join(" → ")}${chart.unit}`,
       lines: [
         { style: "reference", points: reference },
         { style: "main", points },
@@ -192,9 +211,13 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
     id: chart.id,
     title: chart.title,
     note: hasOneLoad
-      ? "This run measured one tier. Use --tier all to measure all three."
-      : "A flat line means that the pattern does not slow down as its data grows.",
-    ...panelsChart(panels, { steps: Object.values(STEPS), stepLabel: "requests" }),
+      ? `${chart.note} This run measured one tier. Use --tier all to measure all three.`
+      : chart.note,
+    ...panelsChart(panels, {
+      steps: Object.values(STEPS),
+      stepLabel: "requests",
+      isLogarithmic: chart.isLogarithmic ?? false,
+    }),
   };
 }
 

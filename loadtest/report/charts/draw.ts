@@ -16,6 +16,8 @@ export interface Chart {
   readonly note: string;
   /** The numbers in words, for those who do not see the drawing. */
   readonly alternative: string;
+  /** How the chart marks the reference figures, if it has any. */
+  readonly referenceMark: "◆" | "– –" | null;
   readonly wide: Drawing;
   readonly narrow: Drawing;
 }

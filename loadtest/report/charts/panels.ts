@@ -44,16 +44,21 @@ export interface Axes {
 
 const WIDE = 840;
 const PANEL_PX = 132;
-/** Ticks of a logarithmic axis, in milliseconds. */
+/** Ticks of a logarithmic axis. */
 const POWERS = [0.1, 1, 10, 100, 1_000, 10_000, 100_000];
 const [TOP_PX, BOTTOM_PX] = [34, 34];
 
 export function panelsChart(
   panels: readonly Panel[],
   axes: Axes,
-): Pick<Chart, "alternative" | "wide" | "narrow"> {
+): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> {
+  const lines = panels.flatMap((panel) => panel.lines);
+  const hasReference = lines.some(
+    ({ style, points }) => style === "reference" && points.length > 0,
+  );
   return {
     alternative: panels.map(({ name, note }) => `${name}: ${note}`).join("; "),
+    referenceMark: hasReference ? "– –" : null,
     wide: drawPanels(panels, axes, WIDE, 5),
     narrow: drawPanels(panels, axes, NARROW, 2),
   };
@@ -81,8 +86,8 @@ function drawPanels(
   const { limit } = axes;
   const values = [...lines.map(({ value }) => value), limit ?? 0].filter((value) => value > 0);
   const [low, high] = [
-    POWERS.findLast((one) => one <= Math.min(...values)) ?? 0.01,
-    Math.max(...values),
+    POWERS.findLast((one) => one <= Math.min(...values, 1_000)) ?? 0.01,
+    Math.max(...values, 1),
   ];
   const ticks = axes.isLogarithmic ? POWERS.filter((one) => one >= low && one <= high) : 3;
   const everywhere = { facetAnchor: null } as const;

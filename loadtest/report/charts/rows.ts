@@ -22,9 +22,12 @@ const FILLS = ["var(--main)", "var(--second)"];
 const AXIS_PX = 24;
 
 /** In the wide drawing the names stand at the left of the bars, in the narrow one above them. */
-export function rowsChart(rows: readonly Row[]): Pick<Chart, "alternative" | "wide" | "narrow"> {
+export function rowsChart(
+  rows: readonly Row[],
+): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> {
   return {
     alternative: rows.map(({ name, label }) => `${name}: ${label}`).join("; "),
+    referenceMark: rows.some(({ reference = [] }) => reference.length > 0) ? "◆" : null,
     wide: drawRows(rows, WIDE, 30),
     narrow: drawRows(rows, NARROW, 40),
   };

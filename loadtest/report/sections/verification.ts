@@ -1,9 +1,9 @@
 import type { ConsistencyLevel } from "../../protocol/journey-meta.ts";
 import type { Guide } from "../../recommendations/guide.ts";
 import { percent, timeText, whole } from "../../statistics/format.ts";
-import type { PatternResult } from "../../statistics/results.ts";
+import { evidenceText, type PatternResult } from "../../statistics/results.ts";
 import type { Markup } from "../markup.ts";
-import { details, list, number, paragraph, table } from "./table.ts";
+import { details, list, number, paragraph, section, table } from "./table.ts";
 
 const CONSISTENCY_TEXT: Readonly<Record<ConsistencyLevel, string>> = {
   linearizable:
@@ -12,6 +12,26 @@ const CONSISTENCY_TEXT: Readonly<Record<ConsistencyLevel, string>> = {
   session: "a caller sees its own writes, and never an older value than before",
   eventual: "replicas converge some time after the last write",
 };
+
+/** `null` for runs that recorded no evidence. */
+export function evidenceSection(patterns: readonly PatternResult[]): Markup | null {
+  const rows = patterns
+    .filter(({ evidence }) => evidence.length > 0)
+    .map((result) => [
+      result.pattern.id,
+      whole(result.response.at(-1)?.requests ?? 0),
+      evidenceText(result),
+    ]);
+  if (rows.length === 0) return null;
+  return section(
+    "evidence",
+    "What the load exercised",
+    paragraph(
+      "Counted in each pattern's heaviest session, including its warm-up and any loads with several callers. A run is invalid if it misses what defines a pattern.",
+    ),
+    table(null, ["Pattern", number("Tier"), "Evidence"], rows),
+  );
+}
 
 export function verificationSection(patterns: readonly PatternResult[]): Markup {
   const levels = [...new Set(patterns.map(({ pattern }) => pattern.consistency))];

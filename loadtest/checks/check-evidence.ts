@@ -1,0 +1,39 @@
+/** @module Checks that a session exercised what defines its pattern. Otherwise its numbers describe something else. */
+import type { EvidenceMeta } from "../protocol/journey-meta.ts";
+import type { Counts, RequestRecord } from "../protocol/k6-output.ts";
+import type { Load, Session } from "../run-file/schema.ts";
+
+interface SessionOutput {
+  readonly records: readonly Pick<RequestRecord, "error" | "event">[];
+  readonly loads: readonly Pick<Load, "tier">[];
+  /** What the journey counted after the loads. */
+  readonly counts: Counts;
+}
+
+interface CheckedEvidence {
+  readonly evidence: NonNullable<Session["evidence"]>;
+  /** One sentence for each required count that is zero. */
+  readonly doubts: readonly string[];
+}
+
+export function checkEvidence(
+  declared: readonly EvidenceMeta[],
+  { records, loads, counts }: SessionOutput,
+): CheckedEvidence {
+  const isHeavy = loads.some(({ tier }) => tier === "heavy");
+  const counted = declared.map((meta) => ({
+    ...meta,
+    count:
+      counts[meta.id] ??
+      records.filter(({ error, event }) => error === null && event === meta.id).length,
+  }));
+  return {
+    evidence: counted.map(({ label, count, isGrowth = false }) => ({ label, count, isGrowth })),
+    doubts: counted
+      .filter(
+        ({ count, required }) =>
+          count === 0 && (required === "always" || (required === "heavy" && isHeavy)),
+      )
+      .map(({ label }) => `the load did not exercise the pattern: there were no ${label}`),
+  };
+}
