@@ -99,6 +99,7 @@ function Topic({ kv, topic }: OfTopic) {
             title="Groups"
             about="Each group receives every message. Choose one to see its dead letters and consumers."
             load={stats}
+            isStacked
             entries={(page) =>
               page.groups.map(({ group, lag, dead }) => ({
                 name: group,
@@ -186,13 +187,21 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
             keyOf={({ id }) => id}
             empty="No dead letters."
             columns={{
-              Message: ({ payload }) => <code>{shortened(payload)}</code>,
-              ID: ({ id }) => <code>{id}</code>,
-              Key: ({ key }) => key,
-              "Last error": ({ lastError }) =>
-                lastError === undefined ? "None reported" : <code>{lastError}</code>,
-              Failed: ({ diedAt, deliveries, consumer, permanent }) =>
-                `${when(diedAt)}${permanent ? ", permanently" : ""}, after ${counted(deliveries, "attempt")}, the last by ${consumer}`,
+              ID: ({ id }) => <code class="id">{id}</code>,
+              Message: ({ payload, key }) => (
+                <>
+                  <code>{shortened(payload)}</code>
+                  {key && <small>Key: {key}</small>}
+                </>
+              ),
+              "Last error": ({ lastError, diedAt, deliveries, consumer, permanent }) => (
+                <>
+                  {lastError === undefined ? "None reported" : <code>{lastError}</code>}
+                  <small>
+                    {`Failed ${permanent ? "permanently " : ""}on ${when(diedAt)}, after ${counted(deliveries, "attempt")}, the last by ${consumer}`}
+                  </small>
+                </>
+              ),
             }}
             actions={({ id, payload }) => (
               <>

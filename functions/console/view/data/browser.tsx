@@ -43,6 +43,8 @@ export interface BrowserProps<Page> {
   readonly opensAnyName?: boolean;
   /** Listing takes many commands, or sets nodes up. In a deployed service's own console, it waits until somebody searches. */
   readonly isCostly?: boolean;
+  /** Puts a nested list above the open entry, which then has the full width. For short lists. */
+  readonly isStacked?: boolean;
   /** The heading of the open one. Default: its name. */
   readonly headingOf?: (name: string) => string;
   /** Buttons above the list. */
@@ -95,8 +97,9 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
     );
   };
   const [Title, Name] = outer === null ? (["h2", "h2"] as const) : (["h3", "h3"] as const);
+  const classes = ["browser", open !== undefined && "has-open", props.isStacked && "stacked"];
   return (
-    <div class={open === undefined ? "browser" : "browser has-open"}>
+    <div class={classes.filter(Boolean).join(" ")}>
       <section class="names" aria-label={title} ref={list} tabIndex={-1}>
         <div class="top">
           <Title>{title}</Title>

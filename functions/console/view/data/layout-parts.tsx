@@ -25,12 +25,13 @@ export interface TableProps<Row> {
   readonly columns: Readonly<Record<string, (row: Row) => ComponentChildren>>;
   /** For rows with buttons, which must stay with their row when others go. */
   readonly keyOf?: (row: Row) => string;
-  /** Buttons. Where room is scarce, a row that has them becomes a card, so that they stay in sight. */
+  /** A row's buttons. */
   readonly actions?: (row: Row) => ComponentChildren;
   /** Instead of a table without rows. */
   readonly empty?: string;
 }
 
+/** Where room is scarce, each row becomes a card. */
 export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: TableProps<Row>) {
   const [first] = rows;
   if (first === undefined) return <p class="soft">{empty ?? "None."}</p>;
@@ -39,7 +40,7 @@ export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: Tabl
   });
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: without it nobody can scroll the table with the keyboard.
-    <section class={actions ? "table with-actions" : "table"} aria-label={title} tabIndex={0}>
+    <section class="table" aria-label={title} tabIndex={0}>
       <table>
         <thead>
           <tr>
@@ -56,7 +57,7 @@ export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: Tabl
             <tr key={keyOf?.(row) ?? index}>
               {cells.map(({ name, cell, kind }) => (
                 <td key={name} class={kind} data-name={name}>
-                  {cell(row)}
+                  <div class="cell">{cell(row)}</div>
                 </td>
               ))}
               {actions && (
