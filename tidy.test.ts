@@ -211,6 +211,20 @@ const RULES: readonly Rule[] = [
     example: [{ path: "functions/leaderboard/http/routes.ts", text: "" }],
   },
   {
+    name: "`Object(value)` is not used as a cast",
+    reason: "it returns `any`; read an unknown value with `asRecord` or a schema",
+    broken: perFile(
+      (path) =>
+        isCode(path) &&
+        !isTest(path) &&
+        !path.startsWith("loadtest/journeys/") &&
+        path !== "shared/kernel/as-record.ts",
+      // `Object(value) === value` only tests for a primitive.
+      matches(/(?<![\w.$])Object\((?!(\w+)\) === \1\b).*/),
+    ),
+    example: [{ path: "shared/x.ts", text: "const { code } = Object(error);" }],
+  },
+  {
     name: "there is no TODO in the code",
     reason: "nobody reads it; write an issue",
     broken: perFile(

@@ -13,6 +13,7 @@ import {
   type Content,
   copyBytes,
 } from "../../shared/client/patterns/value-codec.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 
 /** A `kv.store(name)` with any type of values. */
 export type AnyStore = Pick<Store, "clear" | "delete">;
@@ -35,8 +36,9 @@ const DECODER = /* @__PURE__ */ new TextDecoder("utf-8", { fatal: false, ignoreB
 
 /** @param name what the caller knows the store as, for the start of a sentence */
 export function rawStore(store: AnyStore, name: string): RawStore {
-  const withCodec: ((codec: Codec) => RawStore) | undefined = Object(store)[WITH_CODEC];
-  if (withCodec === undefined) throw new TypeError(`${name} must be the result of kv.store(name).`);
+  const withCodec = asRecord(store)[WITH_CODEC];
+  if (typeof withCodec !== "function")
+    throw new TypeError(`${name} must be the result of kv.store(name).`);
   return withCodec(IDENTITY);
 }
 

@@ -4,6 +4,7 @@
  * is optional. So a request context would pass for one, and the caller would read and write the data of another `INSTANCE`.
  */
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 
 /** Under these names, frameworks keep an object with `env`. */
 const HOLDERS = ["cloudflare", "platform", "runtime"];
@@ -43,7 +44,7 @@ function isContext(value: object): boolean {
     HOLDERS.some((name) => objectAt(objectAt(value, name), "env")) ||
     ["request", "req"].some((name) => {
       const request = objectAt(value, name);
-      return typeof Object(request).url === "string" && objectAt(request, "headers");
+      return typeof asRecord(request)["url"] === "string" && objectAt(request, "headers");
     })
   );
 }

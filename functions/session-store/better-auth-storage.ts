@@ -4,6 +4,7 @@
  */
 import type { Store } from "../../shared/client/patterns/bloom-sstable.ts";
 import type { Values } from "../../shared/client/patterns/key-value.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import type { Clock } from "../../shared/kernel/time.ts";
 import { PLATFORM } from "../runtime/middleware-redis.ts";
@@ -76,8 +77,8 @@ export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock)
         try {
           return await values.increment(name, { ttlMs });
         } catch (error) {
-          const { code, outcome } = Object(error);
-          if (OUTDATED.includes(code) && outcome !== "unknown") break;
+          const { code, outcome } = asRecord(error);
+          if (OUTDATED.includes(String(code)) && outcome !== "unknown") break;
           if (code !== "not_a_number") throw error;
         }
         // A `Counter` keeps its format until its window ends, because Workers of an earlier version may still share it.
@@ -97,7 +98,7 @@ async function deleteIfUnchanged(values: Storage, key: string, version: string):
     await values.delete(key, { ifVersion: version });
     return true;
   } catch (error) {
-    if (Object(error).code === "precondition_failed") return false;
+    if (asRecord(error)["code"] === "precondition_failed") return false;
     throw error;
   }
 }

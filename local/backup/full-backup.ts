@@ -16,6 +16,7 @@ import {
 import { dirname, join } from "node:path";
 import * as z from "zod";
 import type { Client } from "../../shared/client/index.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../shared/tooling.ts";
 import type { Copy } from "./export-file.ts";
@@ -265,7 +266,7 @@ function missingDatabase(error: unknown): string | undefined {
 }
 
 const failure = ({ tenant, pattern, store }: Source, error: unknown): string =>
-  `${pattern}${store && `, store ${store},`} of tenant ${tenant}: ${Object(error).message}`;
+  `${pattern}${store && `, store ${store},`} of tenant ${tenant}: ${asRecord(error)["message"]}`;
 
 function pathOf({ tenant, pattern, store }: Source): string {
   return `${join(fileName(tenant), pattern, store && fileName(store))}.jsonl`;

@@ -3,6 +3,7 @@
  * Finds the API behind `--target`: the tooling mount of a user's Worker, or the full service. It imports no package, so that
  * the installed package runs it without installing anything.
  */
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { MANIFEST_PATH, type Manifest, TOOLING_PATH } from "../../shared/tooling.ts";
 import { ACCESS_VARIABLES, accessHeaders, isFromAccess, targetFetch } from "./target-fetch.ts";
@@ -113,7 +114,7 @@ async function get(url: string, key: string): Promise<Reply> {
       isFromAccess: !isOurs && isFromAccess(response),
       isHtml: /html/.test(headers.get("Content-Type") ?? ""),
       location: headers.get("Location"),
-      body: Object(body),
+      body: asRecord(body),
     };
   } catch (error) {
     throw unreachable(url, error);
@@ -121,8 +122,8 @@ async function get(url: string, key: string): Promise<Reply> {
 }
 
 export function unreachable(url: string, error: unknown): TargetError {
-  const { cause = error } = Object(error);
-  const { code, message } = Object(cause);
+  const { cause = error } = asRecord(error);
+  const { code, message } = asRecord(cause);
   if (typeof code === "string" && /CERT|UNABLE_TO_VERIFY/.test(code)) {
     return new TargetError(
       "blocked",

@@ -3,6 +3,7 @@
  * The `console` command: opens the console's data views on a Worker with the tooling mount, or on the service. It imports no
  * package, so that the installed package runs it without installing anything.
  */
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { readCommandLine } from "../command/command-line.ts";
 import { findService, ServiceNotFoundError, TARGET_HELP } from "../command/find-service.ts";
@@ -59,7 +60,7 @@ try {
     `Connected to ${target.url} (${served}).\n\nConsole: ${link}\n\nPress Ctrl-C to stop.\n`,
   );
 } catch (error) {
-  const isPortTaken = Object(error).code === "EADDRINUSE";
+  const isPortTaken = asRecord(error)["code"] === "EADDRINUSE";
   const message = error instanceof Error ? error.message : String(error);
   process.stderr.write(
     `${isPortTaken ? `Port ${options.port} is in use. Choose another --port, or omit it.` : message}\n`,

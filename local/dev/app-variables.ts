@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { partNames, SPLITTABLE_LISTS } from "../../shared/config/split-variables.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import type { Store } from "../project/app-needs.ts";
 import { asList, asText, isTable } from "../project/config-file.ts";
 import { type Invocation, optionValues } from "../project/invocation.ts";
@@ -70,7 +71,7 @@ function shellVariables(project: Project, env: NodeJS.ProcessEnv): NodeJS.Proces
 function declaredNames(project: Project): string[] | null {
   if (!isTable(setting(project, "secrets"))) return null;
   const required = asList(setting(project, "secrets", "required")).map(String);
-  return [...required, ...Object.keys(Object(setting(project, "vars")))];
+  return [...required, ...Object.keys(asRecord(setting(project, "vars")))];
 }
 
 function withoutBlanks(variables: NodeJS.Dict<string>): Variables {

@@ -5,6 +5,7 @@
  */
 import { type ParseError, parse, printParseErrorCode } from "jsonc-parser";
 import { type AST, getStaticTOMLValue, parseTOML } from "toml-eslint-parser";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 
 export interface TextFile {
   readonly path: string;
@@ -28,7 +29,8 @@ export function parseConfig({ path, text }: TextFile): unknown {
     try {
       return getStaticTOMLValue(tomlTree(text));
     } catch (error) {
-      throw invalid("TOML", Object(error).lineNumber, Object(error).message);
+      const { lineNumber, message } = asRecord(error);
+      throw invalid("TOML", lineNumber, message);
     }
   }
   const errors: ParseError[] = [];

@@ -3,6 +3,7 @@
  * Inspects a deployment: which patterns it serves, which databases it lacks, and details for a bug report.
  */
 import { createClient } from "../../shared/client/index.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Manifest } from "../../shared/tooling.ts";
 import { type Address, findTarget, TargetError } from "../command/find-target.ts";
@@ -78,7 +79,7 @@ async function inspectService(service: Address): Promise<Deployment> {
     missing: isWellFormed ? DATABASES.filter(lacks) : [],
     facts: {
       version: openApi.data
-        ? String(Object(openApi.data["info"]).version)
+        ? String(asRecord(openApi.data["info"])["version"])
         : `unknown (/openapi.json: ${openApi.error.code}, status ${openApi.error.status})`,
       health: [...new Set(health)].join(", "),
       "data center": dataCenter ?? "not on Cloudflare",

@@ -1,5 +1,6 @@
 /** @module What `smoke` writes, reads and deletes with each pattern. */
 import type { Client, Values } from "../../shared/client/index.ts";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { CACHE_CHECKS } from "./checks/cache-aside.ts";
 import { type Check, type Database, type Names, TTL_MS, unwrap } from "./checks/check.ts";
@@ -176,7 +177,7 @@ function topic(kv: Client, { name, key }: Names): Steps {
       const body = { consumer: "smoke", max: 100, waitMs: 0 };
       const { messages } = await unwrap(request(`POST ${groups}/poll`, { path, body }));
       receipts = messages.map(({ receipt }) => receipt);
-      return messages.map(({ payload }) => Object(payload)[key]).findLast(Boolean);
+      return messages.map(({ payload }) => asRecord(payload)[key]).findLast(Boolean);
     },
     settle: () => unwrap(request(`POST ${groups}/ack`, { path, body: { receipts } })),
     cleanUp: () =>

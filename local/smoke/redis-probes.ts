@@ -4,6 +4,7 @@
  * never fail a run, since the checks show whether a difference matters.
  */
 import { randomUUID } from "node:crypto";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 
 export interface RedisAddress {
   readonly url: string;
@@ -136,7 +137,7 @@ async function runCommand(
       redirect: "error",
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
-    const { result, error } = Object(await response.json());
+    const { result, error } = asRecord(await response.json());
     return String(error ?? result)
       .replaceAll(/\s+/g, " ")
       .slice(0, FOUND_CHARS_MAX);

@@ -12,6 +12,7 @@
  * is at least the service's `Retry-After`.
  */
 
+import { asRecord } from "../kernel/as-record.ts";
 import { backoffMs, exchange, type Fetch, pause, type Timeout } from "./abortable.ts";
 import { badHeader, headerProblem } from "./header-check.ts";
 import {
@@ -144,7 +145,7 @@ export async function send(
   } catch (error) {
     timeout.signal?.throwIfAborted();
     // Not about the request: by such an error Next.js learns that a page cannot be built beforehand.
-    if (Object(error).digest) throw error;
+    if (asRecord(error)["digest"]) throw error;
     return noAnswer(request, error);
   }
 }

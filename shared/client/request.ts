@@ -2,6 +2,7 @@
  * @module
  * Makes the HTTP request of a call.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
 import { newId } from "./new-id.ts";
 import { isRaw, type Route, takesKey } from "./routes.ts";
@@ -96,7 +97,7 @@ export function requestOf(
 
 /** 0 for a value that cannot be a wait, so that the request lives long enough for the service to reject it. */
 function waitMsOf(fields: unknown): number {
-  const waitMs = Number(Object(fields).waitMs);
+  const waitMs = Number(asRecord(fields)["waitMs"]);
   return Number.isSafeInteger(Math.ceil(waitMs)) ? Math.max(0, waitMs) : 0;
 }
 

@@ -2,6 +2,7 @@
  * @module
  * Turns a response, or the lack of one, into data or a problem.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import { isSameZoneError, SAME_ZONE_ADVICE } from "../kernel/same-zone-fetch.ts";
 import type { ClientCode, Problem } from "./problem.ts";
 import type { ApiRequest } from "./request.ts";
@@ -36,7 +37,7 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
   if (!ok && !isOurs && isSameZoneError(text))
     return { error: sameZone(request, status), response };
   const body = parsed(text);
-  const isProblem = !ok && Object(body).retryable !== undefined;
+  const isProblem = !ok && asRecord(body)["retryable"] !== undefined;
   if (isProblem) return { error: body as Problem, response };
   // Some refusals are data: the verdict of a limiter, and what is not ready.
   const isData = body !== undefined && (ok || isOurs);
@@ -60,11 +61,11 @@ export function noAnswer(request: ApiRequest, error: unknown): Answer {
 
 /** The innermost cause tells most: those around it say that something has failed. */
 function reasonOf(error: unknown): string {
-  const { cause, errors, code, message } = Object(error);
-  const inner = errors?.[0] ?? cause;
+  const { cause, errors, code, message } = asRecord(error);
+  const inner = asRecord(errors)[0] ?? cause;
   if (inner) return reasonOf(inner);
   const text = `${message || error}`;
-  return code && !text.includes(code) ? `${text} (${code})` : text;
+  return code && !text.includes(`${code}`) ? `${text} (${code})` : text;
 }
 
 /** An answer that is not the service's: a page of a gateway, of a proxy, or of another server. */

@@ -3,6 +3,7 @@
  * What the client must know about an operation to send it and to retry it. `api.test.ts` compares these lists with the OpenAPI
  * document.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import type { Operations } from "./api.ts";
 
 /** Method and path, as `/docs` shows them. */
@@ -91,6 +92,6 @@ export function isRepeatable(route: string, body: unknown): boolean {
     route.startsWith("PUT ") ||
     IDEMPOTENT_POSTS.has(route) ||
     // The lock service recognises a retry by it.
-    Object(body).requestId !== undefined
+    asRecord(body)["requestId"] !== undefined
   );
 }

@@ -366,7 +366,8 @@ async function sendOnce(
       ? send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, travelMs)
       : badPath(route, input);
   const { data, error } = await (service.trace?.(route, work) ?? work());
-  const { waitedMs = 0, expiresInMs = 0 } = Object(data);
+  const lease = (data ?? {}) as LeaseResult["data"];
+  const { waitedMs = 0, expiresInMs = 0 } = lease;
   const endsAtMs = sentAtMs + waitedMs + expiresInMs;
-  return { data: Object(data), error, endsAtMs, tookMs: service.clock() - sentAtMs };
+  return { data: lease, error, endsAtMs, tookMs: service.clock() - sentAtMs };
 }

@@ -6,6 +6,7 @@
  * Node.js cannot load. Also, a bundle without our class has no registration, so an app's own class of the same name is
  * never mistaken for ours.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import { isolateWide } from "../kernel/isolate-wide.ts";
 
 const registeredClasses = /* @__PURE__ */ isolateWide(
@@ -25,7 +26,7 @@ export function registerClass(className: string, find: () => unknown): void {
 export function exportedNamespace<Namespace>(binding: string): Namespace | undefined {
   const found = registeredClasses.get(toClassName(binding))?.();
   // A class that wrangler.toml does not declare is also exported, but not as a namespace.
-  return "getByName" in Object(found) ? (found as Namespace) : undefined;
+  return "getByName" in asRecord(found) ? (found as Namespace) : undefined;
 }
 
 /** Converts a binding name to its class name: `LOCK_SERVER` becomes `LockServer`. */

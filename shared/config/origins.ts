@@ -5,6 +5,8 @@
  * The entry `localhost` matches any loopback origin, on any port. It applies only when the service itself runs on a
  * loopback address, so it has no effect on a deployed Worker.
  */
+import { asRecord } from "../kernel/as-record.ts";
+
 export const LOCALHOST = "localhost";
 
 /**
@@ -51,5 +53,5 @@ function normalizeOrigin(text: string): string {
  * Whether session cookies also work over plain HTTP on the local network. The local stack enables this for development.
  */
 export function allowsLanHttp(env: unknown): boolean {
-  return String(Object(env).SESSION_LAN_HTTP) === "true";
+  return String(asRecord(env)["SESSION_LAN_HTTP"]) === "true";
 }

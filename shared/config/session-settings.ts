@@ -2,6 +2,7 @@
  * @module
  * The settings of the session cookie: its domain and its signing secrets.
  */
+import { asRecord } from "../kernel/as-record.ts";
 import { defineRule, type Rule, type Setting, textSetting } from "./read-binding.ts";
 
 /**
@@ -19,7 +20,7 @@ const CookieDomain = /* @__PURE__ */ defineRule<string>((value) => {
  * `SESSION_COOKIE_DOMAIN`: the domain whose subdomains share the session cookie.
  */
 export function readCookieDomain(env: unknown): Setting<string> {
-  return textSetting(Object(env), "SESSION_COOKIE_DOMAIN", CookieDomain);
+  return textSetting(asRecord(env), "SESSION_COOKIE_DOMAIN", CookieDomain);
 }
 
 export interface SessionSecret {

@@ -6,6 +6,7 @@
  * before it sends a statement, so a call that could not connect has applied nothing (neondatabase/neon,
  * `sql_over_http.rs`, `serverless/error.rs` and `control_plane/messages.rs`).
  */
+import { asRecord } from "../kernel/as-record.ts";
 import type { Outcome, UpstreamFault } from "../kernel/errors.ts";
 
 export interface ClassifiedError {
@@ -82,8 +83,7 @@ function parseErrorBody(body: string): {
   readonly code: string | undefined;
 } {
   try {
-    const parsed: unknown = JSON.parse(body);
-    const { message, code } = Object(parsed) as Readonly<Record<string, unknown>>;
+    const { message, code } = asRecord(JSON.parse(body));
     return {
       message: typeof message === "string" ? message : "",
       code: typeof code === "string" ? code : undefined,

@@ -5,6 +5,7 @@
 import { type ReadonlySignal, signal } from "@preact/signals";
 import type { Route, TypedCall } from "../../../shared/client/index.ts";
 import { type Input, requestOf } from "../../../shared/client/request.ts";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 
 export interface Sent {
   readonly route: Route;
@@ -57,14 +58,15 @@ export interface Shown {
 /** A long batch with the beginning of its first entry alone, which can be sent, too. */
 export function shortened(input: Input): Shown {
   const [name, list] =
-    Object.entries(Object(input.body)).find(([, value]) => Array.isArray(value) && isLong(value)) ??
-    [];
+    Object.entries(asRecord(input.body)).find(
+      ([, value]) => Array.isArray(value) && isLong(value),
+    ) ?? [];
   if (name === undefined || !Array.isArray(list)) return { input, entries: null };
   const first = JSON.parse(
     JSON.stringify(list[0], (_, value) => (isLong(value) ? value.slice(0, TEXT_SHOWN) : value)),
   );
   return {
-    input: { ...input, body: { ...Object(input.body), [name]: [first] } },
+    input: { ...input, body: { ...asRecord(input.body), [name]: [first] } },
     entries: list.length,
   };
 }

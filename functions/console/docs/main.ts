@@ -1,4 +1,5 @@
 /** @module The API reference at `/docs`: Swagger UI with the key of the console, where each example can be sent as it stands. */
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { key } from "../app/api-key.ts";
 import { withShortReplies } from "./compact-responses.ts";
 import { firstSeconds } from "./event-stream-preview.ts";
@@ -37,7 +38,7 @@ const replies = createEarlierReplies();
 const spec = withShortReplies(await (await fetch("/openapi.json")).json());
 /** Swagger UI asks for the part of the document at `path`. It has no references to resolve. */
 const resolveSubtree = async (document: unknown, path: readonly string[]) => ({
-  spec: path.reduce<unknown>((part, name) => Object(part)[name], document),
+  spec: path.reduce<unknown>((part, name) => asRecord(part)[name], document),
   errors: [],
 });
 const page = SwaggerUIBundle({

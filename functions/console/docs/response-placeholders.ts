@@ -3,6 +3,7 @@
  * Some examples need a value from an earlier response, such as a lock's lease. `{last.lease}` stands for the `lease` of
  * the latest response that has one, and `{last.messages.0.receipt}` for the receipt of its first message.
  */
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 
 const REPLIES_MAX = 50;
 
@@ -20,7 +21,7 @@ export function createEarlierReplies(): EarlierReplies {
   const find = (path: string): string => {
     const names = path.split(".");
     for (const reply of replies) {
-      const found = names.reduce<unknown>((part, name) => Object(part)[name], reply);
+      const found = names.reduce<unknown>((part, name) => asRecord(part)[name], reply);
       if (typeof found === "string") return found;
     }
     return path;

@@ -4,6 +4,7 @@
  * app's error may contain user data.
  */
 import { PermanentError } from "../../../shared/client/consumer/permanent-error.ts";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { TracedResult } from "../../../shared/kernel/trace-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
@@ -38,7 +39,7 @@ export function describeResult(span: string, traced: TracedResult = {}): SpanRes
   }
   if (span.startsWith("rate-limiting.")) {
     // `success` is the word of Upstash's SDK.
-    const { allowed, success, failedOpen } = Object(data ?? traced);
+    const { allowed, success, failedOpen } = asRecord(data ?? traced);
     if (kind === "let_pass" || failedOpen)
       return { result: "fail_open", code: "limiter_unavailable" };
     if ((allowed ?? success) === false) return { result: "rejected", code: "rate_limited" };

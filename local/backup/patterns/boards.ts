@@ -9,6 +9,7 @@
  */
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {
@@ -166,7 +167,7 @@ function definitionOf(line: Record<string, unknown>): Definition {
 }
 
 function parseEntry(json: unknown, line: string): Entry | string {
-  const isEntry = ["member", "score"].some((field) => Object.hasOwn(Object(json), field));
+  const isEntry = ["member", "score"].some((field) => Object.hasOwn(asRecord(json), field));
   const parsed = (isEntry ? entryShape : boardShape).safeParse(json);
   if (!parsed.success) return faultOf(parsed.error);
   const entry = parsed.data as Entry;

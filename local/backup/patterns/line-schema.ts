@@ -1,5 +1,6 @@
 /** @module Schemas for the lines of an import file. Their error messages have no final full stop. */
 import * as z from "zod";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { isPreservedNumber } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { NAME, PLAIN_NAME_RULE } from "../../../shared/kernel/name-rule.ts";
 import { LIMITS } from "../../../shared/limits.ts";
@@ -32,7 +33,7 @@ export function sizeFault(
       (one) => typeof one === "object" && one !== null && !isPreservedNumber(one),
     );
     if (nested.length > 0 && deep >= LIMITS.jsonDepth) return `${field} is nested too deeply`;
-    level = nested.flatMap((one) => Object.values(Object(one)));
+    level = nested.flatMap((one) => Object.values(asRecord(one)));
   }
   const isSmall = Buffer.byteLength(JSON.stringify(value)) <= bytesMax;
   return isSmall ? null : `${field} must be at most ${bytesMax} bytes`;

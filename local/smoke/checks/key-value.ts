@@ -1,6 +1,7 @@
 /** @module The smoke checks for the four key-value patterns, which share one API. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, Values } from "../../../shared/client/index.ts";
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { type Check, expectEqual, expectListed, TTL_MS, unwrap } from "./check.ts";
 
 const SHORT_TTL_MS = 1_000;
@@ -73,4 +74,4 @@ export const SHARD_STATES: Check = {
   },
 };
 
-const errorCode = (error: unknown): unknown => Object(error).code;
+const errorCode = (error: unknown): unknown => asRecord(error)["code"];

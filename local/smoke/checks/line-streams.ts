@@ -1,4 +1,5 @@
 /** @module The smoke checks for line-streams. */
+import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { type Check, expectEqual, type Fixture, TRICKY_JSON, unwrap } from "./check.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";
@@ -33,7 +34,7 @@ async function deadLetters(fixture: Fixture): Promise<void> {
     // The next poll moves the message to the dead letters.
     await receive({ count: 0, waitMs: 0 });
     const { deadLetters } = await group.deadLetters({ limit: 100 });
-    const own = deadLetters.filter(({ payload }) => Object(payload).tag === tagged.tag);
+    const own = deadLetters.filter(({ payload }) => asRecord(payload)["tag"] === tagged.tag);
     const payloads = own.map(({ payload }) => payload);
     expectEqual("dead letters", payloads, [tagged]);
     return { ids: own.map(({ id }) => id) };
@@ -123,12 +124,12 @@ async function readEvents(response: Response, tag: string, count: number) {
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += chunk;
     const events = [...text.matchAll(/^id: (.+)\nevent: message\ndata: (.+)\n/gm)]
-      .map(([, eventId, data = ""]) => ({ eventId, message: Object(JSON.parse(data)) }))
-      .filter(({ message }) => Object(message.payload).tag === tag)
+      .map(([, eventId, data = ""]) => ({ eventId, message: asRecord(JSON.parse(data)) }))
+      .filter(({ message }) => asRecord(message["payload"])["tag"] === tag)
       .map(({ eventId, message }) => ({
         eventId,
-        id: `${message.id}`,
-        receipt: `${message.receipt}`,
+        id: `${message["id"]}`,
+        receipt: `${message["receipt"]}`,
       }));
     if (events.length >= count) return events;
   }
@@ -163,7 +164,7 @@ async function setUpQueue({ kv, name, key, defer }: Fixture, check: string) {
     for (let polls = 1; ; polls += 1) {
       const body = { consumer, max: 100, waitMs };
       const { messages } = await unwrap(kv.request(`POST ${GROUP}/poll`, { path, body }));
-      const own = messages.filter(({ payload }) => Object(payload).tag === tagged.tag);
+      const own = messages.filter(({ payload }) => asRecord(payload)["tag"] === tagged.tag);
       const others = messages.filter((message) => !own.includes(message));
       if (others.length > 0) await settle(others.map(({ receipt }) => receipt));
       if (own.length === 0 && others.length > 0 && polls < LEFTOVER_POLLS_MAX) continue;

@@ -5,6 +5,7 @@
  * Only `AsyncLocalStorage` can tell such a call from a concurrent one after the loader's first `await`. Browsers and Workers
  * without Node.js compatibility lack it, so there a long wait is logged instead.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { isolateWide } from "../../kernel/isolate-wide.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 
@@ -65,9 +66,13 @@ export function warnIfMaybeNested(): void {
   );
 }
 
+interface NodeProcess {
+  getBuiltinModule(name: "node:async_hooks"): { readonly AsyncLocalStorage: new () => Context };
+}
+
 function newContext(): Context {
   try {
-    const { process } = Object(globalThis);
+    const process = asRecord(globalThis)["process"] as NodeProcess;
     return new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();
   } catch {
     let current: readonly Load[] | undefined;

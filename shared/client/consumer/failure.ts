@@ -2,6 +2,7 @@
  * @module
  * Turns what a handler threw into the failure that is stored with its message.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { PermanentError } from "./permanent-error.ts";
 
 export const ERROR_CHARACTERS_MAX = 1_000;
@@ -17,8 +18,8 @@ export interface Failure {
 
 export function failureOf(thrown: unknown): Failure {
   const parts = [describe(thrown)];
-  let { cause } = Object(thrown);
-  for (; cause !== undefined && parts.length <= CAUSES_MAX; { cause } = Object(cause)) {
+  let { cause } = asRecord(thrown);
+  for (; cause !== undefined && parts.length <= CAUSES_MAX; { cause } = asRecord(cause)) {
     parts.push(describe(cause));
   }
   return {

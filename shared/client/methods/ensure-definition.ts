@@ -8,6 +8,7 @@
  * older service would ignore it.
  */
 
+import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { REFRESH_MS, REFRESH_RETRY_MS, STORED_MAX, TRUSTED_MS } from "../limits.ts";
@@ -72,7 +73,7 @@ export function ensureDefinition(
     if (error?.code === "same_revision") warnOnce(error.detail);
     // The outcome is that of the caller's own write, which was not sent.
     else if (error) return { error: { ...error, outcome: "not_applied" } };
-    const { definitionRevision } = Object(data);
+    const definitionRevision = Number(asRecord(data)["definitionRevision"]);
     if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
     setStatus(true, TRUSTED_MS);
     return undefined;

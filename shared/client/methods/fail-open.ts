@@ -3,6 +3,7 @@
  * What a limiter with `onError: "open"` does when its call fails. The service fails open by itself only for checks and
  * reservations, and only if it is reachable and knows the policy.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { boundedCache } from "../../kernel/bounded-cache.ts";
 import {
   INITIAL_TIMEOUT_MS,
@@ -48,15 +49,15 @@ export function failOpen(
   return async (route, input) => {
     const startedAtMs = service.clock();
     const estimate = estimates.get(service.url, startedAtMs);
-    const { timeoutMs } = Object(input.body);
+    const timeoutMs = Number(asRecord(input.body)["timeoutMs"]);
     // The service rejects an invalid `timeoutMs`, so it must get the call.
-    const storeMs = timeoutMs > 0 ? Number(timeoutMs) : 0;
+    const storeMs = timeoutMs > 0 ? timeoutMs : 0;
     const usualMs = OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
     const isLibraryCheck = service.perform !== undefined && !route.includes("settle");
     const { deadlineMs = Math.max(usualMs, isLibraryCheck ? LIBRARY_CHECK_MS : 0) } = input;
     const result = await dispatch(route, { ...input, deadlineMs });
     // A rejection may have come from memory, which says nothing about the distance.
-    if (Object(result.data).allowed) observe(service, service.clock() - startedAtMs);
+    if (asRecord(result.data)["allowed"]) observe(service, service.clock() - startedAtMs);
     const hasFailed = result.error !== undefined && isUnavailable(result.error);
     if (hasFailed || hasFailedOpen(result)) {
       const reason = result.error?.detail ?? "The store failed or did not respond in time.";
@@ -85,7 +86,9 @@ export function failOpen(
 
 /** Whether the service has allowed a check without its store. An older service says so only in a header. */
 export function hasFailedOpen({ data, response }: Answer): boolean {
-  return Object(data).failedOpen === true || response?.headers.get("Kv-Limiter") === "fail-open";
+  return (
+    asRecord(data)["failedOpen"] === true || response?.headers.get("Kv-Limiter") === "fail-open"
+  );
 }
 
 function observe({ url, clock }: Service, elapsedMs: number): void {

@@ -20,7 +20,7 @@ export function splitOptions<Options extends IdempotentOptions>(
   options: Options | undefined,
 ): [call: IdempotentOptions, fields: Fields<Options>] {
   if (typeof options !== "object") checkOptions("A method of kv", options, []);
-  const { idempotencyKey, deadlineMs, signal, ...fields } = Object(options);
+  const { idempotencyKey, deadlineMs, signal, ...fields } = options ?? ({} as Options);
   return [{ idempotencyKey, deadlineMs, signal }, roundDurations(fields)];
 }
 

@@ -3,6 +3,7 @@
  * Options that a method does not know, and that never reach the service's validation. JavaScript callers pass them, often in
  * code that was written for Workers KV, Redis or Deno KV.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import { KvError } from "../problem.ts";
 
@@ -35,7 +36,7 @@ export function checkOptions(
     warnOnce(`${fault} The argument is ignored.`);
     return;
   }
-  const given: Readonly<Record<string, unknown>> = Object(options);
+  const given = asRecord(options);
   for (const name of Object.keys(given)) {
     if (known.includes(name) || OF_EVERY_CALL.includes(name)) continue;
     if (given[name] === undefined || given[name] === false) continue;

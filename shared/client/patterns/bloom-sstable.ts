@@ -2,6 +2,7 @@
  * @module
  * `kv.store`: keys in a Durable Object. The methods for single keys are in `key-value.ts`.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { toBase64 } from "../../kernel/encoding/base64.ts";
 import { jsonValue } from "../../kernel/json/opaque-values.ts";
 import type { Service } from "../call.ts";
@@ -146,9 +147,14 @@ function storeOf(service: Service, store: string): Store {
   return methods;
 }
 
+/** JavaScript callers can pass anything, which the service rejects. */
+function isPut(operation: BatchOperation): operation is { put: BatchPut } {
+  return Boolean(asRecord(operation)["put"]);
+}
+
 function toWire(operation: BatchOperation) {
-  const { put } = Object(operation);
-  if (!put) return operation;
+  if (!isPut(operation)) return operation;
+  const { put } = operation;
   checkOptions("put", put, ["key", "value", "ttlMs", "ifVersion", "ifAbsent"]);
   const bytes = copyBytes(put.value);
   const content = bytes

@@ -5,6 +5,7 @@
  * Updates of one key in an isolate take turns, so each needs one attempt. Updates from different isolates race, and the losers
  * back off in proportion to the round-trip time.
  */
+import { asRecord } from "../../kernel/as-record.ts";
 import { KeyMutex } from "../../kernel/key-mutex.ts";
 import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
@@ -65,7 +66,7 @@ export async function updateValue(
 }
 
 function hasLostRace(error: unknown): boolean {
-  const { status, code, outcome } = Object(error);
+  const { status, code, outcome } = asRecord(error);
   // After `unknown`, the faster write may be this one.
   return (status === 412 || code === "contended") && outcome !== "unknown";
 }

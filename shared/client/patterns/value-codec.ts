@@ -51,8 +51,10 @@ export function copyBytes(value: unknown): Uint8Array<ArrayBuffer> | null {
   // Unlike `instanceof`, the tag also works across realms, as in Jest.
   const tag = Object.prototype.toString.call(value);
   if (!/ (Uint8Array|ArrayBuffer|DataView)]/.test(tag)) return null;
-  const { buffer = value, byteOffset, byteLength } = Object(value);
-  return new Uint8Array(buffer as ArrayBuffer, byteOffset, byteLength).slice();
+  const bytes = ArrayBuffer.isView(value)
+    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+    : new Uint8Array(value as ArrayBuffer);
+  return bytes.slice();
 }
 
 let decoder: InstanceType<typeof TextDecoder> | undefined;

@@ -5,6 +5,7 @@
  * At the top level, such a value is a mistake and causes an error. When nested, it may be irrelevant to the program, so
  * only its path is logged. A nested one is serialized as `{}`, so a value is searched only if its JSON contains `{}`.
  */
+import { asRecord } from "../as-record.ts";
 import { warnOnce } from "../warnings.ts";
 
 /** Maximum number of warnings per value, because paths may contain IDs and so be unbounded. */
@@ -59,7 +60,7 @@ export function warnAboutDroppedContent(
       steps.pop();
     }
   };
-  visit(Object(value));
+  visit(asRecord(value));
   for (const message of messages) warnOnce(message);
 }
 

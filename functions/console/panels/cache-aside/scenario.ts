@@ -4,6 +4,7 @@
  * confirmed change.
  */
 import { signal } from "@preact/signals";
+import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { READERS, type Rush, sourceOf } from "./stampede.ts";
@@ -32,7 +33,7 @@ export function shopWithAPrice(stage: Stage) {
   const read = async (path: typeof offer) => {
     const { data, error, response } = await kv.request("GET /cache-aside/items/{id}", { path });
     const source = sourceOf(error ? null : response.headers.get("Cache-Status"));
-    return { source, price: Number(Object(data).price), isGone: error?.code === "not_found" };
+    return { source, price: Number(asRecord(data)["price"]), isGone: error?.code === "not_found" };
   };
 
   stage.every(2_000, async (next) => {

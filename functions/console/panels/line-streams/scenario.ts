@@ -4,6 +4,7 @@
  * each customer's orders in sequence.
  */
 import { signal } from "@preact/signals";
+import { asRecord } from "../../../../shared/kernel/as-record.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
@@ -29,7 +30,7 @@ export const WORKERS = ["Ann", "Ben", "Cleo"];
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 const WORK_MS = 500;
 
-const numberOf = (payload: unknown) => Number(Object(payload).order);
+const numberOf = (payload: unknown) => Number(asRecord(payload)["order"]);
 
 export class Shop {
   readonly says = signal("The shop opens …");
