@@ -129,7 +129,7 @@ export class LsmStore {
     const shared = { state, rows, account, settings, clock, sleep, onBehind, space };
     this.#backpressure = new Backpressure({ ...shared, after: parts.after, background: this });
     // An earlier alarm may have been lost, because the platform drops an alarm that fails repeatedly.
-    if (this.hasWork) onBehind();
+    if (this.prepareWork()) onBehind();
   }
 
   /** The internals that `stats` and `verify` need. */
@@ -211,7 +211,7 @@ export class LsmStore {
   /** @throws Corrupt */
   scan(range: Range): Promise<Page> {
     const onGarbage = (passed: KeyRange) => {
-      void this.#collect(passed).then(() => this.hasWork && this.#parts.onWork());
+      void this.#collect(passed).then(() => this.prepareWork() && this.#parts.onWork());
     };
     return scan(this.#state, range, { ...this.#parts, expiry: this.#expiry, onGarbage });
   }
@@ -233,7 +233,7 @@ export class LsmStore {
    */
   compactAll({ dropsDamage }: { readonly dropsDamage: boolean }): void {
     this.#compactor.planFullCompaction(dropsDamage);
-    if (this.#compactor.hasWork) this.#parts.onWork();
+    if (this.#compactor.prepareWork()) this.#parts.onWork();
   }
 
   /** Does one step of the background work. Returns whether there is more to do. */
@@ -246,12 +246,12 @@ export class LsmStore {
       for (const table of retired) this.#state.reader.forget(table);
       await this.#remove(retired.map(({ id }) => id));
     });
-    return this.hasWork;
+    return this.prepareWork();
   }
 
-  /** Whether `work()` has something to do. */
-  get hasWork(): boolean {
-    return this.#isFlushDue || this.#compactor.hasWork;
+  /** Returns whether `work()` has something to do. It may start a garbage collection pass, which `work()` then runs. */
+  prepareWork(): boolean {
+    return this.#isFlushDue || this.#compactor.prepareWork();
   }
 
   /** When expiring values will next create background work, or null if they never will. */
@@ -380,7 +380,7 @@ export class LsmStore {
       const [state, rows, committer] = [this.#state, this.#rows, this.#committer];
       return flush(frozen, { ...this.#parts, state, rows, committer, expiry: this.#expiry });
     });
-    if (this.#compactor.hasWork) this.#parts.onWork();
+    if (this.#compactor.prepareWork()) this.#parts.onWork();
   }
 
   /** Schedules garbage collection for a range. Flushes first, so that data hidden by the memtable is included. */

@@ -227,7 +227,8 @@ export class SstableStore extends DurableObject<WorkerEnv> {
       this.#isAlarmRunning = false;
     }
     // Do not await between `#isAlarmRunning = false` and these reads, or work that arises in between would set no alarm.
-    const { hasWork, hasPinnedTables, nextExpiryMs } = this.#store;
+    const hasWork = this.#store.prepareWork();
+    const { hasPinnedTables, nextExpiryMs } = this.#store;
     if (hasWork) await this.ctx.storage.setAlarm(clock());
     else if (hasPinnedTables) await this.ctx.storage.setAlarm(clock() + READ_MS);
     else if (nextExpiryMs !== null) await this.ctx.storage.setAlarm(nextExpiryMs);

@@ -11,7 +11,7 @@ import type { LsmStore } from "../lsm-store.ts";
 const STEPS_MAX = 16;
 const ALARM_MS = 10_000;
 
-/** Flushes and compacts. If `store.hasWork` afterwards, the caller sets the next alarm. */
+/** Flushes and compacts. If `store.prepareWork()` is true afterwards, the caller sets the next alarm. */
 export async function workForOneAlarm(
   store: LsmStore,
   { clock, sleep }: { readonly clock: Clock; readonly sleep: Sleep },

@@ -70,14 +70,16 @@ export class Compactor {
     this.#parts = parts;
   }
 
-  get hasWork(): boolean {
+  /** Returns whether `step()` has something to do. If no compaction is due, it starts a pending garbage collection pass. */
+  prepareWork(): boolean {
     const { compaction, damage, whole } = this.#parts.rows.metadata;
     return (
       damage === null && (compaction ?? whole ?? this.#due() ?? this.#nextCollectionStep()) !== null
     );
   }
 
-  get isCollecting(): boolean {
+  /** Starts a pending garbage collection pass unless one is running, and returns whether one is running now. */
+  prepareCollection(): boolean {
     const { damage, compaction } = this.#parts.rows.metadata;
     if (damage !== null) return false;
     // The next step of a pass depends on the outputs of its running compaction.
@@ -112,7 +114,7 @@ export class Compactor {
   /** Writes at most one table. Does nothing if no compaction is due, or if damage has halted compaction. */
   async step(): Promise<void> {
     const { rows } = this.#parts;
-    if (!this.hasWork) return;
+    if (!this.prepareWork()) return;
     const running = rows.metadata.compaction ?? this.#begin();
     if (running === null) return;
     try {

@@ -215,6 +215,6 @@ describe("the space of expired values", () => {
     store.lsm.compactAll({ dropsDamage: false });
     await store.rest();
     expect(store.lsm.parts.state.tableBytes / before).toBeCloseTo(0.9, 1);
-    expect(store.lsm.hasWork).toBe(false);
+    expect(store.lsm.prepareWork()).toBe(false);
   });
 });

@@ -38,7 +38,7 @@ describe("while the clock is frozen, as on Cloudflare", () => {
   it("an alarm writes 16 tables and leaves the rest to later alarms", async ({ expect }) => {
     const { store, written } = await uncompacted();
     const perAlarm = [];
-    while (store.lsm.hasWork) {
+    while (store.lsm.prepareWork()) {
       written.tables = 0;
       await workForOneAlarm(store.lsm, { clock, sleep: async () => {} });
       perAlarm.push(written.tables);

@@ -124,7 +124,7 @@ describe("a store with plenty of room", () => {
       expect(app.tableBytes).toBeGreaterThan(1_500 * KIB);
       await remove(app, keys);
       expect(app.tableBytes).toBeLessThan(3 * SMALL.tableBytes);
-      expect([app.store.lsm.hasWork, app.store.lsm.nextExpiryMs]).toEqual([false, null]);
+      expect([app.store.lsm.prepareWork(), app.store.lsm.nextExpiryMs]).toEqual([false, null]);
     },
   );
 

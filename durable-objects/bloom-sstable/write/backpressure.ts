@@ -57,7 +57,7 @@ export interface BackpressureParts {
   readonly clock: () => number;
   readonly sleep: Sleep;
   readonly after: After;
-  readonly background: { readonly hasWork: boolean; work(): Promise<unknown> };
+  readonly background: { prepareWork(): boolean; work(): Promise<unknown> };
   /** Starts the background work. Without this, a lost alarm would never be set again. */
   readonly onBehind: () => void;
   readonly space: SpaceGuard;
@@ -123,7 +123,7 @@ export class Backpressure {
     if (!hasMemory || account.pressure() >= 1) return this.#stalled();
     // Use at most half of the remaining time, to leave time for the response.
     const untilMs = clock() + Math.min(WAIT_MS_MAX, (expiresAtMs - clock()) / 2);
-    for (let steps = 0; this.#isBehind() && background.hasWork; steps += 1) {
+    for (let steps = 0; this.#isBehind() && background.prepareWork(); steps += 1) {
       const step = steps < WAIT_STEPS_MAX ? await this.#awaitStep(untilMs) : "late";
       if (step === "late") return this.#stalled();
       // While the storage is down, writes continue up to the limits. The alarm reports the error.

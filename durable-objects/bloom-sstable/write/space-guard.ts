@@ -56,11 +56,11 @@ export class SpaceGuard {
     // Normally only accepted writes prune expired results, but a day's batch results can fill the database.
     rows.forgetOps(clock());
     const canCollect = headroom.measure() >= RESERVE_FOR_FLUSH;
-    if (canCollect && !compactor.isCollecting) await collect();
+    if (canCollect && !compactor.prepareCollection()) await collect();
     if (this.#fits(incoming)) return null;
-    if (!canCollect || !compactor.hasWork) return incoming.isGrowing ? FULL : null;
+    if (!canCollect || !compactor.prepareWork()) return incoming.isGrowing ? FULL : null;
     onWork();
-    return incoming.isGrowing && !compactor.isCollecting ? FULL : COLLECTING;
+    return incoming.isGrowing && !compactor.prepareCollection() ? FULL : COLLECTING;
   }
 
   #fits({ isGrowing, bytes }: Incoming): boolean {
