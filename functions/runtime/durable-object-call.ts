@@ -153,6 +153,11 @@ export function callObject<Reply>(
   );
 }
 
+/** Whether the object lacks the method that was called. During a deployment, it may still run an older version of its class. */
+export function isMissingMethod(error: unknown): boolean {
+  return error instanceof Error && error.message.includes("RPC receiver does not implement");
+}
+
 export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
   if (error instanceof TimedOut) return failure("timeout", outcome);
   if (isSubrequestLimit(error)) return subrequestLimitError("durable-object");

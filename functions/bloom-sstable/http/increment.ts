@@ -12,13 +12,11 @@ import { Refusal } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
 import { opOf } from "../../http/request/idempotency-key.ts";
 import { fenceOf } from "../../http/request/precondition.ts";
+import { isMissingMethod } from "../../runtime/durable-object-call.ts";
 import type { SstableStoreStub } from "../store-calls.ts";
 import { writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
 import type { INCREMENT } from "./schema.ts";
-
-/** What workerd throws for a method that the object's class does not have. */
-const MISSING_METHOD = /RPC receiver does not implement/;
 
 export async function incrementKey(
   call: Call<z.output<typeof INCREMENT.params>>,
@@ -60,7 +58,7 @@ async function send(stub: SstableStoreStub, increment: StoreIncrement) {
   try {
     return await stub.increment(increment);
   } catch (error) {
-    if (!(error instanceof Error && MISSING_METHOD.test(error.message))) throw error;
+    if (!isMissingMethod(error)) throw error;
     return { kind: "answered", answer: { kind: "outdated" } } as const;
   }
 }

@@ -21,6 +21,7 @@ import type {
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import {
   askObject,
+  isMissingMethod,
   notBound,
   type ObjectBinding,
   type ObjectCallScope,
@@ -140,7 +141,7 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
   return store;
 }
 
-/** During a deployment the object may still run a version without this method, which the runtime reports as a TypeError. */
+/** Returns null if the object runs an older version, which lacks this method. */
 async function runIfExpected<Name extends StepName>(
   stub: LimitCounterStub,
   guessed: GuessedStep<Name>,
@@ -148,7 +149,7 @@ async function runIfExpected<Name extends StepName>(
   try {
     return await stub.runIfExpected(guessed);
   } catch (error) {
-    if (error instanceof TypeError && error.message.includes("runIfExpected")) return null;
+    if (isMissingMethod(error)) return null;
     throw error;
   }
 }
