@@ -11,6 +11,8 @@ export interface Alert {
   readonly cause: string;
   /** Publicly readable, so it must not reveal tenants or their data. */
   readonly detail: string;
+  /** With `wrong_secret`: a setting that is not set although its counterpart is. */
+  readonly missingSetting?: string | undefined;
   /** Labels for `/metrics`. */
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -30,9 +32,8 @@ export function evaluateAlerts(
   const isConfirmed = (failure: Failing) =>
     needsProbe(failure) &&
     dependencies.some(({ name, state }) => state === "down" && isSuspect(name, failure));
-  const wrong = describeInvalidSettings(config).join(" ");
   const alerts: Alert[] = [
-    ...(wrong === "" ? [] : [{ cause: "wrong_secret", detail: wrong, labels: {} }]),
+    ...settingsAlerts(config),
     ...(isEmptied ? [dataLossAlert(config)] : []),
     ...failing
       .filter((failure) => failure.isAlarm || isConfirmed(failure))
@@ -81,20 +82,19 @@ function dataLossAlert(config: Config): Alert {
 }
 
 /**
- * Describes the settings that are malformed, or set without their counterpart. An omitted setting is an error only when
+ * One alert for all settings that are malformed, or set without their counterpart. An omitted setting is an error only when
  * a request needs it.
  */
-function describeInvalidSettings({
-  faults,
-  limitStore,
-  lockStore,
-  isWithoutRedis,
-}: Config): string[] {
+function settingsAlerts({ faults, limitStore, lockStore, isWithoutRedis }: Config): Alert[] {
   const { redis, ...others } = faults;
-  return [
+  const invalid = [
     ...Object.values(others).filter((fault) => fault?.kind === "malformed"),
     isWithoutRedis ? null : redis,
     limitStore.kind === "malformed" ? limitStore : null,
     lockStore?.kind === "malformed" ? lockStore : null,
-  ].flatMap((fault) => fault?.sentence ?? []);
+  ].flatMap((fault) => fault ?? []);
+  if (invalid.length === 0) return [];
+  const detail = invalid.map(({ sentence }) => sentence).join(" ");
+  const missingSetting = invalid.find(({ kind }) => kind === "unset")?.name;
+  return [{ cause: "wrong_secret", detail, missingSetting, labels: {} }];
 }

@@ -25,7 +25,7 @@ import {
 export interface Readiness {
   readonly status: "ready" | "not_ready";
   readonly checkedAt: number;
-  readonly alarms: readonly Pick<Alert, "cause" | "detail">[];
+  readonly alarms: readonly Omit<Alert, "labels">[];
   readonly durability: Config["durability"];
   /** Readable descriptions of the pattern guarantees that this deployment does not provide. */
   readonly notPromised: readonly string[];
@@ -90,7 +90,7 @@ async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): P
     !(needsApiKeys && config.apiKeys === null) &&
     dependencies.every(({ state }) => state !== "down");
   const distinctAlerts = new Map(
-    alerts.map(({ cause, detail }) => [cause + detail, { cause, detail }]),
+    alerts.map(({ labels, ...alert }) => [alert.cause + alert.detail, alert]),
   );
   return {
     status: isReady ? "ready" : "not_ready",
@@ -105,9 +105,7 @@ async function checkReadiness(deps: Deps, { needsApiKeys }: ReadinessOptions): P
 }
 
 /** Postgres is probed only after it has failed a request, because regular probes would keep it awake. */
-async function probeHubAndPostgres(
-  deps: Deps,
-): Promise<{
+async function probeHubAndPostgres(deps: Deps): Promise<{
   readonly watched: HealthSnapshot | null;
   readonly states: readonly DependencyState[];
 }> {

@@ -19,10 +19,18 @@ const LIVE = {
   },
 } as const;
 
+const AlertSchema = z.object({
+  cause: z.string(),
+  detail: z.string(),
+  missingSetting: z.string().optional().meta({
+    description: "With `wrong_secret`: a setting that is not set although its counterpart is",
+  }),
+});
+
 const ReadinessSchema = z.object({
   status: z.enum(["ready", "not_ready"]),
   checkedAt: z.int(),
-  alarms: z.array(z.object({ cause: z.string(), detail: z.string() })).meta({
+  alarms: z.array(AlertSchema).meta({
     description: "Active alerts, which need an operator. docs/on-call.md explains each cause",
   }),
   durability: z.enum(["replicated", "single-database"]),

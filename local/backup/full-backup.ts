@@ -16,6 +16,7 @@ import {
 import { dirname, join } from "node:path";
 import * as z from "zod";
 import type { Client } from "../../shared/client/index.ts";
+import { missingSettingIn } from "../../shared/client/older-services.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../shared/tooling.ts";
@@ -132,7 +133,9 @@ async function isPartlyConfigured({ mount, clientOf }: Backup, missing: string):
   if (missing !== "UPSTASH_REDIS_REST_URL") return false;
   if (mount) return mount.databases.redis;
   const { alarms = [] } = (await clientOf().request("GET /health/ready")).data ?? {};
-  return alarms.some(({ cause, detail }) => cause === "wrong_secret" && detail.includes(missing));
+  return alarms.some(
+    ({ detail, missingSetting = missingSettingIn(detail) }) => missingSetting === missing,
+  );
 }
 
 /** A tenant that was named and has no records must at least exist. */
@@ -260,8 +263,7 @@ const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODE
 /** The unset setting, if the deployment has no database for a pattern. A malformed secret or a missing token is a failure. */
 function missingDatabase(error: unknown): string | undefined {
   if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
-  // Fallback for older services, which have no `missingSetting`. Do not reword: this is what they send.
-  const name = error.missingSetting ?? /^(\w+) is not set\./.exec(error.message)?.[1];
+  const name = error.missingSetting ?? missingSettingIn(error.message);
   return DATABASE_SETTINGS.find((setting) => setting === name);
 }
 

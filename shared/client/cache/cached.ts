@@ -12,6 +12,7 @@ import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHED_MS, CACHED_MS_MAX, FORGOTTEN_MAX } from "../limits.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
+import { mayLack } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { isUnavailable, type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
@@ -111,8 +112,7 @@ async function loadAndStore(
     // Only a load that uses up much of the TTL can expire before its waiters poll.
     if (2 * loadMs <= keptMs) return await put();
     const result = await put(loadMs);
-    // An older service takes no `loadMs`.
-    return result.error?.code === "bad_query" ? await put() : result;
+    return mayLack("cacheLoadTime", result.error) ? await put() : result;
   };
   const stopHeartbeats = holdLease(request, id, grant);
   let loaded: Loaded;
@@ -185,6 +185,6 @@ async function invalidate(request: TypedCall, ids: readonly string[]): Promise<v
 /** Logs an outage, and throws any other failure. An older service without the operation counts as an outage. */
 function report(error: Problem | undefined): void {
   if (!error) return;
-  if (!isUnavailable(error) && error.code !== "no_such_endpoint") throw new Refused(error);
+  if (!isUnavailable(error) && !mayLack("cachedValues", error)) throw new Refused(error);
   warn(`kv.cached could not use the cache, so it runs its loader. ${error.detail}`);
 }

@@ -21,6 +21,7 @@ import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import { pause } from "../abortable.ts";
 import type { AnswerOf, CallOptions, TypedCall } from "../call-types.ts";
 import { newId } from "../new-id.ts";
+import { mayLack } from "../older-services.ts";
 import { clock } from "../platform.ts";
 import { warnIfMaybeNested } from "./nested-loads.ts";
 
@@ -65,11 +66,10 @@ export async function awaitValueOrGrant(
       ...input,
       query: { token, cursor, withTtl },
     });
-    // An older service reports no TTL. Its values are not copied.
-    if (result.error?.code === "bad_query" && withTtl)
+    // Without a TTL, the value is not copied.
+    if (withTtl && mayLack("cacheTtl", result.error))
       return await awaitValueOrGrant(request, id, { deadlineMs, signal });
-    // An older service takes no token, and waits within the request.
-    if (result.error?.code === "bad_query")
+    if (mayLack("cachePolling", result.error))
       return await request("GET /cache-aside/loaded/{id}", input);
     const waitedMs = clock() - startedAtMs;
     if (result.error) {

@@ -9,6 +9,7 @@ import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import type { Operations } from "../api.ts";
 import { PARALLEL_MAX, POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../limits.ts";
+import { mayLack } from "../older-services.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
 import { deadLetterNotice, failureOf } from "./failure.ts";
@@ -200,8 +201,7 @@ export class Consumer {
         body: { receipts: [message.receipt], delayMs, ...reported },
       });
     const first = await nack(failureOf(failure));
-    // An older service rejects the fields that report the failure.
-    const { data, error } = first.error?.code === "bad_body" ? await nack({}) : first;
+    const { data, error } = mayLack("nackFailure", first.error) ? await nack({}) : first;
     if (isRemote && data?.results[0]?.dead) console.warn(deadLetterNotice(path, message.id));
     if (!error) return;
     this.#hasSettled = false;

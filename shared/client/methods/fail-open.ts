@@ -13,6 +13,7 @@ import {
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { OPEN_MS } from "../limits.ts";
+import { hasFailOpenHeader } from "../older-services.ts";
 import { isUnavailable } from "../problem.ts";
 import type { Answer } from "../response.ts";
 import type { Dispatch } from "./invoke.ts";
@@ -84,11 +85,9 @@ export function failOpen(
   };
 }
 
-/** Whether the service has allowed a check without its store. An older service says so only in a header. */
+/** Whether the service has allowed a check without its store. */
 export function hasFailedOpen({ data, response }: Answer): boolean {
-  return (
-    asRecord(data)["failedOpen"] === true || response?.headers.get("Kv-Limiter") === "fail-open"
-  );
+  return asRecord(data)["failedOpen"] === true || hasFailOpenHeader(response?.headers);
 }
 
 function observe({ url, clock }: Service, elapsedMs: number): void {

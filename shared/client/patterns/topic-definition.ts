@@ -7,6 +7,7 @@ import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
 import { type Dispatch, dispatcher } from "../methods/invoke.ts";
+import { mayLack } from "../older-services.ts";
 
 export interface TopicDefinition extends Definition {
   /**
@@ -66,9 +67,11 @@ export function groupDispatcher(
     if (result.error?.code !== "no_such_group") return result;
     const { deadlineMs, signal } = input;
     const put = { path, body: {}, deadlineMs, signal };
-    // Another caller may have created it by now. An older service takes no `ifAbsent`.
+    // Another caller may have created it by now.
     const created = await dispatch(putRoute, { ...put, query: { ifAbsent: "true" } });
-    const { error } = created.error?.code === "bad_query" ? await dispatch(putRoute, put) : created;
+    const { error } = mayLack("groupIfAbsent", created.error)
+      ? await dispatch(putRoute, put)
+      : created;
     return error ? { error: { ...error, outcome: "not_applied" } } : await dispatch(route, input);
   };
 }

@@ -1,0 +1,40 @@
+/**
+ * @module
+ * What the client and the commands need to know to work with an older service. Each entry names the last release that needs
+ * it, and can go when that release is no longer supported.
+ */
+import type { Problem } from "./problem.ts";
+
+/** The error code with which a service rejects each feature that it lacks. */
+const REJECTIONS = {
+  /** 0.1.0: its first two releases have no endpoints for `kv.cached`. */
+  cachedValues: "no_such_endpoint",
+  /** 0.1.0 takes no `token` when reading a cached value, and waits within the request. */
+  cachePolling: "bad_query",
+  /** 0.1.0 takes no `withTtl`, and reports no TTL. */
+  cacheTtl: "bad_query",
+  /** 0.1.0 takes no `loadMs` when storing a cached value. */
+  cacheLoadTime: "bad_query",
+  /** 0.1.0 takes no `ifAbsent` when creating a consumer group. */
+  groupIfAbsent: "bad_query",
+  /** 0.1.0 takes no description of the failure in a nack. */
+  nackFailure: "bad_body",
+} as const;
+
+/** Whether a request that used the feature may have failed because the service is too old. If so, retry without it. */
+export function mayLack(
+  feature: keyof typeof REJECTIONS,
+  error: Pick<Problem, "code"> | undefined,
+): boolean {
+  return error?.code === REJECTIONS[feature];
+}
+
+/** 0.1.0 has no `failedOpen` field, and reports only in a header that it allowed a check without its store. */
+export function hasFailOpenHeader(headers: { get(name: string): string | null } | undefined) {
+  return headers?.get("Kv-Limiter") === "fail-open";
+}
+
+/** 0.2.0 has no `missingSetting` field. Its errors and alerts name the setting only in their `detail`, with these words. */
+export function missingSettingIn(detail: string): string | undefined {
+  return /(?:^|\. )(\w+) is not set\./.exec(detail)?.[1];
+}
