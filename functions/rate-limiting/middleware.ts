@@ -8,6 +8,7 @@ import { checkOptions } from "../../shared/client/methods/unknown-options.ts";
 import { assert } from "../../shared/kernel/assert.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { traced } from "../../shared/kernel/trace-hook.ts";
+import { constantResult, isConstant } from "../../shared/protocols/rate-limiting/limits.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
@@ -261,15 +262,8 @@ type Decided = Decision | Extract<Undecidable, { kind: "cost_too_high" }> | null
 /** Without a policy, or with a limit of 0, there is nothing to count. Null otherwise. */
 function constantDecision(policies: readonly Policy[]): Decision | null {
   const judged = policies
-    .filter(({ limit }) => limit === 0)
-    .map((policy) => {
-      // No wait helps, but a caller that retries should not do so at once.
-      const { windowMs: resetMs } = policy;
-      return {
-        policy,
-        verdict: { allowed: false, limit: 0, remaining: 0, resetMs, retryAfterMs: resetMs },
-      };
-    });
+    .filter(isConstant)
+    .map((policy) => ({ policy, verdict: constantResult(policy) }));
   const allowed = policies.length === 0;
   return allowed || judged.length > 0 ? { kind: "judged", allowed, judged } : null;
 }

@@ -13,8 +13,9 @@
  *
  *     <revision> 1 fixed-window 10000 86400000 10000 open <since> Europe/Berlin
  */
+import { PERIOD_MS } from "../../shared/protocols/rate-limiting/limits.ts";
 import { MalformedReply } from "../../shared/redis/reply.ts";
-import { PERIOD_MS, PERIODS, type Period } from "./quota/periods.ts";
+import { PERIODS, type Period } from "./quota/periods.ts";
 
 /** The algorithms that count in windows of any length. */
 export const ALGORITHMS = ["gcra", "fixed-window", "sliding-window", "token-bucket"] as const;

@@ -4,6 +4,7 @@
  * this isolate created at startup, and from the counters in the store: see `counter-names.ts` for what their names contain.
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
+import { PERIOD_MS } from "../../../shared/protocols/rate-limiting/limits.ts";
 import type { ScanPosition } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import {
   SCAN_REQUESTS_MAX,
@@ -14,7 +15,6 @@ import { APP_TENANT } from "../../runtime/middleware-redis.ts";
 import type { LimiterAccess } from "../context.ts";
 import { levelOf, rulesOf } from "../gcra.ts";
 import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
-import { PERIOD_MS } from "../quota/periods.ts";
 import { limitKeys } from "../redis/keys.ts";
 import { declaredCounters } from "./counter-names.ts";
 

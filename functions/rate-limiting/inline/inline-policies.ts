@@ -6,6 +6,7 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { PLAIN_NAME } from "../../../shared/kernel/name-rule.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
+import { countable, isConstant } from "../../../shared/protocols/rate-limiting/limits.ts";
 import { CHECKS_MAX } from "../check.ts";
 import {
   type GivenDefinition,
@@ -118,14 +119,12 @@ function checked(given: InlinePolicies): readonly Policy[] {
   const names = new Set(given.map(({ name }) => name).filter(isName));
   assert(names.size === given.length, `each policy needs its own \`name\`, of ${NAME_FORM}`);
   const policies = given.flatMap((one) => {
-    const { limit } = one;
-    const isConstant = limit === 0 || limit === Number.POSITIVE_INFINITY;
     // Its other settings are checked too, so that a mistake shows on every plan.
-    const policy = parseInlinePolicy(isConstant ? { ...one, limit: 1, burst: undefined } : one);
+    const policy = parseInlinePolicy(countable(one));
     const issues = Array.isArray(policy) ? policy : [];
     assert(!Array.isArray(policy), issues.map((issue) => describe(one.name, issue)).join("; "));
-    if (!isConstant) return policy;
-    return limit === 0 ? { ...policy, limit, burst: 0 } : [];
+    if (!isConstant(one)) return policy;
+    return one.limit === 0 ? { ...policy, limit: 0, burst: 0 } : [];
   });
   assert(
     policies.length <= 1 || policies.every(hasLevels),

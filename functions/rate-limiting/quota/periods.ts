@@ -14,13 +14,6 @@ export const PERIODS = ["day", "week", "month"] as const;
 
 export type Period = (typeof PERIODS)[number];
 
-/** How long a period is at most, but for those in which clocks are set back. */
-export const PERIOD_MS: Readonly<Record<Period, number>> = {
-  day: DAY_MS,
-  week: 7 * DAY_MS,
-  month: 31 * DAY_MS,
-};
-
 export interface Periods {
   /** The number of the first one. */
   readonly first: number;

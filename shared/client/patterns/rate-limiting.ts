@@ -2,9 +2,10 @@
  * @module
  * `kv.limiter` and `kv.rateLimit`: rate limits and quotas.
  */
+import { countable, isConstant } from "../../protocols/rate-limiting/limits.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
-import { constantDispatcher, isConstant } from "../methods/constant-limit.ts";
+import { constantDispatcher } from "../methods/constant-limit.ts";
 import { type Definition, ensureDefinition } from "../methods/ensure-definition.ts";
 import { failOpen, hasFailedOpen } from "../methods/fail-open.ts";
 import { type Dispatch, dispatcher, type Invoke, invoker } from "../methods/invoke.ts";
@@ -261,8 +262,7 @@ function limiter(
 
     reset(key, options) {
       // The key may have a count from another plan, which any limit finds.
-      const counted = isConstant(policy) ? { ...policy, limit: 1, burst: undefined } : policy;
-      const body = { policy: counted, key: keyFields(key) };
+      const body = { policy: countable(policy), key: keyFields(key) };
       return invoker(stored)(`POST ${LIMITER}/reset`, { ...options, body });
     },
   };
