@@ -31,12 +31,20 @@ export interface ClientOptions {
 export interface Client extends Kv {
   /** Calls any HTTP operation of the service, and returns its `data` or its `error` instead of throwing. */
   readonly request: TypedCall;
-  /** Like `lock`, but it waits without a time limit, and `params.signal` also aborts the signal of the work. */
+  /**
+   * Like `lock`, but `params.signal` also aborts the signal of the work, and an outage of the service never ends the wait.
+   *
+   * @deprecated Use `lock(name, work, options)`. To cancel work that has started, pass it your own signal too.
+   */
   withLock<Result>(
     params: ClientLockOptions,
     work: (held: HeldLock) => Promise<Result>,
   ): Promise<Result>;
-  /** Processes the messages of a consumer group until `params.signal` is aborted. */
+  /**
+   * Processes the messages of a consumer group until `params.signal` is aborted.
+   *
+   * @deprecated Use `topic(name).group(name).consume(work, options)`, which takes the same options.
+   */
   consume(params: ConsumeOptions, work: Work): Promise<void>;
 }
 

@@ -2,7 +2,8 @@
  * @module
  * `signIn`, which works without a middleware because loading this module patches Hono's routers.
  *
- * Only `index.ts` may import this module. Bundlers then drop it, with the patch, from an app that does not use `signIn`.
+ * Only `index.ts` may import this module, and no other entry point may import `index.ts`. They then never apply the patch, and
+ * bundlers drop it from an app that does not use `signIn`.
  */
 import type { Context } from "hono";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -16,21 +17,28 @@ import type { ParsedSignInOptions, SignIn } from "./sign-in-options.ts";
 beginWithMiddleware();
 
 /**
- * Prefer `signInOrThrow`. This form differs in three ways:
+ * Signs a user in. It differs from `signInOrThrow` in three ways:
  *
  * - It logs a rejected sign-in and returns it. Unless `kind` is `created`, no cookie is set and the visitor is still whoever
  *   they were before. Invalid options and an unavailable store throw in both forms.
  * - It shortens a `device` that is too long, such as a `User-Agent`, and logs that once.
  * - It needs no middleware in front of its route, because importing it gives every Hono app in the isolate a first middleware
  *   that does nothing. That does not reach an app in CommonJS, which has another copy of Hono. It shifts `routeIndex` and
- *   `matchedRoutes()` by one. A bundler drops the patch if you do not use `signIn`; without one, importing the package applies it.
+ *   `matchedRoutes()` by one. A bundler drops the patch if you do not use `signIn`; without one, importing
+ *   `edge-kv-patterns/session-store` applies it.
+ *
+ * @deprecated Use `signInOrThrow`, with a middleware in front of its route.
  *
  * @example
  * const { kind } = await signIn(c, { userId: "ann" });
  * if (kind !== "created") return c.text("The sign-in failed", 400);
  */
 export function signIn(c: Context, user: SignIn): Promise<SignedIn>;
-/** The same with stores, secrets and a policy of your own. */
+/**
+ * The same with stores, secrets and a policy of your own.
+ *
+ * @deprecated Use `signInOrThrow`, with a middleware in front of its route.
+ */
 export function signIn(
   c: Context,
   access: SessionAccess,

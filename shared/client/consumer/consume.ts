@@ -6,7 +6,7 @@
 import { TIMEOUT_MS_MAX } from "../../protocols/line-streams/limits.ts";
 import type { Service } from "../call.ts";
 import { PARALLEL_MAX, RETRY_MS } from "../limits.ts";
-import { checkOptions } from "../methods/unknown-options.ts";
+import { badOption, checkOptions } from "../methods/unknown-options.ts";
 import { newId } from "../new-id.ts";
 import type { ConsumerGroup } from "./held-messages.ts";
 import {
@@ -46,6 +46,7 @@ export type ConsumeWish = ConsumeOptions;
  * - A message's visibility timeout is extended while `work` runs. The signal of `work` is aborted after `timeoutMs`, and if
  *   another consumer may have the message anyway: after a long pause of this process or of the network.
  *
+ * @throws KvError if an option is invalid
  * @throws Refused if no message can ever arrive: the group does not exist, the API key is wrong, …
  */
 export async function consume(
@@ -72,10 +73,10 @@ export async function consume(
     onError = console.error,
   } = params;
   if (!(parallel >= 1 && parallel <= PARALLEL_MAX)) {
-    throw new Error(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);
+    throw badOption(`parallel must be between 1 and ${PARALLEL_MAX}. It is ${parallel}.`);
   }
   if (timeoutMs !== undefined && !(timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
-    throw new Error(`timeoutMs must be between 1 and ${TIMEOUT_MS_MAX}. It is ${timeoutMs}.`);
+    throw badOption(`timeoutMs must be between 1 and ${TIMEOUT_MS_MAX}. It is ${timeoutMs}.`);
   }
   const path = { topic, group };
   const read = () =>
