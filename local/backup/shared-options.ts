@@ -1,5 +1,6 @@
 /** @module What `export` and `import` share: options, the client for the target service, and exit handling. */
 import { resolve } from "node:path";
+import { invalidAddress } from "../../shared/client/client.ts";
 import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
@@ -8,7 +9,7 @@ import {
   findService,
   KEY_VARIABLE,
   ServiceNotFoundError,
-  TARGET_HELP,
+  TARGET_OPTIONS,
 } from "../command/find-service.ts";
 import { findTarget, type Target, TargetError } from "../command/find-target.ts";
 import { commandText } from "../command/install-location.ts";
@@ -49,16 +50,7 @@ export const COPY_OPTIONS = {
     value: "NAME",
     help: "a tenant other than the API key's own. With --all: a comma-separated list",
   },
-  target: {
-    kind: "text",
-    value: "URL",
-    help: TARGET_HELP,
-  },
-  key: {
-    kind: "text",
-    value: "KEY",
-    help: `its API key (default: the environment variable ${KEY_VARIABLE})`,
-  },
+  ...TARGET_OPTIONS,
   anew: { kind: "flag", help: "after an interruption: start over from the first line" },
   unchecked: {
     kind: "flag",
@@ -216,8 +208,11 @@ async function targetOf(
     throw new CopyArgumentError(
       `The API key is missing. Pass it with --key, or set ${KEY_VARIABLE}.`,
     );
-  // Rejects a malformed URL or key as a usage error.
-  clientOf(service);
+  const invalid = invalidAddress(service);
+  if (invalid !== null) {
+    const option = invalid.option === "url" ? "--target" : "--key";
+    throw new CopyArgumentError(`${option} ${invalid.rule}`);
+  }
   const unchecked = { ...service, mount: null };
   if (service.stack !== null) return unchecked;
   try {
@@ -234,20 +229,13 @@ async function targetOf(
 
 function clientOf({ url, key }: { readonly url: string; readonly key: string }, tenant?: string) {
   const inTenant = tenant === undefined ? {} : { "Kv-Tenant": tenant };
-  try {
-    return createClient({
-      url,
-      key,
-      deadlineMs: CALL_MS,
-      fetch: async (url, init) =>
-        readableTwice(
-          await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } }),
-        ),
-    });
-  } catch (error) {
-    const { message } = error as Error;
-    throw new CopyArgumentError(message.replace(/^url/, "--target").replace(/^key/, "--key"));
-  }
+  return createClient({
+    url,
+    key,
+    deadlineMs: CALL_MS,
+    fetch: async (url, init) =>
+      readableTwice(await targetFetch(url, { ...init, headers: { ...init.headers, ...inTenant } })),
+  });
 }
 
 /** A service that is restarted or overloaded may be back by then. */

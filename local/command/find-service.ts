@@ -12,9 +12,19 @@ import { commandText, DATA_DIR } from "./install-location.ts";
 /** The API key, for those who do not want it in the list of processes. */
 export const KEY_VARIABLE = "KV_KEY";
 
-/** The help text of `--target`. */
-export const TARGET_HELP =
-  "URL of your Worker or of the service (default: the app that dev is running, or else the local stack). Behind Cloudflare Access, set CLOUDFLARE_ACCESS_CLIENT_ID and CLOUDFLARE_ACCESS_CLIENT_SECRET";
+/** `--target` and `--key`, for every command that calls `findService`. */
+export const TARGET_OPTIONS = {
+  target: {
+    kind: "text",
+    value: "URL",
+    help: "URL of your Worker or of the service (default: the app that dev is running, or else the local stack). Behind Cloudflare Access, set CLOUDFLARE_ACCESS_CLIENT_ID and CLOUDFLARE_ACCESS_CLIENT_SECRET",
+  },
+  key: {
+    kind: "text",
+    value: "KEY",
+    help: `its API key (default: the environment variable ${KEY_VARIABLE})`,
+  },
+} as const;
 
 export interface ServiceOptions {
   readonly target: string | null;

@@ -47,9 +47,13 @@ const REJECTED = [401, 403, 429];
 /**
  * Follows no redirects, so the key goes only to the origin of `url`.
  *
+ * @param pathAdvice how the user of this command specifies a mount's path, as the end of a sentence
  * @throws TargetError
  */
-export async function findTarget({ url, key }: Address): Promise<Target> {
+export async function findTarget(
+  { url, key }: Address,
+  pathAdvice = "include that path in --target",
+): Promise<Target> {
   const base = baseUrlOf(url);
   if (!/^[!-~]+$/.test(key)) {
     const problem = key === "" ? "is missing" : "must not contain spaces or line breaks";
@@ -72,7 +76,7 @@ export async function findTarget({ url, key }: Address): Promise<Target> {
       return { url: candidate, key, patterns: PATTERNS.map(({ id }) => id), mount: null };
     }
   }
-  throw noMount(base, responses);
+  throw noMount(base, responses, pathAdvice);
 }
 
 /** @throws TargetError */
@@ -97,10 +101,10 @@ interface Reply {
   readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
 }
 
-async function get(url: string, key: string): Promise<Reply> {
+async function get(url: string, key: string | null): Promise<Reply> {
   try {
     const response = await targetFetch(url, {
-      headers: { Authorization: `Bearer ${key}` },
+      headers: key === null ? {} : { Authorization: `Bearer ${key}` },
       redirect: "manual",
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
@@ -141,9 +145,14 @@ async function isService(url: string, key: string): Promise<boolean> {
   const reply = await get(`${url}/metrics`, key);
   if (!reply.isOurs || reply.status === 404) return false;
   // A service without its metrics object also responds with `not_configured`, and can still be used.
-  if (reply.status === 401 || /\bAPI_KEYS/.test(reply.body.detail ?? ""))
-    assertAccepted(reply, url);
+  const isUsable = reply.body.code === "not_configured" && (await checksKeys(url));
+  if (!isUsable) assertAccepted(reply, url);
   return true;
+}
+
+/** A service responds to a request without a key with 401 only if its own API keys are configured. */
+async function checksKeys(url: string): Promise<boolean> {
+  return (await get(`${url}/metrics`, null)).status === 401;
 }
 
 function assertAccepted({ status, body }: Reply, url: string): void {
@@ -159,7 +168,7 @@ function assertAccepted({ status, body }: Reply, url: string): void {
   }
 }
 
-function noMount(url: string, responses: readonly Reply[]): TargetError {
+function noMount(url: string, responses: readonly Reply[], pathAdvice: string): TargetError {
   const [first] = responses;
   if (first?.isFromAccess) {
     const advice =
@@ -196,6 +205,6 @@ function noMount(url: string, responses: readonly Reply[]): TargetError {
   import { tooling } from "edge-kv-patterns/tooling";
   app.route("${TOOLING_PATH}", tooling({ patterns: [/* the patterns that you use */] }));
 
-Without Hono, use withTooling. If the mount has another path, include that path in --target.`,
+Without Hono, use withTooling. If the mount has another path, ${pathAdvice}.`,
   );
 }

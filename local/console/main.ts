@@ -6,7 +6,7 @@
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import { readCommandLine } from "../command/command-line.ts";
-import { findService, ServiceNotFoundError, TARGET_HELP } from "../command/find-service.ts";
+import { findService, ServiceNotFoundError, TARGET_OPTIONS } from "../command/find-service.ts";
 import { findTarget, TargetError } from "../command/find-target.ts";
 import { commandText } from "../command/install-location.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
@@ -18,16 +18,7 @@ const { options } = readCommandLine({
   usage: commandText("console"),
   summary: "Opens a console on the data of your Worker, local or deployed, until Ctrl-C.",
   options: {
-    target: {
-      kind: "text",
-      value: "URL",
-      help: TARGET_HELP,
-    },
-    key: {
-      kind: "text",
-      value: "KEY",
-      help: "its API key (default: the environment variable KV_KEY)",
-    },
+    ...TARGET_OPTIONS,
     tenant: {
       kind: "text",
       value: "NAME",

@@ -8,7 +8,9 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { asRecord } from "../../shared/kernel/as-record.ts";
 import { IS_PACKAGE } from "../command/install-location.ts";
+import { parseConfig, valueAt } from "../project/config-file.ts";
 
 export interface WorkerConfig {
   readonly name: string;
@@ -152,7 +154,9 @@ export async function upload(root: string, options: Upload): Promise<number> {
  */
 async function uploadWithPlacement(root: string, region: string, options: Upload): Promise<number> {
   const config = readFileSync(join(root, "wrangler.toml"), "utf8");
-  if (/^\[(.*\.)?placement\]/m.test(config))
+  const parsed = parseConfig({ path: "wrangler.toml", text: config });
+  const environments = [parsed, ...Object.values(asRecord(valueAt(parsed, "env")))];
+  if (environments.some((one) => valueAt(one, "placement") !== undefined))
     throw new Error(
       "wrangler.toml already has a [placement] section. Change the region there, and remove --region.",
     );

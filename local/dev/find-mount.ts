@@ -34,7 +34,7 @@ export async function findMount(search: MountSearch): Promise<FoundMount> {
     const errors: TargetError[] = [];
     for (const path of paths) {
       try {
-        const { url } = await findTarget({ url: origin + path, key });
+        const { url } = await findTarget({ url: origin + path, key }, "pass it with --mount");
         return { app: { url, key }, problem: null };
       } catch (error) {
         if (!(error instanceof TargetError)) throw error;
@@ -54,7 +54,5 @@ function explain({ reason, message }: TargetError, { variablesFile }: MountSearc
   const hint = `If its configuration declares secrets, declare API_KEYS too. If your command selects an environment in a way that dev cannot see, also set CLOUDFLARE_ENV in this shell. If it selects another configuration file, run dev in that file's folder.`;
   const cause = `The Worker may not have read ${variablesFile}, where dev has put its key. ${hint}`;
   if (reason === "bad_key") return cause;
-  if (reason === "not_configured") return `${message}\n${cause}`;
-  // Here the user passes no --target.
-  return message.replace("include that path in --target", "pass it with --mount");
+  return reason === "not_configured" ? `${message}\n${cause}` : message;
 }

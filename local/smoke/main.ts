@@ -4,7 +4,7 @@
  * imports no packages, so the installed package can run it without installing anything.
  */
 import { readCommandLine } from "../command/command-line.ts";
-import { findService, TARGET_HELP } from "../command/find-service.ts";
+import { findService, TARGET_OPTIONS } from "../command/find-service.ts";
 import { commandText } from "../command/install-location.ts";
 import { stopSignal } from "../command/stop-signals.ts";
 import { targetFetch } from "../command/target-fetch.ts";
@@ -23,16 +23,7 @@ const { options } = readCommandLine({
   summary:
     "Checks each pattern of a deployment, and reports whether the Worker is far from its databases and Durable Objects.",
   options: {
-    target: {
-      kind: "text",
-      value: "URL",
-      help: TARGET_HELP,
-    },
-    key: {
-      kind: "text",
-      value: "KEY",
-      help: "its API key, with the read and write scopes (default: the environment variable KV_KEY)",
-    },
+    ...TARGET_OPTIONS,
     pattern: {
       kind: "text",
       value: "A,B",
@@ -63,7 +54,8 @@ A pattern is skipped if its database is not configured, unless --pattern names i
 The scripts for background cleanup, failed nodes and shard migrations are not checked.
 
 All names start with ${NAME}. Test data is deleted at the end, except for an empty store and lock space.
-Boards and topics remain unless the key has the admin scope. The output contains no keys or addresses.
+The key needs the read and write scopes, and boards and topics remain unless it also has the admin scope.
+The output contains no keys or addresses.
 
 --redis tests what Upstash does not document: its Lua dialect, the format of scores and errors, stale reads, and the
 limit on pending entries. Differences from Redis are listed, and do not affect the exit code. It does not test the

@@ -54,11 +54,9 @@ export function clientOf(
   heartbeatThreadOf?: typeof newHeartbeatThread,
 ): Client {
   checkOptions("createClient", options, ["url", "key", "fetch"]);
-  const { key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
-  const url = addressOf(options.url);
-  if (key !== undefined && /^$|[^!-~]/.test(key)) {
-    throw new Error("key must be an API key of the service, without spaces and line breaks.");
-  }
+  const { url = "", key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
+  const invalid = invalidAddress({ url, key });
+  if (invalid) throw new Error(`${invalid.option} ${invalid.rule}`);
   // Another thread cannot call the caller's own `fetch`.
   const heartbeatThread = options.fetch ? undefined : heartbeatThreadOf?.({ url, key });
   const service = { url, key, deadlineMs, fetch, clock, random, heartbeatThread };
@@ -76,14 +74,22 @@ export function clientOf(
   };
 }
 
-function addressOf(url = ""): string {
-  try {
-    // `URL.canParse` is too new for some of the browsers.
-    if (/^https?:\/\/[^/?#]+[^?#]*$/.test(url) && new URL(url)) return url;
-  } catch {
-    // Told below.
+/** Returns the option that is malformed, and the rest of a sentence that says why. Null if both are valid. */
+export function invalidAddress({ url, key }: { url: string; key: string | undefined }) {
+  if (!isAddress(url)) {
+    const rule = `must be the address of the service, such as https://kv.example.com. It is ${JSON.stringify(url)}.`;
+    return { option: "url", rule } as const;
   }
-  throw new Error(
-    `url must be the address of the service, such as https://kv.example.com. It is ${JSON.stringify(url)}.`,
-  );
+  if (key === undefined || !/^$|[^!-~]/.test(key)) return null;
+  const rule = "must be an API key of the service, without spaces and line breaks.";
+  return { option: "key", rule } as const;
+}
+
+function isAddress(url: string): boolean {
+  try {
+    // `URL.canParse` is too new for some browsers.
+    return /^https?:\/\/[^/?#]+[^?#]*$/.test(url) && Boolean(new URL(url));
+  } catch {
+    return false;
+  }
 }
