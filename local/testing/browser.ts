@@ -2,9 +2,10 @@
 import { existsSync } from "node:fs";
 import { type Browser, chromium } from "playwright-core";
 
-const CHROMIUM = "/usr/bin/chromium";
+const CHROMIUM = process.env["CHROMIUM_PATH"] || "/usr/bin/chromium";
 
-export const HAS_BROWSER = existsSync(CHROMIUM);
+/** Without Chromium, the browser tests are skipped. With `REQUIRE_BROWSER`, which CI sets, they run and fail instead. */
+export const RUNS_BROWSER_TESTS = Boolean(process.env["REQUIRE_BROWSER"]) || existsSync(CHROMIUM);
 
 const DISABLED = [
   // Chromium draws the suggestions of an address bar that nobody sees: a second of CPU time for each page.

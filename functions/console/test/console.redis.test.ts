@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import type { Locator } from "playwright-core";
 import { beforeAll, describe, it } from "vitest";
-import { HAS_BROWSER } from "../../../local/testing/browser.ts";
+import { RUNS_BROWSER_TESTS } from "../../../local/testing/browser.ts";
 import { createClient } from "../../../shared/client/index.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { type DeployedConsole, deployConsole } from "./deployed.ts";
@@ -27,7 +27,7 @@ const TOUR_MS = 180_000;
 const GO_BACK_TO_IT =
   'dispatchEvent(new PageTransitionEvent("pagehide")); dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true }))';
 
-describe.runIf(HAS_BROWSER)("the console", () => {
+describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   const { dataDir, started, newProfile, newPage, open } = useConsole();
 
   it("signs in with the printed link, and keeps the key out of the address", async ({ expect }) => {

@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { describe, it } from "vitest";
-import { HAS_BROWSER } from "../../../local/testing/browser.ts";
+import { RUNS_BROWSER_TESTS } from "../../../local/testing/browser.ts";
 import { type Client, createClient } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { useConsole, violations } from "./in-browser.ts";
@@ -43,7 +43,7 @@ async function dataModuleOf(id: PatternId): Promise<DataModule | null> {
   return existsSync(path) ? await import(path) : null;
 }
 
-describe.runIf(HAS_BROWSER)("the console", () => {
+describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   const { started, open } = useConsole();
 
   it("has each of its panels tried", ({ expect }) => {

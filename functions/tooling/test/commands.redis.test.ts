@@ -8,7 +8,7 @@ import { beforeAll, describe, it, onTestFinished } from "vitest";
 import { findTarget } from "../../../local/command/find-target.ts";
 import { ROOT } from "../../../local/command/install-location.ts";
 import { startConsole } from "../../../local/console/server.ts";
-import { HAS_BROWSER, launchBrowser } from "../../../local/testing/browser.ts";
+import { launchBrowser, RUNS_BROWSER_TESTS } from "../../../local/testing/browser.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { command, press } from "../../console/test/data-steps.ts";
 
@@ -95,7 +95,7 @@ describe("a Worker with the tooling mount", () => {
   });
 
   // Last, because it leaves the Worker's circuit breaker open.
-  it.runIf(HAS_BROWSER)(
+  it.runIf(RUNS_BROWSER_TESTS)(
     "is operated from the console without typing a name",
     async ({ expect }) => {
       const [browser, { link, close }] = await Promise.all([

@@ -14,7 +14,7 @@ import { QUIET_WRANGLER } from "../../command/shell-environment.ts";
 import { quoted } from "../../command/suggest-command.ts";
 import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts";
 import { derivePageKey } from "../../supervisor/secrets.ts";
-import { HAS_BROWSER, launchBrowser } from "../../testing/browser.ts";
+import { launchBrowser, RUNS_BROWSER_TESTS } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
 import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
@@ -111,7 +111,7 @@ describe("the examples, with the installed package", () => {
     expect(code, said).toBe(0);
   });
 
-  it.runIf(HAS_BROWSER)(
+  it.runIf(RUNS_BROWSER_TESTS)(
     "the shop does what its page says",
     { timeout: 180_000 },
     async ({ expect }) => {
@@ -132,7 +132,7 @@ describe("the examples, with the installed package", () => {
     },
   );
 
-  it.runIf(HAS_BROWSER)("a browser shows the ranking", async ({ expect }) => {
+  it.runIf(RUNS_BROWSER_TESTS)("a browser shows the ranking", async ({ expect }) => {
     const { url, key } = running.stack;
     await expectLinesWork(expect, "examples/browser/README.md", { url, key, times: 1 });
     const { port } = await freeBases();
@@ -176,22 +176,25 @@ describe("the programs of the pages, with the installed package", () => {
     expect(await node(client, { URL: url, KEY: key })).toBe("Only one at a time");
   });
 
-  it.skipIf(!HAS_BROWSER)("show a ranking on a static page, with one file", async ({ expect }) => {
-    const { url, key } = running.stack;
-    const board = { order: "desc", mode: "best", tie: "earliest" } as const;
-    await createClient({ url, key }).leaderboard("static", board).submit("ada", 1);
-    const manual = await readFile(join(ROOT, "docs", "service.md"), "utf8");
-    const [, file = "", shown = ""] = /Copy `(\S+)`.*?```html\n(.*?)```/s.exec(manual) ?? [];
-    const filled = replaceOrThrow(shown, /url: ".*", key: ".*"/, `url: "${url}", key: "${key}"`);
-    const html = replaceOrThrow(filled, "arena", "static");
-    const code = await readFile(join(installed.folder, file));
-    const server = createServer(({ url: path }, response) => {
-      if (path === "/client.js") response.setHeader("Content-Type", "text/javascript").end(code);
-      else response.setHeader("Content-Type", "text/html").end(html);
-    });
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    onTestFinished(() => void server.close());
-    const page = await openPage(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
-    await expect.poll(() => page.locator("body").innerText(), WITHIN).toBe("ada");
-  });
+  it.skipIf(!RUNS_BROWSER_TESTS)(
+    "show a ranking on a static page, with one file",
+    async ({ expect }) => {
+      const { url, key } = running.stack;
+      const board = { order: "desc", mode: "best", tie: "earliest" } as const;
+      await createClient({ url, key }).leaderboard("static", board).submit("ada", 1);
+      const manual = await readFile(join(ROOT, "docs", "service.md"), "utf8");
+      const [, file = "", shown = ""] = /Copy `(\S+)`.*?```html\n(.*?)```/s.exec(manual) ?? [];
+      const filled = replaceOrThrow(shown, /url: ".*", key: ".*"/, `url: "${url}", key: "${key}"`);
+      const html = replaceOrThrow(filled, "arena", "static");
+      const code = await readFile(join(installed.folder, file));
+      const server = createServer(({ url: path }, response) => {
+        if (path === "/client.js") response.setHeader("Content-Type", "text/javascript").end(code);
+        else response.setHeader("Content-Type", "text/html").end(html);
+      });
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      onTestFinished(() => void server.close());
+      const page = await openPage(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+      await expect.poll(() => page.locator("body").innerText(), WITHIN).toBe("ada");
+    },
+  );
 });
