@@ -214,11 +214,7 @@ const RULES: readonly Rule[] = [
     name: "`Object(value)` is not used as a cast",
     reason: "it returns `any`; read an unknown value with `asRecord` or a schema",
     broken: perFile(
-      (path) =>
-        isCode(path) &&
-        !isTest(path) &&
-        !path.startsWith("loadtest/journeys/") &&
-        path !== "shared/kernel/as-record.ts",
+      (path) => isCode(path) && !isTest(path) && path !== "shared/kernel/as-record.ts",
       // `Object(value) === value` only tests for a primitive.
       matches(/(?<![\w.$])Object\((?!(\w+)\) === \1\b).*/),
     ),

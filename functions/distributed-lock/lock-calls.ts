@@ -61,7 +61,9 @@ export interface LockContext {
   /** Counts the round trips to the nodes that the object made for this request. */
   readonly countTrips: (trips: number) => void;
   /** Runs `work` after the response has been sent, with its own deadline. */
-  readonly afterReply: (work: (context: Pick<LockContext, "ask">) => Promise<unknown>) => void;
+  readonly afterReply: (
+    work: (context: Pick<LockContext, "callSpace">) => Promise<unknown>,
+  ) => void;
 }
 
 export interface AcquireOptions
