@@ -17,7 +17,7 @@ import { empty, json } from "./http/reply.ts";
 import { NextNames } from "./http/request/names.ts";
 import { TENANT_PAGE_KEYS, type TenantSource } from "./runtime/tenant-source.ts";
 
-/** The number of a source, and where that goes on. */
+/** A cursor is the index of a tenant source (one digit), followed by that source's own cursor. */
 const CURSOR = /^(?:0|1\d*|[23][ -~]*)$/;
 const Cursor = z
   .string()
@@ -98,11 +98,13 @@ export const backupRoutes = (
   }),
 ];
 
-/** `storeKey` of a board, a topic, or the policies. */
+/** Captures the tenant in the `storeKey` of a board, a topic, or a tenant's rate-limit policies. */
 const OF_TENANT =
   /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$))([^:]+)/;
 
-/** A store that is not configured has no tenants. If its secret is malformed, the export of its patterns says so. */
+/**
+ * A store that is not configured has no tenants. A malformed secret is reported later, when its patterns are exported.
+ */
 const COMMON_SOURCES: readonly TenantSource[] = [
   async ({ config }) => ({ names: (config.apiKeys ?? []).map(({ tenant }) => tenant), next: null }),
   async (deps, after) => {

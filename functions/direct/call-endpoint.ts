@@ -23,7 +23,7 @@ import { findWaitUntil, keepAlive } from "../runtime/wait-until.ts";
 import { missingPattern } from "./missing-patterns.ts";
 
 export interface DirectScope {
-  /** The endpoints of each pattern by route, as the client names it. */
+  /** Each pattern's endpoints, keyed by the route name that the client uses. */
   readonly endpoints: ReadonlyMap<string, () => ReadonlyMap<string, Endpoint>>;
   readonly env: WorkerEnv;
   readonly principal: Principal;
@@ -46,7 +46,7 @@ export async function callEndpoint(
 ): Promise<Answer> {
   const endpoint = findEndpoint(endpoints, request.route);
   if (endpoint === undefined) return { error: missingPattern(request.route.split("/")[1]) };
-  // An abort ends the call at once, and cannot wait for the lookup.
+  // Look up `waitUntil` in advance, because an abort ends the call immediately and cannot wait for the lookup.
   if (signal !== undefined) await findWaitUntil();
   signal?.throwIfAborted();
   let registering: Promise<void> | undefined;
@@ -60,10 +60,10 @@ export async function callEndpoint(
   const answer = perform(endpoint, arrival).then((performed) => {
     const durationMs = performance.now() - startedAtMs;
     const report = () => account(deps, operation, performed, durationMs);
-    // The method goes on waiting if its deadline allows, and a stall that is waited out is no failure.
+    // The method keeps waiting if its deadline allows, and a stall that ends in time must not count as a failure.
     if (performed.code === "stalled") return { ...answerFrom(performed), report };
     report();
-    // A lock or messages, for a caller who has stopped waiting.
+    // Release a lock or messages that arrived after the caller stopped waiting.
     if (performed.reply.kind === "late" && signal?.aborted) performed.reply.giveBack();
     const result = answerFrom(performed);
     return registering === undefined ? result : registering.then(() => result);
@@ -78,7 +78,7 @@ export async function callEndpoint(
   });
 }
 
-/** `outliving`, for the request in which it is called. */
+/** Runs `work` and keeps it alive even if the current request ends first. */
 export async function outlivingRequest<Result>(work: () => Promise<Result>): Promise<Result> {
   const waitUntil = await findWaitUntil();
   return await outliving({ waitUntil }, work());
@@ -160,7 +160,7 @@ class DirectArrival implements Arrival {
   }
 
   header(name: string): string | undefined {
-    // A key may be a number, in JavaScript.
+    // A JavaScript caller may pass a number as an idempotency key.
     return this.#request.headers[name]?.toString();
   }
 
@@ -182,7 +182,7 @@ class DirectArrival implements Arrival {
   }
 }
 
-/** As they would stand in a URL. */
+/** Converts parameter values to the strings that a URL would carry. */
 function textsOf(
   values: Readonly<Record<string, unknown>> = {},
   isTaken: (name: string) => boolean = () => true,

@@ -1,6 +1,7 @@
 /**
  * @module
- * What happens if code uses a pattern that was not passed to `patternsOf`. The types rule that out, but JavaScript has none.
+ * Errors for code that uses a pattern that was not passed to `patternsOf`. The types rule that out, but JavaScript
+ * callers are not type-checked.
  */
 import type { PatternMembers } from "../../shared/client/patterns/create-kv.ts";
 import { KvError, type Problem } from "../../shared/client/problem.ts";
@@ -29,7 +30,7 @@ export function missingPattern(id: string | undefined): Problem {
   return JSON.parse(problemParts(new NotConfigured(advice).problem).body);
 }
 
-/** A prototype with the members of all other patterns. */
+/** Builds a prototype with a failing stub for each member of the patterns that were left out. */
 export function missingMembers(givenIds: readonly string[]): object {
   const missing = Object.entries(PATTERN_OF_MEMBER).filter(([, id]) => !givenIds.includes(id));
   if (missing.length === 0) return Object.prototype;

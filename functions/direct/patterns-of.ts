@@ -61,17 +61,23 @@ export function patternsOf<Id extends keyof PatternMembers>(
   };
 }
 
-/** As while a framework prerenders. Exported Durable Objects need no setting, and other calls name the one that they lack. */
+/**
+ * Used when `env` is undefined, such as while a framework prerenders. Exported Durable Objects need no settings, and
+ * other calls fail with the name of the missing setting.
+ */
 const NO_ENV = {};
 
-/** Otherwise the work would stop half-way when its request ends, and the lock would stay held. */
+/**
+ * Keeps a locked section running after its request ends. Otherwise the work would stop half-way, and the lock would
+ * stay held.
+ */
 function outlivingLock(lock: Kv["lock"]): Kv["lock"] {
   return (...given) => outlivingRequest(() => lock(...given));
 }
 
 const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
 
-/** What the client calls instead of a deployed service. */
+/** Creates the in-process service that the client calls instead of a deployed one. */
 export function serviceOf(
   given: readonly Pattern<string>[],
 ): (env: unknown, options: PatternsOptions) => Service {
@@ -80,7 +86,7 @@ export function serviceOf(
     const principal = principalOf(callerOf(options));
     const scope = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
     return {
-      // Names the data, for the definitions that were stored in it.
+      // Identifies the data set, so that the client can track which definitions it has already stored there.
       url: `kv://${Reflect.get(scope.env, "INSTANCE")}/${principal.tenant}`,
       key: undefined,
       database: REDIS_SETTINGS.map((name) => Reflect.get(scope.env, name)),
@@ -91,7 +97,7 @@ export function serviceOf(
       // A retry would run in this same invocation, whose subrequests are used up.
       isFinal: isSubrequestProblem,
       perform: (request, deadlineMs, signal) => callEndpoint(scope, request, deadlineMs, signal),
-      // Never the route itself: a caller of `kv.request` may have put a key into it.
+      // Spans are never named after the route, because a caller of `kv.request` may have put a key into it.
       trace: (route, call) =>
         traced(findEndpoint(endpoints, route)?.spec.operation ?? "unmatched", call),
     };

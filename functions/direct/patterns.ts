@@ -1,6 +1,7 @@
 /**
  * @module
- * A file of its own, so that a bundler leaves it out, and all patterns with it, where only `patternsOf` is used.
+ * This is a separate file so that a bundler can drop it, and with it the unused patterns, from a Worker that uses only
+ * `patternsOf`.
  */
 import type { Kv } from "../../shared/client/patterns/create-kv.ts";
 import { bloomSstable } from "../bloom-sstable/index.ts";

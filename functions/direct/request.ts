@@ -1,7 +1,7 @@
 /**
  * @module
- * `request` of `patterns(env)`. It returns a `Response` with its status and headers, and takes bytes and streams. So unlike the
- * methods, it goes through the pattern's HTTP routes, which run in this isolate.
+ * Implements `patterns(env).request`, which returns a `Response` with its status and headers, and accepts bytes and
+ * streams. Unlike the methods, it therefore goes through the pattern's HTTP routes, which run in this isolate.
  */
 import { type ExecutionContext, Hono } from "hono";
 import type { Fetch } from "../../shared/client/abortable.ts";

@@ -4,20 +4,20 @@ import type { Call, EndpointSpec } from "./endpoint.ts";
 import type { Performed } from "./perform.ts";
 import type { Authentication } from "./request/auth.ts";
 
-/** What the frame and the routes keep in the context of Hono. Handlers get a `Call` instead. */
+/** The variables that the middleware and the routes store in Hono's context. Endpoint handlers get a `Call` instead. */
 export interface AppVariables {
   deps: Deps;
-  /** As the caller wrote it; asked of the runtime once. */
+  /** The request URL as the caller sent it, cached so that it is read from the runtime only once. */
   url: string;
   /** The endpoint that serves the request; unset while no route has matched. */
   endpoint?: EndpointSpec;
-  /** What the response was made of. */
+  /** The result from which the response was built. */
   performed?: Performed;
-  /** Who calls, where the app around these routes says it (`mountable-routes.ts`). Else the API key does. */
+  /** The caller, if the host app identifies it (`mountable-routes.ts`). Otherwise the API key identifies the caller. */
   caller?: Authentication;
-  /** Only behind `checksOf`. */
+  /** Set only for handlers that run after `validationMiddleware`. */
   call: Call;
-  /** Whether a browser asks for a method here that takes a cookie. */
+  /** Whether this is a CORS preflight for an endpoint that is authenticated by a cookie. */
   isCookiePreflight?: boolean;
 }
 

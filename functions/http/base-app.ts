@@ -9,9 +9,9 @@ import { requestMiddleware } from "./request-middleware.ts";
 import { refused, respond } from "./respond.ts";
 
 /**
- * An app without routes that has what is around each of them: deadline, stores, cost headers, problems.
- *
- * @param pathOf the path that decides, if it is not the one of the URL
+ * Creates an app with no routes yet, but with everything that routes share: the deadline, stores, cost headers and
+ * error responses.
+ * @param pathOf returns the path to route by, if it differs from the URL's path
  */
 export function baseApp(
   depsFor: DepsFor,

@@ -2,23 +2,23 @@
  * @module
  * Detects that a long-polling client has disconnected, so that messages or a lock are not handed to it and lost.
  *
- * Who closes a connection in the usual way only says that they will send no more. Cloudflare's network then aborts the signal
- * of the request, but a runtime on the other end of the socket notices it only when it writes. So a reply to somebody who has
- * waited begins with bytes that mean nothing, and what it waited for follows a moment later. There are several, because who
- * leaves after one of them is noticed with the next.
+ * A normal close only signals that the client will send no more data. Cloudflare's network then aborts the request's
+ * signal, but a runtime that holds the socket itself notices only when it writes. The response to a long poll therefore
+ * starts with padding bytes (probes), and the real body follows a moment later. There are several probes, because a
+ * client that disconnects after one probe is only detected by the next.
  */
 import { sleep } from "../../shared/kernel/time.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { LateReply } from "./reply.ts";
 
-/** For a caller who is ready to wait, an answer that took so long counts as a wait, whatever the time was spent on. */
+/** A long poll that takes at least this long is treated as having waited, whatever the time was spent on. */
 const SLOW_MS = 100;
-/** How many bytes that mean nothing are written, one after the other. */
+/** The number of padding bytes, which are written one at a time. */
 export const PROBES = 3;
 
 /**
- * Whether the client may have gone unnoticed. Who had to wait for something to happen may, however short the wait was: a
- * deployment stops consumers at any moment. Who was served at once is taken to be there.
+ * Whether the client may have disconnected unnoticed. That is possible after any wait, however short, because a
+ * deployment can stop consumers at any moment. A client that was served immediately is assumed to be connected.
  */
 export function mayHaveGone({
   hasWaited,
@@ -30,16 +30,16 @@ export function mayHaveGone({
   return hasWaited || tookMs >= SLOW_MS;
 }
 
-/** Whether the client is still there. Call it after each of the `PROBES`. */
+/** Whether the client is still connected. Call this after writing each probe. */
 export async function isStillThere(signal: AbortSignal): Promise<boolean> {
-  // The runtime hears of it in one turn of its event loop, and tells it in the next. Longer waits make a lock that many wait
-  // for slow, and give clients more time to leave.
+  // The runtime detects the disconnect in one turn of its event loop, and aborts the signal in the next. Waiting longer
+  // would slow down a contended lock, and give clients more time to disconnect.
   await sleep(0);
   await sleep(0);
   return !signal.aborted;
 }
 
-/** Work that goes on when the client leaves. The platform ends all other work of the request at once. */
+/** Keeps `work` running if the client disconnects. The platform cancels all other work of the request immediately. */
 export function outliving<Result>(
   { waitUntil }: Pick<Deps, "waitUntil">,
   work: Promise<Result>,
@@ -51,7 +51,7 @@ export function outliving<Result>(
 const ENCODER = new TextEncoder();
 const SPACE = 0x20;
 
-/** The body of a late reply: JSON after some spaces, unless the client has gone. */
+/** Streams the body of a `LateReply`: the probes, then the JSON if the client is still connected. */
 export function sendUnlessGone(
   { json, giveBack }: LateReply,
   signal: AbortSignal,

@@ -1,10 +1,10 @@
 /**
  * @module
- * Which browsers may call (Fetch standard, "CORS protocol"). Calls carry a bearer key and no cookie, and then
- * credentials are never allowed; or they carry a session cookie, and then they are, to origins that are named.
+ * Decides which origins may call from a browser (Fetch standard, "CORS protocol"). Calls with a bearer key never allow
+ * credentials. Calls with a session cookie allow them, but only for explicitly listed origins.
  *
- * Hono's own middleware responds to every OPTIONS, even for paths that do not exist, and creates a second Response for
- * each reply; this adds headers to the existing reply.
+ * Hono's own middleware responds to every OPTIONS request, even for paths that do not exist, and copies every Response.
+ * This module adds headers to the existing response instead.
  */
 import type { Context } from "hono";
 import { isListed } from "../../shared/config/origins.ts";
@@ -33,7 +33,7 @@ const REQUEST_HEADERS = [
   "Kv-Session",
 ].join(", ");
 
-/** What a script may read beside the headers that are always readable (Fetch, "CORS-safelisted response header"). */
+/** The response headers that a script may read in addition to the CORS-safelisted ones. */
 const EXPOSED_HEADERS = [
   "ETag",
   "Age",
@@ -61,7 +61,10 @@ const EXPOSED_HEADERS = [
   "Kv-Session-Reset",
 ].join(", ");
 
-/** Adds to a reply what lets a configured origin read it; a preflight is told from its `Allow`. */
+/**
+ * Adds the headers that let a configured origin read the response. For a preflight, the allowed methods come from the
+ * `Allow` header.
+ */
 export function applyCors(c: Context<AppEnv>, origins: readonly string[]): void {
   const isAny = origins.includes("*");
   if (!isAny) c.res.headers.append("Vary", "Origin");
@@ -71,7 +74,7 @@ export function applyCors(c: Context<AppEnv>, origins: readonly string[]): void 
   else if (isListed(origins, { origin, url: c.get("url") })) allow(c, origin);
 }
 
-/** The same where calls carry a session cookie. `origins` are named one by one. */
+/** Like `applyCors`, for calls that carry a session cookie. `origins` must be listed explicitly, without `*`. */
 export function applySessionCors(c: Context<AppEnv>, origins: readonly string[]): void {
   c.res.headers.append("Vary", "Cookie");
   if (origins.length === 0) return;
@@ -82,7 +85,10 @@ export function applySessionCors(c: Context<AppEnv>, origins: readonly string[])
   allow(c, origin);
 }
 
-/** Null where a browser needs no permission: the request comes from the service's own page, or from no page. */
+/**
+ * Returns the origin of a cross-origin request. Returns null for a same-origin request or one without an `Origin`
+ * header.
+ */
 function foreignOrigin(c: Context<AppEnv>): string | null {
   const origin = c.req.header("Origin");
   return origin === undefined || c.get("url").startsWith(`${origin}/`) ? null : origin;

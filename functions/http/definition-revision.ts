@@ -9,7 +9,7 @@ import type { ProblemDetails, ProblemEntry } from "./problems/problem.ts";
 import type { FieldError } from "./problems/problem-reply.ts";
 import { queryInteger } from "./request/names.ts";
 
-/** @param description what the number does at this endpoint */
+/** @param description what the revision does at this endpoint */
 export function revisionQuery(
   description = "The revision number of this definition in your code. The stored definition is replaced only if its revision is lower or absent; if it is higher, nothing changes. Without this parameter the definition is always replaced and keeps its stored revision",
 ) {
@@ -17,7 +17,7 @@ export function revisionQuery(
   return z.strictObject({ revision: revision.optional().meta({ description }) });
 }
 
-/** The field `definitionRevision` of a reply. */
+/** The `definitionRevision` field of a response. */
 export const DefinitionRevision = z.int().min(1).optional().meta({
   description: "The highest `?revision` stored so far. Absent if none was ever sent",
 });
@@ -31,7 +31,7 @@ export const SAME_REVISION: ProblemEntry = {
 };
 
 /**
- * Of `same_revision`.
+ * Builds the details of a `same_revision` problem.
  *
  * @param thing such as `policy "api"`
  * @param errors the fields of the body that differ

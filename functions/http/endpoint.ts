@@ -1,7 +1,7 @@
 /**
  * @module
- * An endpoint is plain data: where it is, what it accepts and returns, and its handler. The declaration is checked
- * before the handler runs (`perform.ts`), names the operation in the metrics, and is printed in the OpenAPI document.
+ * An endpoint is plain data: its route, a declaration of what it accepts and returns, and its handler. The declaration
+ * is used to validate each call (`perform.ts`), to name the operation in metrics, and to generate the OpenAPI document.
  */
 import type * as z from "zod";
 import type { CarriedDefinition } from "../../shared/client/request.ts";
@@ -18,13 +18,13 @@ export type Method = "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
 
 export interface Endpoint {
   readonly method: Method;
-  /** Below the path of its pattern, with `{name}` for each parameter. */
+  /** Relative to the pattern's path, with `{name}` for each parameter. */
   readonly path: string;
   /** A getter: in the package, reading it builds the endpoint's schemas. */
   readonly spec: EndpointSpec;
-  /** Takes only a call that was checked against `spec`. */
+  /** Must only be given a call that has been validated against `spec`. */
   readonly handle: (call: Call) => Reply | Promise<Reply>;
-  /** The problem for an error that only its pattern knows; null for any other. */
+  /** Maps a pattern-specific error to a problem. Returns null for any other error. */
   readonly explain?: ((error: unknown, spec: EndpointSpec) => Refusal | null) | undefined;
 }
 
@@ -63,7 +63,7 @@ function withSpec(
   };
 }
 
-/** The same endpoint with another declaration, which is made when it is first read. */
+/** Copies an endpoint with a transformed declaration, which is computed on first use. */
 export function mapSpec(one: Endpoint, map: (spec: EndpointSpec) => EndpointSpec): Endpoint {
   return withSpec(
     one,
@@ -71,18 +71,18 @@ export function mapSpec(one: Endpoint, map: (spec: EndpointSpec) => EndpointSpec
   );
 }
 
-/** Unlike a spread, it does not read `spec`. */
+/** Copies an endpoint with some changes. Unlike a spread, this does not evaluate the `spec` getter. */
 function changed(one: Endpoint, change: Partial<Pick<Endpoint, "path" | "explain">>): Endpoint {
   const { method, path, handle, explain } = one;
   return withSpec({ method, path, handle, explain, ...change }, () => one.spec);
 }
 
-/** The same endpoints below a path. */
+/** Copies the endpoints with a prefix added to their paths. */
 export function below(path: `/${string}`, endpoints: readonly Endpoint[]): Endpoint[] {
   return endpoints.map((one) => changed(one, { path: `${path}${one.path}` }));
 }
 
-/** The same endpoints, which also answer errors that only their pattern knows. */
+/** Copies the endpoints with a handler that maps pattern-specific errors to problems. */
 export function explaining(
   explain: NonNullable<Endpoint["explain"]>,
   endpoints: readonly Endpoint[],
@@ -90,49 +90,55 @@ export function explaining(
   return endpoints.map((one) => changed(one, { explain }));
 }
 
-/** A call as its transport hands it over. Nothing of it is checked yet. */
+/** A call as received from its transport, before any validation. */
 export interface Arrival {
   readonly deps: Deps;
-  /** Only the session cookie needs these two. */
+  /** `method` and `url` are needed only for the session cookie. */
   readonly method: string;
   readonly url: string;
   readonly params: Readonly<Record<string, string>>;
-  /** A refusal if it cannot be read. */
+  /** A rejection if the query string cannot be parsed. */
   readonly query: Readonly<Record<string, string>> | Refusal;
-  /** Whether an API key says who calls, and not the app around the endpoints. */
+  /** Whether the caller is identified by an API key rather than by the host app. */
   readonly isByKey: boolean;
-  /** Only calls of the library have one. */
+  /** Set only for calls made through the library. */
   readonly definition?: CarriedDefinition | undefined;
-  /** Who calls. Asked only if the endpoint needs a scope. */
+  /** Authenticates the caller. Called only if the endpoint requires a scope. */
   caller(): Principal | Refusal;
-  /** @param name as the declarations write it: `Idempotency-Key` */
+  /** @param name spelled as in the declarations, such as `Idempotency-Key` */
   header(name: string): string | undefined;
-  /** Asked after all else is checked: bytes if the endpoint `takesBytes`, else JSON as text. */
+  /**
+   * Reads the body: bytes if the endpoint has `takesBytes`, otherwise JSON text. Called after all other checks have
+   * passed.
+   */
   body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody | Promise<ArrivedBody>;
-  /** Is aborted when the caller has gone. A method, because the signal of a request is costly to touch. */
+  /**
+   * Returns a signal that is aborted when the caller disconnects. This is a method because accessing a request's signal
+   * is expensive.
+   */
   signal(): AbortSignal;
 }
 
 export type ArrivedBody = string | Uint8Array<ArrayBuffer> | Refusal;
 
-/** What a handler gets: a call that was checked against its declaration. */
+/** The argument of a handler: a call that has been validated against the endpoint's declaration. */
 export interface Call<Params = unknown, Query = unknown, Body = unknown>
   extends Pick<Arrival, "deps" | "method" | "url" | "definition" | "header" | "signal"> {
   readonly spec: EndpointSpec;
-  /** Who calls. Where the endpoint has no scope: nobody, with an empty tenant. */
+  /** The caller. If the endpoint requires no scope, this is an anonymous principal with an empty tenant. */
   readonly principal: Principal;
-  /** What a credential other than an API key has said; its pattern knows the form. */
+  /** The data from a credential other than an API key. Its shape is specific to the pattern. */
   readonly credential: object | null;
   readonly params: Params;
   readonly query: Query;
   readonly body: Body;
-  /** The JSON body as it was sent, or empty. */
+  /** The JSON body as it was sent, or an empty string. */
   readonly bodyText: string;
-  /** The body of an endpoint that `takesBytes`, or empty. */
+  /** The body if the endpoint has `takesBytes`, otherwise empty. */
   readonly bodyBytes: Uint8Array<ArrayBuffer>;
-  /** Sets a header of the reply, also if that is a problem. */
+  /** Sets a response header, which is also sent with an error response. */
   setHeader(name: string, value: string): void;
-  /** Adds a `Set-Cookie` in the same way. */
+  /** Adds a `Set-Cookie` header, which is also sent with an error response. */
   addCookie(cookie: string): void;
 }
 
@@ -144,10 +150,10 @@ export type CallOf<Spec extends EndpointSpec> = Call<
   Checked<Spec["body"]>
 >;
 
-/** What the handler of a declaration may return. */
+/** The replies that a handler may return under the given declaration. */
 export type ReplyOf<Spec extends EndpointSpec> = OtherReply | OrAny<DeclaredJson<Spec["replies"]>>;
 
-/** Without a schema there is nothing to check. */
+/** Allows any JSON if the declaration has no response schema. */
 type OrAny<Json> = [Json] extends [never] ? JsonReply : Json;
 
 type DeclaredJson<Replies> = {
@@ -156,7 +162,7 @@ type DeclaredJson<Replies> = {
     : never;
 }[keyof Replies & number];
 
-/** Nobody changes the data of a reply, so its lists may be read-only. */
+/** Reply data is never mutated, so a handler may return read-only arrays. */
 type Frozen<Data> = Data extends object
   ? { readonly [Key in keyof Data]: Frozen<Data[Key]> }
   : Data;
@@ -166,23 +172,29 @@ export interface ReplySpec {
   readonly schema?: z.ZodType;
   /** Default `application/json`. */
   readonly contentType?: string;
-  /** Reply headers that mean something here, beyond those of every reply: name to meaning. */
+  /** Endpoint-specific response headers, as a map from name to description. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** A credential of a pattern's own, which browsers send by themselves: a cookie. */
+/** A pattern-specific credential that browsers send automatically, that is, a cookie. */
 export interface CredentialSpec {
-  /** Its name among the OpenAPI document's security schemes. */
+  /** The name of the security scheme in the OpenAPI document. */
   readonly scheme: "sessionCookie";
-  /** What it has found, for `call.credential`, or a refusal. Asks no store. With `tenant`, only that tenant's credentials count. */
+  /**
+   * Checks the credential without calling a store, and returns the value for `call.credential` or a rejection. If
+   * `tenant` is given, only that tenant's credentials are accepted.
+   */
   readonly admit: (arrival: Arrival, tenant?: string) => object | Refusal;
 }
 
 /** A credential that opens one endpoint to callers without an API key. */
 export interface GuestSpec {
-  /** Its name among the OpenAPI document's security schemes. */
+  /** The name of the security scheme in the OpenAPI document. */
   readonly scheme: "ticket";
-  /** Who calls, or a refusal. Null if the request has no such credential: then it needs an API key. Asks no store. */
+  /**
+   * Checks the credential without calling a store, and returns the caller or a rejection. Returns null if the request
+   * has no such credential, in which case it needs an API key.
+   */
   readonly admit: (arrival: Arrival) => Pick<Call, "principal" | "credential"> | Refusal | null;
 }
 
@@ -195,39 +207,42 @@ export interface EndpointSpec {
   readonly operation: string;
   readonly summary: string;
   /**
-   * `operator` and `operator:read` for what reaches beyond the caller's tenant. Null for what anyone may read, and for what
-   * another credential opens.
+   * The required scope. Operations that reach beyond the caller's tenant use `operator` or `operator:read`. Null for
+   * public endpoints and for those that use another credential.
    */
   readonly scope: Scope | null;
-  /** The operation that a call is about. A key that is limited to patterns needs `scope` for the pattern of that one. */
+  /**
+   * Returns the operation that this call acts for. A key that is limited to certain patterns needs `scope` for that
+   * operation's pattern.
+   */
   readonly onBehalfOf?: (arrival: Arrival) => string | undefined;
-  /** What opens the endpoint instead of an API key. */
+  /** The credential that the endpoint requires instead of an API key. */
   readonly credential?: CredentialSpec;
-  /** What opens the endpoint as well as an API key. */
+  /** A credential that the endpoint accepts as an alternative to an API key. */
   readonly guest?: GuestSpec;
-  /** Whether a failure needs an `outcome`. */
+  /** Whether the endpoint writes, so that its errors must report an `outcome`. */
   readonly mutates: boolean;
   readonly params?: z.ZodType;
   readonly query?: z.ZodType;
   readonly body?: z.ZodType;
   /**
-   * A body for whoever tries the endpoint out: works on a new deployment, and changes nobody's data. `{a.0.b}` is the field
-   * of the latest reply that has it.
+   * An example body. It must work on a new deployment and must not change real data. A placeholder such as `{a.0.b}` is
+   * filled in from the latest response that has that field.
    */
   readonly example?: unknown;
-  /** No body at all then counts as `{}`. */
+  /** Treats a missing body as `{}`. */
   readonly isBodyOptional?: boolean;
-  /** The body is bytes of any type, handed on as they are; `body` is not given then. */
+  /** The body is raw bytes of any content type, passed on unchanged. Do not combine this with `body`. */
   readonly takesBytes?: true;
   /** The response has the `Content-Type` that the writer of the value chose. */
   readonly returnsStoredType?: true;
-  /** Default 4 MiB. */
+  /** Maximum size of the body. Default: 4 MiB. */
   readonly bodyBytesMax?: number;
-  /** How deep a JSON body may be nested. Default 128. */
+  /** Maximum nesting depth of a JSON body. Default: 128. */
   readonly bodyDepthMax?: number;
-  /** Request headers that mean something here. */
+  /** The request headers that this endpoint reads. */
   readonly headers?: readonly RequestHeader[];
   readonly replies: Readonly<Record<number, ReplySpec>>;
-  /** Problem codes by status, beyond the ones every endpoint may answer. */
+  /** Problem codes by status, in addition to those that every endpoint can return. */
   readonly problems?: Readonly<Record<number, readonly string[]>>;
 }

@@ -33,7 +33,7 @@ import { jsonTypeFault } from "./request/media-type.ts";
 import { isDecodable, parseQuery } from "./request/query.ts";
 import { refused, respond } from "./respond.ts";
 
-/** The endpoints as routes of Hono, for an app that `baseApp` has made. */
+/** Converts endpoints to Hono routes, to be mounted in an app created by `baseApp`. */
 export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
   const app = new Hono<AppEnv>();
   for (const endpoint of endpoints) {
@@ -44,7 +44,10 @@ export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
   return app;
 }
 
-/** Only the checks of a declaration without a body, before middlewares of Hono. These read `c.get("call")`. */
+/**
+ * Validates a request against a declaration that has no body, so that ordinary Hono middleware can follow and read
+ * `c.get("call")`.
+ */
 export function checksOf(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
   return declared({ spec }, async (c, next) => {
     const handle = (call: Call) => {
@@ -56,7 +59,7 @@ export function checksOf(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
   });
 }
 
-/** Under which a handler of Hono has its declaration, for the OpenAPI document. */
+/** The property under which a Hono handler carries its declaration, for the OpenAPI document. */
 const ENDPOINT: unique symbol = Symbol("endpoint");
 
 type Declared = Pick<Endpoint, "spec">;
@@ -75,7 +78,7 @@ export function endpointOf(route: Pick<RouterRoute, "handler">): EndpointSpec | 
 
 function performOver(c: Context<AppEnv>, endpoint: Performable): Performed | Promise<Performed> {
   c.set("endpoint", endpoint.spec);
-  // Hono has decoded the path. A `%` that is left is an encoded separator, or cannot be decoded.
+  // Hono has already decoded the path. A remaining `%` is either an encoded separator or invalid encoding.
   if (!c.req.path.includes("%") || isDecodable(new URL(c.get("url")).pathname)) {
     return perform(endpoint, new HttpArrival(c, endpoint.spec));
   }
@@ -139,7 +142,11 @@ class HttpArrival implements Arrival {
   }
 }
 
-/** @throws NotConfigured without usable API keys */
+/**
+ * Authenticates the caller by API key.
+ *
+ * @throws NotConfigured if no valid API keys are configured
+ */
 export function callerByKey(c: Context<AppEnv>): Principal | Refusal {
   const { config, keyring, clock } = c.get("deps");
   if (keyring === null) throw new NotConfigured(refusalOf(config));
@@ -150,7 +157,7 @@ export function callerByKey(c: Context<AppEnv>): Principal | Refusal {
   return tenant === undefined ? found.principal : inTenant(found.principal, tenant);
 }
 
-/** The key with its scopes in the tenant that `Kv-Tenant` names. */
+/** Applies the key's scopes to the tenant named in the `Kv-Tenant` header, if the key is allowed to switch tenants. */
 function inTenant(principal: Principal, tenant: string): Principal | Refusal {
   if (tenant === principal.tenant) return principal;
   if (!principal.isForAnyTenant) return otherTenant();

@@ -1,9 +1,9 @@
 /**
  * @module
- * The log: a line for each failure (what failed, where, and in which request), and for a sample of the other requests.
+ * Logs one line for each failure (what failed, where, and in which request), and for a sample of the other requests.
  *
- * Invariant: no data of callers or stores gets into the log. Of an error only the class and the place are written, because
- * its text may hold a value, and its stack begins with its text.
+ * Invariant: no data from callers or stores reaches the log. Only an error's class and source location are logged,
+ * because its message may contain a value, and its stack begins with the message.
  */
 import { LOGGED_ONE_IN } from "../../shared/config/log-sample.ts";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
@@ -27,7 +27,7 @@ export interface FailureLine {
   readonly dependency?: string;
   readonly fault?: string;
   readonly storeCode?: string;
-  /** Class of an unexpected error, and the place in the bundle that raised it. */
+  /** The class of an unexpected error. `at` is the location in the bundle that threw it. */
   readonly error?: string;
   readonly at?: string;
   /** What is missing in the configuration. */
@@ -40,7 +40,7 @@ export function logFailure(failure: Failure): void {
 
 export interface Sample extends Pick<Failure, "requestId" | "operation"> {
   readonly status: number;
-  /** Of a problem. */
+  /** The problem code, or null on success. */
   readonly code: string | null;
   readonly durationMs: number;
 }
@@ -79,7 +79,10 @@ function unexpectedPart(error: unknown): { readonly error?: string; readonly at?
   return { error: name, ...(at === null ? {} : { at }) };
 }
 
-/** `file:line:column` of the innermost frame; the text before the frames is skipped, it may look like one. */
+/**
+ * Returns `file:line:column` of the innermost stack frame. The message before the frames is skipped, because it may
+ * look like a frame.
+ */
 function placeOf({ stack = "", name, message }: Error): string | null {
   const head = message === "" ? name : `${name}: ${message}`;
   if (!stack.startsWith(head)) return null;

@@ -15,7 +15,7 @@ export interface OperationSpecs {
   readonly pattern: string;
   /** What `moved` and `total` count. */
   readonly counted: string;
-  /** Of any call to the object that does the work. */
+  /** The problems that any call to the pattern's Durable Object can return. */
   readonly problems: Problems;
 }
 
@@ -28,14 +28,14 @@ export function operationSpecs({ pattern, counted, problems }: OperationSpecs) {
     replies: { 202: { description: "The operation has started", schema: Begun } },
   } as const;
   return {
-    /** What every endpoint that begins one has in common. */
+    /** The shared part of every endpoint that starts an operation. */
     begin,
     bootstrap: {
       ...begin,
       operation: `${pattern}.bootstrap`,
       summary: "Delete all keys and start empty. A last resort after unrecoverable data loss",
       body: z.strictObject({ discard: z.literal(true) }),
-      // Is refused: whoever only tries it out must not delete anything.
+      // Deliberately invalid, so that trying out the example deletes nothing.
       example: { discard: false },
       problems,
     },

@@ -19,9 +19,9 @@ import { honoOf } from "./hono-routes.ts";
 import type { Authentication } from "./request/auth.ts";
 import { authenticationOf, type MountOptions } from "./request/principal.ts";
 
-/** What the app around the routes knows of a request. */
+/** Information about a request that the host app passes to the mounted routes. */
 interface Arrival {
-  /** Without the prefix. */
+  /** The path without the mount prefix. */
   readonly path: string;
   readonly caller: Authentication | undefined;
 }
@@ -31,9 +31,9 @@ interface PatternParts {
   readonly endpoints: () => readonly Endpoint[];
   /** The pattern's members of `Kv`. */
   readonly methods: (service: Service) => object;
-  /** If there are more than those of the endpoints. */
+  /** Needed only if the pattern has routes in addition to its endpoints. */
   readonly routes?: () => Hono<AppEnv>;
-  /** If the pattern keeps tenants' data outside Redis. */
+  /** Needed only if the pattern stores tenants' data outside Redis. */
   readonly tenants?: TenantSource;
 }
 
@@ -43,7 +43,7 @@ export function pattern<Id extends string>(id: Id, parts: PatternParts): Pattern
   return Object.assign(mount, { id, endpoints, methods, tenants });
 }
 
-/** @param paths that they answer; default: all */
+/** @param paths the paths that the routes handle. Default: all */
 export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths = ["*"]): Hono {
   const { caller } = options;
   checkCallbacks(options, ["caller"]);
@@ -78,12 +78,14 @@ function prefixLength(c: Context, paths: readonly string[]): number {
   return Math.max(basePath(c).length, c.req.path.split("/", segments + 1).join("/").length);
 }
 
-/** Whether the reply is for one visitor. What the app says of caches then does not count. */
+/** Whether the response is specific to one visitor, in which case the app's `Cache-Control` header must not apply. */
 function isPersonal({ headers }: Response): boolean {
   return headers.has("Set-Cookie") || /\bcookie\b/i.test(headers.get("Vary") ?? "");
 }
 
-/** The request with its body, also when the app has read it already, for example to check a signature. */
+/**
+ * Returns a request with a readable body, even if the app has already consumed it, for example to check a signature.
+ */
 async function unread(request: HonoRequest): Promise<Request> {
   const { raw } = request;
   return raw.bodyUsed ? new Request(raw, { body: await request.arrayBuffer() }) : raw;

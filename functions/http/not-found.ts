@@ -14,7 +14,7 @@ import { refused, respond } from "./respond.ts";
 
 const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
 
-/** @param routes of the whole app: one of them may be what the caller meant */
+/** @param routes all routes of the app, used to suggest the one that the caller meant */
 export function unmatched(
   c: Context<AppEnv>,
   router: MethodTable,
@@ -29,7 +29,10 @@ export function unmatched(
   return c.body(null, 204, { Allow: allowed.join(", ") });
 }
 
-/** Of a preflight the method that is asked for decides; a path may take a cookie for one and a key for another. */
+/**
+ * For a preflight, the requested method decides, because a path may take a cookie for one method and an API key for
+ * another.
+ */
 function takesCookie(c: Context<AppEnv>, specs: readonly (EndpointSpec | null)[]): boolean {
   const asked = c.req.header("Access-Control-Request-Method");
   return specs.some(

@@ -1,10 +1,10 @@
 /**
  * @module
- * Runs one call of an endpoint, over any transport: validates it against the declaration, calls the handler, and turns
- * what that throws into a problem.
+ * Runs one call of an endpoint, over any transport: validates the call against the declaration, runs the handler, and
+ * converts any error into a problem.
  *
- * The order of the checks is fixed: credentials, scope, path, query, headers, body. So a caller without a key learns nothing
- * about what would be valid.
+ * The checks run in a fixed order: credentials, scope, path, query, headers, body. A caller without a key therefore
+ * learns nothing about what would be valid.
  */
 import * as z from "zod";
 import { hasScope, isLimited } from "../../shared/config/scopes-and-tenants.ts";
@@ -37,28 +37,31 @@ import { isBadName } from "./request/names.ts";
 import { Overloaded } from "./request/overloaded.ts";
 import { validationMessage } from "./request/validation-message.ts";
 
-/** How a call has ended, for metrics and the log. */
+/** The outcome of a call, for metrics and the log. */
 export interface Ending {
   readonly status: number;
-  /** Of a problem. */
+  /** The problem code, or null on success. */
   readonly code: string | null;
-  /** What was thrown, if anything was. */
+  /** The error that was thrown, if any. */
   readonly error: unknown;
-  /** What the alarm judges instead: the ending of a key that has failed inside a 200. Null for nothing. */
+  /**
+   * The outcome that the alert evaluates instead of this one, such as a per-key failure inside a 200 response. If null,
+   * the alert ignores the call.
+   */
   readonly judged?: Ending | null | undefined;
 }
 
 export interface Performed extends Ending {
-  /** A problem in it is complete. */
+  /** If this is a problem, its defaults have been filled in. */
   readonly reply: Reply;
-  /** Those of the reply and those that the handler has set. */
+  /** The reply's own headers, merged with those that the handler set. */
   readonly headers: ReplyHeaders;
   readonly cookies: readonly string[];
 }
 
 export type Performable = Pick<Endpoint, "spec" | "handle" | "explain">;
 
-/** Never throws. The transport sends the reply, and then calls `account`. */
+/** Never throws. The transport sends the reply, and then calls `recordMetrics`. */
 export async function perform(endpoint: Performable, arrival: Arrival): Promise<Performed> {
   const { spec } = endpoint;
   const call = new CheckedCall(spec, arrival);
@@ -81,7 +84,8 @@ export async function perform(endpoint: Performable, arrival: Arrival): Promise<
   } catch (error) {
     const problem = endpoint.explain?.(error, spec) ?? problemOf(error, call.deps);
     const ended = performed(call, problem, error);
-    // Anybody can call a route of a pattern that the deployment does not use.
+    // Anonymous callers can reach the routes of a pattern that the deployment does not use. That must not trigger the
+    // alert.
     const isStranger = call.principal === NOBODY && call.credential === null;
     const isUnused = isStranger && error instanceof NotConfigured && call.deps.keyring !== null;
     return isUnused ? { ...ended, judged: null } : ended;
@@ -90,7 +94,7 @@ export async function perform(endpoint: Performable, arrival: Arrival): Promise<
   }
 }
 
-/** An upload that breaks off is no bug of the service. */
+/** Reads the body. An interrupted upload is reported as a client error, not as an internal one. */
 async function bodyOf(arrival: Arrival, spec: EndpointSpec, { hasRoomFor }: RequestMemory) {
   try {
     return await arrival.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, hasRoomFor);
@@ -100,7 +104,7 @@ async function bodyOf(arrival: Arrival, spec: EndpointSpec, { hasRoomFor }: Requ
   }
 }
 
-/** Counts a call, and logs it if the service has failed. */
+/** Records a call in the metrics, and logs it if it ended in a server error. */
 export function account(
   { isolate, traffic, requestId, waitUntil }: Deps,
   operation: string,
@@ -126,7 +130,7 @@ function performed(call: CheckedCall, given: Reply, error?: unknown): Performed 
 const NOBODY: Principal = { keyId: "", tenant: "", scopes: new Set() };
 const NO_BYTES = new Uint8Array();
 
-/** Each check fills in its part. */
+/** The `Call` that a handler receives. Each validation step fills in its own fields. */
 class CheckedCall implements Call {
   readonly spec: EndpointSpec;
   readonly deps: Deps;

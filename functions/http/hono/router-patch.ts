@@ -10,7 +10,7 @@ import { TrieRouter } from "hono/router/trie-router";
 const pass: MiddlewareHandler = (_, next) => next();
 const ROUTE = { basePath: "/", path: "/*", method: "ALL", handler: pass } as const;
 
-/** All that an app can have: `hono` and `hono/quick` begin with the first, `hono/tiny` with the second. */
+/** Every router that an app can use. `hono` and `hono/quick` start with the first, and `hono/tiny` with the second. */
 const ROUTERS: readonly { readonly prototype: Router<unknown> }[] = [
   SmartRouter,
   PatternRouter,
@@ -48,7 +48,10 @@ export function isLoneHandler(c: Context): boolean {
   return routes.filter(({ handler }) => handler !== pass).length === 1;
 }
 
-/** Middlewares keep other things in such a router, and a `SmartRouter` hands what it has got to the others. */
+/**
+ * Whether `target` is one of an app's own routes. Some middleware stores other values in these routers, and a
+ * `SmartRouter` forwards its routes, including the no-op, to the other routers.
+ */
 function isFirstOfApp(target: unknown): boolean {
   return Array.isArray(target) && typeof target[0] === "function" && target[0] !== pass;
 }

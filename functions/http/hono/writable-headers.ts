@@ -1,11 +1,11 @@
 import type { Context } from "hono";
 
 /**
- * The headers of the response, to be changed in place. A route's response may be immutable or shared, so `c.header` copies it on
- * every call. This copies it once.
+ * Returns the response headers in a form that can be modified in place. A route's response may be immutable or shared,
+ * so `c.header` copies the response on every call. This function copies it only once.
  */
 export function writableHeaders(c: Context): Headers {
-  // Deleting a header that does not exist has no other effect.
+  // Forces the copy by deleting a header that does not exist.
   c.header("Kv-None", undefined);
   return c.res.headers;
 }

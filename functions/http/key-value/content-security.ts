@@ -1,15 +1,18 @@
 /**
  * @module
- * Keeps stored bytes from running in the origin that serves them. Whoever writes a value also chooses its
- * `Content-Type`, and programs get both back unchanged, so other headers instruct browsers not to run it. Every
- * response also has `X-Content-Type-Options: nosniff` (`request-middleware.ts`).
+ * Prevents stored values from executing in the origin that serves them. The writer of a value chooses its
+ * `Content-Type`, and clients must get both back unchanged, so other headers instruct browsers not to execute the
+ * value. Every response also has `X-Content-Type-Options: nosniff` (`request-middleware.ts`).
  */
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";
 import type { Refusal } from "../problems/problem.ts";
 import type { ReplyHeaders } from "../reply.ts";
 
-/** Types that browsers display without running anything. No other parameters: of `text/plain;a=b,text/html` they use the last type. */
+/**
+ * Content types that browsers display without executing anything. Only the `charset` parameter is allowed, because
+ * browsers treat `text/plain;a=b,text/html` as the last type in the list.
+ */
 const PASSIVE_TYPE =
   /^(?:text\/plain|application\/json|image\/(?:avif|gif|jpeg|png|webp))(?:; ?charset=[\w-]+)?$/i;
 
@@ -22,7 +25,10 @@ const SANDBOXED = {
 /** The sandbox alone is not enough: an app that mounts the routes may replace the policy with its own. */
 const DOWNLOADED = { ...SANDBOXED, "Content-Disposition": "attachment" };
 
-/** Headers with which a value cannot become a page of the origin. They do not affect `fetch`, `<img>` or `<video>`. */
+/**
+ * Returns headers that stop a value from being rendered as a page of this origin. They do not affect `fetch`, `<img>`
+ * or `<video>`.
+ */
 export function inertHeaders(contentType: string): ReplyHeaders {
   return PASSIVE_TYPE.test(contentType) ? SANDBOXED : DOWNLOADED;
 }
@@ -30,10 +36,13 @@ export function inertHeaders(contentType: string): ReplyHeaders {
 /** Fetch standard, "script-like" destinations; and XSLT, whose output is a page. */
 const RUNS = /^(?:script|xslt|\w*worker|\w*worklet)$/;
 
-/** No response header stops a script that has a JavaScript type, so the request for one is rejected. Null for any other. */
+/**
+ * Rejects a request that would load a stored value as a script, because no response header stops a script with a
+ * JavaScript content type. Returns null for any other request.
+ */
 export function rejectScriptLoad(call: Call): Refusal | null {
   if (!call.spec.returnsStoredType) return null;
-  // Older browsers send only the second one.
+  // Older browsers send only `Service-Worker`.
   const name = ["Sec-Fetch-Dest", "Service-Worker"].find((one) =>
     RUNS.test(call.header(one) ?? ""),
   );

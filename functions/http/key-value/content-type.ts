@@ -11,7 +11,10 @@ import { isDecodable } from "../request/query.ts";
 
 const DEFAULT_TYPE = "application/octet-stream";
 
-/** `import` needs it: `fetch` trims header values, and rejects characters that other clients can send. */
+/**
+ * The `import` command needs this header, because `fetch` trims header values and rejects characters that other clients
+ * can send.
+ */
 export const KV_CONTENT_TYPE: RequestHeader = {
   name: "Kv-Content-Type",
   pattern: /^(?!.*%0[0ADad])[!-~]+$/,

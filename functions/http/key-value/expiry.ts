@@ -16,11 +16,11 @@ export const ExpiryQuery = z.strictObject({
   ttlMs: z.coerce.number().int().min(1).max(TTL_MS_MAX).optional().meta(TTL),
 });
 
-/** The same inside a JSON body. */
+/** `ttlMs` as a field of a JSON body. */
 export const TtlMs = z.int().min(1).max(TTL_MS_MAX).optional().meta(TTL);
 
 export const EXPIRES_IN_MS =
   "The remaining time to live, in milliseconds. Omitted if the key does not expire";
 
-/** The reply header of reads. */
+/** The response header in which reads report the remaining time to live. */
 export const EXPIRES_IN = "Kv-Expires-In-Ms";

@@ -11,15 +11,15 @@ import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 
 const HASH_CHARACTERS = 32;
 
-/** `1`: the list has one order, or this is that of the keys. `2`: the opposite one. */
+/** `1`: ascending key order, or the list's only order. `2`: descending order. */
 export type Order = "1" | "2";
 
-/** `key`: the last one of the previous page. */
+/** Builds a cursor from the last key of the previous page. */
 export function keyCursor(list: string, key: string, order: Order = "1"): string {
   return `${order}${shortHash(`${list}/${key}`)}${key}`;
 }
 
-/** The key in the cursor; null if the cursor is not of this list. */
+/** Returns the key in a cursor, or null if the cursor belongs to another list. */
 export function keyIn(list: string, cursor: string, order?: Order): string | null {
   const key = cursor.slice(1 + HASH_CHARACTERS);
   return keyCursor(list, key, order) === cursor ? key : null;

@@ -37,7 +37,7 @@ export const MgetReply = z.object({
 
 export type ReadItem = z.output<typeof MgetReply>["items"][number];
 
-/** One page of a list of keys. A pattern that keeps its keys in order adds parameters of its own. */
+/** The query for one page of keys. A pattern that stores its keys in order adds parameters of its own. */
 export const ListQuery = z.strictObject({
   prefix: z.string().default("").meta({ description: "List only keys that begin with this" }),
   limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT),
@@ -61,7 +61,10 @@ export const ListReply = z.object({
   cursor: z.string().nullable(),
 });
 
-/** `POST /mget` and `GET /keys` of patterns that store each key on several nodes. Only `mget` has the reply headers. */
+/**
+ * Declares `POST /mget` and `GET /keys` for patterns that store each key on several nodes. `replyHeaders` applies only
+ * to `mget`.
+ */
 export function manyKeysSpecs<ReadQuery extends z.ZodType>({
   pattern,
   readQuery,
@@ -106,7 +109,10 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
   } as const satisfies Record<string, EndpointSpec>;
 }
 
-/** For the alarm, which would see only the 200. Without an error, no key has failed. */
+/**
+ * Describes a per-key failure for the alert, which would otherwise see only the 200. Returns undefined if there was no
+ * error.
+ */
 export function failedBy(
   { deps }: Call,
   error: unknown,
@@ -121,7 +127,7 @@ export function failedBy(
 const ITEM_BYTES = 512;
 const CHARACTER_BYTES_MAX = 6;
 
-/** Replaces values that would make the reply larger than `JSON_BODY_BYTES_MAX` by the status 413. */
+/** Replaces each value that would push the response over `JSON_BODY_BYTES_MAX` with status 413. */
 export function withinReply(items: readonly ReadItem[]): readonly ReadItem[] {
   let bytes = items.reduce(
     (sum, { key }) => sum + ITEM_BYTES + key.length * CHARACTER_BYTES_MAX,

@@ -37,8 +37,8 @@ export const refuseKey = problemsOf({
 });
 
 /**
- * The member of a 412 which says that no request with its Idempotency-Key was applied in the last minute either. It settles the
- * outcome for a caller whose earlier attempt got no response.
+ * Builds the `neverApplied` member of a 412, which confirms that no request with this Idempotency-Key was applied in
+ * the last minute. It settles the outcome for a caller whose earlier attempt got no response.
  */
 export function neverApplied(
   call: Pick<Call, "header">,

@@ -3,8 +3,8 @@
  * The HTTP routes that all key-value patterns share. A route parses the request, makes one call into the pattern, and
  * chooses a status.
  *
- * A pattern sets its own reply headers with `call.setHeader`. Where only the pattern knows the problem, its call returns a
- * `Refusal`.
+ * A pattern sets its own response headers with `call.setHeader`. For a pattern-specific problem, it returns a
+ * `Rejection`.
  */
 import type { ZodType } from "zod";
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";
@@ -32,7 +32,7 @@ import { neverApplied, refuseKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
 /**
- * The result of a write. `ambiguous`: it was refused, perhaps because an earlier attempt of the same write succeeded.
+ * The result of a write. `ambiguous`: it was rejected, perhaps because an earlier attempt of the same write succeeded.
  */
 export type WriteOutcome = RecordWritten | { readonly kind: "ambiguous" };
 
@@ -48,9 +48,9 @@ export interface StoredBytes {
 export type ReadResult = StoredRecord | StoredBytes | null | Refusal;
 
 export interface KeyValuePattern<ReadQuery, Params> {
-  /** How often a value is in memory while it is read. Default: 4, for a value in base64 from one node. */
+  /** How many copies of a value are in memory during a read. Default: 4, for a base64 value from one node. */
   readonly readCopies?: number;
-  /** `read` obeys `bytesMax` (`ReplySize.canLimit`). */
+  /** Whether `read` honors `bytesMax` (see `ReplySize.canLimit`). */
   readonly canLimitRead?: boolean;
   readonly read: (
     call: Call<Params>,
@@ -89,10 +89,10 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
   ];
 }
 
-/** The text of the store's reply, its parsed value, and the bytes of the reply. */
+/** Copies of a value during a read: the store's raw reply, the parsed value, and the bytes of the response. */
 const READ_COPIES = 4;
 
-/** Reads the key in the path, when there is memory for its value. */
+/** Reads the key named in the path, once there is enough memory for its value. */
 export function readKey<ReadQuery, Params extends { readonly key: string }>(
   call: Call<Params>,
   pattern: KeyValuePattern<ReadQuery, Params>,
@@ -109,11 +109,11 @@ function bytesOf(found: ReadResult): number {
   return "value" in found ? found.value.length : found.valueBase64.length;
 }
 
-/** The value, or 304 if the caller has it. */
+/** Builds the response to a read: the value, 404, or 304 if the caller already has this version. */
 export function readReply(call: Call, found: ReadResult) {
   if (found instanceof Refusal) return found;
   if (found === null) return refuseKey("not_found");
-  // A 304 has them too: they update a copy that the browser has cached.
+  // A 304 needs these headers too, because it updates the headers of the browser's cached copy.
   const headers = { ETag: `"${found.version}"`, ...inertHeaders(found.contentType) };
   if (found.expiresInMs !== undefined) call.setHeader(EXPIRES_IN, String(found.expiresInMs));
   if (isUnchanged(call, found.version)) return empty(304, headers);
@@ -142,7 +142,10 @@ async function write<Params>(
   return written instanceof Refusal ? written : writeReply(call, written);
 }
 
-/** A repeat with the same Idempotency-Key must have the same. Base64 contains no space. */
+/**
+ * Serializes the parts of a write that a retry with the same Idempotency-Key must match. Spaces are safe separators,
+ * because base64 contains none.
+ */
 function textOf({ content, ttlMs }: Pick<RecordWrite, "content" | "ttlMs">): string {
   if (content === null) return "";
   const text = `${content.contentType} ${content.valueBase64}`;

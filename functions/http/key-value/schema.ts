@@ -21,7 +21,7 @@ import { EXPIRES_IN, EXPIRES_IN_MS, ExpiryQuery } from "./expiry.ts";
 
 export const KEY_BYTES_MAX: number = LIMITS.keyBytes;
 
-/** One path segment with any characters. `.` and `..` are refused because URL parsers remove them from a path. */
+/** One path segment with any characters. `.` and `..` are rejected because URL parsers remove them from a path. */
 export const PlainKey = z
   .string()
   .refine(
@@ -33,7 +33,7 @@ export const PlainKey = z
     ...EXAMPLE,
   });
 
-/** What the OpenAPI document can say of it. */
+/** The part of the key rule that the OpenAPI document can express. */
 export const KEY_RULE = { pattern: `^(?!\\.{1,2}$)[\\s\\S]{1,${KEY_BYTES_MAX}}$` } as const;
 
 export const Key = PlainKey.meta(implicitConstraint(KEY_RULE));
@@ -48,7 +48,7 @@ function bytesIn(base64: string): number {
   return (base64.length / 4) * 3 - padding;
 }
 
-/** The type of a value inside a JSON body. Reads return it as a header, so it must be a valid one. */
+/** The content type of a value inside a JSON body. Reads return it in a header, so it must be a valid header value. */
 export const ContentType = z
   .string()
   .regex(/^[\x20-\x7e]{1,255}$/, "must be 1 to 255 printable ASCII characters")
@@ -73,7 +73,7 @@ const REPLAYED = {
 
 type Problems = Readonly<Record<number, readonly string[]>>;
 
-/** What one pattern adds to the endpoints that all share. */
+/** A pattern's additions to the shared key-value endpoints. */
 export interface KeyValueSpecs<ReadQuery extends z.ZodType, Param extends string = never> {
   /** Operations are `<pattern>.get`, `.put` and `.delete`. */
   readonly pattern: string;
@@ -84,9 +84,9 @@ export interface KeyValueSpecs<ReadQuery extends z.ZodType, Param extends string
   readonly readQuery: ReadQuery;
   /** Request headers that only this pattern has. */
   readonly headers?: EndpointSpec["headers"];
-  /** Reply headers that only this pattern has: name to meaning. */
+  /** Pattern-specific response headers, as a map from name to description. */
   readonly replyHeaders: Readonly<Record<string, string>>;
-  /** Problem codes by status, beside those of every key-value pattern. */
+  /** Problem codes by status, in addition to those of every key-value pattern. */
   readonly readProblems?: Problems;
   readonly writeProblems?: Problems;
 }

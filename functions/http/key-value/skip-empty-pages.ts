@@ -1,18 +1,18 @@
 /**
  * @module
- * A listing skips deleted, expired and non-matching keys, so one scan of a store may find nothing although entries follow. It
- * then keeps scanning, because callers mistake an empty page for the end.
+ * A listing skips deleted, expired and non-matching keys, so one scan of a store may find nothing although more entries
+ * follow. The listing then keeps scanning, because callers mistake an empty page for the end.
  *
- * Only a list that has found nothing when its time is nearly over returns an empty page before its end. The page says how
- * far it came, so the next request goes on there.
+ * An empty page is returned before the end only if nothing was found by the time the deadline is near. Its cursor
+ * records the progress, so the next request resumes from there.
  */
 import type { Deadline } from "../../../shared/kernel/deadline.ts";
 
-/** What the endpoints of such lists say about their pages. */
+/** The API documentation of a page, for lists that use `skipEmptyPages`. */
 export const PAGE_END =
   "`cursor` is null on the last page. An earlier page is empty only if the deadline passed before anything was found: send its `cursor` to continue";
 
-/** The same for lists that use `scanPage`. */
+/** The API documentation of a page, for lists that use `scanPage`. */
 export const SCAN_PAGE =
   "One page, in no particular order. An entry can appear on two pages. A page covers a bounded part of the store and may be empty: continue until `cursor` is null";
 
@@ -22,13 +22,13 @@ export const SCAN_REQUESTS_MAX = 30;
 /** A page of a scan ends with the step that brings it to this many items. */
 const SCAN_ITEMS = 100;
 
-/** The part of the time that is kept for the last look and the reply. */
+/** The fraction of the remaining time that is reserved for the last scan and the response. */
 const KEPT_PART = 1 / 4;
 
-/** What one look at a list has found. */
+/** The result of one scan. */
 export interface ScanResult<Item, Cursor> {
   readonly items: readonly Item[];
-  /** Where the list goes on; null at its end. */
+  /** The cursor for the next scan, or null at the end of the list. */
   readonly next: Cursor | null;
 }
 
@@ -37,7 +37,7 @@ interface PageBounds {
   readonly stepsMax: number;
 }
 
-/** Looks at one part of a list after the other until it has `enough` items. */
+/** Scans successive parts of a list until it has `enough` items, the list ends, or it runs out of time or steps. */
 export async function skipEmptyPages<Item, Cursor, Result extends ScanResult<Item, Cursor>>(
   deadline: Deadline,
   look: (from: Cursor | null) => Promise<Result>,
@@ -51,7 +51,7 @@ export async function skipEmptyPages<Item, Cursor, Result extends ScanResult<Ite
       const further = await look(found.next);
       found = { ...further, items: [...found.items, ...further.items] };
     } catch {
-      // The next request begins with this look, and tells why it fails.
+      // Return what was found so far. The next request starts with this scan, and reports the error if it recurs.
       break;
     }
   }
@@ -70,20 +70,23 @@ export function scanPage<Item, Cursor>(
   return skipEmptyPages(deadline, step, { enough: SCAN_ITEMS, stepsMax });
 }
 
-/** How many names a further look takes at once, however few items the caller wants. */
+/** The minimum number of names that a follow-up scan fetches, however few items the caller requested. */
 const FURTHER_NAMES = 1_000;
-/** How many bytes of values it reads: most of the names are probably deleted, and the caller may want one item. */
+/**
+ * The most bytes of values that a follow-up scan reads. Most of the names are probably deleted, and the caller may need
+ * only one item.
+ */
 const FURTHER_BYTES = 256 * 1_024;
 
 export interface NamesQuery {
-  /** The last key before these names. Null for the first ones. */
+  /** The key after which to start, or null to start at the beginning. */
   readonly after: string | null;
   readonly limit: number;
-  /** The look ends when its values together have so many bytes. 0: it reads no values. */
+  /** The scan stops once its values total this many bytes. With 0, it reads no values. */
   readonly valueBytes: number;
 }
 
-/** The same for lists that take names from an index, and then read what exists under them. */
+/** Like `skipEmptyPages`, for lists that take names from an index and then read the keys that still exist. */
 export async function keysUntilFound<Item extends { readonly key: string }>(
   deadline: Deadline,
   asked: NamesQuery,

@@ -1,16 +1,19 @@
 import type { Call } from "../endpoint.ts";
 import { expectedReplyBytes } from "../request/reply-memory.ts";
 
-/** Values from this size on take a node longer than it takes to respond at all. */
+/** From this size on, transferring a value takes longer than a node's base latency. */
 const LARGE_BYTES = 64 * 1024;
-/** The part of the time left that a request then gives each node at first. It may have waited for memory before. */
+/**
+ * The fraction of the remaining time that each node initially gets for a large value. The request may already have
+ * spent time waiting for memory.
+ */
 const LARGE_PART = 1 / 2;
 
 /**
- * How long a request waits for one of several nodes at first. With large values it is more: nodes that are busy sending them
- * must not be taken for dead, or asked again and again, which would make them slower.
+ * Returns the initial timeout for a call to one of several nodes. It is longer for large values, so that a node that is
+ * busy sending one is not presumed dead or slowed down further by retries.
  *
- * @param bytesMax So much may come, although recent replies were small.
+ * @param bytesMax the size that the reply may reach, even if recent replies were small
  */
 export function firstTimeoutMs(call: Call, nodeTimeoutMs: number, bytesMax = 0): number {
   const bytes = Math.max(expectedReplyBytes(call), call.bodyBytes.length, bytesMax);

@@ -1,16 +1,17 @@
 /**
  * @module
- * Long-polling for a change of a key, in the patterns that store their keys in Redis. Only keys that begin with `watched:` can
- * be watched, so a write knows from the name alone whether to notify anybody, and other writes cost nothing extra.
+ * Long-polling for a change of a key, in the patterns that store their keys in Redis. Only keys that begin with
+ * `watched:` can be watched, so the key alone determines whether a write sends a notification, and other writes cost
+ * nothing extra.
  *
  * Invariants:
- *
- * 1. A wait registers with the monitor before it reads, and a write notifies the monitor after it has ended. So the
- *    wait either reads that write or is woken by it.
- * 2. Each wait begins with a read, even if the monitor is full or unavailable. So a change whose wake-up is lost is
- *    found by the next wait, at most `WAIT_MS_MAX` later.
+ * 1. A waiter registers with the monitor before it reads, and a write notifies the monitor after it has finished. The
+ *    waiter therefore either reads that write or is woken by it.
+ * 2. Each wait begins with a read, even if the monitor is full or unavailable. A change whose wake-up is lost is
+ *    therefore found by the next wait, at most `WAIT_MS_MAX` later.
  * 3. A request reads at most twice, and holds no value while it waits.
- * 4. The monitor limits how many waits read at once. A request leaves it only after its last read, which admits the next one.
+ * 4. The monitor limits how many waiters read at once. A request deregisters only after its last read, which admits the
+ *    next waiter.
  */
 import * as z from "zod";
 import { onAbort } from "../../../shared/client/abortable.ts";
@@ -62,9 +63,9 @@ const refuse = problemsOf({
 });
 
 /**
- * `keyValueRoutes` whose writes wake those who wait, and `GET /keys/{key}/watch`.
+ * Returns `keyValueRoutes` with writes that wake watchers, plus `GET /keys/{key}/watch`.
  *
- * @param newest the query of a read that finds every write that has ended
+ * @param newest the query for a read that sees every completed write
  */
 export function watchedKeyRoutes<ReadQuery>(
   specs: ReturnType<typeof keyValueSpecs<z.ZodType<ReadQuery>>>,
@@ -96,7 +97,10 @@ export function watchedKeyRoutes<ReadQuery>(
   ];
 }
 
-/** Wakes those who wait for these keys when `writing` has ended. Also after a failure: it may have been applied. */
+/**
+ * Wakes the watchers of these keys once `writing` has settled. That includes failures, because a failed write may have
+ * been applied.
+ */
 export function announced<Written>(
   call: Call,
   writes: readonly { readonly key: string }[],
@@ -146,7 +150,10 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
   }
 }
 
-/** Only the reply to a change has the value. */
+/**
+ * Determines whether the key has changed, and builds the response. The response includes the value only if it has
+ * changed.
+ */
 function judged(call: Call, found: ReadResult) {
   const expiresInMs = Number.POSITIVE_INFINITY;
   if (found === null) {
@@ -165,7 +172,7 @@ const topicOf = ({ spec }: Call) => `/${spec.operation.split(".")[0]}`;
 
 function monitorOf({ deps, principal }: Call, { traffic }: Stores) {
   const space = { instance: deps.config.instance, tenant: principal.tenant };
-  // Each of its calls has a shorter limit.
+  // This deadline is only an upper bound: each call to the monitor has its own, shorter timeout.
   const deadline = deadlineAfter(deps.clock, 2 * WAIT_MS_MAX);
   return streamMonitor(deps.isolate.objects, space, { traffic, deadline, after });
 }

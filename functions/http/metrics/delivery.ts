@@ -1,30 +1,33 @@
 /**
  * @module
- * Sends an isolate's counts to the hub, and keeps them until the hub has stored them.
+ * Sends an isolate's counts to the hub, and retains them until the hub has stored them.
  *
  * Invariants:
- *
- * 1. Each count is in one batch with one number. Every delivery contains all batches that may not be stored yet, and the hub
- *    ignores those that it has. So a delivery may be lost or arrive twice, and a hub that was restarted misses nothing.
- * 2. A batch that was not stored for `BATCH_KEPT_MS` is given up and counted as lost, because by then the hub may have
- *    forgotten the numbers it has seen. Counts may be lost, never doubled.
+ * 1. Each count belongs to one batch with one sequence number. Every delivery contains all batches that are not yet
+ *    confirmed as stored, and the hub ignores duplicates. A delivery may therefore be lost or arrive twice, and a
+ *    restarted hub misses nothing.
+ * 2. A batch that is still unconfirmed after `BATCH_KEPT_MS` is dropped and counted as lost, because by then the hub
+ *    may have forgotten which sequence numbers it has seen. Counts may be lost, but never doubled.
  */
 import type { Batch, Counted } from "../../../shared/protocols/metrics/totals.ts";
 import type { MetricsRegistry } from "./registry.ts";
 
-/** Well below the hub's memory of batch numbers (`SOURCE_KEPT_MS`). */
+/** Well below the time for which the hub remembers sequence numbers (`SOURCE_KEPT_MS`). */
 export const BATCH_KEPT_MS = 10 * 60_000;
 
-/** Batches that may not be stored yet. Then the hub has to store them, and new counts wait in the registry. */
+/**
+ * The maximum number of unconfirmed batches. At this limit the hub is required to store them, and new counts wait in
+ * the registry.
+ */
 export const BATCHES_MAX = 30;
 
-/** What cannot be ascribed to an operation. */
+/** The subject for counts that belong to no operation. */
 const METRICS_SUBJECT = "metrics";
 
 export interface Delivery {
-  /** The delivery to send now. Null when nothing was counted and everything is stored. */
+  /** Returns the next delivery, or null if there are no new counts and everything is stored. */
   next(nowMs: number): Batch | null;
-  /** The hub has stored all batches up to this number. */
+  /** Records that the hub has stored all batches up to this sequence number. */
   stored(sequence: number): void;
   readonly isAllStored: boolean;
 }
@@ -56,7 +59,7 @@ export function delivery(source: string, registry: MetricsRegistry): Delivery {
       unstored = unstored.filter(({ batch }) => batch.sequence > upTo);
     },
     get isAllStored() {
-      // After a full delivery, counts may wait in the registry.
+      // If the last delivery was full, more counts may be waiting in the registry.
       return unstored.length === 0 && !isFull;
     },
   };

@@ -2,7 +2,7 @@ import { SQLITE_FULL, UpstreamError } from "../../../shared/kernel/errors.ts";
 import { PERMANENT_CAUSES } from "../../../shared/protocols/metrics/health-signals.ts";
 import { STORE_LIMITS } from "../problems/store-limits.ts";
 
-/** Who allows less time has caused the 504. */
+/** A 504 that comes sooner than this is attributed to the caller's short deadline. */
 const HURRIED_MS = 500;
 
 const FULL: ReadonlySet<string | null> = new Set(["OOM", "53100", SQLITE_FULL]);
@@ -13,14 +13,14 @@ interface Ended {
   readonly error: unknown;
 }
 
-/** Why the service has failed a request, as the alert names it. Null if it has not: the caller can fix what went wrong. */
+/** Returns the cause of a failed request, as named in the alert. Returns null if the service is not at fault. */
 export function causeOf({ status, code, error }: Ended, durationMs: number): string | null {
   if (status < 500) return code !== null && PERMANENT_CAUSES.has(code) ? code : null;
   if (status === 504 && durationMs < HURRIED_MS) return null;
   if (!(error instanceof UpstreamError)) return code ?? "internal";
   const store = error.dependency.replace("-", "_");
   if (FULL.has(error.storeCode)) return `${store}_full`;
-  // Only a limit that refuses everybody asks for a long pause.
+  // Only a limit that rejects all requests has a `retryAfterMs`.
   const isClosed = STORE_LIMITS.get(error.storeCode)?.retryAfterMs !== undefined;
   if (isClosed) return `${store}_refused`;
   return code === "deadline" || code === null ? `${store}_unavailable` : code;

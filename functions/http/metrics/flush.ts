@@ -1,10 +1,11 @@
 /**
  * @module
- * When an isolate sends its counts to the hub: at most once in `FLUSH_EVERY_MS`, after a reply has left.
+ * Schedules the delivery of an isolate's counts to the hub: at most once every `FLUSH_EVERY_MS`, after a response has
+ * been sent.
  *
- * The first request that counts something plans a flush in its own `waitUntil`. Requests until then do nothing. The hub may
- * keep the counts in memory while requests go on. If none follows for `FLUSH_EVERY_MS`, a last flush makes the hub store
- * them, before it is removed from memory after 10 s without a call.
+ * The first request that counts something schedules a flush in its own `waitUntil`, and later requests do nothing until
+ * that flush runs. The hub may hold the counts in memory while traffic continues. If no request follows for
+ * `FLUSH_EVERY_MS`, a final flush makes the hub store them, before it is evicted after 10 s without a call.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
@@ -12,31 +13,37 @@ import type { Clock, Sleep } from "../../../shared/kernel/time.ts";
 import type { Batch } from "../../../shared/protocols/metrics/totals.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** The last flush must come well within 10 s after the one before it. */
+/** The final flush must follow the previous one well within the hub's 10 s eviction time. */
 const FLUSH_EVERY_MS = 5_000;
 
-/** After failures. The platform ends work after a reply at 30 s. */
+/** The maximum backoff after failures. The platform cancels background work 30 s after the response. */
 const FLUSH_EVERY_MS_MAX = 15_000;
 
-/** A flush whose request was cut off by the platform never runs; after this long another one is planned. */
+/**
+ * A scheduled flush never runs if the platform cancels its request. Once a flush is overdue by this long, another can
+ * be scheduled.
+ */
 const PLAN_KEPT_MS = 5_000;
 
 /** The part of the hub that a flush needs. */
 export interface BatchSink {
-  /** Returns up to which number the batches are stored. A hub of an earlier version returns nothing: all are. */
+  /**
+   * Returns the sequence number up to which batches are stored. An older hub returns nothing, which means that all are
+   * stored.
+   */
   add(batch: Batch): Promise<number | undefined>;
 }
 
 export interface MetricsFlush {
-  /** Plans a flush unless one is planned. Call it after counting. */
+  /** Schedules a flush unless one is already scheduled. Call this after counting. */
   plan(waitUntil: (work: Promise<unknown>) => void): void;
-  /** Delivers now what has been counted until now. @throws whatever the hub threw */
+  /** Delivers all counts immediately. Errors from the hub are rethrown. */
   now(): Promise<void>;
 }
 
 export interface FlushParts {
   readonly delivery: Delivery;
-  /** A fresh stub for each flush: one that threw may stay broken. */
+  /** Returns a fresh stub for each flush, because a stub that has thrown may stay broken. */
   readonly sink: () => BatchSink;
   readonly clock: Clock;
   readonly sleep: Sleep;

@@ -6,11 +6,16 @@ export type MetricsHubStub = Pick<MetricsHub, "add" | "read" | "check" | "report
 
 const METRICS_HUB = objectBinding<MetricsHubStub>("METRICS_HUB");
 
-/** The hub is the one object that needs its binding: a deployment turns metrics off by leaving it out. */
+/**
+ * The hub is the only Durable Object that requires a binding, so that a deployment can turn metrics off by omitting it.
+ */
 export const NO_HUB =
   "METRICS_HUB is not bound. Export and declare the class MetricsHub, and bind it in wrangler.toml.";
 
-/** A way to a fresh stub of the one hub (one that threw may stay broken), or null without the binding. */
+/**
+ * Returns a factory for stubs of the hub, or null if the hub is not bound. Each use needs a fresh stub, because one
+ * that has thrown may stay broken.
+ */
 export function metricsHubOf(objects: ObjectLookup): (() => MetricsHubStub) | null {
   const hubs = objects(METRICS_HUB);
   return hubs === null ? null : () => hubs(METRICS_HUB_NAME);

@@ -13,7 +13,7 @@ export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 interface Family {
   readonly name: string;
   readonly help: string;
-  /** The kind of counter, and the label its part after the colon becomes. */
+  /** The counter name up to its colon. The part after the colon becomes the value of `label`. */
   readonly kind: string;
   readonly label?: string;
 }
@@ -64,7 +64,10 @@ const DURATION = "edge_kv_request_duration_seconds";
 
 const FAILURES = "edge_kv_failures_total";
 
-/** Without `edge_kv_`. All but the alarm are up to 5 minutes old. */
+/**
+ * Gauge names without the `edge_kv_` prefix, and their help texts. All values except `alarm` can be up to 5 minutes
+ * old.
+ */
 const GAUGES = {
   alarm: "1 for each alert cause that needs an operator, else 0.",
   redis_memory_bytes: "Size of the data in a Redis database.",
@@ -80,12 +83,12 @@ const GAUGES = {
 
 export type GaugeName = keyof typeof GAUGES;
 
-/** The gauges of `/metrics`, and the failures of each pattern. */
+/** Renders the gauges of `/metrics` and each pattern's failure count. */
 export function healthText(totals: Totals, gauges: readonly Gauge[]): string {
   const lines = [
     `# HELP ${FAILURES} Requests that failed on the service's side.`,
     `# TYPE ${FAILURES} counter`,
-    // Also those with none: Prometheus sees no increase in the first sample of a series.
+    // Include patterns with no failures, because Prometheus sees no increase in the first sample of a series.
     ...PATTERNS.map(({ id }) => `${FAILURES}{pattern="${id}"} ${failuresOf(totals, id)}`),
     ...Object.entries(GAUGES).flatMap(([family, help]) => [
       `# HELP edge_kv_${family} ${help}`,
@@ -105,7 +108,7 @@ function failuresOf(totals: Totals, pattern: string): number {
     .reduce((sum, [name, count]) => (name.startsWith(`${FAILURE}:`) ? sum + count : sum), 0);
 }
 
-/** The counts of `/metrics`. */
+/** Renders the counters and the latency histogram of `/metrics`. */
 export function prometheusText(totals: Totals): string {
   const subjects = Object.entries(totals).sort(([a], [b]) => (a < b ? -1 : 1));
   const lines = COUNTERS.flatMap((family) => [
@@ -132,7 +135,7 @@ function samples({ name, kind, label }: Family, subject: string, counters: Count
     });
 }
 
-/** Buckets are stored one by one and shown summed up and complete, as Prometheus wants them. */
+/** Buckets are stored individually. Prometheus expects them to be cumulative, with none omitted. */
 function histogram(subject: string, counters: Counters): string[] {
   const bounds = Object.keys(counters).filter((counter) => counter.startsWith("le:"));
   if (bounds.length === 0) return [];

@@ -6,10 +6,14 @@ import type { Isolate } from "../../runtime/isolate-state.ts";
 import { NotConfigured } from "../problems/not-configured.ts";
 import { NO_HUB } from "./hub-binding.ts";
 
-/** Bound of one call to the hub. */
+/** Timeout of one call to the hub. */
 const HUB_CALL_MS = 1_000;
 
-/** Everything ever counted, this isolate's counts until now included. @throws UpstreamError, NotConfigured */
+/**
+ * Reads the all-time totals, including this isolate's latest counts.
+ *
+ * @throws UpstreamError, NotConfigured
+ */
 export async function metricsTotals(
   { metricsHub, flush }: Pick<Isolate, "metricsHub" | "flush">,
   { traffic, attempts: { deadline } }: Stores,

@@ -1,12 +1,11 @@
 /**
  * @module
- * What an isolate has counted since it last delivered. Counting is arithmetic in memory: no store, no
- * promise and no timer on the path of a request.
+ * The counts that an isolate has collected since its last delivery. Counting happens in memory, and adds no store call,
+ * promise or timer to a request.
  *
  * Invariants:
- *
- * 1. A count is handed out by exactly one `drain`.
- * 2. Names come from declarations and constants only, and are bounded all the same.
+ * 1. Each count is returned by exactly one `drain`.
+ * 2. Names come only from declarations and constants. Their number is capped anyway.
  */
 
 import { FAILURE, type HealthSignal } from "../../../shared/protocols/metrics/health-signals.ts";
@@ -24,18 +23,18 @@ export const LATENCY_BOUNDS_S = [
   10,
 ] as const;
 
-/** The operation of a request that no endpoint took. */
+/** The operation name for a request that matched no endpoint. */
 export const UNMATCHED = "unmatched";
 
-/** Of different topics, groups and stores between two deliveries. Further ones are dropped. */
+/** The maximum number of distinct health signals between two deliveries. Further signals are dropped. */
 const SIGNS_MAX = 1_000;
 
 export interface CountedReply {
   readonly status: number;
-  /** The problem's code, or null for a reply that is none. */
+  /** The problem code, or null on success. */
   readonly code: string | null;
   readonly durationMs: number;
-  /** Sequential round trips to stores, and requests to them. */
+  /** The number of sequential round trips to stores. `requests` is the total number of requests to them. */
   readonly trips: number;
   readonly requests: number;
 }
@@ -44,17 +43,17 @@ export type BackgroundOutcome = "done" | "failed";
 
 export interface MetricsRegistry {
   countReply(operation: string, reply: CountedReply): void;
-  /** Work after a reply or by the clock, and the store requests it made. */
+  /** Counts a background or scheduled task, and the store requests that it made. */
   countBackground(operation: string, outcome: BackgroundOutcome, requests: number): void;
-  /** An event of a pattern's own, such as a cache hit. */
+  /** Counts a pattern-specific event, such as a cache hit. */
   countEvent(subject: string, event: string, times?: number): void;
-  /** The service has failed a request (`failure-cause.ts`). */
+  /** Counts a request that failed through a fault of the service (`failure-cause.ts`). */
   countFailure(operation: string, cause: string): void;
-  /** Replaces the earlier sign of its kind and place. */
+  /** Records a health signal, replacing any earlier signal of the same kind and source. */
   note(sign: HealthSignal): void;
-  /** The signs since the last call, in the order of their last notes. */
+  /** Returns and clears the health signals, in the order in which they were last recorded. */
   drainSigns(): HealthSignal[];
-  /** Everything counted since the last call; null when that is nothing. */
+  /** Returns and clears the counts. Returns null if there are none. */
   drain(): Totals | null;
 }
 
@@ -151,7 +150,7 @@ function bucketOf(seconds: number): number {
   return bucket;
 }
 
-/** What every operation has comes first, so that it is never what does not fit. */
+/** The counters that every operation has come first, so that the cap on the number of counters never drops them. */
 function countersOf(tally: Tally): Counters {
   const counters: Record<string, number> = {};
   if (tally.statuses.size > 0) {

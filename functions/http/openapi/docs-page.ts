@@ -6,7 +6,7 @@
 import { html, raw } from "hono/html";
 import type { OpenApiDocument } from "./spec-types.ts";
 
-/** Its hash is in the page's Content-Security-Policy. */
+/** The page's Content-Security-Policy contains the hash of this style sheet. */
 export const DOCS_STYLE = `
 :root{color-scheme:light dark}
 body{margin:0 auto;padding:1rem;max-width:60rem;font:16px/1.5 system-ui,sans-serif}

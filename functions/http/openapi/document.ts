@@ -1,6 +1,6 @@
 /**
  * @module
- * Makes the OpenAPI 3.1 document of an app from the declarations that its endpoints check.
+ * Generates an app's OpenAPI 3.1 document from the same declarations that validate its requests.
  */
 import type { RouterRoute } from "hono/types";
 import { SINGLE_TENANT_EQUIVALENTS } from "../../../shared/config/scopes-and-tenants.ts";
@@ -25,13 +25,16 @@ A stored value is returned with its own \`Content-Type\` and a sandboxing \`Cont
 text, JSON and raster images, and download everything else, including HTML, SVG and PDF. Loading a value as a script or
 worker is rejected with 400 \`bad_header\`. \`fetch\` and \`<img>\` work as usual.`;
 
-/** Raw bytes have no schema in OpenAPI 3.1 ("Considerations for Binary Data"). Text is what a person can type. */
+/**
+ * Raw bytes have no schema in OpenAPI 3.1 ("Considerations for Binary Data"). `text/plain` is listed so that viewers
+ * offer a text field.
+ */
 const ANY_BYTES = {
   "text/plain": { schema: { type: "string" }, example: "Hello" },
   "*/*": {},
 } as const;
 
-/** A declared endpoint with the place where it is mounted. */
+/** An endpoint's declaration with its full route. */
 export interface MountedEndpoint {
   readonly method: string;
   /** With `{name}` for each parameter. */

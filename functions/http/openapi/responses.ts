@@ -1,13 +1,13 @@
 /**
  * @module
- * The replies of an operation: those that it declares, and the problems that every endpoint of its kind may return.
+ * The responses of an operation: those that it declares, and the problems that every endpoint of its kind can return.
  */
 import * as z from "zod";
 import type { EndpointSpec, ReplySpec } from "../endpoint.ts";
 import { WITH_RETRY_AFTER } from "../problems/problem-reply.ts";
 import { jsonSchemaOf, type Reply } from "./spec-types.ts";
 
-/** What `problem()` writes. Some problems have further members (RFC 9457 section 3.2). */
+/** The schema of an error response. Some problems have additional members (RFC 9457 section 3.2). */
 export const ProblemSchema = z
   .looseObject({
     type: z.string().meta({ format: "uri" }),
@@ -36,7 +36,7 @@ export const ProblemSchema = z
   })
   .meta({ description: "Problem details (RFC 9457)" });
 
-/** Headers of every reply, as components that replies refer to. */
+/** Common response headers, as components that responses refer to. */
 export const COMMON_HEADERS = headerObjects({
   "Kv-Request-Id": "The id of this request in the service's log",
   "Kv-Cost":
@@ -102,7 +102,10 @@ function declared({ description, schema, contentType, headers }: ReplySpec): Rep
   };
 }
 
-/** Codes by status: the endpoint's own, and those that its parts imply. */
+/**
+ * Returns problem codes by status: those that the endpoint declares, and those implied by its parameters, body and
+ * scope.
+ */
 export function problemCodes(spec: EndpointSpec): ReadonlyMap<number, ReadonlySet<string>> {
   const codes = new Map<number, Set<string>>();
   const add = (status: number, ...more: readonly string[]) => {
@@ -134,7 +137,10 @@ export function problemCodes(spec: EndpointSpec): ReadonlyMap<number, ReadonlySe
   return codes;
 }
 
-/** Keys of the key-value patterns are no names: their path parameter is called `key`. */
+/**
+ * Whether the path has a `key` parameter. Keys are validated by different rules than names, and have their own error
+ * code.
+ */
 function hasKey({ params }: EndpointSpec): boolean {
   return params instanceof z.ZodObject && "key" in params.shape;
 }

@@ -25,10 +25,10 @@ const DOCS = {
   },
 } as const;
 
-/** Short, because the next deployment changes both. */
+/** The lifetime is short, because a new deployment changes both the document and the page. */
 const CACHE_CONTROL = "public, max-age=60";
 
-/** `routes` is called at the first request: by then all routes are there. */
+/** `routes` is called on the first request, when all routes have been registered. */
 export function openApiRoutes(routes: () => readonly RouterRoute[]) {
   let text: string | null = null;
   let page: string | null = null;
@@ -50,7 +50,7 @@ export function openApiRoutes(routes: () => readonly RouterRoute[]) {
   ];
 }
 
-/** The page has a style and nothing else, and no other page may frame it. */
+/** Allows only the page's own style sheet, and forbids framing. */
 function contentSecurityPolicy(): string {
   const hash = btoa(String.fromCharCode(...sha256(utf8ToBytes(DOCS_STYLE))));
   return `default-src 'none'; style-src 'sha256-${hash}'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`;

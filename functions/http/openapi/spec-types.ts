@@ -24,7 +24,7 @@ export interface Operation {
   readonly parameters: readonly Parameter[];
   readonly requestBody?: Body & { readonly required: boolean };
   readonly responses: Readonly<Record<string, Reply>>;
-  /** The place of the operation when one tries out all: in the order of the routes, and what deletes something last. */
+  /** The operation's position when all examples are run in sequence: route order, with deletions last. */
   readonly "x-order": number;
 }
 
@@ -52,7 +52,7 @@ export interface Reply extends Body {
   readonly headers: Readonly<Record<string, object>>;
 }
 
-/** A JSON schema. Named are the keywords that are read here. */
+/** A JSON schema. Only the keywords that this code reads are listed. */
 interface DescribedSchema {
   readonly [keyword: string]: unknown;
   readonly description?: string;
@@ -62,8 +62,8 @@ interface DescribedSchema {
 }
 
 /**
- * What a request may have (`input`), or what a reply has (`output`). A schema whose `.meta()` has `writtenAs` is that, for
- * parts that zod cannot describe.
+ * Converts a zod schema to the JSON schema of a request (`input`) or a response (`output`). For parts that zod cannot
+ * describe, `writtenAs` in a schema's `.meta()` replaces the generated schema.
  */
 export function jsonSchemaOf(schema: z.ZodType, io: "input" | "output"): DescribedSchema {
   const { $schema, ...described } = z.toJSONSchema(schema, {

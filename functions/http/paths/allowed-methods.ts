@@ -9,7 +9,7 @@ export interface MethodTable {
   ): readonly [readonly (readonly [unknown, unknown])[], ...unknown[]];
 }
 
-/** The route that serves a method of a path; null when there is none. */
+/** Returns the endpoint route that matches a method and path, or null. */
 export function routeFor(router: MethodTable, method: string, path: string): RouterRoute | null {
   const [handlers] = router.match(method, path);
   for (const [handler] of handlers) {

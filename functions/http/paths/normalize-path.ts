@@ -1,9 +1,9 @@
 import { type MethodTable, routeFor } from "./allowed-methods.ts";
 
 /**
- * The path that routes a request. Two slashes too many are dropped: those that a base URL with a slash at its end leaves in
- * front (`//leaderboard/…`), and one behind a path that is complete (`/docs/`). Any other may stand for a parameter that
- * is missing, or belong to a key.
+ * Returns the path to route by. Two kinds of extra slash are dropped: leading ones from a base URL that ends in a slash
+ * (`//leaderboard/…`), and a trailing one after a complete path (`/docs/`). Any other slash may mark a missing
+ * parameter or be part of a key.
  */
 export function normalizePath(request: Request, router: MethodTable, path: string): string {
   const begun = path.startsWith("//") ? path.replace(/^\/+/, "/") : path;
@@ -16,7 +16,7 @@ export function normalizePath(request: Request, router: MethodTable, path: strin
   return isComplete ? whole : begun;
 }
 
-/** The one whose route decides: Hono answers HEAD as GET, and a preflight asks for another. */
+/** Returns the method to route by: GET for HEAD, as in Hono, and the requested method for a preflight. */
 function methodOf({ method, headers }: Request): string {
   if (method === "OPTIONS") return headers.get("Access-Control-Request-Method") ?? "GET";
   return method === "HEAD" ? "GET" : method;

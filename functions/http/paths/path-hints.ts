@@ -19,7 +19,7 @@ export function pathHints(path: string, routes: readonly RouterRoute[]): string 
   );
 }
 
-/** An app that has mounted the routes of a pattern does not have the page of the service. */
+/** The hint when no specific one applies. An app that mounts a pattern's routes has no `/docs` page. */
 function otherwise(routes: readonly RouterRoute[]): string {
   const hasDocs = routes.some(({ path }) => path === DOCS);
   return `${hasDocs ? `GET ${DOCS}` : "The pattern's documentation"} lists all endpoints.`;
@@ -43,7 +43,7 @@ const segmentsOf = ({ path }: RouterRoute) => path.split("/").slice(1);
 const isParameter = (segment: string | undefined) => segment?.startsWith(":") ?? false;
 const shown = ({ path }: RouterRoute) => path.replace(/:(\w+)/g, "{$1}");
 
-/** `/leaderboard/boards//top` */
+/** Detects paths such as `/leaderboard/boards//top`. */
 const missingParameter: Advise = (given, route) => {
   const segments = segmentsOf(route);
   const missing = segments.filter((segment, at) => given[at] === "" && isParameter(segment));
@@ -53,7 +53,7 @@ const missingParameter: Advise = (given, route) => {
   return `${names} is missing in ${shown(route)}. Was a variable empty?`;
 };
 
-/** `/coordinator-ring/keys/a/b` */
+/** Detects paths such as `/coordinator-ring/keys/a/b`. */
 const slashInParameter: Advise = (given, route) => {
   const segments = segmentsOf(route);
   const last = segments.length - 1;

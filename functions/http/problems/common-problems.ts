@@ -34,7 +34,7 @@ export function badHeader(error: FieldError): Refusal {
   return invalid("bad_header", [error]);
 }
 
-/** @param fault of the body, as the end of a sentence */
+/** @param fault completes the sentence "The body …" */
 export function malformedJson(fault: string): Refusal {
   const detail = `The body ${fault}.`;
   return new Refusal({ status: 400, code: "malformed_json", title: "Malformed JSON", detail });
@@ -143,7 +143,7 @@ export function methodNotAllowed(allowed: readonly string[]): Refusal {
   });
 }
 
-/** @param version of the thing as it is stored; null when there is none */
+/** @param version the stored version, or null if the resource does not exist */
 export function preconditionFailed(
   call: Pick<Call, "header">,
   thing: "item" | "key" | "session",
@@ -165,7 +165,7 @@ export function preconditionFailed(
   });
 }
 
-/** @param highest fencing token that was used */
+/** @param highest the highest fencing token used so far */
 export function staleFence(highest: number): Refusal {
   return new Refusal({
     status: 409,
@@ -205,7 +205,8 @@ function overloaded(): Refusal {
 }
 
 /**
- * A dependency has failed: 504 when it did not answer and the caller's deadline leaves no time to ask again, else 503.
+ * Converts a dependency's failure to a problem: 504 if it timed out and the deadline leaves no time for a retry,
+ * otherwise 503.
  */
 function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
   const { outcome } = error;
@@ -234,7 +235,10 @@ export function dependencyUnavailable(error: UpstreamError): Refusal {
   });
 }
 
-/** Answers whatever a handler has thrown. The reply never has the text of an error: it may hold a value. */
+/**
+ * Converts any error thrown by a handler to a problem. The message of an unexpected error is never included, because it
+ * may contain user data.
+ */
 export function problemOf(error: unknown, deps: Deps): Refusal {
   if (error instanceof UpstreamError) return upstreamProblem(error, deps);
   if (error instanceof NotConfigured) return notConfigured(error);

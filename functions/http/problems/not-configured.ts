@@ -4,10 +4,10 @@ import { BrandedError } from "../../../shared/kernel/isolate-wide.ts";
 import { type Problem, problemParts } from "./problem-reply.ts";
 
 /**
- * A binding is missing or malformed. The text is a sentence that names it and the rule, never the value, and says what to do:
- * callers and the log see it.
+ * Thrown when a binding is missing or malformed. The message names the binding, the rule and the fix. It never includes
+ * the value, because callers and the log see it.
  *
- * Where an app has no `onError` of its own, Hono responds with `getResponse()`.
+ * If an app has no `onError` of its own, Hono responds with `getResponse()`.
  */
 export class NotConfigured extends BrandedError {
   protected static override readonly brand = "NotConfigured@1";
@@ -17,7 +17,7 @@ export class NotConfigured extends BrandedError {
   readonly #missingSetting: string | null;
 
   /**
-   * @param fault of a setting, or else the whole message
+   * @param fault the faulty setting, or the complete message
    * @param alternative another way to fix it, as a sentence
    */
   constructor(fault: SettingFault | string, alternative?: string) {
@@ -53,7 +53,7 @@ const DEV_OPTIONS: Readonly<Record<string, string>> = {
   SESSION_SECRETS: "",
 };
 
-/** The sentence about a malformed setting states the rule, which is enough. */
+/** Adds instructions for an unset setting. The message for a malformed setting already states the rule. */
 function withRemedy({ kind, name, sentence }: SettingFault): string {
   if (kind === "malformed") return sentence;
   const option = DEV_OPTIONS[name];
