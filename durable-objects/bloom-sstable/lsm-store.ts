@@ -24,6 +24,8 @@
  *
  * A read tries the memtables, then the tables from newest to oldest. Bloom filters rule out most tables. Each remaining
  * table costs one block, which is read through a cache.
+ *
+ * Long because it is the engine's single entry point: every public operation of the store is a method here.
  */
 import type { After, Sleep } from "../../shared/kernel/time.ts";
 import type { GroupCommitWindow } from "../group-commit-window.ts";

@@ -14,6 +14,8 @@
  *
  * A round may stop anywhere: the next one resumes from the stored rows and the nodes' state. On the Free plan, the
  * subrequest limit ends most rounds. This is not an outage: the next round follows at once, with a new budget.
+ *
+ * Long because the steps of a round share their state, and their order is part of the protocol.
  */
 import { later, newBallot } from "../../shared/protocols/quorum-consistency/ballot.ts";
 import {

@@ -9,7 +9,12 @@ import { trustText } from "../recommendations/headlines.ts";
 import { highest } from "../statistics/capacity.ts";
 import { compact, limitText, percent, rateText, timeText, whole } from "../statistics/format.ts";
 import { STORES } from "../statistics/resources.ts";
-import { evidenceText, type PatternResult, type ResponseResult, type Results } from "../statistics/results.ts";
+import {
+  evidenceText,
+  type PatternResult,
+  type ResponseResult,
+  type Results,
+} from "../statistics/results.ts";
 import { chartsOf } from "./charts/charts.ts";
 import { REFERENCE_ERRORS, referenceOf } from "./reference-figures.ts";
 
@@ -35,8 +40,6 @@ const capacity: Figure = (measured) => measured.capacity;
 const heavyMib: Figure = ({ heavy }) => required(heavy.workerMib, "memory samples");
 /** The heavy tier's throughput as a fraction of the light tier's. */
 const retained: Figure = ({ light, heavy }) => heavy.perSecond.value / light.perSecond.value;
-/** The P99 with the most concurrent callers. */
-const crowdedMs: Figure = ({ result }) => required(result.capacity?.levels.at(-1)?.limitMs, "P99 under load");
 const cpuMs: Figure = ({ light }) =>
   ["worker" as const, ...STORES].reduce((sum, role) => sum + (light.cpuUs[role] ?? 0), 0) / 1_000;
 
@@ -70,8 +73,14 @@ function measurePatterns({ patterns }: Results): Measured[] {
       id: result.pattern.id,
       result,
       tiers: result.response,
-      light: required(result.response.find(({ tier }) => tier === "light"), "light tier"),
-      heavy: required(result.response.find(({ tier }) => tier === "heavy"), "heavy tier"),
+      light: required(
+        result.response.find(({ tier }) => tier === "light"),
+        "light tier",
+      ),
+      heavy: required(
+        result.response.find(({ tier }) => tier === "heavy"),
+        "heavy tier",
+      ),
       capacity: required(result.capacity?.perSecond, "capacity").value,
     }))
     .toSorted((a, b) => throughput(b) - throughput(a));
@@ -85,11 +94,10 @@ function degradation(all: readonly Measured[]): string {
 }
 
 function summary(all: readonly Measured[]): string {
-  const [fastest, crowded] = [most(all, throughput), most(all, crowdedMs)];
-  const callers = required(crowded.result.capacity?.levels.at(-1), "capacity").callers;
+  const [fastest, first] = [most(all, throughput), least(all, capacity)];
   return [
     `- **Fastest:** ${fastest.id}, with ${timeText(meanMs(fastest))} per request for one caller and a capacity of ${rateText(fastest.capacity)}.`,
-    `- **Degrades most:** ${degradation(all)} With ${callers} concurrent callers, ${crowded.id} has the worst P99: ${timeText(crowdedMs(crowded))}.`,
+    `- **Degrades most:** ${degradation(all)} With concurrent callers, ${first.id} saturates first, at ${rateText(first.capacity)}.`,
   ].join("\n");
 }
 
@@ -144,7 +152,11 @@ function figures(all: readonly Measured[], { run, trust, limit, limiters }: Resu
   ]);
   const sdk = limiters.map(({ name, meanMs }) => `${timeText(meanMs.value)} with \`${name}\``);
   return [
-    table(["Pattern", "Mean of 1,000", "Mean of 10,000", "Mean of 50,000", "P99 of 1,000", "Capacity"], rows, "--:"),
+    table(
+      ["Pattern", "Mean of 1,000", "Mean of 10,000", "Mean of 50,000", "P99 of 1,000", "Capacity"],
+      rows,
+      "--:",
+    ),
     `Measured on ${run.startedAt.slice(0, 10)} with \`npm run lab -- --tier all\`. k6 ${versions["k6"]}, the Worker and the stores shared one virtual machine (${cpuModel}, ${cpus} CPUs, ${whole(memoryMib / 1_024)} GiB of memory). The means are for one caller, and capacity is the highest rate with ${limitText(limit)}. In the same run, a sliding-window check took ${sdk.join(" and ")}.`,
     `The lab's verdict: ${trustText(trust)}.`,
   ].join("\n\n");
@@ -152,9 +164,15 @@ function figures(all: readonly Measured[], { run, trust, limit, limiters }: Resu
 
 function charts(all: readonly Measured[], results: Results): string {
   const range = (figure: Figure, text: (value: number) => string) =>
-    [least(all, figure), most(all, figure)].map((one) => `${text(figure(one))} (${one.id})`).join(" to ");
+    [least(all, figure), most(all, figure)]
+      .map((one) => `${text(figure(one))} (${one.id})`)
+      .join(" to ");
   const drawn = chartsOf(results);
-  const chart = (id: string) => required(drawn.find((one) => one.id === id), `chart ${id}`);
+  const chart = (id: string) =>
+    required(
+      drawn.find((one) => one.id === id),
+      `chart ${id}`,
+    );
   const sentences = {
     "1-throughput": `In the light tier, throughput ranges from ${range(throughput, rateText)}. ${chart("1-throughput").note}`,
     "2-response-time": `The mean ranges from ${range(meanMs, timeText)}.`,
@@ -162,7 +180,10 @@ function charts(all: readonly Measured[], results: Results): string {
     "4-cpu": `The Worker (first bar) and the stores (second bar) together use ${range(cpuMs, timeText)} of CPU time per request.`,
     "5-tail-latency": `In the light tier, the P99 ranges from ${range(p99Ms, timeText)}.`,
     "6-memory": `In the heavy tier, the Worker's process peaks at ${range(heavyMib, (mib) => `${whole(mib)} MiB`)}. That includes the runtime and every Durable Object, so it is not the size of one isolate. The scale is logarithmic.`,
-    "7-response-time-by-load": `Over 50,000 requests, the mean is ${range(({ light, heavy }) => heavy.meanMs.value / light.meanMs.value, (factor) => factor.toFixed(2))} times that of the light tier.`,
+    "7-response-time-by-load": `Over 50,000 requests, the mean is ${range(
+      ({ light, heavy }) => heavy.meanMs.value / light.meanMs.value,
+      (factor) => factor.toFixed(2),
+    )} times that of the light tier.`,
   };
   return Object.entries(sentences)
     .map(([id, sentence]) => `![${chart(id).title}](${CHARTS_PATH}/${id}.svg)\n\n${sentence}`)
@@ -170,32 +191,56 @@ function charts(all: readonly Measured[], results: Results): string {
 }
 
 function articleComparison(all: readonly Measured[]): string {
-  const trend = (values: readonly number[], text: (value: number) => string) => values.map(text).join(" → ");
+  const trend = (values: readonly number[], text: (value: number) => string) =>
+    values.map(text).join(" → ");
   const rows = (["bloom-sstable", "distributed-lock"] as const).flatMap((id) => {
     const { tiers, heavy } = find(all, id);
     const reference = tiers.flatMap(({ tier }) => referenceOf(id, tier));
-    const referenceErrors = id === REFERENCE_ERRORS.pattern ? percent(REFERENCE_ERRORS.rate, 1) : "–";
+    const referenceErrors =
+      id === REFERENCE_ERRORS.pattern ? percent(REFERENCE_ERRORS.rate, 1) : "–";
     return [
       [
         `${id}, article`,
-        trend(reference.map(({ perSecond }) => perSecond), compact),
-        trend(reference.map(({ memoryMib }) => memoryMib), whole),
+        trend(
+          reference.map(({ perSecond }) => perSecond),
+          compact,
+        ),
+        trend(
+          reference.map(({ memoryMib }) => memoryMib),
+          whole,
+        ),
         referenceErrors,
       ],
       [
         `${id}, **ours**`,
-        trend(tiers.map(({ perSecond }) => perSecond.value), whole),
-        trend(tiers.map(({ workerMib }) => required(workerMib, "memory samples")), whole),
+        trend(
+          tiers.map(({ perSecond }) => perSecond.value),
+          whole,
+        ),
+        trend(
+          tiers.map(({ workerMib }) => required(workerMib, "memory samples")),
+          whole,
+        ),
         percent(heavy.errorRate, 1),
       ],
     ];
   });
-  return table(["1,000 → 10,000 → 50,000 requests", "Requests per second", "Memory, MiB", "Errors at 50,000"], rows, "--:");
+  return table(
+    ["1,000 → 10,000 → 50,000 requests", "Requests per second", "Memory, MiB", "Errors at 50,000"],
+    rows,
+    "--:",
+  );
 }
 
-const most = (all: readonly Measured[], figure: Figure): Measured => required(highest(all, figure), "patterns");
-const least = (all: readonly Measured[], figure: Figure): Measured => most(all, (one) => -figure(one));
-const find = (all: readonly Measured[], id: PatternId): Measured => required(all.find((one) => one.id === id), id);
+const most = (all: readonly Measured[], figure: Figure): Measured =>
+  required(highest(all, figure), "patterns");
+const least = (all: readonly Measured[], figure: Figure): Measured =>
+  most(all, (one) => -figure(one));
+const find = (all: readonly Measured[], id: PatternId): Measured =>
+  required(
+    all.find((one) => one.id === id),
+    id,
+  );
 
 function required<Value>(value: Value | null | undefined, name: string): Value {
   if (value !== null && value !== undefined) return value;

@@ -33,7 +33,7 @@ describe("neon-http as a child process, in front of an external server", () => {
       return response.status;
     };
     const counters = async () =>
-      (await child.channel?.ask({ type: "counters" }))?.counters["postgres"];
+      (await child.channel?.sendRequest({ type: "counters" }))?.counters["postgres"];
     return { child, statusOf, counters };
   }
 
@@ -42,12 +42,12 @@ describe("neon-http as a child process, in front of an external server", () => {
     const query = { query: "SELECT 1", params: [] };
     expect(await statusOf({ queries: [query, query] })).toBe(200);
     expect(await counters()).toEqual({ requests: 1, statements: 2 });
-    await child.channel?.ask({ type: "reset-counters" });
+    await child.channel?.sendRequest({ type: "reset-counters" });
     expect(await counters()).toEqual({ requests: 0, statements: 0 });
     const fault = { id: "a", hits: 0, target: "postgres", kind: "error", count: 1 } as const;
-    await child.channel?.ask({ type: "faults", faults: [fault] });
+    await child.channel?.sendRequest({ type: "faults", faults: [fault] });
     expect([await statusOf(query), await statusOf(query)]).toEqual([500, 200]);
-    expect(await child.channel?.ask({ type: "list-faults" })).toMatchObject({
+    expect(await child.channel?.sendRequest({ type: "list-faults" })).toMatchObject({
       faults: [],
       exhausted: ["a"],
     });

@@ -58,7 +58,7 @@ await build({
 
 const withEffects = new Set<string>();
 const roots = {
-  library: join(ROOT, "functions", "direct", "index.ts"),
+  library: ["direct", "session-store"].map((folder) => join(ROOT, "functions", folder, "index.ts")),
   client: join(ROOT, "shared", "client", "index.ts"),
 };
 

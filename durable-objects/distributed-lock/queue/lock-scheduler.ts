@@ -13,6 +13,8 @@
  *    lock.
  * 5. Queue positions are persisted when a wait ends, so a request that is retried soon afterwards gets its position
  *    back.
+ *
+ * Long because granting, timeouts and cancellation change the same queues, and must all keep these invariants.
  */
 
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";

@@ -10,8 +10,8 @@ import { ROOT } from "../../command/install-location.ts";
 type Graph = Pick<Rolldown.ChunkingContext, "getModuleInfo">;
 
 export interface Roots {
-  /** The source of `edge-kv-patterns`. */
-  readonly library: string;
+  /** The sources of `edge-kv-patterns`, and of the session entry point, which it does not import. */
+  readonly library: readonly string[];
   /** The source of `edge-kv-patterns/client`, which runs without Hono and outside of Workers. */
   readonly client: string;
 }
@@ -39,7 +39,7 @@ export function chunkNames(
     const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;
     if ([...reachedFrom(id, graph)].some(isApart)) return null;
     if (reachedFrom(roots.client, graph).has(id)) return "client";
-    const isOfLibrary = reachedFrom(roots.library, graph).has(id);
+    const isOfLibrary = roots.library.some((root) => reachedFrom(root, graph).has(id));
     if (path.startsWith("functions/")) return isOfLibrary ? "patterns" : null;
     // Durable Objects import `shared`, and must not get Hono with it.
     return isOfLibrary ? "shared" : "objects";

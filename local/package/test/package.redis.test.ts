@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { globSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -82,6 +83,21 @@ describe("the installed package", () => {
     expect(new Set([...imported, ...PROJECT_PARSERS])).toEqual(
       new Set([...Object.keys(dependencies), "hono"]),
     );
+  });
+
+  it("patches Hono without a bundler only if the session entry point is imported", ({ expect }) => {
+    const program = `
+      import { TrieRouter } from "hono/router/trie-router";
+      const { add } = TrieRouter.prototype;
+      for (const entry of ["edge-kv-patterns", "edge-kv-patterns/session-store"]) {
+        await import(entry);
+        console.log(TrieRouter.prototype.add === add ? "unchanged" : "patched");
+      }`;
+    const output = execFileSync(process.execPath, ["--input-type=module", "-e", program], {
+      cwd: installed.folder,
+      encoding: "utf8",
+    });
+    expect(output).toBe("unchanged\npatched\n");
   });
 
   it("contains no path of the machine that packed it", ({ expect }) => {

@@ -229,6 +229,7 @@ describe("`consume`", () => {
     for (const parallel of [0, 101, Number.NaN]) {
       const consumed = consume(groupWith(0).service, { ...GROUP, parallel }, async () => {});
       await expect(consumed).rejects.toThrow(`between 1 and 100. It is ${parallel}.`);
+      await expect(consumed).rejects.toMatchObject({ name: "KvError", code: "bad_query" });
     }
   });
 });
