@@ -10,7 +10,7 @@ import { OptionError } from "../plan/options.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** What the bench needs of a stack. */
+/** The parts of a stack that the bench uses. */
 export interface Stores {
   readonly key: string;
   readonly redis: { readonly main: { readonly url: string; readonly token: string } };
@@ -18,14 +18,14 @@ export interface Stores {
 }
 
 export interface Version {
-  /** `null`: the working tree. */
+  /** `null` for the working tree. */
   readonly commit: string | null;
   readonly title: string;
 }
 
 /**
- * The two versions to compare. By default the new one is the working tree, and the old one the last commit that differs from it.
- * Throws `OptionError` for a name that git does not know.
+ * Resolves the two versions to compare. By default, the new version is the working tree and the old version is the last
+ * commit that differs from it. Throws `OptionError` for an unknown revision.
  */
 export function versionsOf(
   { commit, against }: { readonly commit: string | null; readonly against: string | null },
@@ -51,7 +51,7 @@ export function versionsOf(
   };
 }
 
-/** Bundles it in the folder `dir`, with the dependencies that are installed now. Returns the folder of the bundle. */
+/** Bundles a version in `dir`, using the currently installed dependencies. Returns the bundle's folder. */
 export async function bundleOf({ commit }: Version, dir: string): Promise<string> {
   if (commit === null) return (await bundleWorker(ROOT, dir)).dir;
   const [sources, archive] = [join(dir, "sources"), join(dir, "sources.tar")];
@@ -62,7 +62,7 @@ export async function bundleOf({ commit }: Version, dir: string): Promise<string
   return (await bundleWorker(sources, dir)).dir;
 }
 
-/** Starts a bundle under an instance name of its own: two coordinators must not compete for the same data. */
+/** Starts a bundle under a unique instance name, so that two coordinators never compete for the same data. */
 export async function startWorker(
   bundleDir: string,
   stack: Stores,

@@ -1,4 +1,7 @@
-/** @module Measures the operations of two versions of the Worker, in one pair of processes after another. */
+/**
+ * @module
+ * Benchmarks two versions of the Worker against each other, repeating the measurement in several pairs of processes.
+ */
 import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,7 +16,7 @@ import { bundleOf, type Stores, startWorker, type Version } from "./builds.ts";
 import { type Side, type Timing, timeInTurns } from "./interleaved-timing.ts";
 import { isSuspect } from "./regression-check.ts";
 
-/** The bench cannot measure. The message says why. */
+/** The benchmark could not run. The message gives the reason. */
 export class BenchError extends Error {
   override readonly name = "BenchError";
 }
@@ -37,17 +40,23 @@ export const ROWS: readonly Row[] = PATTERNS.flatMap(({ id: pattern }) =>
 export interface Comparison {
   readonly rows: readonly Row[];
   readonly pairs: number;
-  /** Whether a row that shows no difference is left out of the next pairs. */
+  /** Whether to skip an operation in later pairs once it has shown no difference. */
   readonly isQuick: boolean;
   readonly seconds: number;
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** With few rows a process has to warm up during their measurement, which is then so many times longer. */
+/**
+ * Multiplies the measuring time when only some operations run, because the process then warms up during their
+ * measurement.
+ */
 const LONGER = 3;
 
-/** Uses a new stack, because the operations leave much data. Returns the timings by the id of their row. */
+/**
+ * Runs the comparison on a new stack, because the operations leave a lot of data behind. Returns the timings by
+ * operation ID.
+ */
 export async function compareVersions(
   versions: Readonly<Record<Side, Version>>,
   comparison: Comparison,
@@ -66,8 +75,8 @@ export async function compareVersions(
 }
 
 /**
- * Holds this process and all that it starts. Otherwise the system may put one Worker beside its caller and the other one on a
- * busy CPU, which makes them differ by up to a third. Only Linux can do it.
+ * Pins this process and its children to one CPU (Linux only). Otherwise the scheduler may put one Worker next to its
+ * caller and the other on a busy CPU, which skews the timings by up to a third.
  */
 function stayOnOneCpu(): void {
   const taskset = (...args: string[]) =>

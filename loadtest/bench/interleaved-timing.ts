@@ -15,7 +15,7 @@ export interface Timing {
   readonly oldMs: number;
 }
 
-/** This part of the rounds only warms up. */
+/** The fraction of rounds that is discarded as warm-up. */
 const WARM_UP = 0.25;
 
 export async function timeInTurns(
@@ -33,12 +33,12 @@ export async function timeInTurns(
   const rounds: Timing[] = [];
   for (let endMs = Number.POSITIVE_INFINITY; clock() < endMs; ) {
     throwIfStopped(signal);
-    // Each side runs once after itself and once after the other, whose work may not be over.
+    // Each side runs once after itself and once after the other side, whose background work may still be running.
     const firstMs = await turn(sides.old);
     const newMs = ((await turn(sides.new)) + (await turn(sides.new))) / 2;
     const oldMs = (firstMs + (await turn(sides.old))) / 2;
     rounds.push({ ratio: newMs / oldMs, oldMs });
-    // The time counts from here, because the first round may have waited for the pattern to begin.
+    // The time limit starts after the first round, which may have waited for the pattern to initialize.
     endMs = Math.min(endMs, clock() + ms);
   }
   const warm = rounds.slice(Math.floor(rounds.length * WARM_UP));

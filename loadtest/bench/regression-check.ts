@@ -6,9 +6,9 @@
 import { median } from "../statistics/quantile.ts";
 import type { Timing } from "./interleaved-timing.ts";
 
-/** An operation that has differed by less so far is not measured again. */
+/** An operation is measured again only if its relative difference so far is at least this large. */
 const SUSPECT = 0.035;
-/** Smaller differences are not named. */
+/** The smallest relative difference that is reported. */
 const NAMED = 0.05;
 
 export type Verdict = "slower" | "faster" | "same";
@@ -19,14 +19,14 @@ const differsBy = (timings: readonly Timing[], part: number) =>
 
 export const isSuspect = (timings: readonly Timing[]): boolean => differsBy(timings, SUSPECT);
 
-/** Names a difference if its median is large enough, and every pair has found at least half of that. */
+/** Reports a difference if its median reaches the threshold and every pair reaches at least half of the threshold. */
 export function verdictOf(timings: readonly Timing[]): Verdict {
   if (!differsBy(timings, NAMED)) return "same";
   if (timings.every(({ ratio }) => ratio > 1 + NAMED / 2)) return "slower";
   return timings.every(({ ratio }) => ratio < 1 - NAMED / 2) ? "faster" : "same";
 }
 
-/** A table of all operations, and one sentence. */
+/** Formats a table of all operations, followed by a summary. */
 export function verdictText(results: ReadonlyMap<string, readonly Timing[]>): string {
   const percent = (ratio: number) => `${ratio < 1 ? "" : "+"}${((ratio - 1) * 100).toFixed(1)} %`;
   const line = (id: string, ms: string, change: string, rest: string) =>

@@ -24,7 +24,7 @@ export interface SteadyOptions {
   readonly signal: AbortSignal;
 }
 
-/** Returns whether no pattern became slower or larger, and all runs were valid. */
+/** Runs the soak test. Returns true if all runs were valid and no pattern lost throughput or grew in memory. */
 export async function runSteady(options: SteadyOptions): Promise<boolean> {
   const { path } = await k6(options.say, options.signal);
   let isKept = true;
@@ -68,7 +68,7 @@ const text = ({ pace, growthMib }: SteadyRun): string =>
 
 interface Judged {
   readonly load: LongLoad;
-  /** Why its numbers cannot be used. */
+  /** The reasons why the run is invalid, if any. */
   readonly reasons: readonly string[];
 }
 

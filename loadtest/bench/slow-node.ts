@@ -1,7 +1,8 @@
 /**
  * @module
- * Measures how much a slow voter slows down the callers of quorum-consistency. The same load runs in turns with three healthy
- * nodes and with one that takes 200 ms longer. There are few clients, so that no request waits for a CPU.
+ * Measures how much a slow voter slows down the callers of quorum-consistency. The same load alternates between three
+ * healthy nodes and a setup in which one node is delayed by 200 ms. Few clients are used, so that requests never wait
+ * for a CPU.
  */
 import { randomBytes } from "node:crypto";
 import { k6 } from "../../local/doctor/k6.ts";
@@ -17,7 +18,7 @@ const CLIENTS = 2;
 const REQUESTS = 1_000;
 const WARMUP_REQUESTS = 500;
 
-/** Bounds for the response time with a slow node, divided by that without. */
+/** Upper bounds for the ratio of the response time with a slow node to the response time with healthy nodes. */
 const BOUNDS = [
   { name: "median", part: 0.5, ratioMax: 1.2 },
   { name: "P95", part: 0.95, ratioMax: 1.5 },
@@ -32,7 +33,7 @@ export interface SlowNodeOptions {
   readonly signal: AbortSignal;
 }
 
-/** Returns whether the median ratios of all runs keep their bounds, and all runs were valid. */
+/** Returns true if all runs were valid and the median ratios are within their bounds. */
 export async function runSlowNode(options: SlowNodeOptions): Promise<boolean> {
   const { target, runs, say, signal } = options;
   const stack = target.stack();

@@ -1,12 +1,12 @@
 /**
  * @module
- * Does the Worker get slower or larger over 50,000 requests? The heavy tier of each journey runs several times in a row on
- * the same Worker. The first run is the warm-up and does not count.
+ * The soak test checks whether the Worker slows down or grows over 50,000 requests. The heavy tier of each journey runs
+ * several times in a row on the same Worker. The first run is a warm-up and is discarded.
  *
  * - Pace: the throughput of the last 10,000 requests divided by that of the second 10,000 of the same run.
- * - Growth: the resident memory of the Worker at the end of a run minus that at its start, each the mean of two seconds.
+ * - Growth: the Worker's resident memory at the end of a run minus that at its start, each averaged over two seconds.
  *
- * The median of all runs decides.
+ * The result is the median of all runs.
  */
 
 import { fromColumns } from "../run-file/requests.ts";
@@ -31,7 +31,9 @@ export interface LongLoad {
   readonly resources: Resources | null;
 }
 
-/** If the Worker was not sampled, the growth is `NaN`, which meets no bound. */
+/**
+ * Computes the pace and growth of one run. If the Worker was not sampled, the growth is `NaN`, which fails the check.
+ */
 export function steadiness(load: LongLoad): SteadyRun {
   const ends = fromColumns(load.requests).map((request) => request.endMs);
   const second = perSecond(ends, PART, 2 * PART);
@@ -39,7 +41,7 @@ export function steadiness(load: LongLoad): SteadyRun {
   return { pace: last / second, growthMib: growthMib(load, ends.at(-1) ?? 0) };
 }
 
-/** Requests per second between two places in the order in which requests ended. */
+/** Requests per second between two indexes into the sorted end times. */
 function perSecond(ends: readonly number[], from: number, to: number): number {
   const spanMs = (ends[to - 1] ?? 0) - (ends[from - 1] ?? 0);
   return ((to - from) / spanMs) * 1_000;

@@ -40,7 +40,7 @@ export interface StoreComparison {
 export interface Figure {
   readonly title: string;
   readonly unit: string;
-  /** Of `kv.store`, then of the plain object. */
+  /** The value for `kv.store`, then the value for the plain Durable Object. */
   readonly values: readonly number[];
 }
 
@@ -100,10 +100,10 @@ async function measure(subjects: readonly Subject[], options: StoreComparison): 
   ];
 }
 
-/** One writer awaits each batch, while one reader reads keys that are already there. */
+/** Loads the keys. One writer awaits each batch, while one reader reads keys that have already been written. */
 async function load(subject: Subject, keys: number) {
   const beforeMs = await subject.cpuMs();
-  // Not timed, because these start the isolate and the object.
+  // These two calls start the isolate and the Durable Object, so they are not timed.
   await subject.send("load", { keys: 0, count: BATCH_KEYS });
   await subject.send("read", { keys: BATCH_KEYS, count: 1 });
   let [loaded, batchMs, readMs] = [BATCH_KEYS, 0, 0];

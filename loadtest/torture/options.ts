@@ -137,13 +137,18 @@ const named = (list: string) => list.split(",").filter((name) => name !== "");
 const NODES = allRedis(topology(0, false)).map(({ id }) => id);
 const FUNCTIONS = join(import.meta.dirname, "..", "..", "functions");
 
-/** A pattern that was added here, or that the running stack may have: it is tried. */
+/**
+ * Whether the name may be a custom pattern, added to this checkout or served by the running stack. Such a pattern is
+ * tested with the default settings.
+ */
 function isOfAnotherWorker(pattern: string, data: string | null): boolean {
   if (PATTERNS.some(({ id }) => id === pattern)) return false;
   return data !== null || existsSync(join(FUNCTIONS, pattern));
 }
 
-/** Returns `name` if it is one of `names`. `otherwise` begins the message. */
+/**
+ * Returns `name` if it is one of `names`. Otherwise throws an `OptionError` whose message starts with `errorPrefix`.
+ */
 function choose<Name extends string>(
   otherwise: string,
   name: string,

@@ -1,7 +1,7 @@
 /**
  * @module
- * Keeps the longest outage of each pattern, `torture-<pattern>.json` in the folder of results, so that the report of the lab
- * can show it beside the speed.
+ * Stores each pattern's longest outage as `torture-<pattern>.json` in the results folder, so that the load lab's report
+ * can show it next to the performance figures.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,8 +22,8 @@ const fileSchema = z.strictObject({
 const FILE_NAME = /^torture-[\w-]+\.json$/;
 
 /**
- * Writes the file of this pattern and returns its path. Returns `null`, and keeps the file of an earlier run, if the promise
- * was broken or not proved, or no node was lost: then the run says nothing about the outage after losing one.
+ * Writes the pattern's outage file and returns its path. If the run failed or lost no node, it has not measured an
+ * outage: the function then returns `null` and leaves any earlier file in place.
  */
 export function writeOutage(dir: string, report: TortureReport, measuredAt: Date): string | null {
   const pattern = PATTERNS.find(({ id }) => id === report.pattern)?.id;
@@ -31,7 +31,8 @@ export function writeOutage(dir: string, report: TortureReport, measuredAt: Date
   if (pattern === undefined || report.failures.length > 0 || lost.length === 0) return null;
   const outage: z.infer<typeof fileSchema> = {
     pattern,
-    // For locks only the time without any write is known: another client may hold the one that a caller waits for.
+    // Locks have no per-key wait, because a caller may be waiting for another holder. The longest gap between grants is
+    // used instead.
     longestMs: Math.round(Math.max(...lost.map(({ gapMs, waitMs }) => waitMs ?? gapMs))),
     faults: lost.length,
     measuredAt: measuredAt.toISOString(),
@@ -44,7 +45,7 @@ export function writeOutage(dir: string, report: TortureReport, measuredAt: Date
   return path;
 }
 
-/** The newest outage of each pattern in these folders, in the order of the patterns. Ignores files that it cannot read. */
+/** Reads the newest outage of each pattern from these folders, in pattern order. Malformed files are ignored. */
 export function readOutages(...dirs: readonly string[]): Outage[] {
   const found = dirs.filter(existsSync).flatMap((dir) =>
     readdirSync(dir)

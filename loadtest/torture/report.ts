@@ -1,4 +1,7 @@
-/** @module The result of a run, as text for people and as data. */
+/**
+ * @module
+ * The result of a run, as structured data and as readable text.
+ */
 import { commandText } from "../../local/command/install-location.ts";
 import { withArguments } from "../../local/command/suggest-command.ts";
 import { timelinePage } from "../../shared/histories/timeline.ts";
@@ -11,9 +14,9 @@ import { subjectOf } from "./testable-patterns.ts";
 
 export interface TortureReport {
   readonly pattern: string;
-  /** Why the promise is broken or not proved; empty if it held. */
+  /** Why the guarantees were violated or could not be verified. Empty if they held. */
   readonly failures: readonly string[];
-  /** Runs the same faults again. How calls and faults meet differs from run to run. */
+  /** The command that reproduces the same faults. The interleaving of calls and faults still differs between runs. */
   readonly command: string;
   readonly seed: number;
   readonly clients: number;
@@ -28,7 +31,7 @@ export interface TortureReport {
   };
   readonly longestWithoutWriteMs: {
     readonly anyKey: number;
-    /** `null` for locks: another client may hold them. */
+    /** `null` for locks, where a caller may be waiting for another holder. */
     readonly oneKey: number | null;
   };
   readonly faults: readonly LoggedFault[];
@@ -102,7 +105,7 @@ function commandOf({ settings }: TortureRun): string {
   return withArguments(commandText("torture"), text.join(" "));
 }
 
-/** The verdict comes first, then what proves it, then the numbers of the run. */
+/** Formats the report: the overall result, then the evidence, then the run's statistics. */
 export function reportText(report: TortureReport): string {
   const lines = [
     verdictLine(report),
@@ -179,7 +182,7 @@ const FAULT_LEGEND = [
   "  recovery: time from the end of the fault until another node could fail",
 ];
 
-/** The contradicting calls, one on each line. */
+/** Formats the conflicting calls, one per line. */
 function violationText({ key, reason, operations }: Violation): string {
   const lines = operations.map(({ client, call, startedAt, ended }) => {
     const until = ended === null ? "?" : at(ended.at);

@@ -1,7 +1,7 @@
 /**
  * @module
- * One run: clients call a pattern while faults happen, until the time is over or a violation is found. Then every key is
- * judged and read once more.
+ * Runs one torture test. Clients call a pattern while faults are injected, until the time is up or a violation is
+ * found. Then every key is checked and read once more.
  */
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,7 +28,7 @@ export interface TortureSettings extends ScheduleSettings {
   readonly isolates: number;
   /** How far the clocks of the isolates differ from that of the stores. */
   readonly clockSkewMs: number;
-  /** Reads the current state of the stack: a restarted process may have another address. */
+  /** Reads the current state of the stack, because a restarted process may have a new address. */
   readonly stack: () => StackFile;
   readonly signal: AbortSignal;
   /** Called every second. */
@@ -42,7 +42,7 @@ export interface TortureRun {
   readonly faults: FaultLog;
 }
 
-/** The pattern does not serve keys on this stack. The message contains its answer. */
+/** The pattern does not serve keys on this stack. The message contains its response. */
 export class PatternError extends Error {
   override readonly name = "PatternError";
 }
@@ -102,7 +102,7 @@ export async function runTorture(settings: TortureSettings): Promise<TortureRun>
   return run();
 }
 
-/** Waits until the pattern answers a read: it may have to set itself up first. */
+/** Waits until a read succeeds, because the pattern may have to initialize first. */
 async function untilServed(service: KeyService, key: string, signal: AbortSignal): Promise<void> {
   const client = new KeyClient(service);
   const call = { kind: "read" } as const;

@@ -13,7 +13,7 @@ export interface SettledCall {
   readonly meaning: Meaning;
 }
 
-/** Breaches that are kept for the report. All are counted. */
+/** Maximum number of contract violations that the report shows. All of them are counted. */
 const BREACHES_KEPT = 10;
 
 export class Tally {
@@ -45,7 +45,7 @@ export class Tally {
     if (meaning.kind === "breach") this.breach(`${call.kind} of ${key.name}: ${meaning.detail}`);
     if (call.kind !== "write" || outcome === "refused") return;
     this.availability.settled({
-      // A slow key gets few writes, so the time between two of them says nothing about availability.
+      // A slow key gets few writes, so the gaps between them do not measure availability.
       key: key.use === "slow" ? null : key.name,
       startedAt,
       endedAt,
@@ -65,7 +65,7 @@ export class Tally {
     if (verdict.kind === "violation") this.violations.push(verdict);
   }
 
-  /** Takes the verdict on a key that was read once more at the end of the run. */
+  /** Records the check result of a key that was read once more at the end of the run. */
   readBack(verdict: KeyVerdict): void {
     this.keysReadBack += 1;
     if (verdict.kind === "undecided") this.keysUndecided += 1;

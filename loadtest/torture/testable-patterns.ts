@@ -7,15 +7,15 @@ import { FAULT_KINDS, type FaultKind, losesNode } from "./faults/schedule.ts";
 interface Subject {
   /** Query string that makes a read linearizable. */
   readonly readQuery: string;
-  /** Other reads promise read-your-writes and monotonic reads to each client (`Kv-Session`). */
+  /** Reads without `readQuery` guarantee read-your-writes and monotonic reads to each client (`Kv-Session`). */
   readonly hasSessions: boolean;
   /** The pattern has locks instead of keys. */
   readonly hasLocks: boolean;
-  /** A write may say when its value expires (`ttlMs`). */
+  /** Writes accept `ttlMs`. */
   readonly canExpire: boolean;
   readonly targets: readonly string[];
   readonly kinds: readonly FaultKind[];
-  /** Path, below that of the pattern, that tells whether nodes still have to catch up. */
+  /** The endpoint that reports whether nodes still have to catch up, relative to the pattern's base path. */
   readonly progressPath: string | null;
   readonly isWhole: (body: StatusBody) => boolean;
 }
@@ -48,7 +48,8 @@ const SUBJECTS: Readonly<Record<string, Partial<Subject>>> = {
   },
   "quorum-consistency": {
     canExpire: true,
-    // Works for a key that was never written: a node that lost its data answers for no key until it votes again.
+    // This works even for a key that was never written: a node that lost its data serves no keys until it is a voter
+    // again.
     progressPath: "/keys/any/replicas",
     isWhole: ({ replicas }) =>
       ((replicas ?? []) as Nodes).filter(({ state }) => state === "ok" || state === "behind")
@@ -60,7 +61,7 @@ const SUBJECTS: Readonly<Record<string, Partial<Subject>>> = {
     readQuery: "?read=primary",
     hasSessions: true,
     targets: ["shard-1-primary", "shard-2-primary", "shard-3-primary"],
-    // A primary that is killed may lose its last writes, so the promise does not cover that.
+    // A killed primary may lose its last writes, so the guarantees do not cover those faults.
     kinds: FAULT_KINDS.filter((kind) => !losesNode(kind)),
     progressPath: "/migrations/latest",
     isWhole: ({ phase, code }) =>
@@ -72,7 +73,10 @@ export const KNOWN_PATTERNS: readonly string[] = Object.keys(SUBJECTS);
 
 export const subjectOf = (pattern: string): Subject => ({ ...ANY, ...SUBJECTS[pattern] });
 
-/** Whether the pattern could survive another lost node; for any other pattern whether the Worker answers. */
+/**
+ * Whether the pattern could survive the loss of another node. For a pattern without a progress endpoint, whether the
+ * Worker responds.
+ */
 export async function isWhole(
   { url, key }: { readonly url: string; readonly key: string },
   pattern: string,

@@ -4,7 +4,7 @@
  * lost node may have to wait while others do not.
  */
 export interface SettledWrite {
-  /** `null`: the write does not count for the wait of a single key. */
+  /** `null` excludes the write from the per-key wait. */
   readonly key: string | null;
   readonly startedAt: number;
   readonly endedAt: number;
@@ -14,13 +14,13 @@ export interface SettledWrite {
 export interface LongestWaits {
   /** Longest time in which no write of any key was acknowledged. */
   readonly gapMs: number;
-  /** Longest time that writes on one key failed or had to wait; `null` if no write counted for a single key. */
+  /** Longest time that writes to one key failed or had to wait, or `null` if all writes were excluded. */
   readonly waitMs: number | null;
 }
 
 /** All times come from one clock, in milliseconds. */
 export class Availability {
-  /** For each key whose last write failed: since when its writes have been failing. */
+  /** The time of the first failure, for each key whose writes are currently failing. */
   readonly #failingSince = new Map<string, number>();
   #last: number;
   #longestGapMs = 0;

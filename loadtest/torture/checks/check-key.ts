@@ -2,16 +2,15 @@
  * @module
  * Checks the history of one key against a pattern's guarantees:
  *
- * 1. Linearizability: one order of all calls explains every response, and no call comes before one that had already ended
- *    when it began.
+ * 1. Linearizability: a single order of all calls explains every response, and that order respects real time.
  * 2. A version belongs to one write: every client that sees the version sees the same value.
- * 3. Reads with a session guarantee read-your-writes and monotonic reads: a client never sees an older value than before.
+ * 3. Session reads guarantee read-your-writes and monotonic reads: a client never sees an older value than before.
  * 4. A write that returned `outcome: not_applied` has no effect.
- * 5. A write that returned `outcome: unknown` may still take effect, but no longer once a later write has been
- *    acknowledged. The general checkers would allow it at any time, so this is checked here.
- * 6. A value that expires is there until then, and never later.
+ * 5. A write that returned `outcome: unknown` may still take effect, but not after a later write has been acknowledged.
+ *    The general checkers would allow it at any time, so this is checked here.
+ * 6. A value with a TTL is readable until it expires, and never afterwards.
  *
- * The verdict `undecided` means that the search for an order reached its limit. It does not count as a pass.
+ * The result `undecided` means that the search for an order reached its step limit. It does not count as a pass.
  */
 import { outlived, withExpiries } from "../../../shared/histories/expiry.ts";
 import type { Operation } from "../../../shared/histories/history.ts";
@@ -28,13 +27,13 @@ export type KeyOperation = Operation<KeyValueCall, KeyValueAnswer>;
 
 export interface KeyHistory {
   readonly operations: readonly KeyOperation[];
-  /** Reads with a session, on plain keys only; not part of `operations`. */
+  /** Session reads, which occur only on plain keys. They are not included in `operations`. */
   readonly sessionReads: readonly KeyOperation[];
-  /** Writes that were answered with `not_applied`, by value; not part of `operations`. */
+  /** Writes that returned `not_applied`, keyed by value. They are not included in `operations`. */
   readonly denied: ReadonlyMap<string, KeyOperation>;
-  /** By value: when a write was answered with an outcome that is unknown but can no longer change. */
+  /** The time at which a write's unknown outcome became final, keyed by the written value. */
   readonly settledAt: ReadonlyMap<string, number>;
-  /** Only reads and unconditional writes, which can be judged at any length. */
+  /** The history has only reads and unconditional writes, so it can be checked efficiently at any length. */
   readonly isPlain: boolean;
 }
 
@@ -53,9 +52,9 @@ export interface Conviction extends Violation {
 
 export type KeyVerdict = { readonly kind: "right" } | { readonly kind: "undecided" } | Conviction;
 
-/** Limit of the general search for one key: about a second of work. */
+/** Step limit of the linearizability search for one key, about a second of work. */
 const STEPS_MAX = 1_000_000;
-/** All nodes and clients have the same clock. This is for rounding. */
+/** All nodes and clients share one clock, so this tolerance only covers rounding. */
 const CLOCKS_APART_MS = 10;
 
 export function judgeKey(history: KeyHistory): KeyVerdict {
@@ -100,7 +99,7 @@ function shownBy(answer: KeyValueAnswer): Shown | null {
   return answer.kind === "found" ? answer.record : null;
 }
 
-/** The value and version that an operation connects. */
+/** Returns the value and version that an operation wrote or read, if its response has both. */
 function namedBy({ call, ended }: KeyOperation): Shown | null {
   if (ended === null) return null;
   const { answer } = ended;

@@ -1,7 +1,7 @@
 /** @module Reduces a checked history to what is needed to check one final read of the key at the end of the run. */
 import type { KeyHistory, KeyOperation } from "./check-key.ts";
 
-/** `last`: the read that ended the history. */
+/** Returns the reduced history. `last` is the read that ended the full history. */
 export function epilogueOf(history: KeyHistory, last: KeyOperation): KeyHistory {
   const { operations, denied, settledAt, isPlain } = history;
   const shown = last.ended?.answer.kind === "found" ? last.ended.answer.record : null;
@@ -36,7 +36,7 @@ export function epilogueOf(history: KeyHistory, last: KeyOperation): KeyHistory 
   };
 }
 
-/** The write of the value that was read last, without its condition. */
+/** Turns the write whose value was read last into an acknowledged, unconditional write. */
 function asAcknowledged(write: KeyOperation, last: KeyOperation): KeyOperation {
   const { call } = write;
   if (call.kind !== "write") return write;

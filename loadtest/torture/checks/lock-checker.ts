@@ -3,13 +3,13 @@
  * Checks a lock service's responses as the clients receive them:
  *
  * 1. No two clients hold a lock at the same time.
- * 2. No lease ends before its promised end.
- * 3. Fencing tokens rise with each grant, and no two leases share one.
- * 4. The resource behind a lock accepts no lower token than before.
- * 5. No lease is promised beyond its hold limit.
+ * 2. No lease ends before its granted expiry.
+ * 3. Fencing tokens increase with each grant, and no two leases share a token.
+ * 4. The resource behind a lock never accepts a lower token than it accepted before.
+ * 5. No lease extends beyond its hold limit.
  *
- * All times come from the clock of the clients, in milliseconds. A lease counts from the moment when its holder receives it
- * until the end that the service has promised.
+ * All times are in milliseconds on the clients' clock. A lease lasts from the moment its holder receives it until the
+ * expiry that the service granted.
  */
 export interface Grant {
   readonly lock: string;
@@ -18,7 +18,7 @@ export interface Grant {
   /** The result of `highestOf` when the lock was requested. */
   readonly highestBefore: number;
   readonly untilAt: number;
-  /** The latest moment at which its `maxHoldMs` is over. */
+  /** The latest time at which the lease can reach its `maxHoldMs`. */
   readonly limitAt: number;
 }
 
@@ -36,9 +36,11 @@ export class LockChecker {
   readonly #clock: () => number;
   readonly #held = new Map<string, Held>();
   readonly #highest = new Map<string, number>();
-  /** The lease of each lock and fencing token. */
+  /** Lease IDs, keyed by lock and fencing token. */
   readonly #leases = new Map<string, string>();
-  /** The highest fencing token that the resource of a lock has accepted, and the highest it was shown. */
+  /**
+   * For each lock, the highest fencing token that its resource has accepted, and the highest that was presented to it.
+   */
   readonly #accepted = new Map<string, number>();
   readonly #shown = new Map<string, number>();
 
@@ -65,7 +67,7 @@ export class LockChecker {
       );
     }
     this.#highest.set(lock, Math.max(fence, this.highestOf(lock)));
-    // The answer came after the end of the lease: the client never held the lock.
+    // The response arrived after the lease had expired, so the client never held the lock.
     if (untilAt - ROUNDING_MS <= this.#clock()) return;
     const other = this.#held.get(lock);
     const leftMs = (other?.untilAt ?? 0) - this.#clock();
@@ -92,7 +94,10 @@ export class LockChecker {
     if (beyondMs > 0) this.#breach(`${lock}: leased for ${beyondMs} ms beyond its hold limit`);
   }
 
-  /** Without this check every comparison with a missing number would be false, and hide a violation. */
+  /**
+   * Reports a missing number as a violation. Otherwise every comparison with it would be false and could hide a
+   * violation.
+   */
   #isWhole(lock: string, ...numbers: readonly number[]): boolean {
     const isWhole = numbers.every(Number.isFinite);
     if (!isWhole)
@@ -100,25 +105,25 @@ export class LockChecker {
     return isWhole;
   }
 
-  /** Until when the holder may rely on the lease; 0 if it may not. */
+  /** Returns the time until which the holder may rely on the lease, or 0 if the lease is not held. */
   untilOf(lock: string, lease: string): number {
     const held = this.#held.get(lock);
     return held?.lease === lease ? held.untilAt : 0;
   }
 
-  /** The service has answered that a lease is over. */
+  /** Records that the service reported a lease as expired. */
   denied(lock: string, untilAt: number, what: string): void {
     const leftMs = Math.ceil(untilAt - this.#clock());
     if (leftMs > 0)
       this.#breach(`${lock}: ${what} returned "lease over" ${leftMs} ms before its end`);
   }
 
-  /** The holder no longer relies on the lease. */
+  /** Records that the holder no longer relies on the lease. */
   dropped(lock: string, lease: string): void {
     if (this.#held.get(lock)?.lease === lease) this.#held.delete(lock);
   }
 
-  /** Call this before a resource is shown a fencing token. Pass the result to `shown`. */
+  /** Call this before presenting a fencing token to a resource, and pass the result to `shown`. */
   shows(lock: string, fence: number): number {
     this.#shown.set(lock, Math.max(fence, this.#shown.get(lock) ?? 0));
     return this.#accepted.get(lock) ?? 0;

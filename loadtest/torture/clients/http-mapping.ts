@@ -13,9 +13,11 @@ export interface KeyRequest {
   readonly method: "GET" | "PUT" | "DELETE";
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | null;
-  /** With its question mark. Missing if there is none. */
+  /** The query string, including its question mark. */
   readonly query?: string;
-  /** A read that promises only read-your-writes and monotonic reads, not the latest value. */
+  /**
+   * True for a session read, which guarantees read-your-writes and monotonic reads but may not return the latest value.
+   */
   readonly isOfSession: boolean;
 }
 
@@ -62,9 +64,9 @@ export type Meaning =
   | { readonly kind: "answered"; readonly answer: KeyValueAnswer }
   /** The call certainly changed nothing. */
   | { readonly kind: "not applied"; readonly code: string }
-  /** `isSettled`: it can no longer take effect once a later write has been acknowledged. */
+  /** If `isSettled`, the write can no longer take effect once a later write has been acknowledged. */
   | { readonly kind: "unknown"; readonly code: string; readonly isSettled: boolean }
-  /** The contract does not allow this reply. */
+  /** The response violates the API contract. */
   | { readonly kind: "breach"; readonly detail: string };
 
 export function meaningOf(call: KeyValueCall, reply: KeyReply): Meaning {
@@ -96,7 +98,7 @@ export function meaningOf(call: KeyValueCall, reply: KeyReply): Meaning {
   return { kind: "unknown", code, isSettled: status === 503 || status === 504 };
 }
 
-/** Besides 5xx: statuses of calls that failed in a way that the contract allows. */
+/** The statuses other than 5xx with which the contract allows a call to fail. */
 const FAILURES: ReadonlySet<number> = new Set([409, 421, 429]);
 
 const answered = (answer: KeyValueAnswer): Meaning => ({ kind: "answered", answer });
@@ -122,8 +124,8 @@ function problemOf(text: string): { readonly code: string; readonly outcome?: st
 }
 
 /**
- * The outcome of a write that was sent several times under one `Idempotency-Key`. Once any attempt may have been applied,
- * `not applied` from another attempt proves nothing: only an answer to the write itself does.
+ * Combines the outcomes of a write's attempts under one `Idempotency-Key`. Once any attempt may have been applied, `not
+ * applied` from another attempt proves nothing. Only a definite result of the write resolves it.
  */
 export function meaningOfAll(attempts: readonly Meaning[]): Meaning {
   const last = attempts.at(-1);

@@ -15,12 +15,12 @@ export interface ArchiveSettings {
   readonly reader: Caller;
   readonly clock: () => number;
   readonly tally: Tally;
-  /** Once aborted, a failed read is not tried again. */
+  /** When this signal aborts, failed reads are no longer retried. */
   readonly giveUp: AbortSignal;
 }
 
 const REREAD_PAUSE_MS = 200;
-/** Keys that are read back at the end. A longer run drops its oldest ones. */
+/** Maximum number of keys that are read back at the end. A longer run drops its oldest keys. */
 const KEPT_MAX = 100_000;
 
 export class KeyArchive {
@@ -32,18 +32,18 @@ export class KeyArchive {
     this.#settings = settings;
   }
 
-  /** Takes a key that no client uses any more. */
+  /** Archives a key that clients no longer use. */
   take(key: LiveKey): void {
     const closing = this.#close(key).finally(() => this.#closing.delete(closing));
     this.#closing.add(closing);
   }
 
-  /** Resolves when every key taken so far has been judged. */
+  /** Resolves when every key archived so far has been checked. */
   async settled(): Promise<void> {
     await Promise.all(this.#closing);
   }
 
-  /** Reads every kept key once more and judges it. */
+  /** Reads every archived key once more and checks the result. */
   async readBack(readersMax: number): Promise<void> {
     const { tally, clock } = this.#settings;
     const entries = this.#kept.entries();
@@ -72,7 +72,7 @@ export class KeyArchive {
     if (this.#kept.size > KEPT_MAX && first !== undefined) this.#kept.delete(first);
   }
 
-  /** Returns false if no answer came in time. */
+  /** Retries a read until it succeeds. Returns false if `giveUp` aborts first. */
   async #read(key: LiveKey): Promise<boolean> {
     const { reader, giveUp, tally } = this.#settings;
     for (;;) {

@@ -12,10 +12,10 @@ export interface KeyService {
   readonly hasSessions: boolean;
 }
 
-/** `lost`: the request may have arrived or not. `not sent`: there was no connection. */
+/** `lost` means that the request may or may not have arrived. `not sent` means that the connection failed. */
 export type Delivery = KeyReply | "lost" | "not sent";
 
-/** How long to wait beyond the deadline of a request. A service that keeps the deadline has answered by then. */
+/** How long to wait beyond a request's deadline. A service that honors the deadline has responded by then. */
 const REQUEST_TIMEOUT_MS = 3_000;
 
 const NEVER_CONNECTED: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "UND_ERR_CONNECT_TIMEOUT"]);
@@ -23,7 +23,7 @@ const NEVER_CONNECTED: ReadonlySet<unknown> = new Set(["ECONNREFUSED", "UND_ERR_
 export class KeyClient {
   readonly #service: KeyService;
   readonly #pool: Pool;
-  /** The last `Kv-Session` header: what this client has seen so far. */
+  /** The last `Kv-Session` header, which records what this client has seen so far. */
   #session: string | null = null;
 
   constructor(service: KeyService, connections = 1) {

@@ -3,15 +3,15 @@ import type { Random } from "../../../shared/kernel/time.ts";
 import { KEY_USES, type KeyClock, type KeyUse, LiveKey } from "./live-key.ts";
 
 export interface KeyPoolSettings extends KeyClock {
-  /** Begins every key name. Unique to the run, because other runs may use the same stores. */
+  /** Prefix of every key name. It is unique to the run, because other runs may use the same stores. */
   readonly keyPrefix: string;
-  /** Whether the pattern has values that expire. Default: no. */
+  /** Whether the pattern supports TTLs. Default: false. */
   readonly canExpire?: boolean;
 }
 
 export class KeyPool {
   readonly #keys: LiveKey[];
-  /** Keys that get no more calls but still wait for answers. */
+  /** Retired keys that still have calls in flight. */
   readonly #ending = new Set<LiveKey>();
   readonly #settings: KeyPoolSettings;
   #made = 0;
@@ -37,8 +37,8 @@ export class KeyPool {
   }
 
   /**
-   * Call this after each call on the key. A key that is used up gets no more calls and is replaced by a new one. Returns
-   * true once, when the last call on it has ended.
+   * Call this after each call on the key. An exhausted key is retired and replaced by a new key. Returns true exactly
+   * once, when the last call on a retired key has ended.
    */
   hasDone(key: LiveKey): boolean {
     const index = this.#keys.indexOf(key);

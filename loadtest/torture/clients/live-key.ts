@@ -15,10 +15,12 @@ import type { KeyHistory, KeyOperation } from "../checks/check-key.ts";
 import type { Meaning } from "./http-mapping.ts";
 
 /**
- * - `plain`: reads and writes without conditions, a long history.
+ * The workload of a key:
+ *
+ * - `plain`: unconditional reads and writes, with a long history.
  * - `busy`: all kinds of calls, most of them concurrent.
- * - `slow`: the same over a longer time, so that faults happen meanwhile.
- * - `expiring`: the same with values that expire, where the pattern offers that.
+ * - `slow`: like `busy`, but spread over a longer time, so that faults occur in between.
+ * - `expiring`: like `busy`, but with TTLs, if the pattern supports them.
  */
 export type KeyUse = "plain" | "busy" | "slow" | "expiring";
 
@@ -33,8 +35,8 @@ interface UseDefinition {
 }
 
 /**
- * A record forgets an `Idempotency-Key` after a minute or 64 newer writes. Plain keys use none, and the others are replaced
- * before that.
+ * A record retains an `Idempotency-Key` for a minute or 64 newer writes. Plain keys send no idempotency keys, and other
+ * keys are replaced before they reach that limit.
  */
 export const KEY_USES: Readonly<Record<KeyUse, UseDefinition>> = {
   plain: { keys: 16, weight: 4, callsMax: 400, unknownMax: 400 },
@@ -48,7 +50,9 @@ const TTLS_MS = [20, 100, 500, 2_000, 5_000] as const;
 
 export interface KeyClock {
   readonly clock: () => number;
-  /** How much longer than announced a write of unknown outcome may take effect, because clocks differ. */
+  /**
+   * Allowance for clock skew: how long after its reported expiry a write with an unknown outcome may still take effect.
+   */
   readonly lateMs: number;
 }
 
@@ -84,7 +88,10 @@ export class LiveKey {
     return this.#pending === 0;
   }
 
-  /** Begins a read that promises only read-your-writes and monotonic reads. Call the returned function with its outcome. */
+  /**
+   * Begins a session read, which guarantees only read-your-writes and monotonic reads. Call the returned function with
+   * its outcome.
+   */
   beginOfSession(client: string): (meaning: Meaning) => void {
     const operation = { client, key: this.name, startedAt: this.#clock() };
     this.#calls += 1;
@@ -128,7 +135,7 @@ export class LiveKey {
     if (shown !== undefined) this.#version = shown?.version ?? null;
   }
 
-  /** Draws the next call. `value` is one that was never written before. */
+  /** Picks the next call at random. `value` must never have been written before. */
   draw(random: Random, value: string): KeyValueCall {
     if (this.use === "plain") {
       return random() < 0.5 ? { kind: "read" } : { kind: "write", value };
@@ -154,7 +161,10 @@ export class LiveKey {
   }
 }
 
-/** Mostly the version seen last: of several clients that use it, only one may succeed. */
+/**
+ * Picks a write condition, usually the last version seen. Of several clients that send the same version, only one may
+ * succeed.
+ */
 function conditionOf(draw: number, version: string | null): Condition | null {
   if (draw < 0.45) return version === null ? { kind: "absent" } : { kind: "version", version };
   if (draw < 0.55) return { kind: "absent" };

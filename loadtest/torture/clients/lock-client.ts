@@ -1,4 +1,7 @@
-/** @module Sends requests to the lock service, each once. */
+/**
+ * @module
+ * Sends requests to the lock service, without retries.
+ */
 import { Pool } from "undici";
 import { type Call, lockCalls } from "../../../local/testing/plain-requests.ts";
 
@@ -15,7 +18,7 @@ export interface LockReply {
   readonly sentAt: number;
 }
 
-/** How long to wait for an answer, beyond the time that the request itself may wait for a lock. */
+/** How long to wait for a response, in addition to the time that the request may wait for a lock. */
 const REQUEST_TIMEOUT_MS = 8_000;
 
 export class LockClient {
@@ -30,12 +33,12 @@ export class LockClient {
     this.#pool = new Pool(service.url, { connections: 1, pipelining: 1, ...never });
   }
 
-  /** The calls of a lock in the space of this client. */
+  /** Returns the request builders for a lock in this client's lock space. */
   lock(name = ""): ReturnType<typeof lockCalls> {
     return lockCalls(this.#service.space, name);
   }
 
-  /** Returns `null` if there was no answer. */
+  /** Returns `null` if no response arrived. */
   async send({ method, path, body }: Call, waitMs = 0): Promise<LockReply | null> {
     const { apiKey } = this.#service;
     const sentAt = this.#clock();
@@ -58,7 +61,7 @@ export class LockClient {
   }
 }
 
-/** Returns an empty object for a body that is not JSON: the status still counts. */
+/** Returns an empty object if the body is not JSON, so that the status can still be checked. */
 function parsed(text: string): LockReply["body"] {
   try {
     return JSON.parse(text) as LockReply["body"];

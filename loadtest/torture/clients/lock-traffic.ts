@@ -1,7 +1,8 @@
 /**
  * @module
- * The clients of a run against locks. Each acquires one lock or two together, works, shows its fencing token to the resource
- * behind each lock, and releases them. Some sleep until their lease is over and go on, like a process that was paused.
+ * The clients of a lock test. Each acquires one or two locks, works, presents its fencing token to the resource behind
+ * each lock, and releases the locks. Some clients sleep past the end of their lease and then continue, like a paused
+ * process.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Call } from "../../../local/testing/plain-requests.ts";
@@ -19,7 +20,7 @@ export interface LockTrafficSettings {
   readonly tally: Tally;
   /** Once aborted, clients acquire no more locks. */
   readonly stop: AbortSignal;
-  /** Once aborted, the last attempts are not repeated. */
+  /** When this signal aborts, the final acquisitions are no longer retried. */
   readonly giveUp: AbortSignal;
 }
 
@@ -32,7 +33,7 @@ const WAITS_MS = [0, 1_000, 8_000];
 const HOLDS_MS = [1_000, 3_600_000];
 /** How long a paused holder sleeps, as a multiple of its lease. */
 const PAUSED_LEASES = 1.3;
-/** How often a client needs two locks. */
+/** The fraction of turns in which a client acquires two locks. */
 const PAIRS = 0.3;
 const LAST_WAIT_MS = 10_000;
 
@@ -82,7 +83,7 @@ class Holder {
     this.#caller = caller;
   }
 
-  /** Returns false if there was no answer, or an error. */
+  /** Acquires the locks, works, and releases them. Returns false after an error or a missing response. */
   async turn(locks: readonly string[], turn: number): Promise<boolean> {
     const { random, owner } = this.#caller;
     const [ttlMs, waitMs] = [pick(random, TTLS_MS), pick(random, WAITS_MS)];
@@ -99,7 +100,7 @@ class Holder {
     return await this.#giveBack(locks, lease.id);
   }
 
-  /** Takes all locks or none. */
+  /** Acquires either all of the locks or none of them. */
   async take(
     locks: readonly string[],
     options: Readonly<Record<"ttlMs" | "waitMs" | "maxHoldMs", number> & { owner: string }>,
@@ -111,7 +112,7 @@ class Holder {
     const reply = await this.#ask(call, [200, 423], options.waitMs);
     if (reply?.status === 423) return "held";
     const isAcknowledged = reply?.status === 200;
-    // Waiting for another holder says nothing about the availability of the service.
+    // Time spent waiting for another holder does not count against the service's availability.
     if (isAcknowledged || options.waitMs === 0) {
       const startedAt = reply?.sentAt ?? this.#settings.clock();
       const endedAt = this.#settings.clock();
@@ -127,7 +128,7 @@ class Holder {
     return { id, fence };
   }
 
-  /** The last lock stands for all. */
+  /** Sends one heartbeat, to the last lock, which renews the lease on all of the locks. */
   async #beat(locks: readonly string[], lease: string): Promise<void> {
     const reply = await this.#ask(
       this.#caller.client.lock(locks.at(-1)).heartbeat({ lease }),
@@ -151,7 +152,7 @@ class Holder {
   async #giveBack(locks: readonly string[], lease: string): Promise<boolean> {
     const [lock = ""] = locks;
     const untilAt = this.#witness.untilOf(lock, lease);
-    // Another client may get a lock before this answer arrives.
+    // Another client may acquire a lock before the response to this release arrives.
     for (const one of locks) this.#witness.dropped(one, lease);
     const reply = await this.#ask(this.#caller.client.lock(lock).release({ lease }), [200, 409]);
     if (reply?.status === 409) this.#witness.denied(lock, untilAt, "release");

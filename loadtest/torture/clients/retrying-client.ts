@@ -1,7 +1,7 @@
 /**
  * @module
- * A client that retries each write with an `Idempotency-Key` until its outcome is known, and sometimes once more: the
- * response must then be the same.
+ * A client that retries a write under one `Idempotency-Key` until its outcome is known. It sometimes replays a
+ * completed write, and checks that the response is the same.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
@@ -30,7 +30,7 @@ export interface CallerSettings {
 const DEADLINES_MS = [700, 1_000, 1_000, 2_000] as const;
 const DEADLINE_MS_DEFAULT = 1_000;
 const IDEMPOTENT_SHARE = 0.4;
-/** Share of the reads that only promise read-your-writes and monotonic reads, where the pattern offers them. */
+/** The fraction of reads that are session reads, if the pattern supports them. */
 const SESSION_SHARE = 0.6;
 const REPEATED_SHARE = 0.3;
 /** Attempts of one write under one `Idempotency-Key`. */

@@ -1,7 +1,7 @@
 /**
  * @module
- * The clients of a run against keys. Each sends a call, waits for its outcome, pauses for a moment and sends the next one.
- * Used-up keys are replaced and judged meanwhile.
+ * The clients of a key-value test. Each sends a call, waits for its outcome, pauses briefly and sends the next call.
+ * Exhausted keys are replaced and checked in the background.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
@@ -17,16 +17,16 @@ export interface TrafficSettings {
   readonly services: readonly KeyService[];
   readonly clients: number;
   readonly seed: number;
-  /** Begins every key name. Unique to the run, because other runs may use the same stores. */
+  /** Prefix of every key name. It is unique to the run, because other runs may use the same stores. */
   readonly keyPrefix: string;
   readonly clock: () => number;
   readonly canExpire: boolean;
-  /** How much longer than announced a write of unknown outcome may take effect. */
+  /** How long after its reported expiry a write with an unknown outcome may still take effect. */
   readonly lateMs: number;
   readonly tally: Tally;
   /** Once aborted, clients begin no more calls. */
   readonly stop: AbortSignal;
-  /** Once aborted, failed reads at the end are not repeated. */
+  /** When this signal aborts, the final reads are no longer retried. */
   readonly giveUp: AbortSignal;
 }
 
@@ -34,7 +34,7 @@ export interface TrafficSettings {
 const THINK_MS = 24;
 const READERS = 4;
 
-/** Resolves after every key has been judged and read back. */
+/** Resolves after every key has been checked and read back. */
 export async function runTraffic(settings: TrafficSettings): Promise<void> {
   const { services, clients, seed, clock, tally, giveUp } = settings;
   const pool = new KeyPool(settings);

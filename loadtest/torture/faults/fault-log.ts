@@ -2,12 +2,15 @@
 import type { Availability, LongestWaits } from "../checks/availability.ts";
 import type { PlannedFault } from "./schedule.ts";
 
-/** The longest waits are those between this fault and the next. */
+/** A fault, with the longest waits measured between its start and the next fault. */
 export interface LoggedFault extends PlannedFault, LongestWaits {
   readonly beganAt: number;
-  /** When everything served again; `null` while the fault lasts. */
+  /** When the fault ended, or `null` while it lasts. */
   readonly endedAt: number | null;
-  /** When the pattern could survive another lost node; `null`: not yet, or it was not checked before the next fault. */
+  /**
+   * When the pattern could again survive the loss of a node. `null` if it has not recovered yet, or was not checked
+   * before the next fault.
+   */
   readonly mendedAt: number | null;
 }
 
@@ -38,7 +41,7 @@ export class FaultLog {
     };
   }
 
-  /** The faults that still last. */
+  /** The faults that are still active. */
   get current(): readonly LoggedFault[] {
     return this.#faults.filter(({ endedAt }) => endedAt === null);
   }
@@ -68,7 +71,7 @@ export class FaultLog {
     return this.#isStuck;
   }
 
-  /** The Worker did not end this many requests to a node that hung. */
+  /** Records how many requests to a hanging node the Worker failed to abort. */
   leftOpen(requests: number): void {
     this.#requestsLeftOpen = Math.max(this.#requestsLeftOpen, requests);
   }

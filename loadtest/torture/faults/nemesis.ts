@@ -1,7 +1,7 @@
 /**
  * @module
- * Causes faults on a local stack through its control endpoint. After each round of faults it waits until the pattern has
- * recovered, and then a quiet time longer. Every fault that began is also ended.
+ * Injects faults into a local stack through its control endpoint. After each round of faults, it waits for the pattern
+ * to recover and then for a quiet period. Every injected fault is eventually cleared.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import * as z from "zod";
@@ -38,7 +38,8 @@ const Counters = z.object({
 });
 
 /**
- * Resolves when the time is over, or if the pattern does not recover in time. Stopping it ends all current faults at once.
+ * Resolves when the duration has elapsed, or when the pattern fails to recover in time. Aborting `stop` clears all
+ * active faults immediately.
  */
 export async function runNemesis(settings: NemesisSettings): Promise<void> {
   const { rounds, durationMs, quietMs, isRelentless, clock, stop } = settings;
@@ -78,8 +79,8 @@ async function carryOut(fault: PlannedFault, settings: NemesisSettings): Promise
 }
 
 /**
- * Waits for the Worker to end its requests to a node that hung, and returns how many it did not end. On Cloudflare, six of
- * them block every further request of a Durable Object; the local runtime has no such limit.
+ * Waits for the Worker to abort its requests to a hanging node, and returns how many remain open. On Cloudflare, six
+ * open requests block all further requests of a Durable Object. The local runtime has no such limit.
  */
 async function requestsLeftOpen(target: string, settings: NemesisSettings): Promise<number> {
   const { stack, clock, stop } = settings;
@@ -110,7 +111,10 @@ async function until(at: number, { clock, stop }: NemesisSettings): Promise<void
   await sleep(Math.max(0, at - clock()), undefined, { signal: stop }).catch(() => undefined);
 }
 
-/** Calls the pattern as an operator would. A refusal is fine, such as of a second migration while one is running. */
+/**
+ * Calls the pattern as an operator would. Rejections are expected, for example of a second migration while one is
+ * running.
+ */
 async function operate({ stack, pattern }: NemesisSettings, call: ControlCall): Promise<void> {
   const { url, key } = stack();
   const { method = "POST", path, body = {} } = call;

@@ -40,7 +40,7 @@ export interface PlannedFault {
 
 /** A call to the control endpoint of the stack, or an operator's call to the pattern. */
 export interface FaultCall extends ControlCall {
-  /** The call goes to the pattern, which may refuse it or not answer. */
+  /** The call goes to the pattern, which may reject it or fail to respond. */
   readonly isForPattern?: true;
 }
 
@@ -49,7 +49,7 @@ interface FaultDefinition {
   readonly begin: (target: string, seed: number) => FaultCall;
   /** The stages that follow `begin`. Each lasts as long as the first. */
   readonly stages?: (target: string, seed: number) => readonly ControlCall[];
-  /** How the fault ends. Absent: by itself, or by removing the fault that `begin` set. */
+  /** The call that ends the fault. If omitted, the fault ends by itself, or the rule that `begin` added is removed. */
   readonly end?: (target: string) => ControlCall;
   /** The fault has no duration. */
   readonly isMomentary?: true;
@@ -68,7 +68,7 @@ const interfere =
     body: { target, seed, ...fault },
   });
 
-/** Gives the node the address of a database that no pattern under test uses, in all isolates or in one of the first two. */
+/** Points the node at a database that no pattern under test uses, either in all isolates or in one of the first two. */
 const move = (node: string, isolate?: number): ControlCall => ({
   path: "/move",
   body: { node, to: "main", ...(isolate === undefined ? {} : { isolates: [1 + (isolate % 2)] }) },
@@ -130,7 +130,7 @@ export const FAULTS: Readonly<Record<FaultKind, FaultDefinition>> = {
   move: {
     meaning: "moves to another database and back, while isolates with both addresses serve",
     begin: (target, seed) => move(target, seed),
-    // Two of three deploys are completed before they are undone.
+    // Two out of three deploys complete before they are rolled back.
     stages: (target, seed) => (seed % 3 === 0 ? [] : [move(target), move(target, seed)]),
     end: () => ({ method: "DELETE", path: "/move" }),
   },
@@ -169,7 +169,7 @@ export interface ScheduleSettings {
   readonly lastsMs: number;
 }
 
-/** Yields one round of faults after the other, without end. Yields nothing if there are no kinds or targets. */
+/** Yields an endless sequence of fault rounds, or nothing if there are no kinds or targets. */
 export function* faultRounds(settings: ScheduleSettings): Generator<readonly PlannedFault[]> {
   const draw = drawing(seededRandom(settings.seed));
   const kindsLeft: FaultKind[] = [];
@@ -177,14 +177,14 @@ export function* faultRounds(settings: ScheduleSettings): Generator<readonly Pla
     const targets = [...settings.targets];
     const faults: PlannedFault[] = [];
     while (faults.length < settings.atOnce && targets.length > 0) {
-      // Every kind comes once before any comes again, so that a short run covers as many as possible.
+      // Every kind is used once before any is reused, so that a short run covers as many kinds as possible.
       if (kindsLeft.length === 0) kindsLeft.push(...settings.kinds);
       const kind = draw.from(kindsLeft);
       if (kind === null) return;
       const node = draw.from(targets);
       const target = isOfNode(kind) && node !== null ? node : WORKER;
       const lastsMs = FAULTS[kind].isMomentary ? 0 : draw.durationMs(settings.lastsMs);
-      // No pattern promises to survive the loss of the data of two nodes.
+      // No pattern is guaranteed to survive data loss on two nodes.
       if (losesData(kind) && faults.some((other) => losesData(other.kind))) continue;
       if (!isOfNode(kind) && faults.some((other) => other.kind === kind)) continue;
       faults.push({ round, kind, target, lastsMs });
@@ -198,7 +198,10 @@ export function* faultRounds(settings: ScheduleSettings): Generator<readonly Pla
 export const isOfNode = (kind: FaultKind): boolean =>
   !["worker", "join", "leave", "undo"].includes(kind);
 
-/** Whether the node is gone for a time, with or without its data. After the others it goes on where it was. */
+/**
+ * Whether the fault takes the node away for a time, with or without its data. After other faults, the node continues
+ * where it left off.
+ */
 export const losesNode = (kind: FaultKind): boolean =>
   kind === "kill" || kind === "down" || losesData(kind);
 
