@@ -19,15 +19,20 @@ import { isStillFirst, mayGoOn } from "./resume-check.ts";
 
 export interface Copy {
   readonly file: string;
-  /** What is copied, and from or to where. Null for an import that does not remember its progress. */
+  /**
+   * Identifies the data and the service, for the progress file. Null for an import that does not record its progress.
+   */
   readonly copy: string | null;
-  /** After an interruption. Default: it goes on if the part before is the same in file and service, and else begins anew. */
+  /**
+   * What to do after an interruption. By default, the transfer resumes if the finished part still matches the service,
+   * and otherwise starts over.
+   */
   readonly repeat?: "anew" | "unchecked" | undefined;
-  /** Tells users where it goes on. */
+  /** Prints a notice for the user, such as where the transfer resumes. */
   readonly say?: (sentence: string) => void;
   /** Called after each step, with the number of records since the beginning. */
   readonly onProgress: (records: number) => void;
-  /** Aborted: the copy ends after the current step, and can go on later. */
+  /** When this signal aborts, the transfer stops after the current step and can be resumed later. */
   readonly signal: AbortSignal;
 }
 
@@ -36,7 +41,7 @@ export interface Exported {
   readonly isComplete: boolean;
 }
 
-/** @throws ServiceFailed; Error with a sentence for users */
+/** @throws ServiceFailed, or an Error with a user-facing message */
 export async function exportFile<Entry>(
   options: Copy,
   reader: () => Copied<Entry>,
@@ -92,7 +97,10 @@ export async function exportFile<Entry>(
   return { records: written.records, isComplete: true };
 }
 
-/** After a power failure, the file can be shorter than it was. Only the progress of an import has a hash. */
+/**
+ * Whether an export can resume from this progress. After a power failure, the file may be shorter than recorded.
+ * Progress with a hash belongs to an import.
+ */
 function isUsable(partial: string, progress: Progress | null): boolean {
   const sizeBytes = statSync(partial, { throwIfNoEntry: false })?.size ?? -1;
   return progress !== null && progress.hash === undefined && sizeBytes >= progress.bytes;

@@ -1,7 +1,7 @@
 /**
  * @module
- * `--all`: a folder with a file for each tenant, pattern and store. `backup.json` lists the files with their checksums. Until
- * all are complete, the folder has another name.
+ * Implements `--all`. A backup is a folder with one file for each tenant, pattern and store, and a `backup.json` that
+ * lists the files with their checksums. The folder has a temporary name until all files are complete.
  */
 import { createHash } from "node:crypto";
 import {
@@ -27,13 +27,13 @@ import { COPIED_NAMES, type CopiedPattern, copiedAt } from "./patterns/patterns.
 import { leftOutOf, otherTenantsNotice } from "./restore-notices.ts";
 
 export interface Backup extends Copy {
-  /** Without a tenant: that of the API key. */
+  /** Creates a client for a tenant, by default the API key's tenant. */
   readonly clientOf: (tenant?: string) => Client;
   /** The tenant of the API key. An older service does not report it. */
   readonly keyTenant?: string | undefined;
-  /** What the target serves, if it is a Worker's tooling mount rather than the full service. */
+  /** The manifest of the target, if it is a Worker's tooling mount rather than the full service. */
   readonly mount?: Manifest | null;
-  /** Only these; null for all. */
+  /** The tenants to include, or null for all. */
   readonly tenants: readonly string[] | null;
   readonly patterns: readonly CopiedPattern[] | null;
   readonly say: (sentence: string) => void;
@@ -49,7 +49,7 @@ const INDEX = "backup.json";
 const Index = z.object({
   format: z.literal(1),
   createdAt: z.string(),
-  /** A board that had been reset has `resetAt`. Earlier versions did not write it. */
+  /** Whether the backup records `resetAt` for boards that had been reset. Earlier versions did not. */
   recordsResets: z.boolean().default(false),
   files: z.array(
     z.object({
@@ -65,13 +65,17 @@ const Index = z.object({
 type Listed = z.infer<typeof Index>["files"][number];
 type Source = Pick<Listed, "tenant" | "pattern" | "store">;
 
-/** @throws Error with a sentence for users: nothing may be missing */
+/**
+ * Writes a full backup. Any failure aborts it, because a backup must be complete.
+ *
+ * @throws Error with a user-facing message
+ */
 export async function exportAll(backup: Backup): Promise<Ended> {
   const { file: folder, say, signal } = backup;
   if (existsSync(folder)) throw new Error(`${folder} already exists. Choose another folder.`);
   const partial = `${folder}.partial`;
   const tenants = backup.tenants ?? (await tenantsAt(backup.clientOf()));
-  // To compare the files with the service would take as long as to read them again.
+  // Start over, because comparing the files with the service would take as long as exporting them again.
   if (existsSync(partial) && backup.repeat !== "unchecked") {
     say(
       "The previous export was interrupted, so this one starts over. Pass --unchecked to keep what was already exported.",
@@ -115,7 +119,7 @@ function servedBy({ mount }: Backup): CopiedPattern[] {
   return COPIED_NAMES.filter((name) => mount?.patterns.includes(name) ?? true);
 }
 
-/** The Worker may use a pattern that its mount does not list. */
+/** Warns about patterns that the mount does not list, because the Worker may still use them. */
 function unservedNotice(backup: Backup): string[] {
   const unserved = COPIED_NAMES.filter((name) => !servedBy(backup).includes(name));
   if (backup.patterns !== null || unserved.length === 0) return [];
@@ -138,7 +142,7 @@ async function isPartlyConfigured({ mount, clientOf }: Backup, missing: string):
   );
 }
 
-/** A tenant that was named and has no records must at least exist. */
+/** Throws if a tenant that the user named has no records and does not exist. */
 async function expectTenants({ tenants, clientOf }: Backup, files: readonly Listed[]) {
   const empty = (tenants ?? []).filter(
     (name) => !files.some(({ tenant, records }) => tenant === name && records > 0),
@@ -151,7 +155,11 @@ async function expectTenants({ tenants, clientOf }: Backup, files: readonly List
   );
 }
 
-/** A file that fails does not keep the others from being restored. @throws Error with sentences for users */
+/**
+ * Restores a full backup. If one file fails, the others are still restored.
+ *
+ * @throws Error with a user-facing message
+ */
 export async function importAll(backup: Backup): Promise<Ended> {
   const { file: folder, say } = backup;
   const { createdAt, recordsResets, files } = await chosenFiles(backup);
@@ -160,7 +168,7 @@ export async function importAll(backup: Backup): Promise<Ended> {
   const failures: { readonly pattern: string; readonly text: string; readonly isDown: boolean }[] =
     [];
   let expired = 0;
-  // Definitions first: programs are waiting for them.
+  // Restore definitions first, because running applications need them.
   const placeOf = ({ pattern }: Source) => COPIED_NAMES.indexOf(pattern);
   for (const source of files.toSorted((one, other) => placeOf(other) - placeOf(one))) {
     const { pattern } = source;
@@ -179,7 +187,7 @@ export async function importAll(backup: Backup): Promise<Ended> {
       if (!done.isComplete) return { isComplete: false, text: "The restore is incomplete." };
       expired += done.expired;
     } catch (error) {
-      // Then its other files would fail in the same way, each after a long wait.
+      // If the pattern is down, its other files would fail in the same way, each after a long wait.
       const isDown =
         (error instanceof ServiceFailed && error.isPassing) || missingDatabase(error) !== undefined;
       failures.push({ pattern, text: failure(source, error), isDown });
@@ -204,7 +212,7 @@ export async function importAll(backup: Backup): Promise<Ended> {
   };
 }
 
-/** Those that have records. Throws if one is not as it was written. */
+/** Returns the selected files that have records. Throws if any of them is missing or fails its checksum. */
 async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
   const { files: all, ...index } = readIndex(folder);
   const missing =
@@ -260,7 +268,10 @@ function fileAt({ clientOf, say }: Backup, source: Source & Pick<Part, "legacyBa
 
 const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODES", "REDIS_SHARDS"];
 
-/** The unset setting, if the deployment has no database for a pattern. A malformed secret or a missing token is a failure. */
+/**
+ * Returns the name of the unset variable if the error means that the deployment has no database for a pattern. A
+ * malformed secret or a missing token is a real failure.
+ */
 function missingDatabase(error: unknown): string | undefined {
   if (!(error instanceof ServiceFailed) || error.code !== "not_configured") return undefined;
   const name = error.missingSetting ?? missingSettingIn(error.message);
@@ -274,7 +285,7 @@ function pathOf({ tenant, pattern, store }: Source): string {
   return `${join(fileName(tenant), pattern, store && fileName(store))}.jsonl`;
 }
 
-/** Some file systems ignore case, or refuse a colon or the name of a device. */
+/** Makes a name safe for file systems that ignore case, or that reject colons or device names. */
 function fileName(name: string): string {
   const plain = name.toLowerCase().replace(/[^a-z0-9_-]|^(?=(con|prn|aux|nul|com\d|lpt\d)$)/g, "_");
   return plain === name ? name : `${plain}~${hash32(name).toString(16)}`;
@@ -293,7 +304,7 @@ async function contentOf(file: string): Promise<Pick<Listed, "records" | "sha256
   return { records, sha256: sha256.digest("hex") };
 }
 
-/** The sum, and a line for each tenant. */
+/** Formats the total record count, followed by one line per tenant. */
 function summaryOf(files: readonly Listed[]): string {
   const count = (some: readonly Listed[]) =>
     some.reduce((sum, { records }) => sum + records, 0).toLocaleString("en-US");

@@ -7,23 +7,23 @@ import { deleteProgress, type Progress, readProgress, writeProgress } from "./pr
 import { linesOf, otherFormat } from "./read-lines.ts";
 import { isStillThere, mayGoOn } from "./resume-check.ts";
 
-/** Written one step after the other: after an interruption, the import goes on with a whole one. */
+/** Records per step. Steps are written sequentially, and an interrupted import resumes at a step boundary. */
 const STEP_RECORDS = 256;
 
 export interface Imported {
-  /** All records of the file that were written, also before an interruption. */
+  /** The number of records written, including those written before an interruption. */
   readonly records: number;
-  /** Left out, because their time was over. */
+  /** The number of records skipped because they had expired. */
   readonly expired: number;
   readonly isComplete: boolean;
 }
 
 interface HashedLine<Entry> extends Line<Entry> {
-  /** Of all lines up to this one. */
+  /** Hash of all lines up to and including this one. */
   readonly hash: number;
 }
 
-/** @throws ServiceFailed; Error with a sentence for users */
+/** @throws ServiceFailed, or an Error with a user-facing message */
 export async function importFile<Entry>(options: Copy, copied: Copied<Entry>): Promise<Imported> {
   const { file, copy, onProgress, signal } = options;
   const before = await checkFile(file, copied, copy === null ? null : readProgress(file, copy));
@@ -47,7 +47,11 @@ export async function importFile<Entry>(options: Copy, copied: Copied<Entry>): P
   return { records, expired, isComplete: true };
 }
 
-/** Checks every line. Returns `progress` if it is that of this file. @throws ServiceFailed; Error with a sentence for users */
+/**
+ * Validates every line. Returns `progress` if it belongs to this file, and null otherwise.
+ *
+ * @throws ServiceFailed, or an Error with a user-facing message
+ */
 export async function checkFile<Entry>(
   file: string,
   copied: Copied<Entry>,
@@ -119,7 +123,7 @@ async function writeStep<Entry>(
   try {
     return await copied.write(step);
   } catch (error) {
-    // No check foresees that a store becomes full, or what others change meanwhile.
+    // Validation cannot rule out a full store or concurrent changes.
     const state = `Everything before line ${step[0]?.number} was imported, and possibly some of the next ${step.length} records. Fix the cause, then run the command again.`;
     throw explained(file, error, state);
   }

@@ -1,10 +1,10 @@
 /**
  * @module
- * Names the encodings that text may be in when it is not UTF-8. A few names are valid in several of them, so nothing is
- * imported on a guess: the user sees how the text reads in each likely one.
+ * Guesses the encoding of text that is not UTF-8. A short list of names is often valid in several encodings, so the
+ * guess is never used for importing. Instead, the user sees how the text reads in each likely encoding.
  */
 
-/** One or two of these letters beside an ASCII letter. */
+/** Matches one or two accented letters next to an ASCII letter. */
 function accented(letters: string): RegExp {
   const run = `[${letters}\\xc0-\\xff]{1,2}`;
   return new RegExp(
@@ -33,10 +33,14 @@ const ENCODINGS: Readonly<Record<string, RegExp>> = {
 
 /** An encoding is likely if its common characters cover this share of the bytes outside ASCII. */
 const COVERAGE_MIN = 0.6;
-/** The excerpt of a line: from the ASCII letters before its first other character to the end of that cell. */
+/** Matches the excerpt to show: from the ASCII letters before the first non-ASCII character to the end of that cell. */
 const EXCERPT = /[A-Za-z]{0,12}\P{ASCII}[^,;\t|"\n]{0,20}/u;
 
-/** A sentence for users. @param lines those of a file that are not UTF-8 */
+/**
+ * Describes the likely encodings in a user-facing sentence.
+ *
+ * @param lines the lines of a file that are not valid UTF-8
+ */
 export function describeEncoding(lines: readonly Buffer[]): string {
   const bytes = Buffer.concat(lines.flatMap((line) => [line, Buffer.from("\n")]));
   if (bytes.includes(0))

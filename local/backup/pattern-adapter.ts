@@ -8,63 +8,63 @@ import type { Client, Problem } from "../../shared/client/index.ts";
 export interface Copied<Entry> {
   /** @param cursor empty for the first page */
   read(cursor: string): Promise<Page>;
-  /** An export goes on, and its file has this line already. */
+  /** Called for each line that is already in the file when an export resumes. */
   resume?(line: string): void;
-  /** The entry in a line, or what is wrong with it, as a sentence without its full stop. */
+  /** Returns the entry in a line, or an error message without a final period. */
   parse(json: unknown, line: string): Entry | string;
-  /** Instead of the lines of the file as they are. */
+  /** Converts a file in another format, such as CSV, into lines of JSON. */
   linesOf?(file: string): AsyncIterable<string>;
   /**
-   * By which a repeated copy compares file and service: the same name is the same record. Null for one whose time is over.
-   * Default: the whole entry is its name.
+   * Returns the name and content by which a resumed transfer compares the file with the service, or null for an expired
+   * entry. Entries with the same name are the same record. By default, the whole entry is the name.
    */
   identify?(entry: Entry): readonly [name: string, content: string] | null;
   /**
-   * Gets every line before the first is written, for what only the service knows. Writes nothing.
+   * Validates a line against the service's state, without writing. Called for every line before the first write.
    *
-   * @throws EntryRefused, ServiceFailed
+   * @throws EntryRejectedError, ServiceFailed
    */
   check?(line: Line<Entry>): Promise<void>;
-  /** False: an import that is interrupted goes on before `entry`, not after it. */
+  /** Whether a step may end between these two entries. If not, an interrupted import resumes before `entry`. */
   mayPart?(entry: Entry, next: Entry): boolean;
   /**
-   * Writes entries that follow each other in the file. Returns how many are left out, because their time is over.
+   * Writes consecutive entries of the file. Returns how many were skipped because they had expired.
    *
-   * @throws EntryRefused, ServiceFailed
+   * @throws EntryRejectedError, ServiceFailed
    */
   write(lines: readonly Line<Entry>[]): Promise<number>;
 }
 
-/** What is copied of a pattern, and how. */
+/** Options that select which of a pattern's data is transferred, and how. */
 export interface Part {
-  /** Only what has a name that begins with this. */
+  /** Only records whose name starts with this prefix are included. */
   readonly prefix: string;
-  /** Of `--all`: its import adds what is lost, and keeps what was written since. */
+  /** Set for `--all`. The import then restores lost records and preserves newer writes. */
   readonly isBackup?: boolean;
   /** When the backup was made, if it is from a version that did not record the resets of boards. */
   readonly legacyBackupAtMs?: number | undefined;
-  /** Tells users what was done otherwise than the file says. */
+  /** Notifies the user when the result differs from the file. */
   readonly say?: (sentence: string) => void;
 }
 
 export interface Page {
-  /** Without line breaks. */
+  /** The page's lines, without line breaks. */
   readonly lines: readonly string[];
   /** The `cursor` of the next page; `null` after the last one. */
   readonly next: string | null;
-  /** These lines and the following ones belong together, until a page says so again. */
+  /** This page starts a section of related lines, which lasts until the next page with `isStart`. */
   readonly isStart?: boolean;
-  /** The lines since the last start are no longer true, and are removed from the file. */
+  /** The current section is out of date, and must be removed from the file. */
   readonly isVoid?: boolean;
 }
 
 export interface Line<Entry> {
-  /** Counted from 1. */
+  /** The line number, starting at 1. */
   readonly number: number;
   readonly entry: Entry;
 }
 
-/** The service does not answer, or refuses all calls. The message is for users. */
+/** The service is unreachable or rejects all calls. The message is user-facing. */
 export class ServiceFailed extends Error {
   override readonly name = "ServiceFailed";
   /** The same call may succeed later. */
@@ -80,7 +80,7 @@ export class ServiceFailed extends Error {
   }
 }
 
-/** The service does not take one entry. The message says why. */
+/** The service rejected one entry. The message gives the reason. */
 export class EntryRefused extends Error {
   override readonly name = "EntryRefused";
   readonly line: number;
@@ -91,28 +91,37 @@ export class EntryRefused extends Error {
   }
 }
 
-/** What an answer of the service says of a problem. */
+/** The error part of a service response. */
 export interface ServiceResult {
   readonly error?:
     | Pick<Problem, "code" | "status" | "detail" | "errors" | "retryable" | "missingSetting">
     | undefined;
 }
 
-/** These concern what was sent, not the service: a name, a size, or what is there already. */
+/** Statuses that blame the entry rather than the service, such as an invalid name, an oversized value or a conflict. */
 const STATUSES_OF_ENTRY: readonly number[] = [400, 404, 409, 413, 422];
 
-/** The service is of a version that does not have the endpoint. */
+/** Whether the service is an older version that lacks the endpoint. */
 export const isTooOld = (error: { readonly code: string } | undefined): boolean =>
   error?.code === "no_such_endpoint";
 
-/** Why the service refuses what was sent; `null` if there was no problem. @throws ServiceFailed */
+/**
+ * Returns the reason why the service rejected an entry, or `null` if there was no error.
+ *
+ * @throws ServiceFailed if the error is not specific to the entry
+ */
 export function refusalOf(error: ServiceResult["error"]): string | null {
   if (error === undefined) return null;
   if (STATUSES_OF_ENTRY.includes(error.status) && !isTooOld(error)) return error.detail;
   throw new ServiceFailed(error);
 }
 
-/** What is stored; null if there is nothing of this name. Only a backup needs a key that may read. @throws ServiceFailed */
+/**
+ * Returns the stored record from a response, or null if it does not exist. Only restoring a backup requires the `read`
+ * scope; other imports treat a missing scope as a missing record.
+ *
+ * @throws ServiceFailed
+ */
 export function storedIn<Data>(
   answer: ServiceResult & { readonly data?: Data | undefined },
   { isBackup }: Part,
@@ -121,7 +130,11 @@ export function storedIn<Data>(
   return refusalOf(answer.error) === null ? (answer.data ?? null) : null;
 }
 
-/** Asks whether an operation would take this body. An earlier version cannot tell. @throws EntryRefused, ServiceFailed */
+/**
+ * Checks whether an operation would accept this body. The check is skipped for older services, which lack the endpoint.
+ *
+ * @throws EntryRejectedError, ServiceFailed
+ */
 export async function validate(
   client: Client,
   line: Line<unknown>,
@@ -131,14 +144,14 @@ export async function validate(
   const { error } = await client.request("GET /validate", { query });
   const refusal = isTooOld(error) ? null : refusalOf(error);
   if (refusal === null) return;
-  // All of them: an unknown field is often the missing one, misspelled.
+  // Report all errors, because an unknown field is often a misspelling of the missing field.
   const faults = error?.errors?.map(
     ({ at, message }) => `${at.replace(/^body$/, "It").replace("body.", "")} ${message}.`,
   );
   throw new EntryRefused(line, faults?.join(" ") ?? refusal);
 }
 
-/** The first of these fields that has another value, as a sentence; null if there is none. */
+/** Describes the first of `fields` that differs between the two objects, or returns null if they all match. */
 export function differenceOf(
   thing: string,
   fields: readonly string[],
@@ -150,10 +163,12 @@ export function differenceOf(
   return `${thing} already exists with ${field} ${text(stored, field)} instead of ${text(wanted, field)}, which cannot be changed.`;
 }
 
-/** Ends a notice that a backup did not overwrite something. */
+/** Appended to notices about records that a restore did not overwrite. */
 export const HOW_TO_REPLACE = "To replace them, import their file without --all.";
 
-/** Like `refusalOf`, for a write with `If-None-Match`. A record that already exists is no error, but the user is told. */
+/**
+ * Like `getRejection`, for a write with `If-None-Match`. An existing record is not an error, but the user is notified.
+ */
 export function refusalUnlessPresent(
   error: ServiceResult["error"],
   records: string,
@@ -168,13 +183,13 @@ interface Revised {
   readonly definitionRevision?: number | undefined;
 }
 
-/** Whether a program has raised the revision of a policy or a group since the backup. Programs begin with 1. */
+/** Whether an application has increased the revision of a policy or group since the backup. Revisions start at 1. */
 export const isRaised = (stored: Revised | null, line: Revised): boolean =>
   (stored?.definitionRevision ?? 0) > (line.definitionRevision ?? 1);
 
 /**
- * Writes a policy or a group; returns what `refusalOf` does. The first call has no revision, because an import replaces what
- * is there. The second one raises the stored revision.
+ * Writes a policy or a group, and returns the reason for a rejection or null. The first call omits the revision, so
+ * that it always replaces the stored definition. The second call increases the stored revision.
  */
 export async function putDefinition(
   revision: number | undefined,
@@ -187,7 +202,7 @@ export async function putDefinition(
 
 const CALLS_MAX = 16;
 
-/** Writes entries that are independent of each other, several at once. Of those with one name the last counts. */
+/** Writes independent entries concurrently. If several entries have the same name, the last one wins. */
 export async function writeEach<Entry>(
   lines: readonly Line<Entry>[],
   nameOf: (entry: Entry) => string,

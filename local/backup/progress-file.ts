@@ -9,31 +9,31 @@ import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 
 const position = {
   records: z.int().nonnegative(),
-  /** Of an export: the length of the file with these records. */
+  /** Export only: the size of the file after these records. */
   bytes: z.int().nonnegative(),
 };
 
 const progress = z.object({
-  /** What is copied, and from or to where. Another copy begins anew. */
+  /** Identifies the data and the service. A transfer with a different value starts over. */
   copy: z.string(),
   ...position,
-  /** Of an export: where the last lines begin that belong together. */
+  /** Export only: where the current section of related lines starts. */
   start: z.object(position).optional(),
-  /** Of an export: the `cursor` of the next page. Of an import: how many lines are done. */
+  /** For an export, the `cursor` of the next page. For an import, the number of finished lines. */
   next: z.string(),
-  /** Of an import: a hash of these lines. Another file under the same name is imported from its beginning. */
+  /** Import only: a hash of the finished lines. A different file with the same name is imported from the start. */
   hash: z.int().optional(),
 });
 
 export type Progress = z.infer<typeof progress>;
 
-/** Names a copy. One with another API key is another copy, because keys can have different data. */
+/** Builds the ID of a transfer. It includes a hash of the API key, because different keys can see different data. */
 export const copyName = (key: string, ...parts: readonly string[]): string =>
   [...parts, hash32(key)].join(" ");
 
 const pathOf = (file: string): string => `${file}.progress`;
 
-/** `null`: there is none for this copy. */
+/** Returns `null` if no progress is recorded for this transfer. */
 export function readProgress(file: string, copy: string): Progress | null {
   let json: unknown;
   try {
@@ -45,7 +45,7 @@ export function readProgress(file: string, copy: string): Progress | null {
   return parsed.success && parsed.data.copy === copy ? parsed.data : null;
 }
 
-/** Replaces it in one step. */
+/** Replaces the progress file atomically. */
 export function writeProgress(file: string, value: Progress): void {
   const draft = `${pathOf(file)}.${process.pid}`;
   writeFileSync(draft, `${JSON.stringify(value)}\n`);

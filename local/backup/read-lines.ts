@@ -1,7 +1,7 @@
 /**
  * @module
- * Reads the lines of a file that does not fit into memory, as people and their programs save it: UTF-8 or UTF-16, with or
- * without a byte-order mark, with any line ends.
+ * Streams the lines of a file that may not fit into memory. Accepts UTF-8 with or without a byte-order mark, UTF-16
+ * with one, and any style of line ending.
  */
 import { isUtf8 } from "node:buffer";
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
@@ -9,7 +9,7 @@ import { createInterface } from "node:readline";
 import { encodingOf, unreadable } from "../command/text-file.ts";
 import { describeEncoding } from "./legacy-encodings.ts";
 
-/** Throws with a sentence for users if there is no such file, or if it is not text. */
+/** Throws an error with a user-facing message if the file does not exist or is not text. */
 export async function* linesOf(path: string): AsyncGenerator<string> {
   const decoder = new TextDecoder(encodingIn(path), { fatal: true });
   const decoded = (bytes?: Uint8Array) => {
@@ -24,12 +24,12 @@ export async function* linesOf(path: string): AsyncGenerator<string> {
     hasReturnsOnly ??= !text.includes("\n") && /\r./.test(text);
     return hasReturnsOnly;
   };
-  // A line can be longer than a chunk, and is put together only once.
+  // A line can span several chunks, which are joined only once.
   let parts: string[] = [];
   for await (const bytes of createReadStream(path)) {
     const text = decoded(bytes as Uint8Array);
     if (text === null) throw await notText(path);
-    // Old Macs end a line with a return alone. Lines of JSON and CSV have no other use for one.
+    // Classic Mac OS ends lines with a bare carriage return, which has no other use in JSON Lines or CSV.
     const [first = "", ...more] = text.split(isMac(text) ? "\r" : "\n");
     parts.push(first);
     for (const next of more) {
@@ -61,7 +61,7 @@ function encodingIn(path: string) {
   return encodingOf(start);
 }
 
-/** By the first bytes. */
+/** Unsupported file types, recognized by their first bytes. */
 const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
   [/^(504b0304|d0cf11e0)/, "a workbook or an archive. Save the sheet as CSV UTF-8, or unpack it."],
   [/^(fffe0000|0000feff)/, "UTF-32. Save it as UTF-8."],
@@ -72,7 +72,7 @@ const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
   ],
 ];
 
-/** The encoding is guessed from so many lines that are not UTF-8. */
+/** The number of invalid lines that are sampled to guess the encoding. */
 const SAMPLE_LINES = 100;
 
 async function notText(path: string): Promise<Error> {
@@ -96,7 +96,10 @@ async function notText(path: string): Promise<Error> {
 
 const ONE_A_LINE = "An import needs one JSON object per line";
 
-/** What a file is that begins with this line, and what to do, behind the name of the file. Null if it may have lines of JSON. */
+/**
+ * Detects an unsupported format from a file's first line. Returns an explanation to print after the file name, or null
+ * if the file may be JSON Lines.
+ */
 export function otherFormat(line: string, isJson: boolean): string | null {
   const start = line.trim();
   if (start.startsWith("["))

@@ -2,14 +2,14 @@
 import type { CopiedPattern } from "./patterns/patterns.ts";
 
 interface Selection {
-  /** Null for all. */
+  /** The selected patterns, or null for all. */
   readonly patterns: readonly CopiedPattern[] | null;
   readonly tenants: readonly string[] | null;
 }
 
 const ON_NODES = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
 
-/** The kinds of data that no backup has, as far as they concern the selected patterns. */
+/** Lists the kinds of data that a backup of the selected patterns does not include. */
 export function leftOutOf({ patterns, tenants }: Selection): string {
   const has = (...names: readonly CopiedPattern[]) =>
     names.some((name) => patterns?.includes(name) ?? true);

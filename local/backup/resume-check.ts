@@ -6,7 +6,11 @@
 import { hash } from "node:crypto";
 import { type Copied, type Line, ServiceFailed } from "./pattern-adapter.ts";
 
-/** Decides, and tells users. @param line the first one that is not copied yet */
+/**
+ * Decides whether to resume, and notifies the user.
+ *
+ * @param line the number of the first line that has not been transferred
+ */
 export async function mayGoOn(
   { repeat, say }: { readonly repeat?: string | undefined; readonly say?: (text: string) => void },
   line: number,
@@ -25,13 +29,13 @@ export async function mayGoOn(
   return true;
 }
 
-/** The key of an import may not have the scope `read`. */
+/** The API key used for an import may lack the `read` scope. */
 function unlessUnreadable(error: unknown): false {
   if (error instanceof ServiceFailed && error.code === "missing_scope") return false;
   throw error;
 }
 
-/** Of an export: whether the service still lists exactly these lines first. */
+/** Checks, for an export, that the service's listing still starts with exactly these lines. */
 export async function isStillFirst<Entry>(
   lines: AsyncIterable<string>,
   copied: Copied<Entry>,
@@ -46,9 +50,12 @@ export async function isStillFirst<Entry>(
   return true;
 }
 
-/** Beyond so many stored records for each line, it is cheaper to write the lines again than to find them. */
+/**
+ * Maximum number of stored records to scan per imported line. Beyond that, rewriting the lines is cheaper than finding
+ * them.
+ */
 const READS_A_LINE_MAX = 100;
-/** A `Map` takes no more. */
+/** The maximum size of a `Map`. */
 const LINES_MAX = 2 ** 24;
 
 interface Written<Entry> {
@@ -57,7 +64,7 @@ interface Written<Entry> {
   readonly signal: AbortSignal;
 }
 
-/** Of an import: whether the service has every record up to `lastLine`, with the content that was written. */
+/** Checks, for an import, that the service still has every record up to `lastLine`, with the imported content. */
 export async function isStillThere<Entry>(
   lines: AsyncIterable<Line<Entry>>,
   { copied, lastLine, signal }: Written<Entry>,
@@ -99,6 +106,8 @@ function identityOfLine<Entry>(copied: Copied<Entry>, line: string): Identity | 
   return typeof entry === "string" ? [hashOf(line), 0] : identityOf(copied, entry);
 }
 
-/** Of 52 bits, the most that a number holds: of 32 bits, two of a hundred thousand entries are often alike. */
+/**
+ * Returns a 52-bit hash, which fits in a number. With 32 bits, collisions are likely among a hundred thousand entries.
+ */
 export const hashOf = (text: string): number =>
   Number.parseInt(hash("sha256", text).slice(0, 13), 16);

@@ -74,18 +74,18 @@ export interface CopyArguments {
   readonly operands: readonly string[];
 }
 
-/** What a command does. */
+/** A command's handlers for a single file and for a full backup. */
 export interface CopyWork {
   one(copied: CopiedFile, copy: Copy, scope: Pick<Backup, "tenants" | "keyTenant">): Promise<Ended>;
   all(backup: Backup): Promise<Ended>;
 }
 
-/** The options do not fit together, or there is no such service. The message says what to change. */
+/** The options conflict, or the service does not exist. The message explains what to change. */
 class CopyArgumentError extends Error {
   override readonly name = "CopyArgumentError";
 }
 
-/** Runs `work`, shows its progress, and prints how it ended. Ctrl-C ends it after the current step. */
+/** Runs `work`, shows its progress, and prints the result. Ctrl-C stops it after the current step. */
 export async function runCopy(params: CopyArguments, work: CopyWork): Promise<void> {
   const stopping = new AbortController();
   onStopSignal(() => stopping.abort());
@@ -184,7 +184,10 @@ function misfitOf({ all, pattern, store, tenant, prefix, board, anew, unchecked 
   return rules.find(([isBroken]) => isBroken)?.[1];
 }
 
-/** Returns the tenant of the API key. An earlier version ignores `Kv-Tenant`, and so would mix all tenants up. */
+/**
+ * Checks that the service supports operator calls, and returns the API key's tenant. Older versions ignore `Kv-Tenant`,
+ * and would mix up the tenants.
+ */
 async function expectOperator(client: Client): Promise<string | undefined> {
   const { data, error } = await client.request("GET /tenants");
   if (isTooOld(error)) {
@@ -196,7 +199,10 @@ async function expectOperator(client: Client): Promise<string | undefined> {
   return data.callerTenant;
 }
 
-/** `needsOperator`: the command uses routes that only the tooling mount and the full service have. */
+/**
+ * Finds the target service. `needsOperator` means that the command uses routes that only the tooling mount and the full
+ * service have.
+ */
 async function targetOf(
   options: Options,
   needsOperator: boolean,
@@ -217,7 +223,7 @@ async function targetOf(
   if (service.stack !== null) return unchecked;
   try {
     const found = await findTarget(service);
-    // The URL as it was typed identifies an interrupted copy.
+    // Without a mount, use the URL exactly as it was typed, because it identifies an interrupted transfer.
     return found.mount === null ? unchecked : found;
   } catch (error) {
     // A Worker without the mount may still serve one pattern's own routes.
@@ -238,5 +244,5 @@ function clientOf({ url, key }: { readonly url: string; readonly key: string }, 
   });
 }
 
-/** A service that is restarted or overloaded may be back by then. */
+/** Deadline of a call, long enough for a restarted or overloaded service to recover. */
 const CALL_MS = 50_000;

@@ -1,6 +1,7 @@
 /**
  * @module
- * A board as a spreadsheet saves it (RFC 4180): the columns `member` and `score`, separated by commas, semicolons or tabs.
+ * Reads a board from a CSV file (RFC 4180) with the columns `member` and `score`, separated by commas, semicolons, tabs
+ * or vertical bars.
  */
 import type { Part } from "../pattern-adapter.ts";
 import { linesOf } from "../read-lines.ts";
@@ -8,19 +9,22 @@ import { parseScore } from "./csv-score.ts";
 import { createTotals } from "./csv-totals.ts";
 
 const SEPARATORS = [",", ";", "\t", "|"];
-/** A title may stand above the header. */
+/** How many lines are searched for the header, which may follow a title. */
 const HEADER_LINES_MAX = 10;
-/** Of one row: a cell in quotes can have line breaks. */
+/** Maximum number of lines in one row. A quoted cell can contain line breaks. */
 const ROW_LINES_MAX = 100;
 
 interface Columns {
-  /** Of the header; 0 without one. */
+  /** The header's line number, or 0 if there is no header. */
   readonly line: number;
   readonly separator: string;
   readonly names: readonly string[];
 }
 
-/** The rows as lines of JSON, with their own line numbers: all other lines are empty. Throws with a sentence for users. */
+/**
+ * Yields each row as a line of JSON, and an empty string for every other line, so that line numbers are preserved.
+ * Errors have user-facing messages.
+ */
 export async function* csvLines(
   file: string,
   { board, say }: Part & { readonly board: string },
@@ -91,7 +95,7 @@ async function columnsOf(file: string): Promise<Columns> {
   }
   if (/^[[{]/.test(first))
     throw new Error(`${file} is JSON, and --board is only for CSV. Remove the option.`);
-  // Without a header, nothing tells a number that is a member from a score.
+  // Without a header, a numeric member cannot be distinguished from a score, so the first cell must contain a letter.
   const separator = SEPARATORS.find((one) => {
     const [member = "", score = "", ...more] = cellsOf(first, one) ?? [];
     return /\p{L}/u.test(member) && typeof parseScore(score) === "number" && more.length === 0;
@@ -102,7 +106,7 @@ async function columnsOf(file: string): Promise<Columns> {
   );
 }
 
-/** Without the spaces around them. Null if a cell in quotes does not end. */
+/** Splits a row into trimmed cells. Returns null if a quoted cell is not closed. */
 function cellsOf(row: string, separator: string): string[] | null {
   const cell = new RegExp(
     ` *(?:"((?:[^"]|"")*)" *|(?![ "])([^${separator}]*))([${separator}]|$)`,

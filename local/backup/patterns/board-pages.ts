@@ -2,10 +2,10 @@
  * @module
  * Reads all boards of a running service with their entries, page by page.
  *
- * While a ranking is read, a member that gets better can move from behind the cursor to before it. So a ranking with several
- * pages is read twice. The second time adds what the first one has not seen.
+ * While a ranking is being read, a member whose score improves can move past the cursor and be missed. A ranking with
+ * several pages is therefore read twice, and the second pass adds the entries that the first pass missed.
  *
- * A board that is reset meanwhile, or has a window whose period ends, is read again from its beginning.
+ * If a board is reset or one of its periods ends during the export, the board is read again from the start.
  */
 
 import type { Client } from "../../../shared/client/index.ts";
@@ -24,17 +24,17 @@ type Ranking =
       readonly period: "current" | "previous";
     };
 
-/** Where the next page begins. It is the cursor of the copy, as JSON. */
+/** The position of the next page. Serialized as JSON, it is the export's cursor. */
 interface BoardCursor {
-  /** Of the list of boards: the cursor of its next page; null after the last. */
+  /** The cursor for the next page of the board list, or null after the last page. */
   readonly list: string | null;
-  /** Boards that are not read yet. The first one may be read in part. */
+  /** The boards that remain to be read. The first may be partly read. */
   readonly boards: readonly string[];
-  /** Rankings of the first board that are not read yet; null: not even its definition. */
+  /** The first board's remaining rankings, or null if its definition has not been read yet. */
   readonly rankings: readonly Ranking[] | null;
-  /** In the first of these rankings. */
+  /** The cursor within the first remaining ranking. */
   readonly cursor: string | null;
-  /** It is read the second time. */
+  /** True during the second pass over the ranking. */
   readonly isAgain?: boolean;
 }
 
@@ -73,7 +73,10 @@ async function readPage(source: Source, place: BoardCursor): Promise<Read> {
   return await readEntries(client, { board, ranking, place });
 }
 
-/** In a large database, a board can be in two pages of the list. */
+/**
+ * Reads the next page of board names. In a large database, a board can appear on two pages, so exported boards are
+ * skipped.
+ */
 async function readNames(
   { client, prefix, written }: Source,
   { list }: BoardCursor,
@@ -99,12 +102,12 @@ async function readDefinition(
   const { data, error } = await client.request("GET /leaderboard/boards/{board}", {
     path: { board },
   });
-  // It was deleted meanwhile.
+  // The board was deleted after it was listed.
   if (error?.code === "no_such_board") return { lines: [], next: afterBoard(place) };
   if (data === undefined) throw new ServiceFailed(error);
   const { revision: _, createdAt, ...definition } = data;
   const history = { createdAt, resetAt: resetAtOf(data) };
-  // The current period first: if it ends meanwhile, it is read again as the previous one.
+  // Read the current period first. If it ends in the meantime, it is read again as the previous period.
   const windows = definition.windows.flatMap((window) => [
     { window, period: "current" as const },
     { window, period: "previous" as const },
@@ -116,7 +119,9 @@ async function readDefinition(
   };
 }
 
-/** When the board was last reset, by the store's clock. A revision ends with the time at which it began. */
+/**
+ * Returns when the board was last reset, by the store's clock. A revision string ends with the revision's start time.
+ */
 export function resetAtOf(board: {
   readonly revision: string;
   readonly createdAt: number;
@@ -131,7 +136,7 @@ interface Reading {
   readonly place: BoardCursor;
 }
 
-/** The board was deleted, perhaps created again, or reset; or a period has ended between two pages. */
+/** Error codes which mean that the board was deleted, recreated or reset, or that a period ended between two pages. */
 const CHANGED: readonly string[] = ["no_such_board", "no_such_window", "stale_cursor"];
 
 async function readEntries(client: Client, { board, ranking, place }: Reading): Promise<Read> {

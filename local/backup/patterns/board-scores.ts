@@ -19,7 +19,7 @@ import {
 } from "../pattern-adapter.ts";
 import { resetAtOf, type WINDOWS } from "./board-pages.ts";
 
-/** Entries that one call restores. */
+/** Maximum number of entries per restore call. */
 const BATCH_ENTRIES = 100;
 const ADDING_MS = 23 * 3_600_000;
 
@@ -32,7 +32,7 @@ export interface Score {
   readonly endsAt?: string | undefined;
 }
 
-/** The board that a backup was made of. */
+/** The history of the board that was backed up. */
 export interface Original {
   readonly createdAt?: number | undefined;
   /** Absent if it had never been reset. */
@@ -41,12 +41,15 @@ export interface Original {
 
 interface Ranking {
   mode: "set" | "keep" | "best" | "add";
-  /** How many entries were sent. */
+  /** The number of entries sent so far. */
   sent: number;
   readonly isSum: boolean;
 }
 
-/** The writer takes entries of one ranking, in their order. It returns how many have no ranking to go to. */
+/**
+ * Creates a function that writes the entries of one ranking, in order. The function returns how many entries it skipped
+ * because their ranking no longer exists.
+ */
 export function createScoreWriter(client: Client, part: Part) {
   const rankings = new Map<string, Ranking>();
   return async (lines: readonly Line<Score>[], original: Original = {}): Promise<number> => {
@@ -84,7 +87,7 @@ export function createScoreWriter(client: Client, part: Part) {
       if (error?.code === "no_such_window" && part.isBackup) return lines.length;
       const why = refusalOf(error);
       if (why !== null) throw new EntryRefused(batch[placeOf(error)] ?? first, why);
-      // Takes the name of the first batch, so that no backup is added to this copy.
+      // Use up the first batch's idempotency key, so that a later restore cannot add a backup on top of these scores.
       if (mode === "set" && isSum && sent === 0)
         await send(client, [first, first], { mode: "keep", requestId });
       ranking.sent += batch.length;
@@ -148,7 +151,7 @@ async function send(
   return { error, isReplay: response?.headers.get("Idempotency-Replayed") === "true" };
 }
 
-/** Which of the scores is refused, counted from 0. */
+/** Returns the index of the rejected score in its batch. */
 function placeOf(error: { readonly errors?: readonly { readonly at: string }[] } | undefined) {
   return Number(/^body\.scores\.(\d+)/.exec(error?.errors?.[0]?.at ?? "")?.[1] ?? 0);
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * The boards of the leaderboard. Each is followed by its entries, best first, and by those of its windows that can still be
- * read.
+ * Exports and imports leaderboards. Each board is followed by its entries, best first, and by those of its windows that
+ * can still be read.
  *
  *     {"board":"arena","order":"desc","mode":"best","tie":"earliest","windows":["daily"],"rankMode":"ordinal"}
  *     {"board":"arena","member":"ann","score":1200,"metadata":{"car":"red"}}
@@ -26,12 +26,12 @@ import { createBoardReader, WINDOWS } from "./board-pages.ts";
 import { createScoreWriter, type Original } from "./board-scores.ts";
 import { anyText, faultOf, name, shapeOf, sizeFault, time, timestamp } from "./line-schema.ts";
 
-/** The `tie` of boards where the last one to reach a score is ahead. */
+/** The `tie` setting under which the last member to reach a score ranks first. */
 const LATEST = "latest";
 
 type Definition = Operations["PUT /leaderboard/boards/{board}"]["input"]["body"];
 
-/** The service checks the definition. */
+/** The rest of the definition is validated by the service. */
 const boardShape = z.looseObject(
   { board: name("board"), createdAt: timestamp("createdAt"), resetAt: timestamp("resetAt") },
   "the line must be a JSON object",
@@ -99,18 +99,21 @@ export function boardsAt(client: Client, part: Part): Copied<Entry> {
   };
 }
 
-/** As the board will be when its entries are written. */
+/** A board's definition as it will be by the time its entries are written. */
 interface KnownBoard extends Definition {
   readonly original?: Original;
 }
 
 const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZone"];
 
-/** Checks each line against the boards of the service and of the lines before, and remembers what the writes need. */
+/**
+ * Validates each line against the boards in the service and in earlier lines, and collects the state that the writes
+ * need.
+ */
 function createChecks(client: Client, part: Part) {
   const { isBackup, say } = part;
   const boards = new Map<string, KnownBoard | null>();
-  /** Lines of a backup whose member has a later one. They must not be added up. */
+  /** Numbers of the backup's lines that a later line for the same member supersedes. Their scores must not be added. */
   const replaced = new Set<number>();
   let members = { of: "", lines: new Map<string, number>() };
   const check = async (line: Line<Entry>) => {
@@ -185,7 +188,7 @@ const rankingOf = ({ board, window, endsAt }: Record<string, unknown>): string =
 const isSameRanking = (one: Entry, other: Entry): boolean =>
   one.member !== undefined && other.member !== undefined && rankingOf(one) === rankingOf(other);
 
-/** Lines that follow each other and belong to one ranking. A line with a board is alone. */
+/** Groups consecutive lines of the same ranking. A board definition forms its own group. */
 function stretchesOf(lines: readonly Line<Entry>[]): Line<Entry>[][] {
   const stretches: Line<Entry>[][] = [];
   for (const line of lines) {
@@ -207,8 +210,8 @@ async function createBoard(client: Client, line: Line<Entry>, { isBackup }: Part
 }
 
 /**
- * Equal scores in the order in which they were reached, where the latest is ahead. All others stay where they are: a member
- * whose score changed during the export has a second line, and that one counts.
+ * Reverses each run of equal scores, which restores their submission order on a board with `tie: "latest"`. The order
+ * is otherwise preserved: a member whose score changed during the export has a second line, which must be written last.
  */
 function reachedOrder(lines: readonly Line<EntryLine>[]): readonly Line<EntryLine>[] {
   const runs: Line<EntryLine>[][] = [];

@@ -1,20 +1,20 @@
 /**
  * @module
- * A score as a spreadsheet writes it, in the digits of any script: `4200`, `４２００`, `٤٢٠٠`.
+ * Parses a score from a spreadsheet, in the digits of any script: `4200`, `４２００`, `٤٢٠٠`.
  */
 
 const DIGIT = /\p{Nd}/u;
 /** Right-to-left locales put these around a number. */
 const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
 
-/** The score, or what is wrong with it as a sentence without its full stop. */
+/** Returns the score, or an error message without a final period. */
 export function parseScore(cell: string): number | string {
   const text = cell
     .replace(DIRECTION_MARKS, "")
     .replace(/(?![0-9])\p{Nd}/gu, asciiDigit)
     .replace(/^[−－]/, "-")
     .replace(/^＋/, "+");
-  // Three zeros could be thousands.
+  // Allow at most two zero decimals, because three zeros could be a thousands group.
   const digits = /^([+-]?\d+)(?:[.,．٫]00?)?$/.exec(text)?.[1];
   if (digits !== undefined) return Number(digits);
   if (/^[+-]?\d+([.,]\d+)?E[+-]?\d+$/i.test(text)) {

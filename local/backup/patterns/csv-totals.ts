@@ -1,6 +1,6 @@
 /**
  * @module
- * Recognises a row of totals by its number alone, because its label can be in any language.
+ * Detects a row of totals by its number alone, because its label can be in any language.
  */
 
 export interface Totals {
@@ -9,7 +9,7 @@ export interface Totals {
 }
 
 export function createTotals(): Totals {
-  /** The running sums at which a stretch of two or more rows before the next one begins. */
+  /** The running sum before each earlier row that could start a subtotal of two or more rows. */
   const starts = new Set<bigint>();
   let rows = 0;
   let sum = 0n;
@@ -18,10 +18,10 @@ export function createTotals(): Totals {
   let sumWithoutTotals = 0n;
   return {
     add(number) {
-      // It is out of range, and the import rejects it.
+      // The score is out of range, and the import rejects it later.
       if (!Number.isSafeInteger(number)) return false;
       const score = BigInt(number);
-      // Many boards end with several zeros.
+      // A zero is never treated as a subtotal, because many boards end with several zeros.
       const isSubtotal = score !== 0n && starts.has(sum - score);
       const isTotal = rows >= 2 && (score === sum || score === sumWithoutTotals || isSubtotal);
       if (rows >= 1) starts.add(previousSum);

@@ -1,13 +1,13 @@
 /**
  * @module
- * Remembers what an export has written of the boards. The entries of one ranking are kept as hashes, because there can be a
- * million.
+ * Tracks which boards and entries an export has written. A ranking can have a million entries, so only their hashes are
+ * stored.
  */
 import { hashOf } from "../resume-check.ts";
 
 export interface WrittenBoards {
   has(board: string): boolean;
-  /** Remembers a line. False: it is an entry, and its ranking has the same one already. */
+  /** Records a line. Returns false if the line duplicates an entry of the same ranking. */
   add(line: string): boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The items of cache-aside: `{"id":"book-1","value":{"title":"Dune"}}`.
+ * Exports and imports the items of cache-aside: `{"id":"book-1","value":{"title":"Dune"}}`.
  */
 import * as z from "zod";
 import type { Client } from "../../../shared/client/index.ts";

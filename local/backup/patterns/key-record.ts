@@ -13,7 +13,7 @@ export interface KeyRecord {
   readonly key: string;
   readonly contentType: string;
   readonly value: Uint8Array<ArrayBuffer>;
-  /** Since 1970; `null`: it does not expire. */
+  /** Unix time in milliseconds, or `null` if the record does not expire. */
   readonly expiresAtMs: number | null;
 }
 
@@ -37,7 +37,7 @@ const shape = shapeOf({
   "exactly one of value and valueBase64 is required",
 );
 
-/** The record, or what is wrong with it as a sentence without its full stop. */
+/** Returns the record, or an error message without a final period. */
 export function parseRecord(json: unknown): KeyRecord | string {
   const parsed = shape.safeParse(json);
   if (!parsed.success) return faultOf(parsed.error);
@@ -51,12 +51,12 @@ export function parseRecord(json: unknown): KeyRecord | string {
   };
   if (record.value.length > LIMITS.valueBytes)
     return `value must be at most ${LIMITS.valueBytes} bytes`;
-  // The clock of an export can be a little ahead.
+  // The exporting machine's clock may have been slightly ahead.
   const isTooLate = (record.expiresAtMs ?? 0) > Date.now() + LIMITS.ttlMs + CLOCKS_MS;
   return isTooLate ? "expiresAt must be within 366 days" : record;
 }
 
-/** Without the line break. */
+/** Serializes a record as one line, without the line break. */
 export function recordLine({ key, contentType, value, expiresAtMs }: KeyRecord): string {
   const asText = textOf(value);
   return JSON.stringify({

@@ -1,6 +1,6 @@
 /**
  * @module
- * The keys of a running service, in the same way for all patterns that store values under keys.
+ * Exports and imports the records of all four key-value patterns.
  */
 import { hash } from "node:crypto";
 import type { Client } from "../../../shared/client/index.ts";
@@ -17,13 +17,13 @@ import {
 } from "../pattern-adapter.ts";
 import { type KeyRecord, parseRecord, recordLine } from "./key-record.ts";
 
-/** Each page is one call, which must answer within the deadline. */
+/** Each page is one call, which must finish within the deadline. */
 const PAGE_RECORDS = 500;
 
-/** A service takes a call with so many bytes of values. */
+/** Maximum size of the keys and values in one batch, chosen to fit the service's request limit. */
 const BATCH_BYTES_MAX = 500_000;
 
-/** The patterns, and the service's calls that they consist of. */
+/** The API calls of each key-value pattern. */
 const KEY_VALUE_PATTERNS = {
   "coordinator-ring": (client) => ({
     list: (query) => client.request("GET /coordinator-ring/keys", { query }),
@@ -93,7 +93,7 @@ interface Listed extends ServiceResult {
 interface Calls {
   list(query: ListQuery): Promise<Listed>;
   put(key: string, write: Put): Promise<ServiceResult>;
-  /** Writes all or none. */
+  /** Writes the records atomically. */
   batch?(operations: readonly { readonly put: BatchPut }[]): Promise<ServiceResult>;
 }
 
@@ -106,7 +106,7 @@ interface BatchPut {
 
 export interface KeyValueTarget extends Part {
   readonly pattern: KeyValuePattern;
-  /** Of bloom-sstable; else empty. */
+  /** The store name for bloom-sstable, and empty for other patterns. */
   readonly store: string;
 }
 
@@ -134,7 +134,8 @@ export function keyValuesAt(client: Client, place: KeyValueTarget): Copied<KeyRe
       const nowMs = Date.now();
       const alive = lines.filter(({ entry }) => (entry.expiresAtMs ?? Infinity) > nowMs);
       const records = new Map(alive.map(({ entry }) => [entry.key, entry]));
-      // If one record is refused, single writes find out which. A batch has no conditions.
+      // If the batch is rejected, individual writes identify the bad record. A restore always writes individually,
+      // because batches do not support conditions.
       if (isBackup || !(await isBatchTaken(calls, [...records.values()]))) {
         await writeEach(
           alive,
@@ -197,9 +198,9 @@ export async function storesAt(client: Client): Promise<string[]> {
 
 const STORES_SHOWN = 20;
 
-/** Throws with a sentence for users if nothing was ever written to this store. */
+/** Throws an error with a user-facing message if the store has never been written to. */
 export async function expectStore(client: Client, store: string): Promise<void> {
-  // A store of an earlier version is not in the list before this call.
+  // A store created by an earlier version appears in the store list only after a call such as this one.
   const first = await KEY_VALUE_PATTERNS["bloom-sstable"](client, store).list({
     prefix: "",
     cursor: "",

@@ -21,7 +21,10 @@ export const anyText = (field: string, bytesMax: number) =>
     `${field} must be 1 to ${bytesMax} bytes of UTF-8, and not "." or ".."`,
   );
 
-/** What is wrong with the size of a JSON value; null if nothing is. @param depth of the body around it */
+/**
+ * Returns an error message if a JSON value is too large or too deeply nested, and null otherwise. `depth` is the
+ * value's nesting level within the request body.
+ */
 export function sizeFault(
   field: string,
   value: unknown,
@@ -45,7 +48,7 @@ export const time = (field: string) =>
     error: `${field} must be a time such as 2027-01-31T12:00:00Z`,
   });
 
-/** An object that has no other fields. */
+/** Creates an object schema that rejects unknown fields. */
 export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, {
     error: (issue) =>
@@ -54,7 +57,9 @@ export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
         : "the line must be a JSON object",
   });
 
-/** An unknown field comes first: it is often the missing one, misspelled. */
+/**
+ * Picks the message to show. An unknown field takes priority, because it is often a misspelling of the missing field.
+ */
 export const faultOf = ({ issues }: z.ZodError): string =>
   (issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0])?.message ??
   "the line is not a valid record for this pattern";

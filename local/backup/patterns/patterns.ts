@@ -38,7 +38,7 @@ export const COPIED_NAMES = [
   ...Object.keys(OTHERS),
 ] as readonly CopiedPattern[];
 
-/** Of the other patterns: a sentence for users. */
+/** User-facing reasons why the remaining patterns cannot be exported. */
 export const WHY_NOT_COPIED: Readonly<Record<string, string>> = {
   "distributed-lock": "Locks expire within a day, and their holders would not know about the copy.",
   "session-store":
@@ -47,9 +47,9 @@ export const WHY_NOT_COPIED: Readonly<Record<string, string>> = {
 
 export interface CopyTarget extends Part {
   readonly pattern: CopiedPattern;
-  /** Of bloom-sstable; else empty. */
+  /** The store name for bloom-sstable, and empty for other patterns. */
   readonly store: string;
-  /** The file is a table of the scores of this board. */
+  /** If set, the file is a CSV table of this board's scores. */
   readonly board?: string;
 }
 

@@ -1,7 +1,8 @@
 /**
  * @module
- * The policies of rate-limiting: `{"policy":"api","algorithm":"gcra","limit":100,"windowMs":60000,"onError":"closed"}`. The
- * service checks what stands beside the name. What callers have used is not copied.
+ * Exports and imports rate-limit policies:
+ * `{"policy":"api","algorithm":"gcra","limit":100,"windowMs":60000,"onError":"closed"}`. The service validates the
+ * settings. Usage counters are not included.
  */
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
@@ -29,14 +30,14 @@ const shape = z.looseObject(
 
 type Policy = z.infer<typeof shape>;
 
-/** What the service computes does not belong into a request. */
+/** Removes the fields that the service computes, which are not allowed in a request. */
 function definitionOf({ revision: _, windowMs, burst, ...rest }: Stored) {
   if (rest.algorithm === "quota") return rest;
   const hasBurst = rest.algorithm === "gcra" || rest.algorithm === "token-bucket";
   return { ...rest, windowMs, ...(hasBurst ? { burst } : {}) };
 }
 
-/** Why the stored policy cannot become this one; null if it can. */
+/** Returns the reason why the stored policy cannot be updated to match the line, or null if it can. */
 function conflictOf(stored: Stored, line: Policy): string | null {
   const FIXED: Readonly<Record<string, readonly string[]>> = {
     gcra: [],
@@ -55,7 +56,7 @@ export function policiesAt(client: Client, part: Part): Copied<Policy> {
       await client.request("GET /rate-limiting/policies/{policy}", { path: { policy } }),
       part,
     );
-  /** A program has defined it anew since the backup. */
+  /** Whether an application has redefined the policy since the backup. */
   const isOutdated = async (line: Policy) => {
     const stored = await storedAs(line);
     if (stored === null) return false;

@@ -1,11 +1,12 @@
 /**
  * @module
- * The topics of line-streams, each followed by its groups. Messages are not copied: let the consumers finish them.
+ * Exports and imports the topics of line-streams, each followed by its groups. Messages are not copied: let the
+ * consumers finish them.
  *
  *     {"topic":"orders","partitions":4,"retentionMs":604800000,"definitionRevision":1}
  *     {"topic":"orders","group":"mails","from":"earliest","visibilityMs":60000,"maxDeliveries":5}
  *
- * A group from `latest` also has its `createdAt`, because it is owed every message since then.
+ * A group from `latest` also has its `createdAt`, because it must receive every message published since then.
  */
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
@@ -29,7 +30,7 @@ type TopicBody = Operations["PUT /line-streams/topics/{topic}"]["input"]["body"]
 type GroupBody = Operations["PUT /line-streams/topics/{topic}/groups/{group}"]["input"]["body"];
 type Stats = Operations["GET /line-streams/topics/{topic}/stats"]["data"];
 
-/** The service checks the rest. */
+/** The remaining fields are validated by the service. */
 const shape = z.looseObject(
   {
     topic: name("topic"),
@@ -65,7 +66,7 @@ export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
     if (conflict) throw new EntryRefused(line, `${conflict} Delete it first.`);
   },
   async write(lines) {
-    // One after the other, because a group needs its topic.
+    // Write sequentially, because a group needs its topic to exist.
     for (const line of lines) {
       const refusal = await (line.entry.group === undefined ? putTopic : putGroup)(
         client,
@@ -78,7 +79,7 @@ export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
   },
 });
 
-/** None if the topic was deleted meanwhile. */
+/** Returns the lines for a topic and its groups, or no lines if the topic was deleted after it was listed. */
 async function linesOf(client: Client, topic: string, { say }: Part): Promise<string[]> {
   const path = { topic };
   const stored = await client.request("GET /line-streams/topics/{topic}", { path });
@@ -99,7 +100,7 @@ async function linesOf(client: Client, topic: string, { say }: Part): Promise<st
   return lines;
 }
 
-/** Such as `2 waiting, 1 delayed`; empty if the groups have finished all messages. */
+/** Summarizes the backlog, such as `2 waiting, 1 delayed`. Empty if the groups have processed all messages. */
 function unfinishedIn({ length, delayed, groups }: Stats): string {
   const backlogs = groups.map(({ lag, pending }) => lag + pending);
   const counts = {
@@ -123,7 +124,7 @@ async function putTopic(client: Client, line: Entry, part: Part) {
     say?.(`The topic ${topic} has a higher revision than in the backup, and keeps its settings.`);
     return null;
   }
-  // A message has created it. Other partitions would change the order of its messages.
+  // A publish may have created the topic already. Changing its partition count would reorder its messages.
   if (stored !== null && (wanted.partitions ?? stored.partitions) !== stored.partitions) {
     say?.(
       `The topic ${topic} exists with ${stored.partitions} partitions instead of ${wanted.partitions}, and keeps them.`,
@@ -164,8 +165,8 @@ async function putGroup(client: Client, line: Entry, part: Part) {
     ...settings
   } = (isNewer && stored) || line;
   const body = { ...settings, ...(stored && { from: stored.from }) } as unknown as GroupBody;
-  // A line has no time if an earlier version wrote it, or if the original was not from `latest`. Then a group that is not the
-  // original gets all that its topic has.
+  // A line lacks `createdAt` if an earlier version wrote it, or if the exported group did not start from `latest`. In
+  // that case, any group other than the original receives all of its topic's messages.
   const mayBeOriginal = stored !== null && conflict === null;
   const createdAt = body.from === "latest" ? (line.createdAt ?? (mayBeOriginal ? null : 1)) : null;
   const put = (query: object) =>
