@@ -11,12 +11,12 @@ import {
   readCommandLine,
 } from "../local/command/command-line.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
-import { versionsOf } from "./bench/builds.ts";
+import { resolveVersions } from "./bench/builds.ts";
 import { compareVersions, ROWS, type Row } from "./bench/compare-versions.ts";
-import { verdictOf, verdictText } from "./bench/regression-check.ts";
-import { runSteady } from "./bench/run-soak.ts";
+import { classifyChange, formatComparison } from "./bench/regression-check.ts";
+import { runSoak } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
-import { STEADY_RUNS } from "./bench/soak.ts";
+import { SOAK_RUNS } from "./bench/soak.ts";
 import { BATCH_KEYS, compareStores, comparisonTable } from "./bench/store-comparison.ts";
 import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
@@ -54,7 +54,7 @@ const COMMAND = {
       kind: "number",
       value: "N",
       help: "measured runs of --steady and --slow-node",
-      default: STEADY_RUNS,
+      default: SOAK_RUNS,
     },
     data: {
       kind: "text",
@@ -98,12 +98,12 @@ async function main(): Promise<number> {
     return 0;
   }
   if (!options.steady && !options["slow-node"]) {
-    const [rows, versions] = [chooseRows(only), versionsOf(options)];
+    const [rows, versions] = [chooseRows(only), resolveVersions(options)];
     say(`old: ${versions.old.title}\nnew: ${versions.new.title}`);
     const comparison = { rows, pairs, isQuick: only === null, seconds, say, signal };
     const results = await compareVersions(versions, comparison);
-    say(`\n${verdictText(results)}`);
-    return [...results.values()].some((all) => verdictOf(all) === "slower") ? EXIT_FAILED : 0;
+    say(`\n${formatComparison(results)}`);
+    return [...results.values()].some((all) => classifyChange(all) === "slower") ? EXIT_FAILED : 0;
   }
   const patterns = options.steady ? only : ["quorum-consistency"];
   const journeys = choosePatterns(await discoverJourneys(), patterns);
@@ -112,7 +112,7 @@ async function main(): Promise<number> {
     const [journey] = journeys;
     const isMet =
       options.steady || journey === undefined
-        ? await runSteady({ target, journeys, runs, say, signal })
+        ? await runSoak({ target, journeys, runs, say, signal })
         : await runSlowNode({ target, journey, runs, say, signal });
     return isMet ? 0 : EXIT_FAILED;
   } finally {

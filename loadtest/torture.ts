@@ -22,8 +22,8 @@ import { TargetError } from "./runner/target.ts";
 import { readTortureOptions } from "./torture/options.ts";
 import { writeOutage } from "./torture/outages.ts";
 import {
+  buildReport,
   progressText,
-  reportOf,
   reportText,
   VIOLATIONS_SHOWN,
   violationPage,
@@ -61,7 +61,7 @@ async function main(): Promise<number> {
       : runningStack(data);
   try {
     const run = await runTorture({ ...options, stack: own.stack, signal, progress: progress() });
-    const report = reportOf(run);
+    const report = buildReport(run);
     say(`\n${reportText(report)}`);
     for (const violation of [...report.violations, ...report.lost].slice(0, VIOLATIONS_SHOWN)) {
       const page = join(PAGES_DIR, `${violation.key}.html`);

@@ -27,7 +27,7 @@ export interface Version {
  * Resolves the two versions to compare. By default, the new version is the working tree and the old version is the last
  * commit that differs from it. Throws `OptionError` for an unknown revision.
  */
-export function versionsOf(
+export function resolveVersions(
   { commit, against }: { readonly commit: string | null; readonly against: string | null },
   root = ROOT,
 ): { readonly old: Version; readonly new: Version } {
@@ -52,7 +52,7 @@ export function versionsOf(
 }
 
 /** Bundles a version in `dir`, using the currently installed dependencies. Returns the bundle's folder. */
-export async function bundleOf({ commit }: Version, dir: string): Promise<string> {
+export async function bundleVersion({ commit }: Version, dir: string): Promise<string> {
   if (commit === null) return (await bundleWorker(ROOT, dir)).dir;
   const [sources, archive] = [join(dir, "sources"), join(dir, "sources.tar")];
   mkdirSync(sources, { recursive: true });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inject, it, onTestFinished } from "vitest";
 import { copyBundle } from "../../local/testing/prepared-data.ts";
-import { versionsOf } from "./builds.ts";
+import { resolveVersions } from "./builds.ts";
 import { compareBundles, ROWS } from "./compare-versions.ts";
 
 function folder(): string {
@@ -18,7 +18,7 @@ it("compares the working tree with the last commit that differs from it", ({ exp
   const git = (...args: string[]) =>
     execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@example.com", ...args], { cwd });
   const titles = (given = {}) => {
-    const versions = versionsOf({ commit: null, against: null, ...given }, cwd);
+    const versions = resolveVersions({ commit: null, against: null, ...given }, cwd);
     return [versions.old, versions.new].map(({ title }) => title.replace(/^[0-9a-f]{7,} /, ""));
   };
   git("init", "--quiet");

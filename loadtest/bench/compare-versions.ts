@@ -12,8 +12,8 @@ import { OPERATIONS, type Operation, type Send } from "../../local/costs/operati
 import { createSender } from "../../local/costs/send-operations.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import { startOwnStack } from "../runner/stack/own-stack.ts";
-import { bundleOf, type Stores, startWorker, type Version } from "./builds.ts";
-import { type Side, type Timing, timeInTurns } from "./interleaved-timing.ts";
+import { bundleVersion, type Stores, startWorker, type Version } from "./builds.ts";
+import { type Side, type Timing, timeInterleaved } from "./interleaved-timing.ts";
 import { isSuspect } from "./regression-check.ts";
 
 /** The benchmark could not run. The message gives the reason. */
@@ -51,7 +51,7 @@ export interface Comparison {
  * Multiplies the measuring time when only some operations run, because the process then warms up during their
  * measurement.
  */
-const LONGER = 3;
+const PARTIAL_RUN_FACTOR = 3;
 
 /**
  * Runs the comparison on a new stack, because the operations leave a lot of data behind. Returns the timings by
@@ -63,10 +63,12 @@ export async function compareVersions(
 ): Promise<ReadonlyMap<string, readonly Timing[]>> {
   const dir = await mkdtemp(join(tmpdir(), "edge-kv-bench-"));
   const bundle = (side: Side) =>
-    bundleOf(versions[side], join(dir, side)).catch(failed(`Building ${versions[side].title}`));
+    bundleVersion(versions[side], join(dir, side)).catch(
+      rethrowAs(`Building ${versions[side].title}`),
+    );
   try {
     const bundles = { old: await bundle("old"), new: await bundle("new") };
-    stayOnOneCpu();
+    pinToOneCpu();
     const own = await startOwnStack(comparison.say, comparison.signal, { isEmptied: true });
     return await compareBundles(bundles, own.stack(), comparison).finally(own.stop);
   } finally {
@@ -78,7 +80,7 @@ export async function compareVersions(
  * Pins this process and its children to one CPU (Linux only). Otherwise the scheduler may put one Worker next to its
  * caller and the other on a busy CPU, which skews the timings by up to a third.
  */
-function stayOnOneCpu(): void {
+function pinToOneCpu(): void {
   const taskset = (...args: string[]) =>
     spawnSync("taskset", ["-apc", ...args, String(process.pid)], { encoding: "utf8" }).stdout;
   const cpu = /(\d+)\s*$/.exec(taskset() ?? "")?.[1];
@@ -99,19 +101,23 @@ export async function compareBundles(
     const stops = [() => agent.destroy()];
     const start = async (side: Side) => {
       throwIfStopped(signal);
-      const worker = await startWorker(bundles[side], stack).catch(failed(`the ${side} version`));
+      const worker = await startWorker(bundles[side], stack).catch(
+        rethrowAs(`the ${side} version`),
+      );
       stops.push(worker.stop);
       const send = createSender(agent, { url: worker.url, key: stack.key });
-      const named: Send = (call) => send(call).catch(failed(`the ${side} version`));
+      const sendLabelled: Send = (call) => send(call).catch(rethrowAs(`the ${side} version`));
       return ({ id, pattern }: Row) =>
-        OPERATIONS[pattern](named, worker.instance).find((one) => one.id === id) as Operation;
+        OPERATIONS[pattern](sendLabelled, worker.instance).find(
+          (one) => one.id === id,
+        ) as Operation;
     };
     try {
-      const [ofOld, ofNew] = [await start("old"), await start("new")];
-      const limits = { ms: seconds * 1_000 * (isAll ? 1 : LONGER), signal };
+      const [oldOperation, newOperation] = [await start("old"), await start("new")];
+      const limits = { ms: seconds * 1_000 * (isAll ? 1 : PARTIAL_RUN_FACTOR), signal };
       for (const row of rows) {
-        const timing = timeInTurns({ old: ofOld(row), new: ofNew(row) }, limits);
-        results.get(row.id)?.push(await timing.catch(failed(row.id)));
+        const timing = timeInterleaved({ old: oldOperation(row), new: newOperation(row) }, limits);
+        results.get(row.id)?.push(await timing.catch(rethrowAs(row.id)));
       }
     } finally {
       await Promise.all(stops.map((stop) => stop()));
@@ -121,6 +127,6 @@ export async function compareBundles(
   return results;
 }
 
-const failed = (what: string) => (error: Error) => {
+const rethrowAs = (what: string) => (error: Error) => {
   throw error instanceof RunStoppedError ? error : new BenchError(`${what}: ${error.message}`);
 };

@@ -16,14 +16,14 @@ export interface Timing {
 }
 
 /** The fraction of rounds that is discarded as warm-up. */
-const WARM_UP = 0.25;
+const WARM_UP_FRACTION = 0.25;
 
-export async function timeInTurns(
+export async function timeInterleaved(
   sides: Readonly<Record<Side, Operation>>,
   { ms, signal }: { readonly ms: number; readonly signal: AbortSignal },
   clock = () => performance.now(),
 ): Promise<Timing> {
-  const turn = async ({ before, run }: Operation) => {
+  const timeOnce = async ({ before, run }: Operation) => {
     await before?.();
     const startMs = clock();
     await run();
@@ -34,14 +34,14 @@ export async function timeInTurns(
   for (let endMs = Number.POSITIVE_INFINITY; clock() < endMs; ) {
     throwIfStopped(signal);
     // Each side runs once after itself and once after the other side, whose background work may still be running.
-    const firstMs = await turn(sides.old);
-    const newMs = ((await turn(sides.new)) + (await turn(sides.new))) / 2;
-    const oldMs = (firstMs + (await turn(sides.old))) / 2;
+    const firstMs = await timeOnce(sides.old);
+    const newMs = ((await timeOnce(sides.new)) + (await timeOnce(sides.new))) / 2;
+    const oldMs = (firstMs + (await timeOnce(sides.old))) / 2;
     rounds.push({ ratio: newMs / oldMs, oldMs });
     // The time limit starts after the first round, which may have waited for the pattern to initialize.
     endMs = Math.min(endMs, clock() + ms);
   }
-  const warm = rounds.slice(Math.floor(rounds.length * WARM_UP));
+  const warm = rounds.slice(Math.floor(rounds.length * WARM_UP_FRACTION));
   return {
     ratio: median(warm.map(({ ratio }) => ratio)),
     oldMs: median(warm.map(({ oldMs }) => oldMs)),

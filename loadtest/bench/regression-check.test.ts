@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { RunStoppedError } from "../../local/command/stop-signals.ts";
-import { timeInTurns } from "./interleaved-timing.ts";
-import { isSuspect, verdictOf, verdictText } from "./regression-check.ts";
+import { timeInterleaved } from "./interleaved-timing.ts";
+import { classifyChange, formatComparison, isSuspect } from "./regression-check.ts";
 
 const timings = (...ratios: number[]) => ratios.map((ratio) => ({ ratio, oldMs: 2 }));
 
@@ -23,7 +23,7 @@ describe("timing in turns", () => {
     const { work, clock } = machine();
     const old = { id: "a", before: work(0), run: work(1) };
     const sides = { old, new: { id: "a", before: work(3), run: work(1.1) } };
-    expect((await timeInTurns(sides, limits, clock)).ratio).toBeCloseTo(1.1, 3);
+    expect((await timeInterleaved(sides, limits, clock)).ratio).toBeCloseTo(1.1, 3);
   });
 
   it("sends no further round after a stop", async ({ expect }) => {
@@ -34,7 +34,7 @@ describe("timing in turns", () => {
       stop.abort();
     };
     const sides = { old: { id: "a", run }, new: { id: "a", run } };
-    await expect(timeInTurns(sides, { ms: 1_000, signal: stop.signal })).rejects.toThrow(
+    await expect(timeInterleaved(sides, { ms: 1_000, signal: stop.signal })).rejects.toThrow(
       RunStoppedError,
     );
     expect(calls).toBe(4);
@@ -49,20 +49,20 @@ describe("the verdict", () => {
     ["same", [1.2, 1.2, 1.2, 1.02]],
     ["same", [0.8, 0.8, 0.8, 0.98]],
   ] as const)("is %s for the pairs %j", ([verdict, ratios], { expect }) => {
-    expect(verdictOf(timings(...ratios))).toBe(verdict);
+    expect(classifyChange(timings(...ratios))).toBe(verdict);
   });
 
   it("is never a difference for a row that was left out of later pairs", ({ expect }) => {
     for (let ratio = 0.8; ratio < 1.2; ratio += 0.001) {
-      expect(isSuspect(timings(ratio)) || verdictOf(timings(ratio)) === "same").toBe(true);
+      expect(isSuspect(timings(ratio)) || classifyChange(timings(ratio)) === "same").toBe(true);
     }
   });
 
   it("ends the table with what differs", ({ expect }) => {
     const results = new Map([["ring-read", timings(1.01)]]);
-    expect(verdictText(results)).toMatch(/No difference of 5 % or more was found\.$/);
+    expect(formatComparison(results)).toMatch(/No difference of 5 % or more was found\.$/);
     results.set("cache-hit", timings(1.1, 1.2, 1.1));
-    expect(verdictText(results)).toMatch(/cache-hit +2\.00 ms +\+10\.0 % +slower/);
-    expect(verdictText(results)).toMatch(/The new version is slower in cache-hit\.$/);
+    expect(formatComparison(results)).toMatch(/cache-hit +2\.00 ms +\+10\.0 % +slower/);
+    expect(formatComparison(results)).toMatch(/The new version is slower in cache-hit\.$/);
   });
 });

@@ -8,14 +8,14 @@ import { runSession } from "../runner/run-session.ts";
 import type { Target } from "../runner/target.ts";
 import {
   GROWTH_MAX_MIB,
-  judgeSteadiness,
   type LongLoad,
+  measureSoakRun,
   PACE_MIN,
-  type SteadyRun,
-  steadiness,
+  type SoakRun,
+  summarizeSoakRuns,
 } from "./soak.ts";
 
-export interface SteadyOptions {
+export interface SoakOptions {
   readonly target: Target;
   readonly journeys: readonly DiscoveredJourney[];
   /** Number of measured runs, after one warm-up run. */
@@ -25,35 +25,35 @@ export interface SteadyOptions {
 }
 
 /** Runs the soak test. Returns true if all runs were valid and no pattern lost throughput or grew in memory. */
-export async function runSteady(options: SteadyOptions): Promise<boolean> {
+export async function runSoak(options: SoakOptions): Promise<boolean> {
   const { path } = await k6(options.say, options.signal);
-  let isKept = true;
+  let hasPassed = true;
   for (const journey of options.journeys) {
-    isKept = (await steadyPattern(journey, path, options)) && isKept;
+    hasPassed = (await soakPattern(journey, path, options)) && hasPassed;
   }
-  return isKept;
+  return hasPassed;
 }
 
-async function steadyPattern(
+async function soakPattern(
   journey: DiscoveredJourney,
   k6Path: string,
-  { target, runs, say, signal }: SteadyOptions,
+  { target, runs, say, signal }: SoakOptions,
 ): Promise<boolean> {
   const { pattern } = journey.meta;
-  const results: SteadyRun[] = [];
+  const results: SoakRun[] = [];
   let isValid = true;
   for (let run = 0; run <= runs; run += 1) {
     const label = run === 0 ? `${pattern} warm-up` : `${pattern} run ${run} of ${runs}`;
-    const { load, reasons } = await heavyLoad(label, journey, { k6Path, target, signal });
+    const { load, reasons } = await runHeavyLoad(label, journey, { k6Path, target, signal });
     if (run === 0) continue;
-    const steady = steadiness(load);
+    const steady = measureSoakRun(load);
     results.push(steady);
     isValid = isValid && reasons.length === 0;
-    say(`  ${label}: ${text(steady)}${reasons.length === 0 ? "" : "  INVALID"}`);
+    say(`  ${label}: ${formatRun(steady)}${reasons.length === 0 ? "" : "  INVALID"}`);
     for (const reason of reasons) say(`    ${reason}`);
   }
-  const verdict = judgeSteadiness(results);
-  const { pace, growthMib, growthWorstMib, isPaceKept, isSizeKept } = verdict;
+  const summary = summarizeSoakRuns(results);
+  const { pace, growthMib, growthWorstMib, isPaceKept, isSizeKept } = summary;
   say(
     `${pattern}: ${isPaceKept ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of early throughput (median; at least ${PACE_MIN})`,
   );
@@ -63,20 +63,20 @@ async function steadyPattern(
   return isValid && isPaceKept && isSizeKept;
 }
 
-const text = ({ pace, growthMib }: SteadyRun): string =>
+const formatRun = ({ pace, growthMib }: SoakRun): string =>
   `throughput of the last 10,000 requests is ${pace.toFixed(3)} of that of the second 10,000; Worker memory ${growthMib >= 0 ? "+" : ""}${growthMib.toFixed(1)} MiB`;
 
-interface Judged {
+interface ValidatedLoad {
   readonly load: LongLoad;
   /** The reasons why the run is invalid, if any. */
   readonly reasons: readonly string[];
 }
 
-async function heavyLoad(
+async function runHeavyLoad(
   label: string,
   journey: DiscoveredJourney,
   context: { k6Path: string; target: Target; signal: AbortSignal },
-): Promise<Judged> {
+): Promise<ValidatedLoad> {
   const progress = progressLine(label);
   const [, , { id: tier, requests }] = TIERS;
   try {

@@ -46,8 +46,8 @@ export async function runSlowNode(options: SlowNodeOptions): Promise<boolean> {
   const ratios: (readonly number[])[] = [];
   let isValid = true;
   for (let run = 1; run <= runs; run += 1) {
-    const healthy = await latencies(options, path);
-    const slow = await withSlow(stack, node, () => latencies(options, path));
+    const healthy = await measureLatencies(options, path);
+    const slow = await withSlowNode(stack, node, () => measureLatencies(options, path));
     isValid &&= healthy.isValid && slow.isValid;
     ratios.push(BOUNDS.map(({ part }) => slow.at(part) / healthy.at(part)));
     const parts = BOUNDS.map(
@@ -57,8 +57,8 @@ export async function runSlowNode(options: SlowNodeOptions): Promise<boolean> {
       `  run ${run} of ${runs}, all nodes healthy, then ${node} slower by ${SLOWER_MS} ms: ${parts.join("; ")}`,
     );
   }
-  const isKept = BOUNDS.map(({ name, ratioMax }, place) => {
-    const ratio = median(ratios.map((each) => each[place] ?? Number.NaN));
+  const withinBounds = BOUNDS.map(({ name, ratioMax }, index) => {
+    const ratio = median(ratios.map((runRatios) => runRatios[index] ?? Number.NaN));
     const verdict = ratio <= ratioMax ? "ok" : "TOO SLOW";
     say(
       `${name} response time: ${verdict}: ${ratio.toFixed(2)} times that with healthy nodes (median of ${runs} runs; at most ${ratioMax})`,
@@ -66,12 +66,12 @@ export async function runSlowNode(options: SlowNodeOptions): Promise<boolean> {
     return ratio <= ratioMax;
   });
   if (!isValid) say("INVALID: at least one run was not valid, so ignore these numbers.");
-  return isValid && isKept.every(Boolean);
+  return isValid && withinBounds.every(Boolean);
 }
 
 const ms = (value: number) => value.toFixed(1);
 
-async function withSlow<Result>(
+async function withSlowNode<Result>(
   stack: StackFile,
   node: string,
   work: () => Promise<Result>,
@@ -85,7 +85,7 @@ async function withSlow<Result>(
   }
 }
 
-async function latencies({ target, journey, signal }: SlowNodeOptions, k6Path: string) {
+async function measureLatencies({ target, journey, signal }: SlowNodeOptions, k6Path: string) {
   const { session } = await runSession({
     k6Path,
     target,

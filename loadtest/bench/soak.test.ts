@@ -1,7 +1,13 @@
 import { describe, it } from "vitest";
 import { TIERS } from "../protocol/tiers.ts";
 import { toColumns } from "../run-file/requests.ts";
-import { GROWTH_MAX_MIB, judgeSteadiness, type LongLoad, PACE_MIN, steadiness } from "./soak.ts";
+import {
+  GROWTH_MAX_MIB,
+  type LongLoad,
+  measureSoakRun,
+  PACE_MIN,
+  summarizeSoakRuns,
+} from "./soak.ts";
 
 const [, , HEAVY] = TIERS;
 
@@ -9,7 +15,7 @@ describe("steadiness", () => {
   const even = longLoad(4);
 
   it("compares the last ten thousand requests with the second ten thousand", ({ expect }) => {
-    expect(steadiness(even).pace).toBeCloseTo(1, 1);
+    expect(measureSoakRun(even).pace).toBeCloseTo(1, 1);
     const slowing = {
       ...even,
       requests: {
@@ -19,7 +25,7 @@ describe("steadiness", () => {
         ),
       },
     };
-    expect(steadiness(slowing).pace).toBeCloseTo(steadiness(even).pace / 2, 2);
+    expect(measureSoakRun(slowing).pace).toBeCloseTo(measureSoakRun(even).pace / 2, 2);
   });
 
   it("compares the memory of the Worker at the end and at the start of the load", ({ expect }) => {
@@ -42,22 +48,22 @@ describe("steadiness", () => {
         ),
       },
     };
-    const { growthMib } = steadiness(growing);
+    const { growthMib } = measureSoakRun(growing);
     expect(growthMib).toBeGreaterThan(40);
     expect(growthMib).toBeLessThan(60);
   });
 
   it("does not pass a Worker whose memory was not sampled", ({ expect }) => {
-    const run = steadiness({ ...even, resources: null });
+    const run = measureSoakRun({ ...even, resources: null });
     expect(run.growthMib).toBeNaN();
-    expect(judgeSteadiness([run]).isSizeKept).toBe(false);
+    expect(summarizeSoakRuns([run]).isSizeKept).toBe(false);
   });
 
   it("is judged by the median of the runs", ({ expect }) => {
     const run = (pace: number, growthMib: number) => ({ pace, growthMib });
-    const kept = judgeSteadiness([run(0.5, 500), run(PACE_MIN, GROWTH_MAX_MIB), run(1, 0)]);
+    const kept = summarizeSoakRuns([run(0.5, 500), run(PACE_MIN, GROWTH_MAX_MIB), run(1, 0)]);
     expect(kept).toMatchObject({ isPaceKept: true, isSizeKept: true, growthWorstMib: 500 });
-    const lost = judgeSteadiness([run(0.8, 49), run(0.85, 60), run(1, 0)]);
+    const lost = summarizeSoakRuns([run(0.8, 49), run(0.85, 60), run(1, 0)]);
     expect(lost).toMatchObject({ isPaceKept: false, isSizeKept: false });
   });
 });

@@ -14,13 +14,13 @@ import type { Requests, Resources } from "../run-file/schema.ts";
 import { median } from "../statistics/quantile.ts";
 import { rssSeries } from "../statistics/resources.ts";
 
-export const STEADY_RUNS = 5;
+export const SOAK_RUNS = 5;
 export const PACE_MIN = 0.9;
 export const GROWTH_MAX_MIB = 48;
-const PART = 10_000;
+const WINDOW_REQUESTS = 10_000;
 const EDGE_MS = 2_000;
 
-export interface SteadyRun {
+export interface SoakRun {
   readonly pace: number;
   readonly growthMib: number;
 }
@@ -34,10 +34,10 @@ export interface LongLoad {
 /**
  * Computes the pace and growth of one run. If the Worker was not sampled, the growth is `NaN`, which fails the check.
  */
-export function steadiness(load: LongLoad): SteadyRun {
+export function measureSoakRun(load: LongLoad): SoakRun {
   const ends = fromColumns(load.requests).map((request) => request.endMs);
-  const second = perSecond(ends, PART, 2 * PART);
-  const last = perSecond(ends, ends.length - PART, ends.length);
+  const second = perSecond(ends, WINDOW_REQUESTS, 2 * WINDOW_REQUESTS);
+  const last = perSecond(ends, ends.length - WINDOW_REQUESTS, ends.length);
   return { pace: last / second, growthMib: growthMib(load, ends.at(-1) ?? 0) };
 }
 
@@ -50,17 +50,17 @@ function perSecond(ends: readonly number[], from: number, to: number): number {
 function growthMib({ resources }: LongLoad, durationMs: number): number {
   if (!resources?.processes.some((series) => series.role === "worker")) return Number.NaN;
   const rssKib = rssSeries(resources, "worker");
-  const meanOf = (fromMs: number, toMs: number) => {
-    const inside = rssKib.filter((_, place) => {
-      const atMs = resources.timesMs[place] ?? -1;
+  const meanMib = (fromMs: number, toMs: number) => {
+    const inside = rssKib.filter((_, index) => {
+      const atMs = resources.timesMs[index] ?? -1;
       return atMs >= fromMs && atMs <= toMs;
     });
     return inside.reduce((sum, kib) => sum + kib, 0) / inside.length / 1_024;
   };
-  return meanOf(durationMs - EDGE_MS, durationMs) - meanOf(0, EDGE_MS);
+  return meanMib(durationMs - EDGE_MS, durationMs) - meanMib(0, EDGE_MS);
 }
 
-export interface SteadyVerdict {
+export interface SoakSummary {
   readonly pace: number;
   readonly growthMib: number;
   readonly growthWorstMib: number;
@@ -68,7 +68,7 @@ export interface SteadyVerdict {
   readonly isSizeKept: boolean;
 }
 
-export function judgeSteadiness(runs: readonly SteadyRun[]): SteadyVerdict {
+export function summarizeSoakRuns(runs: readonly SoakRun[]): SoakSummary {
   const pace = median(runs.map((run) => run.pace));
   const growthMib = median(runs.map((run) => run.growthMib));
   return {

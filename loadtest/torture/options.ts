@@ -13,7 +13,7 @@ import { allRedis, topology } from "../../local/supervisor/topology.ts";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { OptionError } from "../plan/options.ts";
 import { FAULT_KINDS, FAULTS, type FaultKind } from "./faults/schedule.ts";
-import { KNOWN_PATTERNS, subjectOf } from "./testable-patterns.ts";
+import { getProfile, KNOWN_PATTERNS } from "./testable-patterns.ts";
 
 const COMMAND = {
   usage: commandText("torture"),
@@ -102,9 +102,9 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
   const { pattern, minutes, seconds, seed, clients, json, data } = options;
   if (pattern === null)
     throw new OptionError(`--pattern is missing. Choose one: ${KNOWN_PATTERNS.join(", ")}.`);
-  if (!isOfAnotherWorker(pattern, data))
+  if (!mayBeCustomPattern(pattern, data))
     choose("Torture has no test for the pattern", pattern, KNOWN_PATTERNS);
-  const subject = subjectOf(pattern);
+  const subject = getProfile(pattern);
   if (clients < 1 || clients > CLIENTS_MAX) {
     throw new OptionError(`--clients must be between 1 and ${CLIENTS_MAX}, not ${clients}.`);
   }
@@ -118,11 +118,11 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
     kinds:
       options.faults === null
         ? subject.kinds
-        : named(options.faults).map((name) => choose("There is no fault", name, FAULT_KINDS)),
+        : splitList(options.faults).map((name) => choose("There is no fault", name, FAULT_KINDS)),
     targets:
       options.nodes === null
         ? subject.targets
-        : named(options.nodes).map((name) => choose("There is no node", name, NODES)),
+        : splitList(options.nodes).map((name) => choose("There is no node", name, NODES)),
     atOnce: options["at-once"],
     lastsMs: options.lasts,
     quietMs: options.quiet,
@@ -132,7 +132,7 @@ export function readTortureOptions(argv?: readonly string[]): TortureOptions {
   };
 }
 
-const named = (list: string) => list.split(",").filter((name) => name !== "");
+const splitList = (list: string) => list.split(",").filter((name) => name !== "");
 
 const NODES = allRedis(topology(0, false)).map(({ id }) => id);
 const FUNCTIONS = join(import.meta.dirname, "..", "..", "functions");
@@ -141,7 +141,7 @@ const FUNCTIONS = join(import.meta.dirname, "..", "..", "functions");
  * Whether the name may be a custom pattern, added to this checkout or served by the running stack. Such a pattern is
  * tested with the default settings.
  */
-function isOfAnotherWorker(pattern: string, data: string | null): boolean {
+function mayBeCustomPattern(pattern: string, data: string | null): boolean {
   if (PATTERNS.some(({ id }) => id === pattern)) return false;
   return data !== null || existsSync(join(FUNCTIONS, pattern));
 }
@@ -150,7 +150,7 @@ function isOfAnotherWorker(pattern: string, data: string | null): boolean {
  * Returns `name` if it is one of `names`. Otherwise throws an `OptionError` whose message starts with `errorPrefix`.
  */
 function choose<Name extends string>(
-  otherwise: string,
+  errorPrefix: string,
   name: string,
   names: readonly Name[],
 ): Name {
@@ -158,5 +158,5 @@ function choose<Name extends string>(
   if (found !== undefined) return found;
   const near = nearest(name, names);
   const hint = near === null ? "" : ` Did you mean ${near}?`;
-  throw new OptionError(`${otherwise} "${name}".${hint} Choose from: ${names.join(", ")}.`);
+  throw new OptionError(`${errorPrefix} "${name}".${hint} Choose from: ${names.join(", ")}.`);
 }

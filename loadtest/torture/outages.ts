@@ -11,7 +11,7 @@ import { PATTERNS } from "../../shared/patterns.ts";
 import { type Outage, outageSchema } from "../run-file/schema.ts";
 import { currentCommit } from "../runner/machine-info.ts";
 import { losesNode } from "./faults/schedule.ts";
-import { type TortureReport, verdictLine } from "./report.ts";
+import { summaryLine, type TortureReport } from "./report.ts";
 
 const fileSchema = z.strictObject({
   ...outageSchema.shape,
@@ -37,7 +37,7 @@ export function writeOutage(dir: string, report: TortureReport, measuredAt: Date
     faults: lost.length,
     measuredAt: measuredAt.toISOString(),
     commit: currentCommit(),
-    verdict: verdictLine(report),
+    verdict: summaryLine(report),
   };
   const path = join(dir, `torture-${pattern}.json`);
   mkdirSync(dir, { recursive: true });

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import type { StackFile } from "../../local/stack-file.ts";
-import type { Meaning } from "./clients/http-mapping.ts";
+import type { CallOutcome } from "./clients/http-mapping.ts";
 import { FaultLog } from "./faults/fault-log.ts";
-import { progressText, reportOf, reportText, violationPage } from "./report.ts";
+import { buildReport, progressText, reportText, violationPage } from "./report.ts";
 import type { TortureRun } from "./run-torture.ts";
 import { Tally } from "./run-totals.ts";
 
@@ -14,7 +14,7 @@ function runOf(
   let now = 0;
   const tally = new Tally(0);
   const faults = new FaultLog(tally.availability, () => now);
-  const write = (startedAt: number, meaning: Meaning) =>
+  const write = (startedAt: number, meaning: CallOutcome) =>
     tally.settled({
       key: { name: "k", use: "plain" },
       call: { kind: "write", value: "a" },
@@ -59,7 +59,7 @@ describe("the report of a run", () => {
     expect,
   }) => {
     const run = runOf((tally) => tally.judged({ kind: "right" }, 40));
-    const text = reportText(reportOf(run));
+    const text = reportText(buildReport(run));
     expect(text).toContain("coordinator-ring: kept its promise through 1 faults in 60 s");
     expect(text).toMatch(/ 2 {2}write done\n/);
     expect(text).toMatch(/ 1 {2}write not applied: no_leader\n/);
@@ -80,7 +80,7 @@ describe("the report of a run", () => {
     tally.availability.settled(lease);
     faults.close();
     const ofLocks = { ...settings, pattern: "distributed-lock" };
-    const text = reportText(reportOf({ ...run, tally, faults, settings: ofLocks }));
+    const text = reportText(buildReport({ ...run, tally, faults, settings: ofLocks }));
     expect(text).toContain("calls on 0 locks; 0 locks acquired once more at the end\n");
     expect(text).toContain("  longest time without a lease   9.0 s\n");
   });
@@ -107,7 +107,7 @@ describe("the report of a run", () => {
         2,
       ),
     );
-    const report = reportOf(run);
+    const report = buildReport(run);
     const [violation] = report.violations;
     expect(violation && violationPage(violation)).toContain("write &quot;a&quot; if absent");
     const text = reportText(report);
@@ -130,12 +130,12 @@ describe("the report of a run", () => {
       },
     ],
   ])("does not count as a pass with %s", ([failure, fill], { expect }) => {
-    expect(reportOf(runOf(fill)).failures).toEqual([failure]);
+    expect(buildReport(runOf(fill)).failures).toEqual([failure]);
   });
 
   it("does not count as a pass if the pattern did not recover from a fault", ({ expect }) => {
     const run = runOf(() => undefined, new AbortController().signal, false);
-    expect(reportOf(run).failures).toEqual([
+    expect(buildReport(run).failures).toEqual([
       "the pattern did not recover from the last fault in time",
     ]);
   });
@@ -144,11 +144,11 @@ describe("the report of a run", () => {
     const run = runOf(() => undefined);
     const tally = new Tally(0);
     tally.judged({ kind: "right" }, 40);
-    expect(reportOf({ ...run, tally }).failures).toEqual(["no write or lock request succeeded"]);
+    expect(buildReport({ ...run, tally }).failures).toEqual(["no write or lock request succeeded"]);
   });
 
   it("does not count as a pass if it was stopped", ({ expect }) => {
-    expect(reportOf(runOf(() => undefined, AbortSignal.abort())).failures).toEqual([
+    expect(buildReport(runOf(() => undefined, AbortSignal.abort())).failures).toEqual([
       "the run was stopped",
     ]);
   });

@@ -5,12 +5,12 @@
 import { commandText } from "../../local/command/install-location.ts";
 import { withArguments } from "../../local/command/suggest-command.ts";
 import { timelinePage } from "../../shared/histories/timeline.ts";
-import type { Conviction, Violation } from "./checks/check-key.ts";
+import type { KeyViolation, Violation } from "./checks/check-key.ts";
 import type { LoggedFault } from "./faults/fault-log.ts";
-import { FAULTS, isOfNode } from "./faults/schedule.ts";
-import { asked, told } from "./format-calls.ts";
+import { affectsOneNode, FAULTS } from "./faults/schedule.ts";
+import { formatCall, formatResponse } from "./format-calls.ts";
 import type { TortureRun } from "./run-torture.ts";
-import { subjectOf } from "./testable-patterns.ts";
+import { getProfile } from "./testable-patterns.ts";
 
 export interface TortureReport {
   readonly pattern: string;
@@ -35,19 +35,19 @@ export interface TortureReport {
     readonly oneKey: number | null;
   };
   readonly faults: readonly LoggedFault[];
-  readonly violations: readonly Conviction[];
-  readonly lost: readonly Conviction[];
+  readonly violations: readonly KeyViolation[];
+  readonly lost: readonly KeyViolation[];
   readonly breaches: readonly string[];
 }
 
-export function reportOf(run: TortureRun): TortureReport {
+export function buildReport(run: TortureRun): TortureReport {
   const { settings, tally, faults, durationMs } = run;
   const { keysJudged, callsJudged, keysUndecided, keysReadBack, keysUnread } = tally;
   const { gapMs, waitMs } = faults.longest;
   return {
     pattern: settings.pattern,
-    failures: failuresOf(run),
-    command: commandOf(run),
+    failures: listFailures(run),
+    command: buildCommand(run),
     seed: settings.seed,
     clients: settings.clients,
     durationMs,
@@ -67,7 +67,7 @@ export function reportOf(run: TortureRun): TortureReport {
   };
 }
 
-function failuresOf({ settings, tally, faults }: TortureRun): readonly string[] {
+function listFailures({ settings, tally, faults }: TortureRun): readonly string[] {
   const counted: readonly (readonly [string, number])[] = [
     ["keys with contradictory responses", tally.violations.length],
     ["keys that lost an acknowledged write", tally.lost.length],
@@ -85,7 +85,7 @@ function failuresOf({ settings, tally, faults }: TortureRun): readonly string[] 
   return failures;
 }
 
-function commandOf({ settings }: TortureRun): string {
+function buildCommand({ settings }: TortureRun): string {
   const { pattern, seed, clients, durationMs, kinds, targets, quietMs, lastsMs } = settings;
   const options = {
     pattern,
@@ -108,9 +108,9 @@ function commandOf({ settings }: TortureRun): string {
 /** Formats the report: the overall result, then the evidence, then the run's statistics. */
 export function reportText(report: TortureReport): string {
   const lines = [
-    verdictLine(report),
+    summaryLine(report),
     ...evidenceLines(report),
-    ...judgedLines(report),
+    ...coverageLines(report),
     "",
     ...Object.entries(report.calls).map(
       ([name, times]) => `  ${count(times).padStart(9)}  ${name}`,
@@ -123,7 +123,7 @@ export function reportText(report: TortureReport): string {
   return lines.join("\n");
 }
 
-export function verdictLine({ pattern, failures, ...report }: TortureReport): string {
+export function summaryLine({ pattern, failures, ...report }: TortureReport): string {
   if (failures.length === 0) {
     return `${pattern}: kept its promise through ${report.faults.length} faults in ${duration(report.durationMs)}`;
   }
@@ -142,10 +142,10 @@ function evidenceLines({ violations, lost, breaches }: TortureReport): readonly 
   ];
 }
 
-function judgedLines({ pattern, keys, longestWithoutWriteMs }: TortureReport): readonly string[] {
+function coverageLines({ pattern, keys, longestWithoutWriteMs }: TortureReport): readonly string[] {
   const { anyKey, oneKey } = longestWithoutWriteMs;
   const [calls, judged, readBack] = [keys.callsJudged, keys.judged, keys.readBack].map(count);
-  if (subjectOf(pattern).hasLocks) {
+  if (getProfile(pattern).hasLocks) {
     return [
       `  checked                        ${calls} calls on ${judged} locks; ${readBack} locks acquired once more at the end`,
       `  longest time without a lease   ${ms(anyKey)}`,
@@ -164,11 +164,11 @@ function faultLines(faults: readonly LoggedFault[]): readonly string[] {
   if (faults.length === 0) return ["  no faults"];
   const rows = faults.map((fault) => {
     const { kind, target, beganAt, endedAt, mendedAt, gapMs, waitMs, lastsMs } = fault;
-    const whom = isOfNode(kind) ? `${target}: ` : "";
-    const howLong = lastsMs === 0 ? "" : ` (${ms(lastsMs)})`;
-    const mended = mendedAt === null || endedAt === null ? "-" : ms(mendedAt - endedAt);
-    const what = `${whom}${FAULTS[kind].meaning}${howLong}`;
-    return [clockTime(beganAt), ms(gapMs), ms(waitMs), mended, what];
+    const node = affectsOneNode(kind) ? `${target}: ` : "";
+    const durationText = lastsMs === 0 ? "" : ` (${ms(lastsMs)})`;
+    const recovery = mendedAt === null || endedAt === null ? "-" : ms(mendedAt - endedAt);
+    const what = `${node}${FAULTS[kind].meaning}${durationText}`;
+    return [clockTime(beganAt), ms(gapMs), ms(waitMs), recovery, what];
   });
   const table = [["at", "no write", "one key", "recovery", "fault"], ...rows].map((row) =>
     row.map((cell, column) => (column === 4 ? ` ${cell}` : cell.padStart(9))).join(" "),
@@ -186,15 +186,19 @@ const FAULT_LEGEND = [
 function violationText({ key, reason, operations }: Violation): string {
   const lines = operations.map(({ client, call, startedAt, ended }) => {
     const until = ended === null ? "?" : at(ended.at);
-    const answer = ended === null ? "outcome unknown" : told(ended.answer);
-    return `    ${at(startedAt).padStart(12)} to ${until.padStart(12)}  ${client.padEnd(10)} ${asked(call)}: ${answer}`;
+    const answer = ended === null ? "outcome unknown" : formatResponse(ended.answer);
+    return `    ${at(startedAt).padStart(12)} to ${until.padStart(12)}  ${client.padEnd(10)} ${formatCall(call)}: ${answer}`;
   });
   return [`  key ${key}: ${reason}`, ...lines].join("\n");
 }
 
 /** Shows the violation as an HTML page, together with the other calls on the key at that time. */
-export const violationPage = (violation: Conviction): string =>
-  timelinePage(violation, violation.history, { call: asked, answer: told, unit: "ms" });
+export const violationPage = (violation: KeyViolation): string =>
+  timelinePage(violation, violation.history, {
+    call: formatCall,
+    answer: formatResponse,
+    unit: "ms",
+  });
 
 const at = (time: number): string => `${time.toFixed(2)} ms`;
 const count = (value: number): string => value.toLocaleString("en-US");

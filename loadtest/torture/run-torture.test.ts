@@ -8,9 +8,9 @@ import { prepareDataDir } from "../../local/testing/prepared-data.ts";
 import { callControl } from "../../local/testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../../local/testing/started-stack.ts";
 import { FAULT_KINDS, type FaultKind, losesData } from "./faults/schedule.ts";
-import { reportOf } from "./report.ts";
+import { buildReport } from "./report.ts";
 import { runTorture, type TortureSettings } from "./run-torture.ts";
-import { subjectOf } from "./testable-patterns.ts";
+import { getProfile } from "./testable-patterns.ts";
 
 const dataDir = mkdtempSync(join(tmpdir(), "torture-"));
 const program = join(import.meta.dirname, "test", "one-node-stack.ts");
@@ -27,7 +27,7 @@ afterAll(async () => {
 });
 
 const run = async (settings: Partial<TortureSettings> & { readonly pattern: string }) =>
-  reportOf(
+  buildReport(
     await runTorture({
       seed: 1,
       clients: 6,
@@ -105,7 +105,7 @@ describe("a run", () => {
   for (const [pattern, kinds] of PATTERNS) {
     const test = AT_ONCE.includes(pattern) ? it.concurrent : it;
     test(`passes ${pattern} while its nodes fail`, async ({ expect }) => {
-      const { targets } = subjectOf(pattern);
+      const { targets } = getProfile(pattern);
       const report = await run({
         pattern,
         kinds,

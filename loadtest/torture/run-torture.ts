@@ -6,7 +6,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { StackFile } from "../../local/stack-file.ts";
-import { meaningOf, requestOf } from "./clients/http-mapping.ts";
+import { buildRequest, interpretResponse } from "./clients/http-mapping.ts";
 import { KeyClient, type KeyService } from "./clients/key-client.ts";
 import { runLockTraffic } from "./clients/lock-traffic.ts";
 import { runTraffic } from "./clients/traffic.ts";
@@ -14,7 +14,7 @@ import { FaultLog } from "./faults/fault-log.ts";
 import { runNemesis } from "./faults/nemesis.ts";
 import { faultRounds, type ScheduleSettings } from "./faults/schedule.ts";
 import { Tally } from "./run-totals.ts";
-import { isWhole, KNOWN_PATTERNS, subjectOf } from "./testable-patterns.ts";
+import { getProfile, hasRecovered, KNOWN_PATTERNS } from "./testable-patterns.ts";
 
 export interface TortureSettings extends ScheduleSettings {
   readonly pattern: string;
@@ -56,12 +56,12 @@ const READ_WITHIN_MS = 60_000;
 export async function runTorture(settings: TortureSettings): Promise<TortureRun> {
   const { pattern, seed, clients, stack, signal, progress } = settings;
   const { isolates, key: apiKey } = stack();
-  const { readQuery, hasSessions, hasLocks, canExpire } = subjectOf(pattern);
+  const { readQuery, hasSessions, hasLocks, canExpire } = getProfile(pattern);
   const services = isolates.map(
     (url): KeyService => ({ url, apiKey, pattern, readQuery, hasSessions }),
   );
   const keyPrefix = `${seed}-${Date.now().toString(36)}`;
-  if (!hasLocks) for (const service of services) await untilServed(service, keyPrefix, signal);
+  if (!hasLocks) for (const service of services) await waitUntilServing(service, keyPrefix, signal);
 
   const startedAt = performance.now();
   const clock = () => performance.now() - startedAt;
@@ -81,7 +81,7 @@ export async function runTorture(settings: TortureSettings): Promise<TortureRun>
     stop,
     log: faults,
     rounds: faultRounds(settings),
-    isWhole: () => isWhole(stack(), pattern),
+    isWhole: () => hasRecovered(stack(), pattern),
   }).finally(() => over.abort());
   const calling = { clients, seed, clock, tally, stop };
   const leaving = { giveUp: AbortSignal.any([signal, giveUp.signal]) };
@@ -103,24 +103,28 @@ export async function runTorture(settings: TortureSettings): Promise<TortureRun>
 }
 
 /** Waits until a read succeeds, because the pattern may have to initialize first. */
-async function untilServed(service: KeyService, key: string, signal: AbortSignal): Promise<void> {
+async function waitUntilServing(
+  service: KeyService,
+  key: string,
+  signal: AbortSignal,
+): Promise<void> {
   const client = new KeyClient(service);
   const call = { kind: "read" } as const;
   const deadlineMs = 2_000;
   const untilMs = performance.now() + READY_WITHIN_MS;
   try {
     for (;;) {
-      const reply = await client.send(
+      const response = await client.send(
         key,
-        requestOf(call, { deadlineMs, idempotencyKey: null }),
+        buildRequest(call, { deadlineMs, idempotencyKey: null }),
         deadlineMs,
       );
-      const said = typeof reply === "string" ? reply : meaningOf(call, reply);
-      if (typeof said !== "string" && said.kind === "answered") return;
-      const isHopeless = typeof said !== "string" && said.kind === "breach";
-      if (isHopeless || signal.aborted || performance.now() > untilMs) {
+      const outcome = typeof response === "string" ? response : interpretResponse(call, response);
+      if (typeof outcome !== "string" && outcome.kind === "answered") return;
+      const isFatal = typeof outcome !== "string" && outcome.kind === "breach";
+      if (isFatal || signal.aborted || performance.now() > untilMs) {
         throw new PatternError(
-          `"${service.pattern}" failed to read a key on this stack: ${JSON.stringify(said)}. Choose one of these patterns: ${KNOWN_PATTERNS.join(", ")}.`,
+          `"${service.pattern}" failed to read a key on this stack: ${JSON.stringify(outcome)}. Choose one of these patterns: ${KNOWN_PATTERNS.join(", ")}.`,
         );
       }
       await sleep(READY_POLL_MS);

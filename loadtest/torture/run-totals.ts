@@ -1,8 +1,8 @@
 /** @module The results of a run so far: counts, the first violations, and the longest waits of writes. */
 import type { KeyValueCall } from "../../shared/histories/register-model.ts";
 import { Availability } from "./checks/availability.ts";
-import type { Conviction, KeyVerdict } from "./checks/check-key.ts";
-import type { Meaning } from "./clients/http-mapping.ts";
+import type { KeyCheckResult, KeyViolation } from "./checks/check-key.ts";
+import type { CallOutcome } from "./clients/http-mapping.ts";
 import type { LiveKey } from "./clients/live-key.ts";
 
 export interface SettledCall {
@@ -10,20 +10,20 @@ export interface SettledCall {
   readonly call: KeyValueCall;
   readonly startedAt: number;
   readonly endedAt: number;
-  readonly meaning: Meaning;
+  readonly meaning: CallOutcome;
 }
 
 /** Maximum number of contract violations that the report shows. All of them are counted. */
-const BREACHES_KEPT = 10;
+const BREACHES_SHOWN = 10;
 
 export class Tally {
   readonly availability: Availability;
   /** Counts by call and outcome: `write done`, `write unknown: ambiguous`. */
   readonly calls = new Map<string, number>();
   readonly breaches: string[] = [];
-  readonly violations: Conviction[] = [];
+  readonly violations: KeyViolation[] = [];
   /** Keys that had lost an acknowledged write when they were read at the end of the run. */
-  readonly lost: Conviction[] = [];
+  readonly lost: KeyViolation[] = [];
   breachCount = 0;
   callCount = 0;
   keysJudged = 0;
@@ -38,7 +38,8 @@ export class Tally {
   }
 
   settled({ key, call, startedAt, endedAt, meaning }: SettledCall): void {
-    const outcome = "code" in meaning ? `${meaning.kind}: ${meaning.code}` : outcomeOf(meaning);
+    const outcome =
+      "code" in meaning ? `${meaning.kind}: ${meaning.code}` : describeOutcome(meaning);
     const name = `${call.kind} ${outcome}`;
     this.calls.set(name, (this.calls.get(name) ?? 0) + 1);
     this.callCount += 1;
@@ -55,21 +56,21 @@ export class Tally {
 
   breach(detail: string): void {
     this.breachCount += 1;
-    if (this.breaches.length < BREACHES_KEPT) this.breaches.push(detail);
+    if (this.breaches.length < BREACHES_SHOWN) this.breaches.push(detail);
   }
 
-  judged(verdict: KeyVerdict, calls: number): void {
+  judged(result: KeyCheckResult, calls: number): void {
     this.keysJudged += 1;
     this.callsJudged += calls;
-    if (verdict.kind === "undecided") this.keysUndecided += 1;
-    if (verdict.kind === "violation") this.violations.push(verdict);
+    if (result.kind === "undecided") this.keysUndecided += 1;
+    if (result.kind === "violation") this.violations.push(result);
   }
 
   /** Records the check result of a key that was read once more at the end of the run. */
-  readBack(verdict: KeyVerdict): void {
+  readBack(result: KeyCheckResult): void {
     this.keysReadBack += 1;
-    if (verdict.kind === "undecided") this.keysUndecided += 1;
-    if (verdict.kind === "violation") this.lost.push(verdict);
+    if (result.kind === "undecided") this.keysUndecided += 1;
+    if (result.kind === "violation") this.lost.push(result);
   }
 
   get isWrong(): boolean {
@@ -77,6 +78,6 @@ export class Tally {
   }
 }
 
-function outcomeOf(meaning: Exclude<Meaning, { readonly code: string }>): string {
+function describeOutcome(meaning: Exclude<CallOutcome, { readonly code: string }>): string {
   return meaning.kind === "answered" ? meaning.answer.kind : meaning.kind;
 }

@@ -4,7 +4,7 @@
  */
 import { FAULT_KINDS, type FaultKind, losesNode } from "./faults/schedule.ts";
 
-interface Subject {
+interface PatternProfile {
   /** Query string that makes a read linearizable. */
   readonly readQuery: string;
   /** Reads without `readQuery` guarantee read-your-writes and monotonic reads to each client (`Kv-Session`). */
@@ -23,12 +23,12 @@ interface Subject {
 type StatusBody = Readonly<Record<string, unknown>>;
 type Nodes = readonly StatusBody[];
 
-const nodesOf = (body: StatusBody): Nodes => (body["nodes"] ?? []) as Nodes;
+const getNodes = (body: StatusBody): Nodes => (body["nodes"] ?? []) as Nodes;
 
 const RESHARDING: readonly FaultKind[] = ["join", "leave", "undo"];
 
 /** The default: one node at a time may fail in any way and lose its data. */
-const ANY: Subject = {
+const DEFAULT_PROFILE: PatternProfile = {
   readQuery: "",
   hasSessions: false,
   hasLocks: false,
@@ -39,12 +39,12 @@ const ANY: Subject = {
   isWhole: () => true,
 };
 
-const SUBJECTS: Readonly<Record<string, Partial<Subject>>> = {
+const PROFILES: Readonly<Record<string, Partial<PatternProfile>>> = {
   "coordinator-ring": {
     canExpire: true,
     progressPath: "/ring",
     isWhole: (body) =>
-      body["copying"] === 0 && nodesOf(body).every(({ state }) => state === "alive"),
+      body["copying"] === 0 && getNodes(body).every(({ state }) => state === "alive"),
   },
   "quorum-consistency": {
     canExpire: true,
@@ -69,30 +69,33 @@ const SUBJECTS: Readonly<Record<string, Partial<Subject>>> = {
   },
 };
 
-export const KNOWN_PATTERNS: readonly string[] = Object.keys(SUBJECTS);
+export const KNOWN_PATTERNS: readonly string[] = Object.keys(PROFILES);
 
-export const subjectOf = (pattern: string): Subject => ({ ...ANY, ...SUBJECTS[pattern] });
+export const getProfile = (pattern: string): PatternProfile => ({
+  ...DEFAULT_PROFILE,
+  ...PROFILES[pattern],
+});
 
 /**
  * Whether the pattern could survive the loss of another node. For a pattern without a progress endpoint, whether the
  * Worker responds.
  */
-export async function isWhole(
+export async function hasRecovered(
   { url, key }: { readonly url: string; readonly key: string },
   pattern: string,
 ): Promise<boolean> {
-  const subject = subjectOf(pattern);
-  const { progressPath } = subject;
+  const profile = getProfile(pattern);
+  const { progressPath } = profile;
   const path = progressPath === null ? "/health/live" : `/${pattern}${progressPath}`;
   try {
     const response = await fetch(`${url}${path}`, {
       headers: { authorization: `Bearer ${key}` },
-      signal: AbortSignal.timeout(ANSWER_WITHIN_MS),
+      signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
     });
-    return subject.isWhole((await response.json()) as StatusBody);
+    return profile.isWhole((await response.json()) as StatusBody);
   } catch {
     return false;
   }
 }
 
-const ANSWER_WITHIN_MS = 3_000;
+const RESPONSE_TIMEOUT_MS = 3_000;

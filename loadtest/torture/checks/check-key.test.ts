@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
-import { judgeKey, type KeyHistory, type KeyOperation } from "./check-key.ts";
-import { epilogueOf } from "./final-read.ts";
+import { checkKey, type KeyHistory, type KeyOperation } from "./check-key.ts";
+import { reduceHistory } from "./final-read.ts";
 
 /** Calls that follow each other. Each takes one unit of time. */
 function history(
@@ -44,8 +44,8 @@ const stale = [
 
 describe("the verdict on a key", () => {
   it.for([true, false])("finds a stale read (plain key: %s)", (isPlain, { expect }) => {
-    expect(judgeKey(history(stale.slice(0, 2), {}, isPlain))).toEqual({ kind: "right" });
-    const verdict = judgeKey(history(stale, {}, isPlain));
+    expect(checkKey(history(stale.slice(0, 2), {}, isPlain))).toEqual({ kind: "right" });
+    const verdict = checkKey(history(stale, {}, isPlain));
     expect(verdict).toMatchObject({ kind: "violation", key: "k" });
     expect(verdict.kind === "violation" && verdict.operations).toEqual(history(stale).operations);
   });
@@ -61,7 +61,7 @@ describe("the verdict on a key", () => {
       [swap("b"), done("2")],
       [swap("c"), done("3")],
     ] as const;
-    expect(judgeKey(history(calls)).kind).toBe("violation");
+    expect(checkKey(history(calls)).kind).toBe("violation");
   });
 
   it("finds a version with two values, and a write with two versions", ({ expect }) => {
@@ -69,14 +69,14 @@ describe("the verdict on a key", () => {
       [write("a"), done("1")],
       [read, found("a", "2")],
     ] as const;
-    expect(judgeKey(history(named, {}, true))).toMatchObject({
+    expect(checkKey(history(named, {}, true))).toMatchObject({
       reason: 'the write of "a" was reported with two different versions',
     });
     const twice = [
       [write("a"), done("1")],
       [write("b"), done("1")],
     ] as const;
-    expect(judgeKey(history(twice, {}, true))).toMatchObject({
+    expect(checkKey(history(twice, {}, true))).toMatchObject({
       reason: 'version "1" was reported for two different values',
     });
   });
@@ -88,7 +88,7 @@ describe("the verdict on a key", () => {
     ]);
     const [denied, ...operations] = whole.operations;
     if (denied === undefined) throw new Error("there are two calls");
-    expect(judgeKey({ ...whole, operations, denied: new Map([["a", denied]]) })).toMatchObject({
+    expect(checkKey({ ...whole, operations, denied: new Map([["a", denied]]) })).toMatchObject({
       reason: '"a" was read, although its write had returned outcome not_applied',
       operations: whole.operations,
     });
@@ -112,7 +112,7 @@ describe("the verdict on a key", () => {
       startedAt: 10,
       ended: { at: 11, answer: value === null ? nothing : found(value, value === "a" ? "1" : "2") },
     });
-    const judged = (...sessionReads: KeyOperation[]) => judgeKey({ ...whole, sessionReads }).kind;
+    const judged = (...sessionReads: KeyOperation[]) => checkKey({ ...whole, sessionReads }).kind;
     expect(judged(readBy("client 0", "a"), readBy("other", "a"))).toBe("right");
     expect(judged(readBy("client 1", "a"))).toBe("violation");
     expect(judged(readBy("client 1", null))).toBe("violation");
@@ -128,7 +128,7 @@ describe("the verdict on a key", () => {
     const judged = (value: string, version: string) => {
       const ended = { at: 11, answer: found(value, version) };
       const seen = { client: "other", key: "k", call: read, startedAt: 10, ended };
-      return judgeKey({ ...whole, denied: new Map([["b", denied]]), sessionReads: [seen] });
+      return checkKey({ ...whole, denied: new Map([["b", denied]]), sessionReads: [seen] });
     };
     expect(judged("a", "1").kind).toBe("right");
     expect(judged("b", "2")).toMatchObject({ reason: expect.stringContaining("not_applied") });
@@ -149,9 +149,9 @@ describe("the verdict on a key", () => {
   it("allows a write of unknown outcome to take effect late, unless a later write ended it", ({
     expect,
   }) => {
-    expect(judgeKey(history(reappearing)).kind).toBe("right");
-    expect(judgeKey(history(reappearing, { a: 3 })).kind).toBe("right");
-    const verdict = judgeKey(history(reappearing, { a: 1 }));
+    expect(checkKey(history(reappearing)).kind).toBe("right");
+    expect(checkKey(history(reappearing, { a: 3 })).kind).toBe("right");
+    const verdict = checkKey(history(reappearing, { a: 1 }));
     expect(verdict).toMatchObject({ kind: "violation", operations: { length: 3 } });
   });
 });
@@ -166,10 +166,10 @@ describe("a value that expires", () => {
   };
 
   it("is there until its end, and not later", ({ expect }) => {
-    expect(judgeKey(showing(10, found("a", "1"))).kind).toBe("right");
-    expect(judgeKey(showing(10, nothing)).kind).toBe("violation");
-    expect(judgeKey(showing(50, nothing)).kind).toBe("right");
-    expect(judgeKey(showing(50, found("a", "1")))).toMatchObject({
+    expect(checkKey(showing(10, found("a", "1"))).kind).toBe("right");
+    expect(checkKey(showing(10, nothing)).kind).toBe("violation");
+    expect(checkKey(showing(50, nothing)).kind).toBe("right");
+    expect(checkKey(showing(50, found("a", "1")))).toMatchObject({
       reason: expect.stringContaining("expired"),
     });
   });
@@ -177,10 +177,10 @@ describe("a value that expires", () => {
   it("may be gone at the end of a run, although the read before still showed it", ({ expect }) => {
     const whole = showing(10, found("a", "1"));
     const last = whole.operations[1] as KeyOperation;
-    const kept = epilogueOf(whole, last);
+    const kept = reduceHistory(whole, last);
     const readAgain = (answer: KeyValueAnswer) => {
       const again = { ...last, startedAt: 100, ended: { at: 101, answer } };
-      return judgeKey({ ...kept, operations: [...kept.operations, again] }).kind;
+      return checkKey({ ...kept, operations: [...kept.operations, again] }).kind;
     };
     expect([readAgain(nothing), readAgain(found("a", "1"))]).toEqual(["right", "violation"]);
   });
@@ -189,9 +189,9 @@ describe("a value that expires", () => {
 describe("the reduced history of a key", () => {
   const readBack = (whole: KeyHistory, answer: KeyValueAnswer) => {
     const last = whole.operations.at(-1) as KeyOperation;
-    const kept = epilogueOf(whole, last);
+    const kept = reduceHistory(whole, last);
     const again: KeyOperation = { ...last, startedAt: 100, ended: { at: 101, answer } };
-    return judgeKey({ ...kept, operations: [...kept.operations, again] }).kind;
+    return checkKey({ ...kept, operations: [...kept.operations, again] }).kind;
   };
 
   it("shows at the end whether an acknowledged write is lost", ({ expect }) => {

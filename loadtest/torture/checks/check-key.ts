@@ -44,78 +44,82 @@ export interface Violation {
   readonly reason: string;
 }
 
-export interface Conviction extends Violation {
+export interface KeyViolation extends Violation {
   readonly kind: "violation";
   /** Every call on the key. */
   readonly history: readonly KeyOperation[];
 }
 
-export type KeyVerdict = { readonly kind: "right" } | { readonly kind: "undecided" } | Conviction;
+export type KeyCheckResult =
+  | { readonly kind: "right" }
+  | { readonly kind: "undecided" }
+  | KeyViolation;
 
 /** Step limit of the linearizability search for one key, about a second of work. */
 const STEPS_MAX = 1_000_000;
 /** All nodes and clients share one clock, so this tolerance only covers rounding. */
-const CLOCKS_APART_MS = 10;
+const CLOCK_TOLERANCE_MS = 10;
 
-export function judgeKey(history: KeyHistory): KeyVerdict {
+export function checkKey(history: KeyHistory): KeyCheckResult {
   const { operations, sessionReads, denied, settledAt, isPlain } = history;
   const all = [...operations, ...sessionReads];
   const found =
-    readNotApplied(all, denied) ??
-    sharedVersion(all) ??
-    reappeared(operations, settledAt) ??
-    wentBack(operations, sessionReads) ??
-    overdue(operations);
+    findReadOfUnappliedWrite(all, denied) ??
+    findVersionConflict(all) ??
+    findLateWrite(operations, settledAt) ??
+    findNonMonotonicRead(operations, sessionReads) ??
+    findExpiredRead(operations);
   if (found !== null) return { kind: "violation", ...found, history: operations };
-  const withEnds = withExpiries(operations, CLOCKS_APART_MS);
-  const verdict = isPlain
-    ? checkRegister(operations.map(plain))
-    : checkLinearizable(registerModel, withEnds, { stepsMax: STEPS_MAX });
-  if (verdict.kind === "linearizable") return { kind: "right" };
-  if (verdict.kind === "undecided") return { kind: "undecided" };
-  const { key, reason } = verdict;
-  const shown = new Set(verdict.operations.map(identityOf));
+  const withExpiryEvents = withExpiries(operations, CLOCK_TOLERANCE_MS);
+  const result = isPlain
+    ? checkRegister(operations.map(toRegisterOperation))
+    : checkLinearizable(registerModel, withExpiryEvents, { stepsMax: STEPS_MAX });
+  if (result.kind === "linearizable") return { kind: "right" };
+  if (result.kind === "undecided") return { kind: "undecided" };
+  const { key, reason } = result;
+  const shown = new Set(result.operations.map(getOperationId));
   return {
     kind: "violation",
     key,
     reason,
-    history: withEnds,
-    operations: withEnds.filter((one) => shown.has(identityOf(one))),
+    history: withExpiryEvents,
+    operations: withExpiryEvents.filter((one) => shown.has(getOperationId(one))),
   };
 }
 
-const identityOf = ({ client, startedAt }: Pick<KeyOperation, "client" | "startedAt">) =>
+const getOperationId = ({ client, startedAt }: Pick<KeyOperation, "client" | "startedAt">) =>
   `${client} ${startedAt}`;
 
-function plain({ call, ended, ...operation }: KeyOperation): RegisterOperation {
+function toRegisterOperation({ call, ended, ...operation }: KeyOperation): RegisterOperation {
   return {
     ...operation,
     call: call.kind === "write" ? { kind: "write", value: call.value } : { kind: "read" },
-    ended: ended === null ? null : { at: ended.at, answer: shownBy(ended.answer)?.value ?? null },
+    ended:
+      ended === null ? null : { at: ended.at, answer: getReadRecord(ended.answer)?.value ?? null },
   };
 }
 
-function shownBy(answer: KeyValueAnswer): Shown | null {
+function getReadRecord(answer: KeyValueAnswer): Shown | null {
   return answer.kind === "found" ? answer.record : null;
 }
 
 /** Returns the value and version that an operation wrote or read, if its response has both. */
-function namedBy({ call, ended }: KeyOperation): Shown | null {
+function getVersionedValue({ call, ended }: KeyOperation): Shown | null {
   if (ended === null) return null;
   const { answer } = ended;
-  if (answer.kind !== "done") return shownBy(answer);
+  if (answer.kind !== "done") return getReadRecord(answer);
   return call.kind === "write" && answer.version !== undefined
     ? { value: call.value, version: answer.version }
     : null;
 }
 
-function readNotApplied(
+function findReadOfUnappliedWrite(
   operations: readonly KeyOperation[],
   denied: KeyHistory["denied"],
 ): Violation | null {
   if (denied.size === 0) return null;
   for (const read of operations) {
-    const value = read.ended === null ? undefined : shownBy(read.ended.answer)?.value;
+    const value = read.ended === null ? undefined : getReadRecord(read.ended.answer)?.value;
     const write = value === undefined ? undefined : denied.get(value);
     if (write === undefined) continue;
     const reason = `"${value}" was read, although its write had returned outcome not_applied`;
@@ -125,22 +129,22 @@ function readNotApplied(
 }
 
 /** Finds a client that read a value that was never written, or an older value than it had seen before. */
-function wentBack(
+function findNonMonotonicRead(
   operations: readonly KeyOperation[],
   sessionReads: readonly KeyOperation[],
 ): Violation | null {
   if (sessionReads.length === 0) return null;
   const writes = new Map<string, KeyOperation>();
   for (const one of operations) if (one.call.kind === "write") writes.set(one.call.value, one);
-  const writeOf = (value: string | null) => (value === null ? undefined : writes.get(value));
+  const findWrite = (value: string | null) => (value === null ? undefined : writes.get(value));
   const seen = new Map<string, { readonly operation: KeyOperation; readonly value: string }>();
   const inOrder = [...operations, ...sessionReads].toSorted((a, b) => a.startedAt - b.startedAt);
   for (const operation of inOrder) {
     const { client, key, call, ended } = operation;
     if (ended === null) continue;
-    const value = call.kind === "write" ? call.value : (shownBy(ended.answer)?.value ?? null);
+    const value = call.kind === "write" ? call.value : (getReadRecord(ended.answer)?.value ?? null);
     const before = seen.get(client);
-    const [older, newer] = [writeOf(value), writeOf(before?.value ?? null)];
+    const [older, newer] = [findWrite(value), findWrite(before?.value ?? null)];
     if (value !== null && older === undefined) {
       return {
         key,
@@ -160,10 +164,10 @@ function wentBack(
   return null;
 }
 
-function sharedVersion(operations: readonly KeyOperation[]): Violation | null {
+function findVersionConflict(operations: readonly KeyOperation[]): Violation | null {
   const first = new Map<string, { readonly operation: KeyOperation; readonly other: string }>();
   for (const operation of operations) {
-    const { value, version } = namedBy(operation) ?? {};
+    const { value, version } = getVersionedValue(operation) ?? {};
     if (value === undefined || version === undefined) continue;
     for (const [name, other, reason] of [
       [`version ${version}`, value, `version "${version}" was reported for two different values`],
@@ -183,20 +187,20 @@ function sharedVersion(operations: readonly KeyOperation[]): Violation | null {
   return null;
 }
 
-function overdue(operations: readonly KeyOperation[]): Violation | null {
-  const found = outlived(operations, CLOCKS_APART_MS);
+function findExpiredRead(operations: readonly KeyOperation[]): Violation | null {
+  const found = outlived(operations, CLOCK_TOLERANCE_MS);
   if (found === null) return null;
   const [{ key }] = found;
   return { key, operations: found, reason: "a value was still there after it had expired" };
 }
 
-function reappeared(
+function findLateWrite(
   operations: readonly KeyOperation[],
   settledAt: KeyHistory["settledAt"],
 ): Violation | null {
   if (settledAt.size === 0) return null;
   for (const read of operations) {
-    const value = read.ended === null ? undefined : shownBy(read.ended.answer)?.value;
+    const value = read.ended === null ? undefined : getReadRecord(read.ended.answer)?.value;
     const settled = value === undefined ? undefined : settledAt.get(value);
     if (settled === undefined) continue;
     const later = operations.find(

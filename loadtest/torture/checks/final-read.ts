@@ -2,7 +2,7 @@
 import type { KeyHistory, KeyOperation } from "./check-key.ts";
 
 /** Returns the reduced history. `last` is the read that ended the full history. */
-export function epilogueOf(history: KeyHistory, last: KeyOperation): KeyHistory {
+export function reduceHistory(history: KeyHistory, last: KeyOperation): KeyHistory {
   const { operations, denied, settledAt, isPlain } = history;
   const shown = last.ended?.answer.kind === "found" ? last.ended.answer.record : null;
   const write = operations.find(

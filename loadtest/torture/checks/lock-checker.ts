@@ -55,13 +55,13 @@ export class LockChecker {
   }
 
   granted({ lock, lease, fence, highestBefore, untilAt, limitAt }: Grant): void {
-    if (!this.#isWhole(lock, fence, untilAt)) return;
+    if (!this.#isComplete(lock, fence, untilAt)) return;
     const name = `${lock} ${fence}`;
-    const twin = this.#leases.get(name);
-    if (twin !== undefined && twin !== lease)
+    const previousLease = this.#leases.get(name);
+    if (previousLease !== undefined && previousLease !== lease)
       this.#breach(`${lock}: two leases have the same fencing token ${fence}`);
     this.#leases.set(name, lease);
-    if (fence <= highestBefore && twin === undefined) {
+    if (fence <= highestBefore && previousLease === undefined) {
       this.#breach(
         `${lock}: fencing token ${fence} was granted after ${highestBefore}, but tokens must rise`,
       );
@@ -77,18 +77,18 @@ export class LockChecker {
       );
     }
     this.#held.set(lock, { lease, limitAt, untilAt: untilAt - ROUNDING_MS });
-    this.#judgeLimit(lock);
+    this.#checkHoldLimit(lock);
   }
 
   kept(lock: string, lease: string, untilAt: number): void {
-    if (!this.#isWhole(lock, untilAt)) return;
+    if (!this.#isComplete(lock, untilAt)) return;
     const held = this.#held.get(lock);
     if (held?.lease !== lease) return;
     held.untilAt = Math.max(held.untilAt, untilAt - ROUNDING_MS);
-    this.#judgeLimit(lock);
+    this.#checkHoldLimit(lock);
   }
 
-  #judgeLimit(lock: string): void {
+  #checkHoldLimit(lock: string): void {
     const { untilAt = 0, limitAt = 0 } = this.#held.get(lock) ?? {};
     const beyondMs = Math.ceil(untilAt - limitAt);
     if (beyondMs > 0) this.#breach(`${lock}: leased for ${beyondMs} ms beyond its hold limit`);
@@ -98,11 +98,11 @@ export class LockChecker {
    * Reports a missing number as a violation. Otherwise every comparison with it would be false and could hide a
    * violation.
    */
-  #isWhole(lock: string, ...numbers: readonly number[]): boolean {
-    const isWhole = numbers.every(Number.isFinite);
-    if (!isWhole)
+  #isComplete(lock: string, ...numbers: readonly number[]): boolean {
+    const isComplete = numbers.every(Number.isFinite);
+    if (!isComplete)
       this.#breach(`${lock}: the response lacks the fencing token or the end of the lease`);
-    return isWhole;
+    return isComplete;
   }
 
   /** Returns the time until which the holder may rely on the lease, or 0 if the lease is not held. */

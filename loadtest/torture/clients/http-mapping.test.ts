@@ -1,20 +1,26 @@
 import { describe, it } from "vitest";
 import type { KeyValueCall } from "../../../shared/histories/register-model.ts";
-import { type KeyReply, type Meaning, meaningOf, meaningOfAll, requestOf } from "./http-mapping.ts";
+import {
+  buildRequest,
+  type CallOutcome,
+  combineOutcomes,
+  interpretResponse,
+  type KeyResponse,
+} from "./http-mapping.ts";
 
 const read: KeyValueCall = { kind: "read" };
 const write: KeyValueCall = { kind: "write", value: "1.1" };
 const create: KeyValueCall = { ...write, only: { kind: "absent" } };
 const remove: KeyValueCall = { kind: "delete" };
 
-const reply = (status: number, text: string, etag: string | null = null): KeyReply => ({
+const reply = (status: number, text: string, etag: string | null = null): KeyResponse => ({
   status,
   text,
   etag,
   isReplayed: false,
 });
 
-const problem = (status: number, code: string, outcome?: string): KeyReply =>
+const problem = (status: number, code: string, outcome?: string): KeyResponse =>
   reply(status, JSON.stringify({ code, outcome }));
 
 describe("a call as a request", () => {
@@ -22,19 +28,19 @@ describe("a call as a request", () => {
   const headers = { "kv-deadline-ms": "700" };
 
   it("carries its condition and its Idempotency-Key in headers", ({ expect }) => {
-    expect(requestOf(read, options)).toEqual({
+    expect(buildRequest(read, options)).toEqual({
       method: "GET",
       headers,
       body: null,
       isOfSession: false,
     });
-    expect(requestOf(remove, options)).toEqual({
+    expect(buildRequest(remove, options)).toEqual({
       method: "DELETE",
       headers,
       body: null,
       isOfSession: false,
     });
-    expect(requestOf(create, { ...options, idempotencyKey: "a" })).toEqual({
+    expect(buildRequest(create, { ...options, idempotencyKey: "a" })).toEqual({
       method: "PUT",
       headers: {
         ...headers,
@@ -46,13 +52,13 @@ describe("a call as a request", () => {
       isOfSession: false,
     });
     const known = { ...write, only: { kind: "version", version: "v" } } as const;
-    expect(requestOf(known, options).headers).toMatchObject({ "if-match": '"v"' });
-    expect(requestOf({ ...write, ttlMs: 500 }, options).query).toBe("?ttlMs=500");
+    expect(buildRequest(known, options).headers).toMatchObject({ "if-match": '"v"' });
+    expect(buildRequest({ ...write, ttlMs: 500 }, options).query).toBe("?ttlMs=500");
   });
 });
 
 describe("the meaning of a reply", () => {
-  const cases: readonly [what: string, KeyValueCall, KeyReply, Meaning][] = [
+  const cases: readonly [what: string, KeyValueCall, KeyResponse, CallOutcome][] = [
     [
       "the value and version that were read",
       read,
@@ -119,10 +125,10 @@ describe("the meaning of a reply", () => {
     ],
   ];
   for (const [what, call, given, meaning] of cases) {
-    it(what, ({ expect }) => expect(meaningOf(call, given)).toEqual(meaning));
+    it(what, ({ expect }) => expect(interpretResponse(call, given)).toEqual(meaning));
   }
 
-  it.for<[string, KeyValueCall, KeyReply]>([
+  it.for<[string, KeyValueCall, KeyResponse]>([
     ["a failed write without its outcome", write, problem(503, "no_leader")],
     ["a bug of the service", write, problem(500, "internal", "unknown")],
     [
@@ -134,24 +140,24 @@ describe("the meaning of a reply", () => {
     ["an unknown route", read, problem(404, "no_such_endpoint")],
     ["a body that is not JSON", read, reply(502, "<html>")],
   ])("is a breach of the contract: %s", ([, call, given], { expect }) => {
-    expect(meaningOf(call, given).kind).toBe("breach");
+    expect(interpretResponse(call, given).kind).toBe("breach");
   });
 });
 
 describe("a write that was sent several times", () => {
-  const lost: Meaning = { kind: "unknown", code: "no_reply", isSettled: false };
-  const over: Meaning = { kind: "unknown", code: "deadline", isSettled: true };
-  const denied: Meaning = { kind: "not applied", code: "no_leader" };
-  const done: Meaning = { kind: "answered", answer: { kind: "done", version: "v" } };
+  const lost: CallOutcome = { kind: "unknown", code: "no_reply", isSettled: false };
+  const over: CallOutcome = { kind: "unknown", code: "deadline", isSettled: true };
+  const denied: CallOutcome = { kind: "not applied", code: "no_leader" };
+  const done: CallOutcome = { kind: "answered", answer: { kind: "done", version: "v" } };
 
   it("has the outcome of the last answer, if that covers all attempts", ({ expect }) => {
-    expect(meaningOfAll([lost, done])).toEqual(done);
-    expect(meaningOfAll([denied, denied])).toEqual(denied);
-    expect(meaningOfAll([denied, over])).toEqual(over);
+    expect(combineOutcomes([lost, done])).toEqual(done);
+    expect(combineOutcomes([denied, denied])).toEqual(denied);
+    expect(combineOutcomes([denied, over])).toEqual(over);
   });
 
   it("stays unknown if only one of its attempts was certainly not applied", ({ expect }) => {
-    expect(meaningOfAll([lost, denied])).toMatchObject({ kind: "unknown", isSettled: false });
-    expect(meaningOfAll([lost, over])).toMatchObject({ kind: "unknown", isSettled: false });
+    expect(combineOutcomes([lost, denied])).toMatchObject({ kind: "unknown", isSettled: false });
+    expect(combineOutcomes([lost, over])).toMatchObject({ kind: "unknown", isSettled: false });
   });
 });

@@ -27,7 +27,7 @@ export interface CallOptions {
   readonly isOfSession?: boolean;
 }
 
-export function requestOf(call: KeyValueCall, options: CallOptions): KeyRequest {
+export function buildRequest(call: KeyValueCall, options: CallOptions): KeyRequest {
   const headers: Record<string, string> = { "kv-deadline-ms": String(options.deadlineMs) };
   const { isOfSession = false } = options;
   if (call.kind === "read") return { method: "GET", headers, body: null, isOfSession };
@@ -53,14 +53,14 @@ function conditionHeader(only: Condition | undefined): Readonly<Record<string, s
   }
 }
 
-export interface KeyReply {
+export interface KeyResponse {
   readonly status: number;
   readonly etag: string | null;
   readonly isReplayed: boolean;
   readonly text: string;
 }
 
-export type Meaning =
+export type CallOutcome =
   | { readonly kind: "answered"; readonly answer: KeyValueAnswer }
   /** The call certainly changed nothing. */
   | { readonly kind: "not applied"; readonly code: string }
@@ -69,48 +69,48 @@ export type Meaning =
   /** The response violates the API contract. */
   | { readonly kind: "breach"; readonly detail: string };
 
-export function meaningOf(call: KeyValueCall, reply: KeyReply): Meaning {
-  const version = reply.etag?.replace(/^W\//, "").slice(1, -1);
-  const { status, text } = reply;
+export function interpretResponse(call: KeyValueCall, response: KeyResponse): CallOutcome {
+  const version = response.etag?.replace(/^W\//, "").slice(1, -1);
+  const { status, text } = response;
   if (call.kind === "read" && status === 200 && version !== undefined) {
     return answered({ kind: "found", record: { value: text, version } });
   }
   if (call.kind === "delete" && status === 204) return answered({ kind: "done" });
   if (call.kind === "write" && (status === 200 || status === 201) && version !== undefined) {
-    if (text !== JSON.stringify({ version })) return breach(reply);
+    if (text !== JSON.stringify({ version })) return breach(response);
     return answered({ kind: "done", version, created: status === 201 });
   }
-  const problem = problemOf(text);
-  if (problem === null || status === 500) return breach(reply);
+  const problem = parseProblem(text);
+  if (problem === null || status === 500) return breach(response);
   const { code, outcome } = problem;
   const isFailure = status >= 500 || FAILURES.has(status);
   if (call.kind === "read") {
     if (code === "not_found") return answered({ kind: "found", record: null });
-    return isFailure ? { kind: "not applied", code } : breach(reply);
+    return isFailure ? { kind: "not applied", code } : breach(response);
   }
   if (code === "precondition_failed" && outcome === "not_applied" && call.only !== undefined) {
     return answered({ kind: "refused", record: version === undefined ? null : { version } });
   }
-  if (!isFailure) return breach(reply);
+  if (!isFailure) return breach(response);
   if (outcome === "applied") return answered({ kind: "done" });
   if (outcome === "not_applied" || status === 429) return { kind: "not applied", code };
-  if (outcome !== "unknown") return breach(reply);
+  if (outcome !== "unknown") return breach(response);
   return { kind: "unknown", code, isSettled: status === 503 || status === 504 };
 }
 
 /** The statuses other than 5xx with which the contract allows a call to fail. */
 const FAILURES: ReadonlySet<number> = new Set([409, 421, 429]);
 
-const answered = (answer: KeyValueAnswer): Meaning => ({ kind: "answered", answer });
+const answered = (answer: KeyValueAnswer): CallOutcome => ({ kind: "answered", answer });
 
-const breach = ({ status, text }: KeyReply): Meaning => ({
+const breach = ({ status, text }: KeyResponse): CallOutcome => ({
   kind: "breach",
   detail: `${status} ${text.slice(0, SHOWN_CHARACTERS)}`,
 });
 
 const SHOWN_CHARACTERS = 300;
 
-function problemOf(text: string): { readonly code: string; readonly outcome?: string } | null {
+function parseProblem(text: string): { readonly code: string; readonly outcome?: string } | null {
   try {
     const problem: unknown = JSON.parse(text);
     if (typeof problem !== "object" || problem === null || !("code" in problem)) return null;
@@ -127,7 +127,7 @@ function problemOf(text: string): { readonly code: string; readonly outcome?: st
  * Combines the outcomes of a write's attempts under one `Idempotency-Key`. Once any attempt may have been applied, `not
  * applied` from another attempt proves nothing. Only a definite result of the write resolves it.
  */
-export function meaningOfAll(attempts: readonly Meaning[]): Meaning {
+export function combineOutcomes(attempts: readonly CallOutcome[]): CallOutcome {
   const last = attempts.at(-1);
   if (last === undefined) return { kind: "not applied", code: "not_sent" };
   if (last.kind !== "not applied" || attempts.every(({ kind }) => kind === "not applied")) {

@@ -4,8 +4,8 @@
  * check a final read at the end of the run, which detects lost acknowledged writes.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { judgeKey, type KeyHistory } from "../checks/check-key.ts";
-import { epilogueOf } from "../checks/final-read.ts";
+import { checkKey, type KeyHistory } from "../checks/check-key.ts";
+import { reduceHistory } from "../checks/final-read.ts";
 import type { Tally } from "../run-totals.ts";
 import { LiveKey } from "./live-key.ts";
 import type { Caller } from "./retrying-client.ts";
@@ -21,11 +21,11 @@ export interface ArchiveSettings {
 
 const REREAD_PAUSE_MS = 200;
 /** Maximum number of keys that are read back at the end. A longer run drops its oldest keys. */
-const KEPT_MAX = 100_000;
+const ARCHIVED_MAX = 100_000;
 
 export class KeyArchive {
   readonly #settings: ArchiveSettings;
-  readonly #kept = new Map<string, KeyHistory>();
+  readonly #archived = new Map<string, KeyHistory>();
   readonly #closing = new Set<Promise<void>>();
 
   constructor(settings: ArchiveSettings) {
@@ -46,13 +46,13 @@ export class KeyArchive {
   /** Reads every archived key once more and checks the result. */
   async readBack(readersMax: number): Promise<void> {
     const { tally, clock } = this.#settings;
-    const entries = this.#kept.entries();
+    const entries = this.#archived.entries();
     const reader = async () => {
       for (const [name, { operations, ...history }] of entries) {
         const key = new LiveKey(name, "plain", { clock, lateMs: 0 });
         if (!(await this.#read(key))) continue;
         const all = [...operations, ...key.history().operations];
-        tally.readBack(judgeKey({ ...history, operations: all }));
+        tally.readBack(checkKey({ ...history, operations: all }));
       }
     };
     await Promise.all(Array.from({ length: readersMax }, reader));
@@ -62,14 +62,14 @@ export class KeyArchive {
     const { tally } = this.#settings;
     const isRead = await this.#read(key);
     const history = key.history();
-    const verdict = judgeKey(history);
-    tally.judged(verdict, history.operations.length);
+    const result = checkKey(history);
+    tally.judged(result, history.operations.length);
     tally.availability.forget(key.name);
     const last = history.operations.at(-1);
-    if (!isRead || last === undefined || verdict.kind === "violation") return;
-    this.#kept.set(key.name, epilogueOf(history, last));
-    const [first] = this.#kept.keys();
-    if (this.#kept.size > KEPT_MAX && first !== undefined) this.#kept.delete(first);
+    if (!isRead || last === undefined || result.kind === "violation") return;
+    this.#archived.set(key.name, reduceHistory(history, last));
+    const [first] = this.#archived.keys();
+    if (this.#archived.size > ARCHIVED_MAX && first !== undefined) this.#archived.delete(first);
   }
 
   /** Retries a read until it succeeds. Returns false if `giveUp` aborts first. */

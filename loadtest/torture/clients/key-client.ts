@@ -1,7 +1,7 @@
 /** @module Sends requests to one pattern, one at a time on each connection. A request is never retried automatically. */
 import { Pool } from "undici";
 import { type KeyPattern, keyCalls } from "../../../local/testing/plain-requests.ts";
-import type { KeyReply, KeyRequest } from "./http-mapping.ts";
+import type { KeyRequest, KeyResponse } from "./http-mapping.ts";
 
 export interface KeyService {
   /** Base URL of the Worker. */
@@ -13,7 +13,7 @@ export interface KeyService {
 }
 
 /** `lost` means that the request may or may not have arrived. `not sent` means that the connection failed. */
-export type Delivery = KeyReply | "lost" | "not sent";
+export type Delivery = KeyResponse | "lost" | "not sent";
 
 /** How long to wait beyond a request's deadline. A service that honors the deadline has responded by then. */
 const REQUEST_TIMEOUT_MS = 3_000;

@@ -12,9 +12,9 @@ export interface KeyPoolSettings extends KeyClock {
 export class KeyPool {
   readonly #keys: LiveKey[];
   /** Retired keys that still have calls in flight. */
-  readonly #ending = new Set<LiveKey>();
+  readonly #retired = new Set<LiveKey>();
   readonly #settings: KeyPoolSettings;
-  #made = 0;
+  #keyCount = 0;
 
   constructor(settings: KeyPoolSettings) {
     this.#settings = settings;
@@ -22,7 +22,7 @@ export class KeyPool {
       (use) => use !== "expiring" || settings.canExpire,
     );
     this.#keys = uses.flatMap((use) =>
-      Array.from({ length: KEY_USES[use].keys }, () => this.#fresh(use)),
+      Array.from({ length: KEY_USES[use].keys }, () => this.#createKey(use)),
     );
   }
 
@@ -44,10 +44,10 @@ export class KeyPool {
     const index = this.#keys.indexOf(key);
     if (index !== -1) {
       if (!key.isUsedUp) return false;
-      this.#keys[index] = this.#fresh(key.use);
-      this.#ending.add(key);
+      this.#keys[index] = this.#createKey(key.use);
+      this.#retired.add(key);
     }
-    return key.isIdle && this.#ending.delete(key);
+    return key.isIdle && this.#retired.delete(key);
   }
 
   /** Removes and returns all keys in use. */
@@ -55,9 +55,9 @@ export class KeyPool {
     return this.#keys.splice(0);
   }
 
-  #fresh(use: KeyUse): LiveKey {
-    this.#made += 1;
+  #createKey(use: KeyUse): LiveKey {
+    this.#keyCount += 1;
     const { keyPrefix, clock, lateMs } = this.#settings;
-    return new LiveKey(`${keyPrefix}-${this.#made}-${use}`, use, { clock, lateMs });
+    return new LiveKey(`${keyPrefix}-${this.#keyCount}-${use}`, use, { clock, lateMs });
   }
 }

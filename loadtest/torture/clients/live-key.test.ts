@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import type { Meaning } from "./http-mapping.ts";
+import type { CallOutcome } from "./http-mapping.ts";
 import { KeyPool } from "./key-pool.ts";
 import { KEY_USES, LiveKey } from "./live-key.ts";
 
-const done: Meaning = { kind: "answered", answer: { kind: "done", version: "v" } };
-const unknown: Meaning = { kind: "unknown", code: "x", isSettled: true };
+const done: CallOutcome = { kind: "answered", answer: { kind: "done", version: "v" } };
+const unknown: CallOutcome = { kind: "unknown", code: "x", isSettled: true };
 
 function ticking() {
   let now = 0;

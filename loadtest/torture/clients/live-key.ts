@@ -12,7 +12,7 @@ import type {
 } from "../../../shared/histories/register-model.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { KeyHistory, KeyOperation } from "../checks/check-key.ts";
-import type { Meaning } from "./http-mapping.ts";
+import type { CallOutcome } from "./http-mapping.ts";
 
 /**
  * The workload of a key:
@@ -92,30 +92,30 @@ export class LiveKey {
    * Begins a session read, which guarantees only read-your-writes and monotonic reads. Call the returned function with
    * its outcome.
    */
-  beginOfSession(client: string): (meaning: Meaning) => void {
+  beginOfSession(client: string): (outcome: CallOutcome) => void {
     const operation = { client, key: this.name, startedAt: this.#clock() };
     this.#calls += 1;
     this.#pending += 1;
-    return (meaning) => {
+    return (outcome) => {
       this.#pending -= 1;
-      if (meaning.kind !== "answered") return;
-      const ended = { at: this.#clock(), answer: meaning.answer };
+      if (outcome.kind !== "answered") return;
+      const ended = { at: this.#clock(), answer: outcome.answer };
       this.#sessionReads.push({ ...operation, call: { kind: "read" }, ended });
     };
   }
 
   /** Begins any other call. Call the returned function with its outcome. */
-  begin(client: string, call: KeyValueCall): (meaning: Meaning) => void {
+  begin(client: string, call: KeyValueCall): (outcome: CallOutcome) => void {
     const startedAt = this.#clock();
     const pending = this.#history.begin(client, this.name, call);
     this.#calls += 1;
     this.#pending += 1;
-    return (meaning) => {
+    return (outcome) => {
       this.#pending -= 1;
-      if (meaning.kind === "answered") {
-        this.#learn(meaning.answer);
-        pending.ended(meaning.answer);
-      } else if (meaning.kind === "not applied" || call.kind === "read") {
+      if (outcome.kind === "answered") {
+        this.#rememberVersion(outcome.answer);
+        pending.ended(outcome.answer);
+      } else if (outcome.kind === "not applied" || call.kind === "read") {
         pending.notApplied();
         if (call.kind !== "write") return;
         const ended = { at: this.#clock(), answer: { kind: "refused" } } as const;
@@ -123,14 +123,14 @@ export class LiveKey {
       } else {
         this.#unknown += 1;
         pending.unknown();
-        if (meaning.kind === "unknown" && meaning.isSettled && call.kind === "write") {
+        if (outcome.kind === "unknown" && outcome.isSettled && call.kind === "write") {
           this.#settledAt.set(call.value, this.#clock() + this.#lateMs);
         }
       }
     };
   }
 
-  #learn(answer: KeyValueAnswer): void {
+  #rememberVersion(answer: KeyValueAnswer): void {
     const shown = answer.kind === "done" ? answer : answer.record;
     if (shown !== undefined) this.#version = shown?.version ?? null;
   }
@@ -142,7 +142,7 @@ export class LiveKey {
     }
     const kind = random();
     if (kind < 0.3) return { kind: "read" };
-    const only = conditionOf(random(), this.#version);
+    const only = pickCondition(random(), this.#version);
     const condition = only === null ? {} : { only };
     if (kind < 0.42) return { kind: "delete", ...condition };
     if (this.use !== "expiring") return { kind: "write", value, ...condition };
@@ -165,7 +165,7 @@ export class LiveKey {
  * Picks a write condition, usually the last version seen. Of several clients that send the same version, only one may
  * succeed.
  */
-function conditionOf(draw: number, version: string | null): Condition | null {
+function pickCondition(draw: number, version: string | null): Condition | null {
   if (draw < 0.45) return version === null ? { kind: "absent" } : { kind: "version", version };
   if (draw < 0.55) return { kind: "absent" };
   return draw < 0.62 ? { kind: "present" } : null;

@@ -12,7 +12,7 @@ export interface LockService {
   readonly space: string;
 }
 
-export interface LockReply {
+export interface LockResponse {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
   readonly sentAt: number;
@@ -29,8 +29,8 @@ export class LockClient {
   constructor(service: LockService, clock: () => number) {
     this.#service = service;
     this.#clock = clock;
-    const never = { headersTimeout: 0, bodyTimeout: 0 };
-    this.#pool = new Pool(service.url, { connections: 1, pipelining: 1, ...never });
+    const noTimeouts = { headersTimeout: 0, bodyTimeout: 0 };
+    this.#pool = new Pool(service.url, { connections: 1, pipelining: 1, ...noTimeouts });
   }
 
   /** Returns the request builders for a lock in this client's lock space. */
@@ -39,18 +39,18 @@ export class LockClient {
   }
 
   /** Returns `null` if no response arrived. */
-  async send({ method, path, body }: Call, waitMs = 0): Promise<LockReply | null> {
+  async send({ method, path, body }: Call, waitMs = 0): Promise<LockResponse | null> {
     const { apiKey } = this.#service;
     const sentAt = this.#clock();
     try {
-      const reply = await this.#pool.request({
+      const response = await this.#pool.request({
         method,
         path,
         headers: { authorization: `Bearer ${apiKey}`, "content-type": "application/json" },
         body: JSON.stringify(body),
         signal: AbortSignal.timeout(waitMs + REQUEST_TIMEOUT_MS),
       });
-      return { status: reply.statusCode, body: parsed(await reply.body.text()), sentAt };
+      return { status: response.statusCode, body: parseBody(await response.body.text()), sentAt };
     } catch {
       return null;
     }
@@ -62,9 +62,9 @@ export class LockClient {
 }
 
 /** Returns an empty object if the body is not JSON, so that the status can still be checked. */
-function parsed(text: string): LockReply["body"] {
+function parseBody(text: string): LockResponse["body"] {
   try {
-    return JSON.parse(text) as LockReply["body"];
+    return JSON.parse(text) as LockResponse["body"];
   } catch {
     return {};
   }

@@ -10,7 +10,7 @@ import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import { LockChecker } from "../checks/lock-checker.ts";
 import type { Tally } from "../run-totals.ts";
-import { LockClient, type LockReply, type LockService } from "./lock-client.ts";
+import { LockClient, type LockResponse, type LockService } from "./lock-client.ts";
 
 export interface LockTrafficSettings {
   readonly services: readonly LockService[];
@@ -27,38 +27,41 @@ export interface LockTrafficSettings {
 const LOCKS = Array.from({ length: 5 }, (_, at) => `lock-${at}`);
 const THINK_MS = 24;
 const WORK_MS = 60;
-const AFTER_TROUBLE_MS = 100;
+const ERROR_PAUSE_MS = 100;
 const TTLS_MS = [400, 2_000, 5_000];
 const WAITS_MS = [0, 1_000, 8_000];
 const HOLDS_MS = [1_000, 3_600_000];
 /** How long a paused holder sleeps, as a multiple of its lease. */
 const PAUSED_LEASES = 1.3;
 /** The fraction of turns in which a client acquires two locks. */
-const PAIRS = 0.3;
+const TWO_LOCKS_SHARE = 0.3;
 const LAST_WAIT_MS = 10_000;
 
 /** Resolves after every lock has been acquired once more at the end. */
 export async function runLockTraffic(settings: LockTrafficSettings): Promise<void> {
   const { clients, clock, tally } = settings;
-  const witness = new LockChecker(clock, (detail) => tally.breach(detail));
+  const checker = new LockChecker(clock, (detail) => tally.breach(detail));
   const numbers = Array.from({ length: clients }, (_, index) => index + 1);
-  await Promise.all(numbers.map((number) => runClient(settings, witness, number)));
-  await Promise.all(LOCKS.map((lock) => takeOnceMore(settings, witness, lock)));
+  await Promise.all(numbers.map((number) => runClient(settings, checker, number)));
+  await Promise.all(LOCKS.map((lock) => acquireOnceMore(settings, checker, lock)));
 }
 
 async function runClient(
   settings: LockTrafficSettings,
-  witness: LockChecker,
+  checker: LockChecker,
   number: number,
 ): Promise<void> {
   const { services, seed, clock, stop } = settings;
   const random = seededRandom(seed * 1_000 + number);
   const client = new LockClient(services[number % services.length] as LockService, clock);
   for (let turn = 1; !stop.aborted; turn += 1) {
-    const holder = new Holder(settings, witness, { client, random, owner: `client-${number}` });
-    const locks = [pick(random, LOCKS), ...(random() < PAIRS ? [pick(random, LOCKS)] : [])];
-    const isTrouble = !(await holder.turn(locks, turn));
-    await sleep(isTrouble ? AFTER_TROUBLE_MS : random() * THINK_MS);
+    const holder = new Holder(settings, checker, { client, random, owner: `client-${number}` });
+    const locks = [
+      pick(random, LOCKS),
+      ...(random() < TWO_LOCKS_SHARE ? [pick(random, LOCKS)] : []),
+    ];
+    const hasFailed = !(await holder.turn(locks, turn));
+    await sleep(hasFailed ? ERROR_PAUSE_MS : random() * THINK_MS);
   }
   await client.close();
 }
@@ -74,12 +77,12 @@ interface Caller {
 
 class Holder {
   readonly #settings: LockTrafficSettings;
-  readonly #witness: LockChecker;
+  readonly #checker: LockChecker;
   readonly #caller: Caller;
 
-  constructor(settings: LockTrafficSettings, witness: LockChecker, caller: Caller) {
+  constructor(settings: LockTrafficSettings, checker: LockChecker, caller: Caller) {
     this.#settings = settings;
-    this.#witness = witness;
+    this.#checker = checker;
     this.#caller = caller;
   }
 
@@ -94,10 +97,10 @@ class Holder {
     if (lease === null) return false;
     if (lease === "held") return true;
     await sleep(random() * WORK_MS);
-    if (random() < 0.3) await this.#beat(locks, lease.id);
+    if (random() < 0.3) await this.#heartbeat(locks, lease.id);
     if (random() < 0.1) await sleep(ttlMs * PAUSED_LEASES);
-    for (const lock of locks) await this.#show(lock, lease.fence);
-    return await this.#giveBack(locks, lease.id);
+    for (const lock of locks) await this.#presentToken(lock, lease.fence);
+    return await this.#release(locks, lease.id);
   }
 
   /** Acquires either all of the locks or none of them. */
@@ -106,87 +109,99 @@ class Holder {
     options: Readonly<Record<"ttlMs" | "waitMs" | "maxHoldMs", number> & { owner: string }>,
   ): Promise<{ readonly id: string; readonly fence: number } | "held" | null> {
     const { tally } = this.#settings;
-    const before = locks.map((lock) => ({ lock, highestBefore: this.#witness.highestOf(lock) }));
+    const before = locks.map((lock) => ({ lock, highestBefore: this.#checker.highestOf(lock) }));
     const { acquire, acquireAll } = this.#caller.client.lock(locks[0]);
     const call = locks.length === 1 ? acquire(options) : acquireAll({ ...options, locks });
-    const reply = await this.#ask(call, [200, 423], options.waitMs);
-    if (reply?.status === 423) return "held";
-    const isAcknowledged = reply?.status === 200;
+    const response = await this.#request(call, [200, 423], options.waitMs);
+    if (response?.status === 423) return "held";
+    const isAcknowledged = response?.status === 200;
     // Time spent waiting for another holder does not count against the service's availability.
     if (isAcknowledged || options.waitMs === 0) {
-      const startedAt = reply?.sentAt ?? this.#settings.clock();
+      const startedAt = response?.sentAt ?? this.#settings.clock();
       const endedAt = this.#settings.clock();
       tally.availability.settled({ key: null, startedAt, endedAt, isAcknowledged });
     }
     if (!isAcknowledged) return null;
-    const [id, fence] = [String(reply.body["lease"]), Number(reply.body["fence"])];
-    const untilAt = endOf(reply);
+    const [id, fence] = [String(response.body["lease"]), Number(response.body["fence"])];
+    const untilAt = getLeaseEnd(response);
     const limitAt = this.#settings.clock() + options.maxHoldMs;
-    for (const told of before) {
-      this.#witness.granted({ ...told, lease: id, fence, untilAt, limitAt });
+    for (const request of before) {
+      this.#checker.granted({ ...request, lease: id, fence, untilAt, limitAt });
     }
     return { id, fence };
   }
 
   /** Sends one heartbeat, to the last lock, which renews the lease on all of the locks. */
-  async #beat(locks: readonly string[], lease: string): Promise<void> {
-    const reply = await this.#ask(
+  async #heartbeat(locks: readonly string[], lease: string): Promise<void> {
+    const response = await this.#request(
       this.#caller.client.lock(locks.at(-1)).heartbeat({ lease }),
       [200, 409],
     );
     for (const lock of locks) {
-      if (reply?.status === 200) this.#witness.kept(lock, lease, endOf(reply));
-      const untilAt = this.#witness.untilOf(lock, lease);
-      if (reply?.status === 409) this.#witness.denied(lock, untilAt, "heartbeat");
+      if (response?.status === 200) this.#checker.kept(lock, lease, getLeaseEnd(response));
+      const untilAt = this.#checker.untilOf(lock, lease);
+      if (response?.status === 409) this.#checker.denied(lock, untilAt, "heartbeat");
     }
   }
 
-  async #show(lock: string, fence: number): Promise<void> {
-    const before = this.#witness.shows(lock, fence);
-    const reply = await this.#ask(this.#caller.client.lock(lock).check({ fence }), [200, 409]);
-    if (reply?.status === 200 || reply?.status === 409) {
-      this.#witness.shown(lock, fence, before, reply.status === 200);
+  async #presentToken(lock: string, fence: number): Promise<void> {
+    const before = this.#checker.shows(lock, fence);
+    const response = await this.#request(
+      this.#caller.client.lock(lock).check({ fence }),
+      [200, 409],
+    );
+    if (response?.status === 200 || response?.status === 409) {
+      this.#checker.shown(lock, fence, before, response.status === 200);
     }
   }
 
-  async #giveBack(locks: readonly string[], lease: string): Promise<boolean> {
+  async #release(locks: readonly string[], lease: string): Promise<boolean> {
     const [lock = ""] = locks;
-    const untilAt = this.#witness.untilOf(lock, lease);
+    const untilAt = this.#checker.untilOf(lock, lease);
     // Another client may acquire a lock before the response to this release arrives.
-    for (const one of locks) this.#witness.dropped(one, lease);
-    const reply = await this.#ask(this.#caller.client.lock(lock).release({ lease }), [200, 409]);
-    if (reply?.status === 409) this.#witness.denied(lock, untilAt, "release");
-    return reply !== null && reply.status < 500;
+    for (const one of locks) this.#checker.dropped(one, lease);
+    const response = await this.#request(
+      this.#caller.client.lock(lock).release({ lease }),
+      [200, 409],
+    );
+    if (response?.status === 409) this.#checker.denied(lock, untilAt, "release");
+    return response !== null && response.status < 500;
   }
 
-  async #ask(call: Call, expected: readonly number[], waitMs = 0): Promise<LockReply | null> {
+  async #request(
+    call: Call,
+    expected: readonly number[],
+    waitMs = 0,
+  ): Promise<LockResponse | null> {
     const { tally } = this.#settings;
     const { path } = call;
-    const reply = await this.#caller.client.send(call, waitMs);
+    const response = await this.#caller.client.send(call, waitMs);
     const verb = path.slice(path.lastIndexOf("/") + 1);
-    const code = reply?.body["code"] ?? (reply === null ? "no answer" : "done");
+    const code = response?.body["code"] ?? (response === null ? "no answer" : "done");
     const name = `${verb} ${code}`;
     tally.calls.set(name, (tally.calls.get(name) ?? 0) + 1);
     tally.callCount += 1;
     tally.callsJudged += 1;
-    const isAllowed = reply === null || reply.status >= 503 || expected.includes(reply.status);
-    if (!isAllowed) tally.breach(`${path}: status ${reply.status} ${JSON.stringify(reply.body)}`);
-    return reply;
+    const isAllowed =
+      response === null || response.status >= 503 || expected.includes(response.status);
+    if (!isAllowed)
+      tally.breach(`${path}: status ${response.status} ${JSON.stringify(response.body)}`);
+    return response;
   }
 }
 
-const endOf = ({ sentAt, body }: LockReply): number =>
+const getLeaseEnd = ({ sentAt, body }: LockResponse): number =>
   sentAt + Number(body["waitedMs"] ?? 0) + Number(body["expiresInMs"]);
 
 /** After the last fault every lock must be available again. */
-async function takeOnceMore(
+async function acquireOnceMore(
   settings: LockTrafficSettings,
-  witness: LockChecker,
+  checker: LockChecker,
   lock: string,
 ): Promise<void> {
   const { services, seed, clock, tally, giveUp } = settings;
   const client = new LockClient(services[0] as LockService, clock);
-  const holder = new Holder(settings, witness, {
+  const holder = new Holder(settings, checker, {
     client,
     random: seededRandom(seed),
     owner: "last",
@@ -194,7 +209,7 @@ async function takeOnceMore(
   const options = { owner: `last-${lock}`, ttlMs: 1_000, waitMs: LAST_WAIT_MS, maxHoldMs: 1_000 };
   let taken = await holder.take([lock], options);
   while ((taken === null || taken === "held") && !giveUp.aborted) {
-    await sleep(AFTER_TROUBLE_MS);
+    await sleep(ERROR_PAUSE_MS);
     taken = await holder.take([lock], options);
   }
   tally.keysJudged += 1;

@@ -1,12 +1,12 @@
 import { it } from "vitest";
 import { Tally } from "../run-totals.ts";
-import type { KeyReply } from "./http-mapping.ts";
+import type { KeyResponse } from "./http-mapping.ts";
 import type { KeyClient } from "./key-client.ts";
 import { LiveKey } from "./live-key.ts";
 import { Caller } from "./retrying-client.ts";
 
-const DONE: KeyReply = { status: 201, etag: '"1"', isReplayed: false, text: '{"version":"1"}' };
-const FAILED: KeyReply = { status: 500, etag: null, isReplayed: false, text: "Internal error" };
+const DONE: KeyResponse = { status: 201, etag: '"1"', isReplayed: false, text: '{"version":"1"}' };
+const FAILED: KeyResponse = { status: 500, etag: null, isReplayed: false, text: "Internal error" };
 
 it("reports a repeated write whose answer the contract does not allow", async ({ expect }) => {
   const replies = [DONE, FAILED];

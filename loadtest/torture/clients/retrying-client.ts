@@ -6,15 +6,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
-import { asked, told } from "../format-calls.ts";
+import { formatCall, formatResponse } from "../format-calls.ts";
 import type { Tally } from "../run-totals.ts";
 import {
+  buildRequest,
   type CallOptions,
-  type KeyReply,
-  type Meaning,
-  meaningOf,
-  meaningOfAll,
-  requestOf,
+  type CallOutcome,
+  combineOutcomes,
+  interpretResponse,
+  type KeyResponse,
 } from "./http-mapping.ts";
 import type { KeyClient } from "./key-client.ts";
 import type { LiveKey } from "./live-key.ts";
@@ -32,10 +32,10 @@ const DEADLINE_MS_DEFAULT = 1_000;
 const IDEMPOTENT_SHARE = 0.4;
 /** The fraction of reads that are session reads, if the pattern supports them. */
 const SESSION_SHARE = 0.6;
-const REPEATED_SHARE = 0.3;
+const REPLAY_SHARE = 0.3;
 /** Attempts of one write under one `Idempotency-Key`. */
 const ATTEMPTS_MAX = 4;
-const REPEAT_PAUSE_MS = 100;
+const RETRY_PAUSE_MS = 100;
 
 export class Caller {
   readonly #settings: CallerSettings;
@@ -45,23 +45,23 @@ export class Caller {
     this.#settings = settings;
   }
 
-  async call(key: LiveKey, call: KeyValueCall): Promise<Meaning> {
+  async call(key: LiveKey, call: KeyValueCall): Promise<CallOutcome> {
     const { name, clock, tally } = this.#settings;
     const options = this.#options(key, call);
     const startedAt = clock();
     const settle = options.isOfSession ? key.beginOfSession(name) : key.begin(name, call);
-    const attempts: Meaning[] = [];
+    const attempts: CallOutcome[] = [];
     do {
-      if (attempts.length > 0) await sleep(REPEAT_PAUSE_MS);
+      if (attempts.length > 0) await sleep(RETRY_PAUSE_MS);
       attempts.push(await this.#send(key, call, options));
-    } while (options.idempotencyKey !== null && isWorthRepeating(attempts));
-    const meaning = meaningOfAll(attempts);
-    settle(meaning);
-    tally.settled({ key, call, startedAt, endedAt: clock(), meaning });
-    if (options.idempotencyKey !== null && meaning.kind === "answered") {
-      await this.#repeat(key, call, { options, answer: meaning.answer });
+    } while (options.idempotencyKey !== null && shouldRetry(attempts));
+    const outcome = combineOutcomes(attempts);
+    settle(outcome);
+    tally.settled({ key, call, startedAt, endedAt: clock(), meaning: outcome });
+    if (options.idempotencyKey !== null && outcome.kind === "answered") {
+      await this.#replay(key, call, { options, answer: outcome.answer });
     }
-    return meaning;
+    return outcome;
   }
 
   #options(key: LiveKey, call: KeyValueCall): CallOptions {
@@ -77,35 +77,35 @@ export class Caller {
     };
   }
 
-  async #send(key: LiveKey, call: KeyValueCall, options: CallOptions): Promise<Meaning> {
+  async #send(key: LiveKey, call: KeyValueCall, options: CallOptions): Promise<CallOutcome> {
     const { client } = this.#settings;
-    const delivery = await client.send(key.name, requestOf(call, options), options.deadlineMs);
+    const delivery = await client.send(key.name, buildRequest(call, options), options.deadlineMs);
     if (delivery === "lost") return { kind: "unknown", code: "no_reply", isSettled: false };
     if (delivery === "not sent") return { kind: "not applied", code: "no_connection" };
-    return meaningOf(call, delivery satisfies KeyReply);
+    return interpretResponse(call, delivery satisfies KeyResponse);
   }
 
-  async #repeat(
+  async #replay(
     key: LiveKey,
     call: KeyValueCall,
     { options, answer }: { readonly options: CallOptions; readonly answer: KeyValueAnswer },
   ): Promise<void> {
     const { random, tally } = this.#settings;
-    if (random() >= REPEATED_SHARE) return;
-    const again = await this.#send(key, call, options);
-    if (again.kind === "breach") {
-      tally.breach(`${asked(call)} on key ${key.name}, sent again: ${again.detail}`);
+    if (random() >= REPLAY_SHARE) return;
+    const replayed = await this.#send(key, call, options);
+    if (replayed.kind === "breach") {
+      tally.breach(`${formatCall(call)} on key ${key.name}, sent again: ${replayed.detail}`);
     }
-    if (again.kind !== "answered") return;
-    const [first, second] = [told(answer), told(again.answer)];
+    if (replayed.kind !== "answered") return;
+    const [first, second] = [formatResponse(answer), formatResponse(replayed.answer)];
     if (first === second) return;
     tally.breach(
-      `${asked(call)} on key ${key.name}, retried with the same Idempotency-Key: first response "${first}", second response "${second}"`,
+      `${formatCall(call)} on key ${key.name}, retried with the same Idempotency-Key: first response "${first}", second response "${second}"`,
     );
   }
 }
 
-function isWorthRepeating(attempts: readonly Meaning[]): boolean {
+function shouldRetry(attempts: readonly CallOutcome[]): boolean {
   const last = attempts.at(-1);
   return (
     attempts.length < ATTEMPTS_MAX &&

@@ -28,10 +28,10 @@ export interface NemesisSettings {
   readonly log: FaultLog;
 }
 
-const MEND_WITHIN_MS = 90_000;
-const MEND_POLL_MS = 250;
+const RECOVERY_TIMEOUT_MS = 90_000;
+const POLL_MS = 250;
 /** Much longer than any timeout of a store request. */
-const ENDED_WITHIN_MS = 30_000;
+const OPEN_REQUESTS_TIMEOUT_MS = 30_000;
 
 const Counters = z.object({
   counters: z.record(z.string(), z.object({ hanging: z.int().optional() })),
@@ -44,31 +44,31 @@ const Counters = z.object({
 export async function runNemesis(settings: NemesisSettings): Promise<void> {
   const { rounds, durationMs, quietMs, isRelentless, clock, stop } = settings;
   for (const round of rounds) {
-    await until(Math.min(clock() + quietMs, durationMs), settings);
+    await sleepUntil(Math.min(clock() + quietMs, durationMs), settings);
     const isLoss = round.some(({ kind }) => losesData(kind));
-    if (isRelentless && isLoss && !(await mends(settings))) return;
+    if (isRelentless && isLoss && !(await waitForRecovery(settings))) return;
     if (stop.aborted || clock() >= durationMs) break;
-    const faults = round.map((fault) => carryOut(fault, settings));
+    const faults = round.map((fault) => injectFault(fault, settings));
     for (const one of await Promise.allSettled(faults)) {
       if (one.status === "rejected") throw one.reason;
     }
-    if (!isRelentless && !(await mends(settings))) return;
+    if (!isRelentless && !(await waitForRecovery(settings))) return;
   }
-  await until(durationMs, settings);
+  await sleepUntil(durationMs, settings);
 }
 
-async function carryOut(fault: PlannedFault, settings: NemesisSettings): Promise<void> {
+async function injectFault(fault: PlannedFault, settings: NemesisSettings): Promise<void> {
   const { clock, stack, seed, log } = settings;
   const { begin, stages, end } = FAULTS[fault.kind];
   log.began(fault);
   const call = begin(fault.target, seed + fault.round);
-  if (call.isForPattern) await operate(settings, call);
+  if (call.isForPattern) await callAsOperator(settings, call);
   const reply = call.isForPattern ? {} : await controlStack(stack(), call);
-  await until(clock() + fault.lastsMs, settings);
+  await sleepUntil(clock() + fault.lastsMs, settings);
   for (const stage of stages?.(fault.target, seed + fault.round) ?? []) {
     if (settings.stop.aborted) break;
     await controlStack(stack(), stage);
-    await until(clock() + fault.lastsMs, settings);
+    await sleepUntil(clock() + fault.lastsMs, settings);
   }
   if (end !== undefined) await controlStack(stack(), end(fault.target));
   else if (call.path === "/faults") {
@@ -84,30 +84,30 @@ async function carryOut(fault: PlannedFault, settings: NemesisSettings): Promise
  */
 async function requestsLeftOpen(target: string, settings: NemesisSettings): Promise<number> {
   const { stack, clock, stop } = settings;
-  const untilMs = clock() + ENDED_WITHIN_MS;
+  const untilMs = clock() + OPEN_REQUESTS_TIMEOUT_MS;
   while (!stop.aborted) {
     const reply = await controlStack(stack(), { method: "GET", path: "/counters" });
     const hanging = Counters.parse(reply).counters[target]?.hanging ?? 0;
     if (hanging === 0 || clock() > untilMs) return hanging;
-    await sleep(MEND_POLL_MS);
+    await sleep(POLL_MS);
   }
   return 0;
 }
 
-async function mends({ isWhole, clock, stop, log }: NemesisSettings): Promise<boolean> {
-  const untilMs = clock() + MEND_WITHIN_MS;
+async function waitForRecovery({ isWhole, clock, stop, log }: NemesisSettings): Promise<boolean> {
+  const untilMs = clock() + RECOVERY_TIMEOUT_MS;
   while (!stop.aborted && clock() < untilMs) {
     if (await isWhole()) {
       log.mended();
       return true;
     }
-    await sleep(MEND_POLL_MS);
+    await sleep(POLL_MS);
   }
   if (!stop.aborted) log.gaveUp();
   return false;
 }
 
-async function until(at: number, { clock, stop }: NemesisSettings): Promise<void> {
+async function sleepUntil(at: number, { clock, stop }: NemesisSettings): Promise<void> {
   await sleep(Math.max(0, at - clock()), undefined, { signal: stop }).catch(() => undefined);
 }
 
@@ -115,15 +115,18 @@ async function until(at: number, { clock, stop }: NemesisSettings): Promise<void
  * Calls the pattern as an operator would. Rejections are expected, for example of a second migration while one is
  * running.
  */
-async function operate({ stack, pattern }: NemesisSettings, call: ControlCall): Promise<void> {
+async function callAsOperator(
+  { stack, pattern }: NemesisSettings,
+  call: ControlCall,
+): Promise<void> {
   const { url, key } = stack();
   const { method = "POST", path, body = {} } = call;
   await fetch(`${url}/${pattern}${path}`, {
     method,
     headers: { authorization: `Bearer ${key}`, "content-type": "application/json" },
     ...(method === "DELETE" ? {} : { body: JSON.stringify(body) }),
-    signal: AbortSignal.timeout(OPERATED_WITHIN_MS),
+    signal: AbortSignal.timeout(OPERATOR_TIMEOUT_MS),
   }).catch(() => undefined);
 }
 
-const OPERATED_WITHIN_MS = 5_000;
+const OPERATOR_TIMEOUT_MS = 5_000;

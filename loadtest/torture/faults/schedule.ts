@@ -171,7 +171,7 @@ export interface ScheduleSettings {
 
 /** Yields an endless sequence of fault rounds, or nothing if there are no kinds or targets. */
 export function* faultRounds(settings: ScheduleSettings): Generator<readonly PlannedFault[]> {
-  const draw = drawing(seededRandom(settings.seed));
+  const draw = createPicker(seededRandom(settings.seed));
   const kindsLeft: FaultKind[] = [];
   for (let round = 1; ; round += 1) {
     const targets = [...settings.targets];
@@ -182,11 +182,11 @@ export function* faultRounds(settings: ScheduleSettings): Generator<readonly Pla
       const kind = draw.from(kindsLeft);
       if (kind === null) return;
       const node = draw.from(targets);
-      const target = isOfNode(kind) && node !== null ? node : WORKER;
+      const target = affectsOneNode(kind) && node !== null ? node : WORKER;
       const lastsMs = FAULTS[kind].isMomentary ? 0 : draw.durationMs(settings.lastsMs);
       // No pattern is guaranteed to survive data loss on two nodes.
       if (losesData(kind) && faults.some((other) => losesData(other.kind))) continue;
-      if (!isOfNode(kind) && faults.some((other) => other.kind === kind)) continue;
+      if (!affectsOneNode(kind) && faults.some((other) => other.kind === kind)) continue;
       faults.push({ round, kind, target, lastsMs });
     }
     if (faults.length === 0) return;
@@ -195,7 +195,7 @@ export function* faultRounds(settings: ScheduleSettings): Generator<readonly Pla
 }
 
 /** Whether the fault affects one node. The others affect the whole pattern. */
-export const isOfNode = (kind: FaultKind): boolean =>
+export const affectsOneNode = (kind: FaultKind): boolean =>
   !["worker", "join", "leave", "undo"].includes(kind);
 
 /**
@@ -208,12 +208,12 @@ export const losesNode = (kind: FaultKind): boolean =>
 /** Whether the node continues without the data that it had. */
 export const losesData = (kind: FaultKind): boolean => kind === "empty" || kind === "move";
 
-function drawing(random: Random) {
+function createPicker(random: Random) {
   return {
     /** Removes and returns a random item. */
     from<Item>(items: Item[]): Item | null {
       return items.splice(Math.floor(random() * items.length), 1)[0] ?? null;
     },
-    durationMs: (mostMs: number) => Math.round(mostMs * (0.5 + random() / 2)),
+    durationMs: (maxMs: number) => Math.round(maxMs * (0.5 + random() / 2)),
   };
 }
