@@ -25,7 +25,7 @@ export function enableTracing(): void {
   else void importedModule(WORKERS_MODULE).then((imported) => install(imported?.tracing));
 }
 
-/** Older runtimes have only a part of the API, or none of it. */
+/** Older runtimes have only part of the tracing API, or none of it. */
 function install(tracing: Tracing | undefined): void {
   if (typeof tracing?.getActiveSpan === "function") Object.assign(tracer, workersTracer(tracing));
   else if ("WebSocketPair" in globalThis) {

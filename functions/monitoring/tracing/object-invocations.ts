@@ -27,7 +27,10 @@ export class ObjectInvocations {
     if (origin !== undefined) this.#origins.set(child, origin);
   }
 
-  /** Where to continue if the trace of `span` has ended. Undefined while it is open, and outside of a known object. */
+  /**
+   * Returns the span to continue under if the trace of `span` has ended. Returns undefined if that trace is still open,
+   * or if `span` belongs to no known Durable Object.
+   */
   successorOf(span: Span): Span | undefined {
     const origin = this.#origins.get(span);
     return origin === undefined || origin.root.isTraced ? undefined : origin.latest.root;

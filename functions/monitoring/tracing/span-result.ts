@@ -19,7 +19,7 @@ export interface SpanResult {
 
 export const DELIVERY = "line-streams.deliver";
 
-/** The `kind`s of successful results. Any other one names the reason for a rejection. */
+/** The `kind` values of successful results. Any other `kind` is the reason for a rejection. */
 const SUCCESSES = [
   "judged",
   "session",
@@ -38,7 +38,7 @@ export function describeResult(span: string, traced: TracedResult = {}): SpanRes
     return { result: status >= 400 && status < 500 ? "rejected" : "failed", code, outcome };
   }
   if (span.startsWith("rate-limiting.")) {
-    // `success` is the word of Upstash's SDK.
+    // Upstash's SDK calls this field `success`.
     const { allowed, success, failedOpen } = asRecord(data ?? traced);
     if (kind === "let_pass" || failedOpen)
       return { result: "fail_open", code: "limiter_unavailable" };

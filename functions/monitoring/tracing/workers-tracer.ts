@@ -21,11 +21,13 @@ interface Trips {
 const NO_TRIPS: Trips = { stores: 0, objects: 0 };
 
 export function workersTracer(tracing: Tracing): Tracer {
-  /** The round trips of each open span so far. The runtime's active span serves as the async context. */
+  /** Round trips counted so far for each open span. The runtime's active span serves as the async context. */
   const open = new WeakMap<Span, SpanTrips>();
   const invocations = new ObjectInvocations();
 
-  /** Starts a child of the active span `parent`, or of its successor. */
+  /**
+   * Starts a child span of `parent`, which is the active span, or of its successor if the trace of `parent` has ended.
+   */
   const enter = (name: string, parent: Span, callback: (span: Span) => unknown): void => {
     const successor = invocations.successorOf(parent);
     const start = () =>
@@ -67,7 +69,7 @@ export function workersTracer(tracing: Tracing): Tracer {
         const trips = counted.total();
         if (trips !== undefined) endChild?.(trips);
         if (invocations.successorOf(span) === undefined) return record(span, result, trips);
-        // The span was cut off with its trace, so a second one reports how the work ended.
+        // The span was dropped when its trace ended, so record the result in a second span.
         enter(name, span, (last) => {
           last.setAttribute("kv.duration_ms", Date.now() - startedAtMs);
           record(last, result, trips);
@@ -78,7 +80,7 @@ export function workersTracer(tracing: Tracing): Tracer {
   };
 }
 
-/** The runtime throws in the async context of another request, which old compatibility dates allow. */
+/** `getActiveSpan` throws when called in another request's async context, which old compatibility dates allow. */
 function activeSpan(tracing: Tracing): Span | undefined {
   try {
     return tracing.getActiveSpan();
@@ -121,7 +123,7 @@ class SpanTrips {
     this.#attempts.push(traffic);
   }
 
-  /** Returns the function that ends the child. */
+  /** Starts tracking a child span. Call the returned function with the child's round trips when it ends. */
   startChild(): (trips: Trips) => void {
     const before = this.#children ?? NO_TRIPS;
     return ({ stores, objects }) => {
@@ -133,7 +135,7 @@ class SpanTrips {
     };
   }
 
-  /** Undefined if nothing was counted, as with a Redis client of the app's own. */
+  /** Returns undefined if nothing was counted, for example when the app uses its own Redis client. */
   total(): Trips | undefined {
     return this.#attempts.reduce<Trips | undefined>(
       ({ stores, objects } = NO_TRIPS, traffic) => ({
