@@ -12,12 +12,12 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
-import type { Copied } from "./pattern-adapter.ts";
+import type { PatternAdapter } from "./pattern-adapter.ts";
 import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
-import { linesOf } from "./read-lines.ts";
-import { isStillFirst, mayGoOn } from "./resume-check.ts";
+import { readLines } from "./read-lines.ts";
+import { canResume, matchesExportedLines } from "./resume-check.ts";
 
-export interface Copy {
+export interface TransferOptions {
   readonly file: string;
   /**
    * Identifies the data and the service, for the progress file. Null for an import that does not record its progress.
@@ -36,16 +36,16 @@ export interface Copy {
   readonly signal: AbortSignal;
 }
 
-export interface Exported {
+export interface ExportResult {
   readonly records: number;
   readonly isComplete: boolean;
 }
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
 export async function exportFile<Entry>(
-  options: Copy,
-  reader: () => Copied<Entry>,
-): Promise<Exported> {
+  options: TransferOptions,
+  reader: () => PatternAdapter<Entry>,
+): Promise<ExportResult> {
   const { file, onProgress, signal } = options;
   const copy = options.copy ?? "";
   const partial = `${file}.partial`;
@@ -55,15 +55,16 @@ export async function exportFile<Entry>(
   const before = readProgress(file, copy);
   const progress = isUsable(partial, before) ? before : null;
   if (progress !== null) truncateSync(partial, progress.bytes);
-  const isSame = () => isStillFirst(linesOf(partial), reader(), signal);
-  const goesOn = progress !== null && (await mayGoOn(options, progress.records + 1, isSame));
+  const isSame = () => matchesExportedLines(readLines(partial), reader(), signal);
+  const shouldResume =
+    progress !== null && (await canResume(options, progress.records + 1, isSame));
   if (signal.aborted) return { records: progress?.records ?? 0, isComplete: false };
-  if (!goesOn) deleteProgress(file);
-  const copied = reader();
-  let { next, start, ...written } = await begin(partial, goesOn ? progress : null, copied);
+  if (!shouldResume) deleteProgress(file);
+  const adapter = reader();
+  let { next, start, ...written } = await begin(partial, shouldResume ? progress : null, adapter);
   for (;;) {
     if (signal.aborted) return { records: written.records, isComplete: false };
-    const page = await copied.read(next).catch((error: unknown) => {
+    const page = await adapter.read(next).catch((error: unknown) => {
       // Without a first page there is nothing to resume, and a full backup may go on without this file.
       if (next === "") rmSync(partial);
       throw error;
@@ -75,7 +76,7 @@ export async function exportFile<Entry>(
     if (page.isStart) start = written;
     for (const [at, line] of page.lines.entries()) {
       // Other programs can write rows into Postgres that the API would not accept.
-      const fault = copied.parse(JSON.parse(line), line);
+      const fault = adapter.parse(JSON.parse(line), line);
       if (typeof fault !== "string") continue;
       options.say?.(
         `${file}, line ${written.records + at + 1}: ${fault}. The export could not be imported again. Fix that record in the service, then export again.`,
@@ -106,13 +107,17 @@ function isUsable(partial: string, progress: Progress | null): boolean {
   return progress !== null && progress.hash === undefined && sizeBytes >= progress.bytes;
 }
 
-async function begin<Entry>(partial: string, progress: Progress | null, copied: Copied<Entry>) {
+async function begin<Entry>(
+  partial: string,
+  progress: Progress | null,
+  adapter: PatternAdapter<Entry>,
+) {
   if (progress === null) {
     writeFileSync(partial, "", { mode: 0o600 });
     const nothing = { records: 0, bytes: 0 };
     return { ...nothing, start: nothing, next: "" };
   }
   const { records, bytes, next, start = { records, bytes } } = progress;
-  if (copied.resume) for await (const line of linesOf(partial)) copied.resume(line);
+  if (adapter.resume) for await (const line of readLines(partial)) adapter.resume(line);
   return { records, bytes, start, next };
 }

@@ -15,9 +15,9 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { type Client, createClient } from "../../shared/client/index.ts";
 import { prepareDataDir } from "../testing/prepared-data.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
-import type { Copy } from "./export-file.ts";
-import { KEY_VALUE_NAMES, keyValuesAt } from "./patterns/key-values.ts";
-import { copiedAt } from "./patterns/patterns.ts";
+import type { TransferOptions } from "./export-file.ts";
+import { createKeyValueAdapter, KEY_VALUE_NAMES } from "./patterns/key-values.ts";
+import { createTransfer } from "./patterns/patterns.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "copy-"));
 const dataDir = join(folder, "data");
@@ -37,15 +37,19 @@ afterAll(async () => {
 });
 
 const storeAt = (store: string) =>
-  copiedAt(client, { pattern: "bloom-sstable", store, prefix: "" });
+  createTransfer(client, { pattern: "bloom-sstable", store, prefix: "" });
 const recordsIn = async (store: string) => {
   const place = { pattern: "bloom-sstable", store, prefix: "" } as const;
-  const { lines } = await keyValuesAt(client, place).read("");
+  const { lines } = await createKeyValueAdapter(client, place).read("");
   return lines.map((line) => JSON.parse(line));
 };
 const fileOf = (name: string) => join(folder, name);
 
-const copying = (file: string, store: string, more: Partial<Copy> = {}): Copy => ({
+const copying = (
+  file: string,
+  store: string,
+  more: Partial<TransferOptions> = {},
+): TransferOptions => ({
   file: fileOf(file),
   copy: store,
   onProgress: () => {},
@@ -90,9 +94,9 @@ describe("a copy of a store", () => {
     appendFileSync(fileOf("copy.jsonl.partial"), '{"key":"user/9');
     const ended = await storeAt("users").exportTo(copying("copy.jsonl", "users"));
     expect(ended).toEqual({ isComplete: true, records: 1_200 });
-    const copied = readFileSync(fileOf("copy.jsonl"), "utf8").trimEnd().split("\n");
+    const adapter = readFileSync(fileOf("copy.jsonl"), "utf8").trimEnd().split("\n");
     const keyOf = (line: string) => JSON.parse(line).key;
-    expect(copied.map(keyOf)).toEqual(lines.map(keyOf).toSorted());
+    expect(adapter.map(keyOf)).toEqual(lines.map(keyOf).toSorted());
     expect(existsSync(fileOf("copy.jsonl.progress"))).toBe(false);
   });
 
@@ -105,8 +109,8 @@ describe("a copy of a store", () => {
     await storeAt("cut").exportTo(copying("short.jsonl", "cut", stop));
     truncateSync(fileOf("short.jsonl.partial"), 100);
     await storeAt("cut").exportTo(copying("short.jsonl", "cut"));
-    const copied = readFileSync(fileOf("short.jsonl"), "utf8").trimEnd().split("\n");
-    expect(copied.map((line) => JSON.parse(line).key)).toHaveLength(600);
+    const adapter = readFileSync(fileOf("short.jsonl"), "utf8").trimEnd().split("\n");
+    expect(adapter.map((line) => JSON.parse(line).key)).toHaveLength(600);
   });
 
   it("starts over with another file under the name of an interrupted one", async ({ expect }) => {
@@ -162,10 +166,10 @@ describe("a copy of a store", () => {
     writeFileSync(fileOf("brief.jsonl"), lines.map((line) => JSON.stringify(line)).join("\n"));
     for (const pattern of KEY_VALUE_NAMES) {
       const store = pattern === "bloom-sstable" ? "brief" : "";
-      const copied = copiedAt(client, { pattern, store, prefix: "" });
-      const imported = await copied.importFrom(copying("brief.jsonl", pattern));
+      const adapter = createTransfer(client, { pattern, store, prefix: "" });
+      const imported = await adapter.importFrom(copying("brief.jsonl", pattern));
       expect(imported).toEqual({ isComplete: true, records: 1, expired: 1 });
-      await copied.exportTo(copying(`${pattern}.jsonl`, pattern));
+      await adapter.exportTo(copying(`${pattern}.jsonl`, pattern));
       const again = JSON.parse(readFileSync(fileOf(`${pattern}.jsonl`), "utf8"));
       expect(again).toMatchObject({ key: "soon", value: "1" });
       const laterMs = Date.parse(again.expiresAt) - Date.parse(expiresAt);
@@ -222,7 +226,7 @@ describe("a copy of a store", () => {
     const repeated = async (
       how: "importFrom" | "exportTo",
       change: () => Promise<unknown>,
-      more: Partial<Copy> = {},
+      more: Partial<TransferOptions> = {},
     ) => {
       const file = how === "importFrom" ? "half.jsonl" : `half-${files++}.jsonl`;
       const stopping = new AbortController();

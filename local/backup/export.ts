@@ -2,7 +2,7 @@
 import { readCommandLine } from "../command/command-line.ts";
 import { commandText } from "../command/install-location.ts";
 import { exportAll } from "./full-backup.ts";
-import { leftOutOf } from "./restore-notices.ts";
+import { describeExclusions } from "./restore-notices.ts";
 import { COPY_FILE, COPY_OPTIONS, runCopy } from "./shared-options.ts";
 
 const { options, operands } = readCommandLine({
@@ -18,7 +18,7 @@ const { options, operands } = readCommandLine({
     },
   },
   operands: COPY_FILE,
-  more: `${leftOutOf({ patterns: null, tenants: null })}
+  more: `${describeExclusions({ patterns: null, tenants: null })}
 
 Content types and the digits of numbers are copied exactly. Items lose their white space, escapes,
 duplicate fields and the order of fields with numeric names. The export fails if an item that
@@ -34,8 +34,8 @@ await runCopy(
   { options, operands },
   {
     all: exportAll,
-    async one(copied, copy) {
-      const { records, isComplete } = await copied.exportTo(copy);
+    async one(adapter, copy) {
+      const { records, isComplete } = await adapter.exportTo(copy);
       const count = records.toLocaleString("en-US");
       const doubt =
         records > 0 || !isComplete

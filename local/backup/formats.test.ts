@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, describe, it } from "vitest";
 import { checkFile } from "./import-file.ts";
-import type { Copied } from "./pattern-adapter.ts";
+import type { PatternAdapter } from "./pattern-adapter.ts";
 import { csvLines } from "./patterns/board-csv.ts";
 import { parseRecord } from "./patterns/key-record.ts";
 
@@ -36,9 +36,9 @@ it("a file that has no lines of JSON is named as what it is", async ({ expect })
     [gzipSync(line), "compressed with gzip"],
     ["PK\x03\x04", "a workbook or an archive"],
   ];
-  const copied = { parse: parseRecord } as unknown as Copied<unknown>;
+  const adapter = { parse: parseRecord } as unknown as PatternAdapter<unknown>;
   for (const [content, named] of files) {
-    await expect(checkFile(saved(content), copied, null)).rejects.toThrow(named);
+    await expect(checkFile(saved(content), adapter, null)).rejects.toThrow(named);
   }
 });
 

@@ -27,7 +27,7 @@ import { clearApp } from "../dev/app-file.ts";
 import { devVarsFile } from "../supervisor/worker/worker-bindings.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
 import { startWorkerProcesses } from "../testing/worker-processes.ts";
-import { type Backup, exportAll, importAll } from "./full-backup.ts";
+import { type BackupOptions, exportAll, importAll } from "./full-backup.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "backup-"));
 const PAGE = readFileSync(join(import.meta.dirname, "../../docs/backups.md"), "utf8");
@@ -83,7 +83,7 @@ async function follow(heading: string): Promise<string> {
   return (await promisify(execFile)(process.execPath, [script, ...args], options)).stderr;
 }
 
-const backupIn = (name: string, more: Partial<Backup> = {}): Backup => ({
+const backupIn = (name: string, more: Partial<BackupOptions> = {}): BackupOptions => ({
   file: join(folder, name),
   copy: name,
   clientOf,
@@ -200,15 +200,15 @@ describe("a backup", () => {
       await kv.request("POST /leaderboard/boards/{board}/reset", { path });
       await board.submit("ada", score);
     };
-    const part = { tenants: ["resets"], patterns: ["leaderboard"] } as const;
+    const adapterOptions = { tenants: ["resets"], patterns: ["leaderboard"] } as const;
     const restored = async (name: string) => {
-      await importAll(backupIn(name, part));
+      await importAll(backupIn(name, adapterOptions));
       return await scoresOf(kv, "season");
     };
     await board.submit("ada", 70);
-    await exportAll(backupIn("never-reset", part));
+    await exportAll(backupIn("never-reset", adapterOptions));
     await resetAndScore(4_200);
-    await exportAll(backupIn("reset", part));
+    await exportAll(backupIn("reset", adapterOptions));
     copyAsLegacy("reset", "legacy");
     // The clock of the machine that made a backup must not matter.
     editIndex("never-reset", { createdAt: "2999-01-01T00:00:00Z" });
@@ -362,7 +362,7 @@ describe("a backup", () => {
   it("names a damaged store, and restores the other stores", async ({ expect }) => {
     await clientOf().store("notes").delete("lost");
     const refused = { path: "/stores/Notes/", code: "corrupt", detail: "It is damaged." };
-    const damaged: Partial<Backup> = {
+    const damaged: Partial<BackupOptions> = {
       patterns: ["bloom-sstable"],
       clientOf: (tenant) => clientOf(tenant, refused),
     };

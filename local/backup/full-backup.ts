@@ -20,13 +20,17 @@ import { missingSettingIn } from "../../shared/client/older-services.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import type { Manifest } from "../../shared/tooling.ts";
-import type { Copy } from "./export-file.ts";
-import { type Part, ServiceFailed } from "./pattern-adapter.ts";
-import { storesAt } from "./patterns/key-values.ts";
-import { COPIED_NAMES, type CopiedPattern, copiedAt } from "./patterns/patterns.ts";
-import { leftOutOf, otherTenantsNotice } from "./restore-notices.ts";
+import type { TransferOptions } from "./export-file.ts";
+import { type AdapterOptions, ServiceFailed } from "./pattern-adapter.ts";
+import { listStores } from "./patterns/key-values.ts";
+import {
+  createTransfer,
+  EXPORTABLE_PATTERNS,
+  type ExportablePattern,
+} from "./patterns/patterns.ts";
+import { describeExclusions, otherTenantsNotice } from "./restore-notices.ts";
 
-export interface Backup extends Copy {
+export interface BackupOptions extends TransferOptions {
   /** Creates a client for a tenant, by default the API key's tenant. */
   readonly clientOf: (tenant?: string) => Client;
   /** The tenant of the API key. An older service does not report it. */
@@ -35,11 +39,11 @@ export interface Backup extends Copy {
   readonly mount?: Manifest | null;
   /** The tenants to include, or null for all. */
   readonly tenants: readonly string[] | null;
-  readonly patterns: readonly CopiedPattern[] | null;
+  readonly patterns: readonly ExportablePattern[] | null;
   readonly say: (sentence: string) => void;
 }
 
-export interface Ended {
+export interface TransferResult {
   readonly isComplete: boolean;
   readonly text: string;
 }
@@ -54,7 +58,7 @@ const Index = z.object({
   files: z.array(
     z.object({
       tenant: z.string(),
-      pattern: z.enum(COPIED_NAMES),
+      pattern: z.enum(EXPORTABLE_PATTERNS),
       store: z.string(),
       records: z.int(),
       sha256: z.string(),
@@ -62,19 +66,19 @@ const Index = z.object({
   ),
 });
 
-type Listed = z.infer<typeof Index>["files"][number];
-type Source = Pick<Listed, "tenant" | "pattern" | "store">;
+type IndexedFile = z.infer<typeof Index>["files"][number];
+type Source = Pick<IndexedFile, "tenant" | "pattern" | "store">;
 
 /**
  * Writes a full backup. Any failure aborts it, because a backup must be complete.
  *
  * @throws Error with a user-facing message
  */
-export async function exportAll(backup: Backup): Promise<Ended> {
+export async function exportAll(backup: BackupOptions): Promise<TransferResult> {
   const { file: folder, say, signal } = backup;
   if (existsSync(folder)) throw new Error(`${folder} already exists. Choose another folder.`);
   const partial = `${folder}.partial`;
-  const tenants = backup.tenants ?? (await tenantsAt(backup.clientOf()));
+  const tenants = backup.tenants ?? (await listTenants(backup.clientOf()));
   // Start over, because comparing the files with the service would take as long as exporting them again.
   if (existsSync(partial) && backup.repeat !== "unchecked") {
     say(
@@ -84,25 +88,27 @@ export async function exportAll(backup: Backup): Promise<Ended> {
   }
   mkdirSync(partial, { recursive: true, mode: 0o700 });
   const patterns = backup.patterns ?? servedBy(backup);
-  const files: Listed[] = [];
+  const files: IndexedFile[] = [];
   for (const tenant of tenants) {
     for (const pattern of patterns) {
       let source = { tenant, pattern, store: "" };
       try {
-        const stores = pattern === "bloom-sstable" ? await storesAt(backup.clientOf(tenant)) : [""];
+        const stores =
+          pattern === "bloom-sstable" ? await listStores(backup.clientOf(tenant)) : [""];
         for (const store of stores) {
           source = { tenant, pattern, store };
-          const file = join(partial, pathOf(source));
+          const file = join(partial, getFilePath(source));
           mkdirSync(dirname(file), { recursive: true });
-          if (!existsSync(file)) await fileAt(backup, source).exportTo({ ...backup, file });
+          if (!existsSync(file))
+            await createFileTransfer(backup, source).exportTo({ ...backup, file });
           if (signal.aborted)
             return { isComplete: false, text: `The backup in ${folder} is not complete.` };
-          files.push({ ...source, ...(await contentOf(file)) });
+          files.push({ ...source, ...(await scanFile(file)) });
         }
       } catch (error) {
         const missing = missingDatabase(error);
         if (missing === undefined || (await isPartlyConfigured(backup, missing)))
-          throw new Error(`${failure(source, error)} No backup was written.`);
+          throw new Error(`${formatFailure(source, error)} No backup was written.`);
         say(`Skipping ${pattern}: ${missing} is not set.`);
       }
     }
@@ -111,17 +117,20 @@ export async function exportAll(backup: Backup): Promise<Ended> {
   const index = { format: 1, createdAt: new Date().toISOString(), recordsResets: true, files };
   writeFileSync(join(partial, INDEX), `${JSON.stringify(index, null, 2)}\n`);
   renameSync(partial, folder);
-  const notices = [...unservedNotice(backup), leftOutOf({ ...backup, patterns })];
-  return { isComplete: true, text: [`${folder} has ${summaryOf(files)}`, ...notices].join("\n") };
+  const notices = [...unservedNotice(backup), describeExclusions({ ...backup, patterns })];
+  return {
+    isComplete: true,
+    text: [`${folder} has ${formatSummary(files)}`, ...notices].join("\n"),
+  };
 }
 
-function servedBy({ mount }: Backup): CopiedPattern[] {
-  return COPIED_NAMES.filter((name) => mount?.patterns.includes(name) ?? true);
+function servedBy({ mount }: BackupOptions): ExportablePattern[] {
+  return EXPORTABLE_PATTERNS.filter((name) => mount?.patterns.includes(name) ?? true);
 }
 
 /** Warns about patterns that the mount does not list, because the Worker may still use them. */
-function unservedNotice(backup: Backup): string[] {
-  const unserved = COPIED_NAMES.filter((name) => !servedBy(backup).includes(name));
+function unservedNotice(backup: BackupOptions): string[] {
+  const unserved = EXPORTABLE_PATTERNS.filter((name) => !servedBy(backup).includes(name));
   if (backup.patterns !== null || unserved.length === 0) return [];
   return [
     `Not exported, because the Worker's tooling mount does not list them: ${unserved.join(", ")}.`,
@@ -133,7 +142,10 @@ export function notServed(pattern: string): string {
 }
 
 /** A Redis token without its URL is a mistake, not a deployment without Redis. Skipping its patterns would lose their data. */
-async function isPartlyConfigured({ mount, clientOf }: Backup, missing: string): Promise<boolean> {
+async function isPartlyConfigured(
+  { mount, clientOf }: BackupOptions,
+  missing: string,
+): Promise<boolean> {
   if (missing !== "UPSTASH_REDIS_REST_URL") return false;
   if (mount) return mount.databases.redis;
   const { alarms = [] } = (await clientOf().request("GET /health/ready")).data ?? {};
@@ -143,11 +155,11 @@ async function isPartlyConfigured({ mount, clientOf }: Backup, missing: string):
 }
 
 /** Throws if a tenant that the user named has no records and does not exist. */
-async function expectTenants({ tenants, clientOf }: Backup, files: readonly Listed[]) {
+async function expectTenants({ tenants, clientOf }: BackupOptions, files: readonly IndexedFile[]) {
   const empty = (tenants ?? []).filter(
     (name) => !files.some(({ tenant, records }) => tenant === name && records > 0),
   );
-  const known = empty.length > 0 ? await tenantsAt(clientOf()) : [];
+  const known = empty.length > 0 ? await listTenants(clientOf()) : [];
   const unknown = empty.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   throw new Error(
@@ -160,17 +172,19 @@ async function expectTenants({ tenants, clientOf }: Backup, files: readonly List
  *
  * @throws Error with a user-facing message
  */
-export async function importAll(backup: Backup): Promise<Ended> {
+export async function importAll(backup: BackupOptions): Promise<TransferResult> {
   const { file: folder, say } = backup;
-  const { createdAt, recordsResets, files } = await chosenFiles(backup);
+  const { createdAt, recordsResets, files } = await selectFiles(backup);
   const legacyBackupAtMs = recordsResets ? undefined : Date.parse(createdAt);
   say(`The backup was created at ${createdAt}.`);
   const failures: { readonly pattern: string; readonly text: string; readonly isDown: boolean }[] =
     [];
   let expired = 0;
   // Restore definitions first, because running applications need them.
-  const placeOf = ({ pattern }: Source) => COPIED_NAMES.indexOf(pattern);
-  for (const source of files.toSorted((one, other) => placeOf(other) - placeOf(one))) {
+  const getPatternIndex = ({ pattern }: Source) => EXPORTABLE_PATTERNS.indexOf(pattern);
+  for (const source of files.toSorted(
+    (one, other) => getPatternIndex(other) - getPatternIndex(one),
+  )) {
     const { pattern } = source;
     if (failures.some((one) => one.isDown && one.pattern === pattern)) continue;
     if (!servedBy(backup).includes(pattern)) {
@@ -178,8 +192,8 @@ export async function importAll(backup: Backup): Promise<Ended> {
       continue;
     }
     try {
-      const file = join(folder, pathOf(source));
-      const done = await fileAt(backup, { ...source, legacyBackupAtMs }).importFrom({
+      const file = join(folder, getFilePath(source));
+      const done = await createFileTransfer(backup, { ...source, legacyBackupAtMs }).importFrom({
         ...backup,
         file,
         copy: null,
@@ -190,11 +204,11 @@ export async function importAll(backup: Backup): Promise<Ended> {
       // If the pattern is down, its other files would fail in the same way, each after a long wait.
       const isDown =
         (error instanceof ServiceFailed && error.isPassing) || missingDatabase(error) !== undefined;
-      failures.push({ pattern, text: failure(source, error), isDown });
+      failures.push({ pattern, text: formatFailure(source, error), isDown });
     }
   }
   const tenants = files.map(({ tenant }) => tenant);
-  const leftOut = leftOutOf({ ...backup, patterns: backup.patterns ?? servedBy(backup) });
+  const leftOut = describeExclusions({ ...backup, patterns: backup.patterns ?? servedBy(backup) });
   const notices = [leftOut, ...otherTenantsNotice(tenants, backup.keyTenant)];
   if (failures.length > 0) {
     for (const notice of notices) say(notice);
@@ -208,12 +222,12 @@ export async function importAll(backup: Backup): Promise<Ended> {
       : `\n${expired} of them were skipped: they have expired, or their window no longer exists.`;
   return {
     isComplete: true,
-    text: [`Restored: ${summaryOf(files)}${left}`, ...notices].join("\n"),
+    text: [`Restored: ${formatSummary(files)}${left}`, ...notices].join("\n"),
   };
 }
 
 /** Returns the selected files that have records. Throws if any of them is missing or fails its checksum. */
-async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
+async function selectFiles({ file: folder, tenants, patterns }: BackupOptions) {
   const { files: all, ...index } = readIndex(folder);
   const missing =
     tenants?.find((name) => !all.some(({ tenant }) => tenant === name)) ??
@@ -229,8 +243,8 @@ async function chosenFiles({ file: folder, tenants, patterns }: Backup) {
       records > 0 && (tenants?.includes(tenant) ?? true) && (patterns?.includes(pattern) ?? true),
   );
   for (const listed of files) {
-    const file = join(folder, pathOf(listed));
-    if (existsSync(file) && (await contentOf(file)).sha256 === listed.sha256) continue;
+    const file = join(folder, getFilePath(listed));
+    if (existsSync(file) && (await scanFile(file)).sha256 === listed.sha256) continue;
     throw new Error(
       `${file} is missing or has changed since the export. Use an intact copy of the backup. Nothing was imported.`,
     );
@@ -248,7 +262,7 @@ function readIndex(folder: string) {
   }
 }
 
-async function tenantsAt(client: Client): Promise<string[]> {
+async function listTenants(client: Client): Promise<string[]> {
   const tenants = new Set<string>();
   for (let cursor: string | null = "0"; cursor !== null; ) {
     const query: { cursor: string } = { cursor };
@@ -260,10 +274,13 @@ async function tenantsAt(client: Client): Promise<string[]> {
   return [...tenants].sort();
 }
 
-function fileAt({ clientOf, say }: Backup, source: Source & Pick<Part, "legacyBackupAtMs">) {
+function createFileTransfer(
+  { clientOf, say }: BackupOptions,
+  source: Source & Pick<AdapterOptions, "legacyBackupAtMs">,
+) {
   const { tenant } = source;
-  const told = (sentence: string) => say(`Tenant ${tenant}: ${sentence}`);
-  return copiedAt(clientOf(tenant), { ...source, prefix: "", isBackup: true, say: told });
+  const notify = (sentence: string) => say(`Tenant ${tenant}: ${sentence}`);
+  return createTransfer(clientOf(tenant), { ...source, prefix: "", isBackup: true, say: notify });
 }
 
 const DATABASE_SETTINGS = ["DATABASE_URL", "UPSTASH_REDIS_REST_URL", "REDIS_NODES", "REDIS_SHARDS"];
@@ -278,10 +295,10 @@ function missingDatabase(error: unknown): string | undefined {
   return DATABASE_SETTINGS.find((setting) => setting === name);
 }
 
-const failure = ({ tenant, pattern, store }: Source, error: unknown): string =>
+const formatFailure = ({ tenant, pattern, store }: Source, error: unknown): string =>
   `${pattern}${store && `, store ${store},`} of tenant ${tenant}: ${asRecord(error)["message"]}`;
 
-function pathOf({ tenant, pattern, store }: Source): string {
+function getFilePath({ tenant, pattern, store }: Source): string {
   return `${join(fileName(tenant), pattern, store && fileName(store))}.jsonl`;
 }
 
@@ -293,7 +310,7 @@ function fileName(name: string): string {
 
 const LINE_FEED = 10;
 
-async function contentOf(file: string): Promise<Pick<Listed, "records" | "sha256">> {
+async function scanFile(file: string): Promise<Pick<IndexedFile, "records" | "sha256">> {
   const sha256 = createHash("sha256");
   let records = 0;
   for await (const bytes of createReadStream(file) as AsyncIterable<Buffer>) {
@@ -305,11 +322,11 @@ async function contentOf(file: string): Promise<Pick<Listed, "records" | "sha256
 }
 
 /** Formats the total record count, followed by one line per tenant. */
-function summaryOf(files: readonly Listed[]): string {
-  const count = (some: readonly Listed[]) =>
+function formatSummary(files: readonly IndexedFile[]): string {
+  const count = (some: readonly IndexedFile[]) =>
     some.reduce((sum, { records }) => sum + records, 0).toLocaleString("en-US");
   const lines = [...new Set(files.map(({ tenant }) => tenant))].map((tenant) => {
-    const counts = COPIED_NAMES.flatMap((pattern) => {
+    const counts = EXPORTABLE_PATTERNS.flatMap((pattern) => {
       const records = count(
         files.filter((one) => one.tenant === tenant && one.pattern === pattern),
       );

@@ -1,16 +1,16 @@
 /** @module Imports a file into a pattern. The whole file is validated first, so an invalid line changes nothing. */
 import { hash32 } from "../../shared/kernel/encoding/hash32.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
-import type { Copy } from "./export-file.ts";
-import { type Copied, EntryRefused, type Line } from "./pattern-adapter.ts";
+import type { TransferOptions } from "./export-file.ts";
+import { EntryRejectedError, type Line, type PatternAdapter } from "./pattern-adapter.ts";
 import { deleteProgress, type Progress, readProgress, writeProgress } from "./progress-file.ts";
-import { linesOf, otherFormat } from "./read-lines.ts";
-import { isStillThere, mayGoOn } from "./resume-check.ts";
+import { detectOtherFormat, readLines } from "./read-lines.ts";
+import { canResume, hasImportedLines } from "./resume-check.ts";
 
 /** Records per step. Steps are written sequentially, and an interrupted import resumes at a step boundary. */
 const STEP_RECORDS = 256;
 
-export interface Imported {
+export interface ImportResult {
   /** The number of records written, including those written before an interruption. */
   readonly records: number;
   /** The number of records skipped because they had expired. */
@@ -24,21 +24,25 @@ interface HashedLine<Entry> extends Line<Entry> {
 }
 
 /** @throws ServiceFailed, or an Error with a user-facing message */
-export async function importFile<Entry>(options: Copy, copied: Copied<Entry>): Promise<Imported> {
+export async function importFile<Entry>(
+  options: TransferOptions,
+  adapter: PatternAdapter<Entry>,
+): Promise<ImportResult> {
   const { file, copy, onProgress, signal } = options;
-  const before = await checkFile(file, copied, copy === null ? null : readProgress(file, copy));
+  const before = await checkFile(file, adapter, copy === null ? null : readProgress(file, copy));
   const lastLine = Number(before?.next);
-  const isSame = () => isStillThere(entriesOf(file, copied), { copied, lastLine, signal });
+  const isSame = () =>
+    hasImportedLines(readEntries(file, adapter), { copied: adapter, lastLine, signal });
   const progress =
-    before !== null && (await mayGoOn(options, lastLine + 1, isSame)) ? before : null;
+    before !== null && (await canResume(options, lastLine + 1, isSame)) ? before : null;
   const doneLines = Number(progress?.next ?? 0);
   let records = progress?.records ?? 0;
   let expired = 0;
-  for await (const step of steps(entriesOf(file, copied), copied, doneLines)) {
+  for await (const step of steps(readEntries(file, adapter), adapter, doneLines)) {
     if (signal.aborted) return { records, expired, isComplete: false };
-    const leftOut = await writeStep(file, step, copied);
-    expired += leftOut;
-    records += step.length - leftOut;
+    const skipped = await writeStep(file, step, adapter);
+    expired += skipped;
+    records += step.length - skipped;
     const { number, hash } = step.at(-1) ?? { number: 0, hash: 0 };
     if (copy !== null) writeProgress(file, { copy, records, bytes: 0, next: String(number), hash });
     onProgress(records);
@@ -54,41 +58,41 @@ export async function importFile<Entry>(options: Copy, copied: Copied<Entry>): P
  */
 export async function checkFile<Entry>(
   file: string,
-  copied: Copied<Entry>,
+  adapter: PatternAdapter<Entry>,
   progress: Progress | null,
 ): Promise<Progress | null> {
   let isOwn = false;
   try {
-    for await (const line of entriesOf(file, copied)) {
-      await copied.check?.(line);
+    for await (const line of readEntries(file, adapter)) {
+      await adapter.check?.(line);
       isOwn ||= String(line.number) === progress?.next && line.hash === progress.hash;
     }
   } catch (error) {
-    throw explained(file, error, "Nothing was imported.");
+    throw explainRejection(file, error, "Nothing was imported.");
   }
   return isOwn ? progress : null;
 }
 
-const explained = (file: string, error: unknown, state: string): unknown =>
-  error instanceof EntryRefused
+const explainRejection = (file: string, error: unknown, state: string): unknown =>
+  error instanceof EntryRejectedError
     ? new Error(
         `${file}, line ${error.line}: the service rejected this record. ${error.message} ${state}`,
       )
     : error;
 
-async function* entriesOf<Entry>(
+async function* readEntries<Entry>(
   file: string,
-  copied: Copied<Entry>,
+  adapter: PatternAdapter<Entry>,
 ): AsyncGenerator<HashedLine<Entry>> {
   let number = 0;
   let hash = 0;
-  for await (const line of (copied.linesOf ?? linesOf)(file)) {
+  for await (const line of (adapter.linesOf ?? readLines)(file)) {
     number += 1;
     if (line.trim() === "") continue;
     const parsed = parseJson(line, { isSingleLine: true });
-    const format = hash === 0 ? otherFormat(line, parsed.kind === "json") : null;
+    const format = hash === 0 ? detectOtherFormat(line, parsed.kind === "json") : null;
     if (format !== null) throw new Error(`${file} ${format} Nothing was imported.`);
-    const entry = parsed.kind === "json" ? copied.parse(parsed.value, line) : parsed.fault;
+    const entry = parsed.kind === "json" ? adapter.parse(parsed.value, line) : parsed.fault;
     if (typeof entry === "string") {
       throw new Error(`${file}, line ${number}: ${entry}. Nothing was imported.`);
     }
@@ -99,7 +103,7 @@ async function* entriesOf<Entry>(
 
 async function* steps<Entry>(
   lines: AsyncIterable<HashedLine<Entry>>,
-  { mayPart = () => true }: Pick<Copied<Entry>, "mayPart">,
+  { mayPart = () => true }: Pick<PatternAdapter<Entry>, "mayPart">,
   doneLines: number,
 ): AsyncGenerator<HashedLine<Entry>[]> {
   let step: HashedLine<Entry>[] = [];
@@ -118,13 +122,13 @@ async function* steps<Entry>(
 async function writeStep<Entry>(
   file: string,
   step: readonly Line<Entry>[],
-  copied: Copied<Entry>,
+  adapter: PatternAdapter<Entry>,
 ): Promise<number> {
   try {
-    return await copied.write(step);
+    return await adapter.write(step);
   } catch (error) {
     // Validation cannot rule out a full store or concurrent changes.
     const state = `Everything before line ${step[0]?.number} was imported, and possibly some of the next ${step.length} records. Fix the cause, then run the command again.`;
-    throw explained(file, error, state);
+    throw explainRejection(file, error, state);
   }
 }

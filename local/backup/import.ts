@@ -46,8 +46,8 @@ await runCopy(
   { options, operands },
   {
     all: importAll,
-    async one(copied, copy, { tenants, keyTenant }) {
-      const { records, expired, isComplete } = await copied.importFrom(copy);
+    async one(adapter, copy, { tenants, keyTenant }) {
+      const { records, expired, isComplete } = await adapter.importFrom(copy);
       const left = expired === 0 ? "" : ` ${expired} were skipped because they have expired.`;
       const written = `${records.toLocaleString("en-US")} records were written.${left}`;
       const notices = otherTenantsNotice(tenants ?? [], keyTenant);

@@ -49,8 +49,8 @@ export function describeEncoding(lines: readonly Buffer[]): string {
   const likely = Object.entries(ENCODINGS)
     .map(([name, common]) => ({
       name,
-      text: decoded(bytes, name),
-      coverage: 1 - highBytesIn(latin1.replace(common, "")) / highBytesIn(latin1),
+      text: tryDecode(bytes, name),
+      coverage: 1 - countHighBytes(latin1.replace(common, "")) / countHighBytes(latin1),
     }))
     .filter(({ text, coverage }) => text !== null && coverage >= COVERAGE_MIN)
     .filter(({ text }, at, all) => all.findIndex((other) => other.text === text) === at)
@@ -60,9 +60,9 @@ export function describeEncoding(lines: readonly Buffer[]): string {
   return `It is in a legacy encoding, such as ${new Intl.ListFormat("en", { type: "disjunction" }).format(readings)}.`;
 }
 
-const highBytesIn = (latin1: string): number => latin1.replace(/[^\x80-\xff]/g, "").length;
+const countHighBytes = (latin1: string): number => latin1.replace(/[^\x80-\xff]/g, "").length;
 
-function decoded(bytes: Uint8Array, encoding: string): string | null {
+function tryDecode(bytes: Uint8Array, encoding: string): string | null {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {

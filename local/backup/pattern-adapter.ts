@@ -5,7 +5,7 @@
  */
 import type { Client, Problem } from "../../shared/client/index.ts";
 
-export interface Copied<Entry> {
+export interface PatternAdapter<Entry> {
   /** @param cursor empty for the first page */
   read(cursor: string): Promise<Page>;
   /** Called for each line that is already in the file when an export resumes. */
@@ -36,7 +36,7 @@ export interface Copied<Entry> {
 }
 
 /** Options that select which of a pattern's data is transferred, and how. */
-export interface Part {
+export interface AdapterOptions {
   /** Only records whose name starts with this prefix are included. */
   readonly prefix: string;
   /** Set for `--all`. The import then restores lost records and preserves newer writes. */
@@ -81,7 +81,7 @@ export class ServiceFailed extends Error {
 }
 
 /** The service rejected one entry. The message gives the reason. */
-export class EntryRefused extends Error {
+export class EntryRejectedError extends Error {
   override readonly name = "EntryRefused";
   readonly line: number;
 
@@ -99,7 +99,7 @@ export interface ServiceResult {
 }
 
 /** Statuses that blame the entry rather than the service, such as an invalid name, an oversized value or a conflict. */
-const STATUSES_OF_ENTRY: readonly number[] = [400, 404, 409, 413, 422];
+const ENTRY_ERROR_STATUSES: readonly number[] = [400, 404, 409, 413, 422];
 
 /** Whether the service is an older version that lacks the endpoint. */
 export const isTooOld = (error: { readonly code: string } | undefined): boolean =>
@@ -110,9 +110,9 @@ export const isTooOld = (error: { readonly code: string } | undefined): boolean 
  *
  * @throws ServiceFailed if the error is not specific to the entry
  */
-export function refusalOf(error: ServiceResult["error"]): string | null {
+export function getRejection(error: ServiceResult["error"]): string | null {
   if (error === undefined) return null;
-  if (STATUSES_OF_ENTRY.includes(error.status) && !isTooOld(error)) return error.detail;
+  if (ENTRY_ERROR_STATUSES.includes(error.status) && !isTooOld(error)) return error.detail;
   throw new ServiceFailed(error);
 }
 
@@ -122,12 +122,12 @@ export function refusalOf(error: ServiceResult["error"]): string | null {
  *
  * @throws ServiceFailed
  */
-export function storedIn<Data>(
-  answer: ServiceResult & { readonly data?: Data | undefined },
-  { isBackup }: Part,
+export function getStored<Data>(
+  response: ServiceResult & { readonly data?: Data | undefined },
+  { isBackup }: AdapterOptions,
 ): Data | null {
-  if (answer.error?.code === "missing_scope" && !isBackup) return null;
-  return refusalOf(answer.error) === null ? (answer.data ?? null) : null;
+  if (response.error?.code === "missing_scope" && !isBackup) return null;
+  return getRejection(response.error) === null ? (response.data ?? null) : null;
 }
 
 /**
@@ -142,17 +142,17 @@ export async function validate(
 ): Promise<void> {
   const query = { operation, body: JSON.stringify(body) };
   const { error } = await client.request("GET /validate", { query });
-  const refusal = isTooOld(error) ? null : refusalOf(error);
-  if (refusal === null) return;
+  const rejection = isTooOld(error) ? null : getRejection(error);
+  if (rejection === null) return;
   // Report all errors, because an unknown field is often a misspelling of the missing field.
   const faults = error?.errors?.map(
     ({ at, message }) => `${at.replace(/^body$/, "It").replace("body.", "")} ${message}.`,
   );
-  throw new EntryRefused(line, faults?.join(" ") ?? refusal);
+  throw new EntryRejectedError(line, faults?.join(" ") ?? rejection);
 }
 
 /** Describes the first of `fields` that differs between the two objects, or returns null if they all match. */
-export function differenceOf(
+export function describeConflict(
   thing: string,
   fields: readonly string[],
   { stored, wanted }: Readonly<Record<"stored" | "wanted", object>>,
@@ -169,12 +169,12 @@ export const HOW_TO_REPLACE = "To replace them, import their file without --all.
 /**
  * Like `getRejection`, for a write with `If-None-Match`. An existing record is not an error, but the user is notified.
  */
-export function refusalUnlessPresent(
+export function getRejectionUnlessPresent(
   error: ServiceResult["error"],
   records: string,
-  { say }: Part,
+  { say }: AdapterOptions,
 ): string | null {
-  if (error?.code !== "precondition_failed") return refusalOf(error);
+  if (error?.code !== "precondition_failed") return getRejection(error);
   say?.(`Some ${records} already exist, and keep their current values. ${HOW_TO_REPLACE}`);
   return null;
 }
@@ -184,7 +184,7 @@ interface Revised {
 }
 
 /** Whether an application has increased the revision of a policy or group since the backup. Revisions start at 1. */
-export const isRaised = (stored: Revised | null, line: Revised): boolean =>
+export const hasNewerRevision = (stored: Revised | null, line: Revised): boolean =>
   (stored?.definitionRevision ?? 0) > (line.definitionRevision ?? 1);
 
 /**
@@ -195,9 +195,9 @@ export async function putDefinition(
   revision: number | undefined,
   put: (query: { readonly revision?: number }) => Promise<ServiceResult>,
 ): Promise<string | null> {
-  const refusal = refusalOf((await put({})).error);
-  if (refusal !== null || revision === undefined) return refusal;
-  return refusalOf((await put({ revision })).error);
+  const rejection = getRejection((await put({})).error);
+  if (rejection !== null || revision === undefined) return rejection;
+  return getRejection((await put({ revision })).error);
 }
 
 const CALLS_MAX = 16;
@@ -205,16 +205,16 @@ const CALLS_MAX = 16;
 /** Writes independent entries concurrently. If several entries have the same name, the last one wins. */
 export async function writeEach<Entry>(
   lines: readonly Line<Entry>[],
-  nameOf: (entry: Entry) => string,
+  getName: (entry: Entry) => string,
   write: (entry: Entry) => Promise<string | null>,
 ): Promise<void> {
-  const waiting = [...new Map(lines.map((line) => [nameOf(line.entry), line])).values()];
+  const waiting = [...new Map(lines.map((line) => [getName(line.entry), line])).values()];
   const work = async () => {
     for (let line = waiting.shift(); line !== undefined; line = waiting.shift()) {
-      const refusal = await write(line.entry);
-      if (refusal === null) continue;
+      const rejection = await write(line.entry);
+      if (rejection === null) continue;
       waiting.length = 0;
-      throw new EntryRefused(line, refusal);
+      throw new EntryRejectedError(line, rejection);
     }
   };
   await Promise.all(Array.from({ length: CALLS_MAX }, work));

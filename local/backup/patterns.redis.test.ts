@@ -6,7 +6,7 @@ import { type Client, createClient } from "../../shared/client/index.ts";
 import { readableTwice } from "../../shared/kernel/json/lossless-numbers.ts";
 import { startTestRedis } from "../testing/stores.ts";
 import { startWorkerProcesses } from "../testing/worker-processes.ts";
-import { type CopiedPattern, copiedAt } from "./patterns/patterns.ts";
+import { createTransfer, type ExportablePattern } from "./patterns/patterns.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "copy-patterns-"));
 let service: { readonly url: string; readonly key: string };
@@ -42,29 +42,31 @@ const copying = (name: string, onProgress: (records: number) => void = () => {})
 let files = 0;
 
 /** The lines that an export writes. */
-const exported = async (pattern: CopiedPattern, prefix: string) => {
+const exported = async (pattern: ExportablePattern, prefix: string) => {
   files += 1;
   const copy = copying(`export-${files}.jsonl`);
-  const { isComplete } = await copiedAt(client, { pattern, store: "", prefix }).exportTo(copy);
+  const { isComplete } = await createTransfer(client, { pattern, store: "", prefix }).exportTo(
+    copy,
+  );
   if (!isComplete) throw new Error("the export stopped");
   return readFileSync(copy.file, "utf8").trimEnd().split("\n");
 };
 
 const imported = async (
-  pattern: CopiedPattern,
+  pattern: ExportablePattern,
   lines: readonly string[],
   onProgress?: (records: number) => void,
 ) => {
   files += 1;
   const copy = copying(`import-${files}.jsonl`, onProgress);
   writeFileSync(copy.file, lines.join("\n"));
-  return await copiedAt(client, { pattern, store: "", prefix: "" }).importFrom(copy);
+  return await createTransfer(client, { pattern, store: "", prefix: "" }).importFrom(copy);
 };
 
 /** Exports, deletes, imports, and exports again. */
 const expectSame = async (
   expect: ExpectStatic,
-  [pattern, prefix]: readonly [CopiedPattern, string],
+  [pattern, prefix]: readonly [ExportablePattern, string],
   remove: () => Promise<unknown>,
 ) => {
   const before = await exported(pattern, prefix);
@@ -148,10 +150,13 @@ describe("a copy of", () => {
       const stopping = new AbortController();
       const copy = copying(`paged-${files}.jsonl`, (records) => records > 1 && stopping.abort());
       const place = { pattern: "leaderboard", store: "", prefix: "paged" } as const;
-      const half = await copiedAt(client, place).exportTo({ ...copy, signal: stopping.signal });
+      const half = await createTransfer(client, place).exportTo({
+        ...copy,
+        signal: stopping.signal,
+      });
       expect(half).toEqual({ records: 1_001, isComplete: false });
       await change();
-      await copiedAt(client, place).exportTo({ ...copy, repeat: "unchecked" });
+      await createTransfer(client, place).exportTo({ ...copy, repeat: "unchecked" });
       return readFileSync(copy.file, "utf8").trimEnd().split("\n").slice(1);
     };
     expect(await exportedAround(async () => {})).toEqual(lines);
@@ -200,7 +205,7 @@ describe("a copy of", () => {
     });
     const copy = copying("twice.jsonl");
     const place = { pattern: "leaderboard", store: "", prefix: "twice" } as const;
-    expect(await copiedAt(listing, place).exportTo(copy)).toMatchObject({ records: 1 });
+    expect(await createTransfer(listing, place).exportTo(copy)).toMatchObject({ records: 1 });
     expect(pages).toBe(2);
   });
 
@@ -218,7 +223,7 @@ describe("a copy of", () => {
     const copy = copying("lost.jsonl");
     writeFileSync(copy.file, `${boardLine("lost", "latest")}\n${entryLine("lost", "ann", 5)}`);
     const place = { pattern: "leaderboard", store: "", prefix: "" } as const;
-    expect(await copiedAt(losing, place).importFrom(copy)).toMatchObject({ records: 2 });
+    expect(await createTransfer(losing, place).importFrom(copy)).toMatchObject({ records: 2 });
     expect(lost).toBe(1);
   });
 
@@ -258,7 +263,7 @@ describe("a copy of", () => {
       score: 1,
       metadata: "x".repeat(1_023),
     });
-    const files: readonly (readonly [CopiedPattern, string, string, string])[] = [
+    const files: readonly (readonly [ExportablePattern, string, string, string])[] = [
       ["leaderboard", board, boardLine("none-2", "first"), "tie must be"],
       ["leaderboard", board, boardLine("there", "latest"), 'exists with tie "member"'],
       ["leaderboard", board, entryLine("none-2", "a", 1), "Create the board first"],
@@ -301,7 +306,7 @@ describe("a copy of", () => {
       },
     });
     const place = { pattern: "leaderboard", store: "", prefix: "" } as const;
-    await expect(copiedAt(deleting, place).importFrom(copy)).rejects.toThrow(
+    await expect(createTransfer(deleting, place).importFrom(copy)).rejects.toThrow(
       /Everything before line 257 was imported/,
     );
   });
@@ -319,7 +324,7 @@ describe("a copy of", () => {
     const restored = async (board: string, score: number, createdAt?: number) => {
       const copy = { ...copying(`${board}.jsonl`), copy: null };
       writeFileSync(copy.file, lines(board, score, createdAt).join("\n"));
-      await copiedAt(client, {
+      await createTransfer(client, {
         pattern: "leaderboard",
         store: "",
         prefix: "",
@@ -368,12 +373,12 @@ describe("a copy of", () => {
     expect([await poll(), await poll()]).toEqual([["before"], []]);
   });
 
-  const restoredLine = async (pattern: CopiedPattern, line: object) => {
+  const restoredLine = async (pattern: ExportablePattern, line: object) => {
     const copy = { ...copying(`restored-${pattern}.jsonl`), copy: null };
     writeFileSync(copy.file, JSON.stringify(line));
     const said: string[] = [];
     const place = { pattern, store: "", prefix: "", isBackup: true };
-    await copiedAt(client, { ...place, say: (text) => said.push(text) }).importFrom(copy);
+    await createTransfer(client, { ...place, say: (text) => said.push(text) }).importFrom(copy);
     return said.join("\n");
   };
 

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it, onTestFinished } from "vitest";
-import { copyName, readProgress, writeProgress } from "./progress-file.ts";
+import { buildTransferId, readProgress, writeProgress } from "./progress-file.ts";
 
 it("the progress of a copy is not that of a copy with another API key", ({ expect }) => {
   const folder = mkdtempSync(join(tmpdir(), "progress-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "items.jsonl");
-  const copy = (key: string) => copyName(key, "https://kv.example.com", "cache-aside");
+  const copy = (key: string) => buildTransferId(key, "https://kv.example.com", "cache-aside");
   const progress = { copy: copy("one"), records: 1, bytes: 9, next: "book-1" };
   writeProgress(file, progress);
   expect(readProgress(file, copy("one"))).toEqual(progress);

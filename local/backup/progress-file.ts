@@ -28,16 +28,16 @@ const progress = z.object({
 export type Progress = z.infer<typeof progress>;
 
 /** Builds the ID of a transfer. It includes a hash of the API key, because different keys can see different data. */
-export const copyName = (key: string, ...parts: readonly string[]): string =>
+export const buildTransferId = (key: string, ...parts: readonly string[]): string =>
   [...parts, hash32(key)].join(" ");
 
-const pathOf = (file: string): string => `${file}.progress`;
+const getProgressPath = (file: string): string => `${file}.progress`;
 
 /** Returns `null` if no progress is recorded for this transfer. */
 export function readProgress(file: string, copy: string): Progress | null {
   let json: unknown;
   try {
-    json = JSON.parse(readFileSync(pathOf(file), "utf8"));
+    json = JSON.parse(readFileSync(getProgressPath(file), "utf8"));
   } catch {
     return null;
   }
@@ -47,9 +47,10 @@ export function readProgress(file: string, copy: string): Progress | null {
 
 /** Replaces the progress file atomically. */
 export function writeProgress(file: string, value: Progress): void {
-  const draft = `${pathOf(file)}.${process.pid}`;
+  const draft = `${getProgressPath(file)}.${process.pid}`;
   writeFileSync(draft, `${JSON.stringify(value)}\n`);
-  renameSync(draft, pathOf(file));
+  renameSync(draft, getProgressPath(file));
 }
 
-export const deleteProgress = (file: string): void => rmSync(pathOf(file), { force: true });
+export const deleteProgress = (file: string): void =>
+  rmSync(getProgressPath(file), { force: true });

@@ -10,8 +10,8 @@ import { encodingOf, unreadable } from "../command/text-file.ts";
 import { describeEncoding } from "./legacy-encodings.ts";
 
 /** Throws an error with a user-facing message if the file does not exist or is not text. */
-export async function* linesOf(path: string): AsyncGenerator<string> {
-  const decoder = new TextDecoder(encodingIn(path), { fatal: true });
+export async function* readLines(path: string): AsyncGenerator<string> {
+  const decoder = new TextDecoder(detectEncoding(path), { fatal: true });
   const decoded = (bytes?: Uint8Array) => {
     try {
       return bytes === undefined ? decoder.decode() : decoder.decode(bytes, { stream: true });
@@ -28,7 +28,7 @@ export async function* linesOf(path: string): AsyncGenerator<string> {
   let parts: string[] = [];
   for await (const bytes of createReadStream(path)) {
     const text = decoded(bytes as Uint8Array);
-    if (text === null) throw await notText(path);
+    if (text === null) throw await createEncodingError(path);
     // Classic Mac OS ends lines with a bare carriage return, which has no other use in JSON Lines or CSV.
     const [first = "", ...more] = text.split(isMac(text) ? "\r" : "\n");
     parts.push(first);
@@ -37,14 +37,14 @@ export async function* linesOf(path: string): AsyncGenerator<string> {
       parts = [next];
     }
   }
-  if (decoded() === null) throw await notText(path);
+  if (decoded() === null) throw await createEncodingError(path);
   const last = parts.join("");
   if (last !== "") yield withoutReturn(last);
 }
 
 const withoutReturn = (line: string): string => (line.endsWith("\r") ? line.slice(0, -1) : line);
 
-function encodingIn(path: string) {
+function detectEncoding(path: string) {
   const start = new Uint8Array(4);
   try {
     const file = openSync(path, "r");
@@ -75,8 +75,8 @@ const BINARY: readonly (readonly [mark: RegExp, kind: string])[] = [
 /** The number of invalid lines that are sampled to guess the encoding. */
 const SAMPLE_LINES = 100;
 
-async function notText(path: string): Promise<Error> {
-  if (encodingIn(path) !== "utf-8")
+async function createEncodingError(path: string): Promise<Error> {
+  if (detectEncoding(path) !== "utf-8")
     return new Error(`${path} is not valid UTF-16. Save it as UTF-8.`);
   let number = 0;
   const invalid: { readonly number: number; readonly bytes: Buffer }[] = [];
@@ -94,18 +94,18 @@ async function notText(path: string): Promise<Error> {
   );
 }
 
-const ONE_A_LINE = "An import needs one JSON object per line";
+const ONE_PER_LINE = "An import needs one JSON object per line";
 
 /**
  * Detects an unsupported format from a file's first line. Returns an explanation to print after the file name, or null
  * if the file may be JSON Lines.
  */
-export function otherFormat(line: string, isJson: boolean): string | null {
+export function detectOtherFormat(line: string, isJson: boolean): string | null {
   const start = line.trim();
   if (start.startsWith("["))
-    return `is a JSON array. ${ONE_A_LINE}: convert it with jq -c '.[]' FILE.`;
+    return `is a JSON array. ${ONE_PER_LINE}: convert it with jq -c '.[]' FILE.`;
   if (isJson) return null;
-  if (start === "{") return `is pretty-printed JSON. ${ONE_A_LINE}: jq -c . FILE writes that.`;
+  if (start === "{") return `is pretty-printed JSON. ${ONE_PER_LINE}: jq -c . FILE writes that.`;
   if (start.startsWith("{") || !/[,;\t]/.test(start)) return null;
-  return `is CSV. ${ONE_A_LINE}. Only a board can be CSV, with the columns member,score: use --pattern leaderboard --board NAME.`;
+  return `is CSV. ${ONE_PER_LINE}. Only a board can be CSV, with the columns member,score: use --pattern leaderboard --board NAME.`;
 }

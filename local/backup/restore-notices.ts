@@ -1,17 +1,17 @@
 /** @module The notices in which `export --all` and `import` list what a restore does not bring back. */
-import type { CopiedPattern } from "./patterns/patterns.ts";
+import type { ExportablePattern } from "./patterns/patterns.ts";
 
 interface Selection {
   /** The selected patterns, or null for all. */
-  readonly patterns: readonly CopiedPattern[] | null;
+  readonly patterns: readonly ExportablePattern[] | null;
   readonly tenants: readonly string[] | null;
 }
 
 const ON_NODES = ["coordinator-ring", "quorum-consistency", "sharding-replica"] as const;
 
 /** Lists the kinds of data that a backup of the selected patterns does not include. */
-export function leftOutOf({ patterns, tenants }: Selection): string {
-  const has = (...names: readonly CopiedPattern[]) =>
+export function describeExclusions({ patterns, tenants }: Selection): string {
+  const has = (...names: readonly ExportablePattern[]) =>
     names.some((name) => patterns?.includes(name) ?? true);
   const kinds: readonly (readonly [applies: boolean, text: string])[] = [
     [has("line-streams"), "messages: queued, delayed, unacknowledged and dead letters"],

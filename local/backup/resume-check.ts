@@ -4,14 +4,14 @@
  * finished part is read again and compared.
  */
 import { hash } from "node:crypto";
-import { type Copied, type Line, ServiceFailed } from "./pattern-adapter.ts";
+import { type Line, type PatternAdapter, ServiceFailed } from "./pattern-adapter.ts";
 
 /**
  * Decides whether to resume, and notifies the user.
  *
  * @param line the number of the first line that has not been transferred
  */
-export async function mayGoOn(
+export async function canResume(
   { repeat, say }: { readonly repeat?: string | undefined; readonly say?: (text: string) => void },
   line: number,
   isSame: () => Promise<boolean>,
@@ -36,16 +36,16 @@ function unlessUnreadable(error: unknown): false {
 }
 
 /** Checks, for an export, that the service's listing still starts with exactly these lines. */
-export async function isStillFirst<Entry>(
+export async function matchesExportedLines<Entry>(
   lines: AsyncIterable<string>,
-  copied: Copied<Entry>,
+  adapter: PatternAdapter<Entry>,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const stored = storedLines(copied);
+  const stored = storedLines(adapter);
   for await (const line of lines) {
     const { value, done } = await stored.next();
     if (done || signal.aborted) return false;
-    if (`${identityOfLine(copied, value)}` !== `${identityOfLine(copied, line)}`) return false;
+    if (`${getLineIdentity(adapter, value)}` !== `${getLineIdentity(adapter, line)}`) return false;
   }
   return true;
 }
@@ -54,41 +54,41 @@ export async function isStillFirst<Entry>(
  * Maximum number of stored records to scan per imported line. Beyond that, rewriting the lines is cheaper than finding
  * them.
  */
-const READS_A_LINE_MAX = 100;
+const READS_PER_LINE_MAX = 100;
 /** The maximum size of a `Map`. */
 const LINES_MAX = 2 ** 24;
 
 interface Written<Entry> {
-  readonly copied: Copied<Entry>;
+  readonly copied: PatternAdapter<Entry>;
   readonly lastLine: number;
   readonly signal: AbortSignal;
 }
 
 /** Checks, for an import, that the service still has every record up to `lastLine`, with the imported content. */
-export async function isStillThere<Entry>(
+export async function hasImportedLines<Entry>(
   lines: AsyncIterable<Line<Entry>>,
-  { copied, lastLine, signal }: Written<Entry>,
+  { copied: adapter, lastLine, signal }: Written<Entry>,
 ): Promise<boolean> {
   if (lastLine >= LINES_MAX) return false;
-  const wanted = new Map<number, number>();
+  const expected = new Map<number, number>();
   for await (const { number, entry } of lines) {
     if (number > lastLine) break;
-    const identity = identityOf(copied, entry);
-    if (identity !== null) wanted.set(...identity);
+    const identity = getIdentity(adapter, entry);
+    if (identity !== null) expected.set(...identity);
   }
-  let readsLeft = lastLine * READS_A_LINE_MAX;
-  for await (const line of storedLines(copied)) {
-    const [name = 0, content] = identityOfLine(copied, line) ?? [];
-    if (wanted.get(name) === content) wanted.delete(name);
+  let readsLeft = lastLine * READS_PER_LINE_MAX;
+  for await (const line of storedLines(adapter)) {
+    const [name = 0, content] = getLineIdentity(adapter, line) ?? [];
+    if (expected.get(name) === content) expected.delete(name);
     readsLeft -= 1;
-    if (wanted.size === 0 || readsLeft === 0 || signal.aborted) break;
+    if (expected.size === 0 || readsLeft === 0 || signal.aborted) break;
   }
-  return wanted.size === 0;
+  return expected.size === 0;
 }
 
-async function* storedLines<Entry>(copied: Copied<Entry>): AsyncGenerator<string, void> {
+async function* storedLines<Entry>(adapter: PatternAdapter<Entry>): AsyncGenerator<string, void> {
   for (let cursor: string | null = ""; cursor !== null; ) {
-    const { lines, next } = await copied.read(cursor);
+    const { lines, next } = await adapter.read(cursor);
     yield* lines;
     cursor = next;
   }
@@ -96,18 +96,18 @@ async function* storedLines<Entry>(copied: Copied<Entry>): AsyncGenerator<string
 
 type Identity = readonly [name: number, content: number];
 
-function identityOf<Entry>({ identify }: Copied<Entry>, entry: Entry): Identity | null {
+function getIdentity<Entry>({ identify }: PatternAdapter<Entry>, entry: Entry): Identity | null {
   const texts = identify === undefined ? [JSON.stringify(entry), ""] : identify(entry);
-  return texts && [hashOf(texts[0]), hashOf(texts[1])];
+  return texts && [hash52(texts[0]), hash52(texts[1])];
 }
 
-function identityOfLine<Entry>(copied: Copied<Entry>, line: string): Identity | null {
-  const entry = copied.parse(JSON.parse(line), line);
-  return typeof entry === "string" ? [hashOf(line), 0] : identityOf(copied, entry);
+function getLineIdentity<Entry>(adapter: PatternAdapter<Entry>, line: string): Identity | null {
+  const entry = adapter.parse(JSON.parse(line), line);
+  return typeof entry === "string" ? [hash52(line), 0] : getIdentity(adapter, entry);
 }
 
 /**
  * Returns a 52-bit hash, which fits in a number. With 32 bits, collisions are likely among a hundred thousand entries.
  */
-export const hashOf = (text: string): number =>
+export const hash52 = (text: string): number =>
   Number.parseInt(hash("sha256", text).slice(0, 13), 16);

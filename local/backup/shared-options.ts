@@ -16,23 +16,23 @@ import { commandText } from "../command/install-location.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { onStopSignal } from "../command/stop-signals.ts";
 import { targetFetch } from "../command/target-fetch.ts";
-import type { Copy } from "./export-file.ts";
-import { type Backup, type Ended, notServed } from "./full-backup.ts";
+import type { TransferOptions } from "./export-file.ts";
+import { type BackupOptions, notServed, type TransferResult } from "./full-backup.ts";
 import { isTooOld, ServiceFailed } from "./pattern-adapter.ts";
 import {
-  COPIED_NAMES,
-  type CopiedFile,
-  type CopiedPattern,
-  copiedAt,
-  WHY_NOT_COPIED,
+  createTransfer,
+  EXPORTABLE_PATTERNS,
+  type ExportablePattern,
+  type FileTransfer,
+  WHY_NOT_EXPORTABLE,
 } from "./patterns/patterns.ts";
-import { copyName } from "./progress-file.ts";
+import { buildTransferId } from "./progress-file.ts";
 
-const NAMES: readonly string[] = COPIED_NAMES;
+const NAMES: readonly string[] = EXPORTABLE_PATTERNS;
 const WITH_STORES = "bloom-sstable";
 const EXIT_USAGE = 2;
 
-const isPattern = (name: string): name is CopiedPattern => NAMES.includes(name);
+const isPattern = (name: string): name is ExportablePattern => NAMES.includes(name);
 
 export const COPY_OPTIONS = {
   all: {
@@ -76,8 +76,12 @@ export interface CopyArguments {
 
 /** A command's handlers for a single file and for a full backup. */
 export interface CopyWork {
-  one(copied: CopiedFile, copy: Copy, scope: Pick<Backup, "tenants" | "keyTenant">): Promise<Ended>;
-  all(backup: Backup): Promise<Ended>;
+  one(
+    adapter: FileTransfer,
+    copy: TransferOptions,
+    scope: Pick<BackupOptions, "tenants" | "keyTenant">,
+  ): Promise<TransferResult>;
+  all(backup: BackupOptions): Promise<TransferResult>;
 }
 
 /** The options conflict, or the service does not exist. The message explains what to change. */
@@ -90,10 +94,10 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
   const stopping = new AbortController();
   onStopSignal(() => stopping.abort());
   const progress = progressLine(params.options.pattern ?? "backup");
-  const said = new Set<string>();
+  const printed = new Set<string>();
   const say = (line: string) => {
-    if (said.has(line)) return;
-    said.add(line);
+    if (printed.has(line)) return;
+    printed.add(line);
     progress.end();
     process.stderr.write(`${line}\n`);
   };
@@ -119,24 +123,26 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
 async function start(
   { options, operands }: CopyArguments,
   work: CopyWork,
-  shown: Pick<Backup, "say" | "onProgress" | "signal">,
-): Promise<Ended> {
-  const patterns = options.pattern?.split(",").map(patternOf) ?? null;
+  shown: Pick<BackupOptions, "say" | "onProgress" | "signal">,
+): Promise<TransferResult> {
+  const patterns = options.pattern?.split(",").map(parsePattern) ?? null;
   const tenants = options.tenant?.split(",") ?? null;
-  const misfit = misfitOf(options);
-  if (misfit !== undefined) throw new CopyArgumentError(misfit);
+  const conflict = findOptionConflict(options);
+  if (conflict !== undefined) throw new CopyArgumentError(conflict);
   if (operands.length > 1)
     throw new CopyArgumentError(`Expected one file, got ${operands.length}.`);
   const needsOperator = options.all || tenants !== null;
-  const { url, key, mount } = await targetOf(options, needsOperator);
+  const { url, key, mount } = await resolveTarget(options, needsOperator);
   const unserved = patterns?.find((name) => mount?.patterns.includes(name) === false);
   if (unserved !== undefined) throw new Error(notServed(unserved));
-  const keyTenant = needsOperator ? await expectOperator(clientOf({ url, key })) : undefined;
+  const keyTenant = needsOperator
+    ? await expectOperator(createTargetClient({ url, key }))
+    : undefined;
   const repeat = options.anew ? "anew" : options.unchecked ? "unchecked" : undefined;
   const [pattern] = patterns ?? [];
   if (options.all || pattern === undefined) {
-    const folder = { file: resolve(operands[0] ?? "backup"), copy: copyName(key, url) };
-    const inTenant = (tenant?: string) => clientOf({ url, key }, tenant);
+    const folder = { file: resolve(operands[0] ?? "backup"), copy: buildTransferId(key, url) };
+    const inTenant = (tenant?: string) => createTargetClient({ url, key }, tenant);
     return await work.all({
       ...shown,
       ...folder,
@@ -150,24 +156,33 @@ async function start(
   }
   const { store, prefix, board } = options;
   const place = { pattern, store: store ?? "", prefix: prefix ?? "" };
-  const copied = copiedAt(clientOf({ url, key }, tenants?.[0]), {
+  const adapter = createTransfer(createTargetClient({ url, key }, tenants?.[0]), {
     ...place,
     board: board ?? "",
     say: shown.say,
   });
   const file = resolve(operands[0] ?? (board ? `${board}.csv` : `${store ?? pattern}.jsonl`));
-  const copy = copyName(key, url, ...Object.values(place), ...(tenants ?? []));
-  return await work.one(copied, { ...shown, file, copy, repeat }, { tenants, keyTenant });
+  const copy = buildTransferId(key, url, ...Object.values(place), ...(tenants ?? []));
+  return await work.one(adapter, { ...shown, file, copy, repeat }, { tenants, keyTenant });
 }
 
-function patternOf(name: string): CopiedPattern {
+function parsePattern(name: string): ExportablePattern {
   if (isPattern(name)) return name;
-  throw new CopyArgumentError(`--pattern cannot be ${name}. ${WHY_NOT_COPIED[name] ?? CHOOSE}`);
+  throw new CopyArgumentError(`--pattern cannot be ${name}. ${WHY_NOT_EXPORTABLE[name] ?? CHOOSE}`);
 }
 
 const CHOOSE = `Choose one of ${NAMES.join(", ")}.`;
 
-function misfitOf({ all, pattern, store, tenant, prefix, board, anew, unchecked }: Options) {
+function findOptionConflict({
+  all,
+  pattern,
+  store,
+  tenant,
+  prefix,
+  board,
+  anew,
+  unchecked,
+}: Options) {
   const rules: readonly (readonly [isBroken: unknown, sentence: string])[] = [
     [anew && unchecked, "--anew and --unchecked cannot be used together."],
     [all && (store ?? prefix ?? board), "--store, --prefix and --board cannot be used with --all."],
@@ -203,7 +218,7 @@ async function expectOperator(client: Client): Promise<string | undefined> {
  * Finds the target service. `needsOperator` means that the command uses routes that only the tooling mount and the full
  * service have.
  */
-async function targetOf(
+async function resolveTarget(
   options: Options,
   needsOperator: boolean,
 ): Promise<Omit<Target, "patterns">> {
@@ -233,7 +248,10 @@ async function targetOf(
   }
 }
 
-function clientOf({ url, key }: { readonly url: string; readonly key: string }, tenant?: string) {
+function createTargetClient(
+  { url, key }: { readonly url: string; readonly key: string },
+  tenant?: string,
+) {
   const inTenant = tenant === undefined ? {} : { "Kv-Tenant": tenant };
   return createClient({
     url,

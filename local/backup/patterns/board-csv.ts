@@ -3,8 +3,8 @@
  * Reads a board from a CSV file (RFC 4180) with the columns `member` and `score`, separated by commas, semicolons, tabs
  * or vertical bars.
  */
-import type { Part } from "../pattern-adapter.ts";
-import { linesOf } from "../read-lines.ts";
+import type { AdapterOptions } from "../pattern-adapter.ts";
+import { readLines } from "../read-lines.ts";
 import { parseScore } from "./csv-score.ts";
 import { createTotals } from "./csv-totals.ts";
 
@@ -27,9 +27,9 @@ interface Columns {
  */
 export async function* csvLines(
   file: string,
-  { board, say }: Part & { readonly board: string },
+  { board, say }: AdapterOptions & { readonly board: string },
 ): AsyncGenerator<string> {
-  const { line: header, separator, names } = await columnsOf(file);
+  const { line: header, separator, names } = await detectColumns(file);
   const others = names.filter((name) => !["member", "score", ""].includes(name));
   if (others.length > 0) say?.(`Ignoring these columns: ${others.join(", ")}.`);
   let number = 0;
@@ -37,35 +37,35 @@ export async function* csvLines(
   const totals = createTotals();
   let warning: string | null = null;
   let row: string[] = [];
-  const place = () => `${file}, line ${number - row.length + 1}`;
-  const wrong = (what: string) => new Error(`${place()}: ${what}. Nothing was imported.`);
-  for await (const line of linesOf(file)) {
+  const location = () => `${file}, line ${number - row.length + 1}`;
+  const rowError = (what: string) => new Error(`${location()}: ${what}. Nothing was imported.`);
+  for await (const line of readLines(file)) {
     number += 1;
     row.push(line);
-    const cells = number <= header ? [] : cellsOf(row.join("\n"), separator);
+    const cells = number <= header ? [] : splitCells(row.join("\n"), separator);
     if (cells === null && row.length < ROW_LINES_MAX) continue;
     if (cells === null) break;
-    const entry = cells.some((cell) => cell !== "") ? entryOf(cells, names) : null;
-    if (typeof entry === "string") throw wrong(entry);
+    const entry = cells.some((cell) => cell !== "") ? parseRow(cells, names) : null;
+    if (typeof entry === "string") throw rowError(entry);
     if (entry?.score === sum && /^(grand )?(total|sum)\b/i.test(entry.member)) {
-      throw wrong(`${entry.member} is the sum of the rows above, not a member. Remove the row`);
+      throw rowError(`${entry.member} is the sum of the rows above, not a member. Remove the row`);
     }
     if (entry !== null) {
       sum += entry.score;
-      warning = totals.add(entry.score) ? `${place()}: ${sumWarning(entry, board)}` : null;
+      warning = totals.add(entry.score) ? `${location()}: ${sumWarning(entry, board)}` : null;
     }
     yield* row.map((_, at) => (at === 0 && entry ? JSON.stringify({ board, ...entry }) : ""));
     row = [];
   }
   if (row.length > 0)
-    throw wrong("a quoted cell has no closing quote. Add one at the end of the cell");
+    throw rowError("a quoted cell has no closing quote. Add one at the end of the cell");
   if (warning !== null) say?.(warning);
 }
 
 const sumWarning = ({ member, score }: { member: string; score: number }, board: string) =>
   `the last row may be a sum: its score ${score} is the sum of rows above it. ${member} is imported as a member. If it is a total, remove it: DELETE /leaderboard/boards/${board}/members/${encodeURIComponent(member)}`;
 
-function entryOf(cells: readonly string[], names: readonly string[]) {
+function parseRow(cells: readonly string[], names: readonly string[]) {
   if (cells.slice(names.length).some((cell) => cell !== "")) {
     return `the row has more than ${names.length} cells. Put double quotes around a member that contains the separator, and write scores without separators`;
   }
@@ -78,14 +78,14 @@ function entryOf(cells: readonly string[], names: readonly string[]) {
   return typeof parsed === "number" ? { member, score: parsed } : parsed;
 }
 
-async function columnsOf(file: string): Promise<Columns> {
+async function detectColumns(file: string): Promise<Columns> {
   let line = 0;
   let first = "";
-  for await (const text of linesOf(file)) {
+  for await (const text of readLines(file)) {
     line += 1;
     first ||= text.trim();
     for (const separator of SEPARATORS) {
-      const names = (cellsOf(text, separator) ?? []).map((name) =>
+      const names = (splitCells(text, separator) ?? []).map((name) =>
         name.normalize("NFKC").toLowerCase(),
       );
       const isOnce = (name: string) => names.filter((one) => one === name).length === 1;
@@ -97,7 +97,7 @@ async function columnsOf(file: string): Promise<Columns> {
     throw new Error(`${file} is JSON, and --board is only for CSV. Remove the option.`);
   // Without a header, a numeric member cannot be distinguished from a score, so the first cell must contain a letter.
   const separator = SEPARATORS.find((one) => {
-    const [member = "", score = "", ...more] = cellsOf(first, one) ?? [];
+    const [member = "", score = "", ...more] = splitCells(first, one) ?? [];
     return /\p{L}/u.test(member) && typeof parseScore(score) === "number" && more.length === 0;
   });
   if (separator !== undefined) return { line: 0, separator, names: ["member", "score"] };
@@ -107,7 +107,7 @@ async function columnsOf(file: string): Promise<Columns> {
 }
 
 /** Splits a row into trimmed cells. Returns null if a quoted cell is not closed. */
-function cellsOf(row: string, separator: string): string[] | null {
+function splitCells(row: string, separator: string): string[] | null {
   const cell = new RegExp(
     ` *(?:"((?:[^"]|"")*)" *|(?![ "])([^${separator}]*))([${separator}]|$)`,
     "y",

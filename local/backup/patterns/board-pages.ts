@@ -10,7 +10,12 @@
 
 import type { Client } from "../../../shared/client/index.ts";
 import { exactData } from "../../../shared/kernel/json/lossless-numbers.ts";
-import { type Copied, type Page, type Part, ServiceFailed } from "../pattern-adapter.ts";
+import {
+  type AdapterOptions,
+  type Page,
+  type PatternAdapter,
+  ServiceFailed,
+} from "../pattern-adapter.ts";
 import { createWrittenBoards, type WrittenBoards } from "./exported-boards.ts";
 
 export const WINDOWS = ["daily", "weekly", "monthly"] as const;
@@ -42,13 +47,16 @@ const START: BoardCursor = { list: "", boards: [], rankings: null, cursor: null 
 
 export function createBoardReader(
   client: Client,
-  part: Part,
-): Required<Pick<Copied<unknown>, "read" | "resume">> {
+  adapterOptions: AdapterOptions,
+): Required<Pick<PatternAdapter<unknown>, "read" | "resume">> {
   const written = createWrittenBoards();
   return {
     async read(text) {
-      const place = text === "" ? START : (JSON.parse(text) as BoardCursor);
-      const { next, lines, ...page } = await readPage({ ...part, client, written }, place);
+      const position = text === "" ? START : (JSON.parse(text) as BoardCursor);
+      const { next, lines, ...page } = await readPage(
+        { ...adapterOptions, client, written },
+        position,
+      );
       const isLast = next.list === null && next.boards.length === 0;
       const needed = lines.filter((line) => written.add(line));
       return { ...page, lines: needed, next: isLast ? null : JSON.stringify(next) };
@@ -57,20 +65,20 @@ export function createBoardReader(
   };
 }
 
-type Read = Omit<Page, "next"> & { readonly next: BoardCursor };
+type BoardPage = Omit<Page, "next"> & { readonly next: BoardCursor };
 
-interface Source extends Part {
+interface Source extends AdapterOptions {
   readonly client: Client;
   readonly written: WrittenBoards;
 }
 
-async function readPage(source: Source, place: BoardCursor): Promise<Read> {
+async function readPage(source: Source, position: BoardCursor): Promise<BoardPage> {
   const { client } = source;
-  const [board] = place.boards;
-  if (board === undefined) return await readNames(source, place);
-  const [ranking] = place.rankings ?? [];
-  if (ranking === undefined) return await readDefinition(source, board, place);
-  return await readEntries(client, { board, ranking, place });
+  const [board] = position.boards;
+  if (board === undefined) return await readNames(source, position);
+  const [ranking] = position.rankings ?? [];
+  if (ranking === undefined) return await readDefinition(source, board, position);
+  return await readEntries(client, { board, ranking, place: position });
 }
 
 /**
@@ -80,7 +88,7 @@ async function readPage(source: Source, place: BoardCursor): Promise<Read> {
 async function readNames(
   { client, prefix, written }: Source,
   { list }: BoardCursor,
-): Promise<Read> {
+): Promise<BoardPage> {
   const query = { prefix, cursor: list ?? "", limit: PAGE_ENTRIES };
   const { data, error } = await client.request("GET /leaderboard/boards", { query });
   if (data === undefined) throw new ServiceFailed(error);
@@ -88,25 +96,25 @@ async function readNames(
   return { lines: [], next: { ...START, list: data.cursor, boards } };
 }
 
-const afterBoard = (place: BoardCursor): BoardCursor => ({
+const afterBoard = (position: BoardCursor): BoardCursor => ({
   ...START,
-  list: place.list,
-  boards: place.boards.slice(1),
+  list: position.list,
+  boards: position.boards.slice(1),
 });
 
 async function readDefinition(
   { client, isBackup }: Source,
   board: string,
-  place: BoardCursor,
-): Promise<Read> {
+  position: BoardCursor,
+): Promise<BoardPage> {
   const { data, error } = await client.request("GET /leaderboard/boards/{board}", {
     path: { board },
   });
   // The board was deleted after it was listed.
-  if (error?.code === "no_such_board") return { lines: [], next: afterBoard(place) };
+  if (error?.code === "no_such_board") return { lines: [], next: afterBoard(position) };
   if (data === undefined) throw new ServiceFailed(error);
   const { revision: _, createdAt, ...definition } = data;
-  const history = { createdAt, resetAt: resetAtOf(data) };
+  const history = { createdAt, resetAt: getResetTime(data) };
   // Read the current period first. If it ends in the meantime, it is read again as the previous period.
   const windows = definition.windows.flatMap((window) => [
     { window, period: "current" as const },
@@ -115,14 +123,14 @@ async function readDefinition(
   return {
     isStart: true,
     lines: [JSON.stringify({ ...definition, ...(isBackup && history) })],
-    next: { ...place, rankings: [{}, ...windows] },
+    next: { ...position, rankings: [{}, ...windows] },
   };
 }
 
 /**
  * Returns when the board was last reset, by the store's clock. A revision string ends with the revision's start time.
  */
-export function resetAtOf(board: {
+export function getResetTime(board: {
   readonly revision: string;
   readonly createdAt: number;
 }): number | undefined {
@@ -139,18 +147,21 @@ interface Reading {
 /** Error codes which mean that the board was deleted, recreated or reset, or that a period ended between two pages. */
 const CHANGED: readonly string[] = ["no_such_board", "no_such_window", "stale_cursor"];
 
-async function readEntries(client: Client, { board, ranking, place }: Reading): Promise<Read> {
-  const { cursor, rankings, isAgain = false } = place;
-  const answer = await client.request("GET /leaderboard/boards/{board}/top", {
+async function readEntries(
+  client: Client,
+  { board, ranking, place: position }: Reading,
+): Promise<BoardPage> {
+  const { cursor, rankings, isAgain = false } = position;
+  const response = await client.request("GET /leaderboard/boards/{board}/top", {
     path: { board },
     query: { ...ranking, limit: PAGE_ENTRIES, ...(cursor === null ? {} : { cursor }) },
   });
-  if (CHANGED.includes(answer.error?.code ?? "")) {
-    const { list, boards } = place;
+  if (CHANGED.includes(response.error?.code ?? "")) {
+    const { list, boards } = position;
     return { isVoid: true, lines: [], next: { ...START, list, boards } };
   }
-  if (answer.data === undefined) throw new ServiceFailed(answer.error);
-  const { entries, endsAt, cursor: next } = await exactData(answer);
+  if (response.data === undefined) throw new ServiceFailed(response.error);
+  const { entries, endsAt, cursor: next } = await exactData(response);
   const period =
     endsAt === undefined
       ? {}
@@ -158,10 +169,10 @@ async function readEntries(client: Client, { board, ranking, place }: Reading): 
   const lines = entries.map(({ member, score, metadata }) =>
     JSON.stringify({ board, ...period, member, score, ...(endsAt === undefined && { metadata }) }),
   );
-  if (next !== null) return { lines, next: { ...place, cursor: next } };
+  if (next !== null) return { lines, next: { ...position, cursor: next } };
   const hadPages = cursor !== null;
-  if (hadPages && !isAgain) return { lines, next: { ...place, cursor: null, isAgain: true } };
+  if (hadPages && !isAgain) return { lines, next: { ...position, cursor: null, isAgain: true } };
   const rest = rankings?.slice(1) ?? [];
-  const following = { ...place, rankings: rest, cursor: null, isAgain: false };
-  return { lines, next: rest.length > 0 ? following : afterBoard(place) };
+  const following = { ...position, rankings: rest, cursor: null, isAgain: false };
+  return { lines, next: rest.length > 0 ? following : afterBoard(position) };
 }

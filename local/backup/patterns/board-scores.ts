@@ -9,19 +9,19 @@
  */
 import type { Client } from "../../../shared/client/index.ts";
 import {
-  EntryRefused,
+  type AdapterOptions,
+  EntryRejectedError,
+  getRejection,
+  getStored,
   HOW_TO_REPLACE,
   type Line,
-  type Part,
-  refusalOf,
   type ServiceResult,
-  storedIn,
 } from "../pattern-adapter.ts";
-import { resetAtOf, type WINDOWS } from "./board-pages.ts";
+import { getResetTime, type WINDOWS } from "./board-pages.ts";
 
 /** Maximum number of entries per restore call. */
 const BATCH_ENTRIES = 100;
-const ADDING_MS = 23 * 3_600_000;
+const ADD_WINDOW_MS = 23 * 3_600_000;
 
 export interface Score {
   readonly board: string;
@@ -50,7 +50,7 @@ interface Ranking {
  * Creates a function that writes the entries of one ranking, in order. The function returns how many entries it skipped
  * because their ranking no longer exists.
  */
-export function createScoreWriter(client: Client, part: Part) {
+export function createScoreWriter(client: Client, adapterOptions: AdapterOptions) {
   const rankings = new Map<string, Ranking>();
   return async (lines: readonly Line<Score>[], original: Original = {}): Promise<number> => {
     const [first] = lines;
@@ -58,7 +58,8 @@ export function createScoreWriter(client: Client, part: Part) {
     const { board, window = "all", endsAt } = first.entry;
     const name = `${window}-${endsAt ? Date.parse(endsAt) : 0}`;
     const ranking =
-      rankings.get(`${board} ${name}`) ?? (await begin(client, board, { ...part, original }));
+      rankings.get(`${board} ${name}`) ??
+      (await begin(client, board, { ...adapterOptions, original }));
     rankings.set(`${board} ${name}`, ranking);
     for (let at = 0; at < lines.length; at += BATCH_ENTRIES) {
       const batch = lines.slice(at, at + BATCH_ENTRIES);
@@ -70,7 +71,7 @@ export function createScoreWriter(client: Client, part: Part) {
         mode === "set" ? {} : { mode, ...(mode === "add" && { requestId }) },
       );
       if (error?.code === "idempotency_mismatch") {
-        part.say?.(
+        adapterOptions.say?.(
           `The board ${board} has already received a different import. For each member, the better score is kept.`,
         );
         ranking.mode = "best";
@@ -78,15 +79,16 @@ export function createScoreWriter(client: Client, part: Part) {
       }
       if (isReplay) {
         // An earlier import has added this batch, but members may have been removed since.
-        part.say?.(
+        adapterOptions.say?.(
           `The board ${board} already has this backup's scores. Only missing members are restored.`,
         );
         ({ error } = await send(client, batch, { mode: "keep" }));
       }
       if (error?.code === "no_such_period") return lines.length;
-      if (error?.code === "no_such_window" && part.isBackup) return lines.length;
-      const why = refusalOf(error);
-      if (why !== null) throw new EntryRefused(batch[placeOf(error)] ?? first, why);
+      if (error?.code === "no_such_window" && adapterOptions.isBackup) return lines.length;
+      const reason = getRejection(error);
+      if (reason !== null)
+        throw new EntryRejectedError(batch[getRejectedIndex(error)] ?? first, reason);
       // Use up the first batch's idempotency key, so that a later restore cannot add a backup on top of these scores.
       if (mode === "set" && isSum && sent === 0)
         await send(client, [first, first], { mode: "keep", requestId });
@@ -99,17 +101,17 @@ export function createScoreWriter(client: Client, part: Part) {
 async function begin(
   client: Client,
   board: string,
-  part: Part & { readonly original: Original },
+  adapterOptions: AdapterOptions & { readonly original: Original },
 ): Promise<Ranking> {
-  const { isBackup, original, legacyBackupAtMs, say } = part;
-  const stored = storedIn(
+  const { isBackup, original, legacyBackupAtMs, say } = adapterOptions;
+  const stored = getStored(
     await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
-    part,
+    adapterOptions,
   );
   const ranking = { sent: 0, isSum: stored?.mode === "increment" };
   if (!isBackup || stored === null) return { ...ranking, mode: "set" };
   if (stored.mode === "best") return { ...ranking, mode: "best" };
-  const resetAt = resetAtOf(stored);
+  const resetAt = getResetTime(stored);
   const emptiedAt = resetAt ?? stored.createdAt;
   const { createdAt = stored.createdAt } = original;
   const wasEmptied =
@@ -119,7 +121,7 @@ async function begin(
     return { ...ranking, mode: "keep" };
   }
   const how = resetAt === undefined ? "created again" : "reset";
-  if (Date.now() >= emptiedAt + ADDING_MS) {
+  if (Date.now() >= emptiedAt + ADD_WINDOW_MS) {
     say?.(
       `The board ${board} was ${how} more than 23 hours ago. For each member, the better score is kept instead of the sum.`,
     );
@@ -152,6 +154,8 @@ async function send(
 }
 
 /** Returns the index of the rejected score in its batch. */
-function placeOf(error: { readonly errors?: readonly { readonly at: string }[] } | undefined) {
+function getRejectedIndex(
+  error: { readonly errors?: readonly { readonly at: string }[] } | undefined,
+) {
   return Number(/^body\.scores\.(\d+)/.exec(error?.errors?.[0]?.at ?? "")?.[1] ?? 0);
 }

@@ -13,18 +13,26 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {
-  type Copied,
-  differenceOf,
-  EntryRefused,
+  type AdapterOptions,
+  describeConflict,
+  EntryRejectedError,
+  getRejection,
+  getStored,
   type Line,
-  type Part,
-  refusalOf,
-  storedIn,
+  type PatternAdapter,
   validate,
 } from "../pattern-adapter.ts";
 import { createBoardReader, WINDOWS } from "./board-pages.ts";
 import { createScoreWriter, type Original } from "./board-scores.ts";
-import { anyText, faultOf, name, shapeOf, sizeFault, time, timestamp } from "./line-schema.ts";
+import {
+  anyText,
+  checkSize,
+  formatSchemaError,
+  name,
+  strictLineSchema,
+  time,
+  timestamp,
+} from "./line-schema.ts";
 
 /** The `tie` setting under which the last member to reach a score ranks first. */
 const LATEST = "latest";
@@ -37,7 +45,7 @@ const boardShape = z.looseObject(
   "the line must be a JSON object",
 );
 
-const entryShape = shapeOf({
+const entryShape = strictLineSchema({
   board: name("board"),
   member: anyText("member", LIMITS.foreignIdBytes).regex(
     /^\P{Cc}*$/u,
@@ -59,18 +67,21 @@ const entryShape = shapeOf({
 
 type BoardLine = z.infer<typeof boardShape> & { readonly member?: undefined };
 type EntryLine = z.infer<typeof entryShape>;
-type Entry = BoardLine | EntryLine;
+type LeaderboardLine = BoardLine | EntryLine;
 
-export function boardsAt(client: Client, part: Part): Copied<Entry> {
-  const checked = createChecks(client, part);
-  const writeScores = createScoreWriter(client, part);
+export function createBoardsAdapter(
+  client: Client,
+  adapterOptions: AdapterOptions,
+): PatternAdapter<LeaderboardLine> {
+  const checked = createChecks(client, adapterOptions);
+  const writeScores = createScoreWriter(client, adapterOptions);
   return {
-    ...createBoardReader(client, part),
+    ...createBoardReader(client, adapterOptions),
     parse: parseEntry,
     identify(entry) {
       if (entry.member === undefined) return [entry.board, ""];
       const isOver = Date.parse(entry.endsAt ?? "") < Date.now();
-      return isOver ? null : [`${rankingOf(entry)} ${entry.member}`, `${entry.score}`];
+      return isOver ? null : [`${getRankingId(entry)} ${entry.member}`, `${entry.score}`];
     },
     check: checked.check,
     // With `latest`, the last of several equal scores is written first.
@@ -79,22 +90,22 @@ export function boardsAt(client: Client, part: Part): Copied<Entry> {
       !isSameRanking(entry, next) ||
       entry["score"] !== next["score"],
     async write(lines) {
-      let leftOut = 0;
-      for (const stretch of stretchesOf(
+      let skipped = 0;
+      for (const group of groupByRanking(
         lines.filter(({ number }) => !checked.replaced.has(number)),
       )) {
-        const [first] = stretch;
+        const [first] = group;
         if (first === undefined) continue;
         if (!isEntryLine(first)) {
-          await createBoard(client, first, part);
+          await createBoard(client, first, adapterOptions);
           continue;
         }
         const board = checked.boards.get(first.entry.board);
-        const entries = stretch as Line<EntryLine>[];
-        const ordered = board?.tie === LATEST ? reachedOrder(entries) : entries;
-        leftOut += await writeScores(ordered, board?.original);
+        const entries = group as Line<EntryLine>[];
+        const ordered = board?.tie === LATEST ? toSubmissionOrder(entries) : entries;
+        skipped += await writeScores(ordered, board?.original);
       }
-      return leftOut;
+      return skipped;
     },
   };
 }
@@ -110,33 +121,33 @@ const FIELDS = ["order", "mode", "tie", "windows", "rankMode", "dense", "timeZon
  * Validates each line against the boards in the service and in earlier lines, and collects the state that the writes
  * need.
  */
-function createChecks(client: Client, part: Part) {
-  const { isBackup, say } = part;
+function createChecks(client: Client, adapterOptions: AdapterOptions) {
+  const { isBackup, say } = adapterOptions;
   const boards = new Map<string, KnownBoard | null>();
   /** Numbers of the backup's lines that a later line for the same member supersedes. Their scores must not be added. */
   const replaced = new Set<number>();
   let members = { of: "", lines: new Map<string, number>() };
-  const check = async (line: Line<Entry>) => {
+  const check = async (line: Line<LeaderboardLine>) => {
     const { board } = line.entry;
     if (!boards.has(board)) {
       boards.set(
         board,
-        storedIn(
+        getStored(
           await client.request("GET /leaderboard/boards/{board}", { path: { board } }),
-          part,
+          adapterOptions,
         ),
       );
     }
     const stored = boards.get(board) ?? null;
     if (!isEntryLine(line)) {
-      const body = definitionOf(line.entry);
+      const body = toDefinition(line.entry);
       await validate(client, line, { operation: "leaderboard.put-board", body });
       const windows = WINDOWS.filter((window) => body.windows?.includes(window));
       const wanted = { rankMode: "ordinal" as const, ...body, windows };
       const inUtc = (one: object) => ({ timeZone: "UTC", ...one });
       const both = stored && { stored: inUtc(stored), wanted: inUtc(wanted) };
-      const conflict = both && differenceOf(`The board ${board}`, FIELDS, both);
-      if (conflict && !isBackup) throw new EntryRefused(line, `${conflict} Delete it first.`);
+      const conflict = both && describeConflict(`The board ${board}`, FIELDS, both);
+      if (conflict && !isBackup) throw new EntryRejectedError(line, `${conflict} Delete it first.`);
       if (conflict) say?.(`${conflict} Its entries are imported anyway.`);
       const { createdAt, resetAt } = line.entry as BoardLine;
       boards.set(board, { ...(stored ?? wanted), original: { createdAt, resetAt } });
@@ -144,19 +155,19 @@ function createChecks(client: Client, part: Part) {
     }
     const { window, member } = line.entry;
     if (stored === null) {
-      throw new EntryRefused(
+      throw new EntryRejectedError(
         line,
         `Create the board first: PUT /leaderboard/boards/${board} with {"order":"desc","mode":"best","tie":"earliest"}, for example.`,
       );
     }
     if (!isBackup) {
       if (window === undefined || stored.windows?.includes(window)) return;
-      throw new EntryRefused(
+      throw new EntryRejectedError(
         line,
         `The board ${board} has no window ${window}. Remove the line, or create the board with that window.`,
       );
     }
-    const ranking = rankingOf(line.entry);
+    const ranking = getRankingId(line.entry);
     if (members.of !== ranking) members = { of: ranking, lines: new Map() };
     replaced.add(members.lines.get(member) ?? 0);
     members.lines.set(member, line.number);
@@ -164,33 +175,36 @@ function createChecks(client: Client, part: Part) {
   return { boards, replaced, check };
 }
 
-function definitionOf(line: Record<string, unknown>): Definition {
+function toDefinition(line: Record<string, unknown>): Definition {
   const { board: _board, createdAt: _createdAt, resetAt: _resetAt, ...definition } = line;
   return definition as unknown as Definition;
 }
 
-function parseEntry(json: unknown, line: string): Entry | string {
+function parseEntry(json: unknown, line: string): LeaderboardLine | string {
   const isEntry = ["member", "score"].some((field) => Object.hasOwn(asRecord(json), field));
   const parsed = (isEntry ? entryShape : boardShape).safeParse(json);
-  if (!parsed.success) return faultOf(parsed.error);
-  const entry = parsed.data as Entry;
+  if (!parsed.success) return formatSchemaError(parsed.error);
+  const entry = parsed.data as LeaderboardLine;
   if (!isEntry || entry["metadata"] === undefined) return entry;
   const { metadata } = parseExactly(line) as EntryLine;
   const limits = { bytesMax: LIMITS.metadataBytes, depth: 1 };
-  return sizeFault("metadata", metadata, limits) ?? { ...entry, metadata };
+  return checkSize("metadata", metadata, limits) ?? { ...entry, metadata };
 }
 
-const isEntryLine = (line: Line<Entry>): line is Line<EntryLine> => line.entry.member !== undefined;
+const isEntryLine = (line: Line<LeaderboardLine>): line is Line<EntryLine> =>
+  line.entry.member !== undefined;
 
-const rankingOf = ({ board, window, endsAt }: Record<string, unknown>): string =>
+const getRankingId = ({ board, window, endsAt }: Record<string, unknown>): string =>
   [board, window, Date.parse(`${endsAt}`)].join(" ");
 
-const isSameRanking = (one: Entry, other: Entry): boolean =>
-  one.member !== undefined && other.member !== undefined && rankingOf(one) === rankingOf(other);
+const isSameRanking = (one: LeaderboardLine, other: LeaderboardLine): boolean =>
+  one.member !== undefined &&
+  other.member !== undefined &&
+  getRankingId(one) === getRankingId(other);
 
 /** Groups consecutive lines of the same ranking. A board definition forms its own group. */
-function stretchesOf(lines: readonly Line<Entry>[]): Line<Entry>[][] {
-  const stretches: Line<Entry>[][] = [];
+function groupByRanking(lines: readonly Line<LeaderboardLine>[]): Line<LeaderboardLine>[][] {
+  const stretches: Line<LeaderboardLine>[][] = [];
   for (const line of lines) {
     const last = stretches.at(-1);
     const before = last?.at(-1);
@@ -200,20 +214,24 @@ function stretchesOf(lines: readonly Line<Entry>[]): Line<Entry>[][] {
   return stretches;
 }
 
-async function createBoard(client: Client, line: Line<Entry>, { isBackup }: Part): Promise<void> {
+async function createBoard(
+  client: Client,
+  line: Line<LeaderboardLine>,
+  { isBackup }: AdapterOptions,
+): Promise<void> {
   const { error } = await client.request("PUT /leaderboard/boards/{board}", {
     path: { board: line.entry.board },
-    body: definitionOf(line.entry),
+    body: toDefinition(line.entry),
   });
-  const refusal = isBackup && error?.code === "board_differs" ? null : refusalOf(error);
-  if (refusal !== null) throw new EntryRefused(line, refusal);
+  const rejection = isBackup && error?.code === "board_differs" ? null : getRejection(error);
+  if (rejection !== null) throw new EntryRejectedError(line, rejection);
 }
 
 /**
  * Reverses each run of equal scores, which restores their submission order on a board with `tie: "latest"`. The order
  * is otherwise preserved: a member whose score changed during the export has a second line, which must be written last.
  */
-function reachedOrder(lines: readonly Line<EntryLine>[]): readonly Line<EntryLine>[] {
+function toSubmissionOrder(lines: readonly Line<EntryLine>[]): readonly Line<EntryLine>[] {
   const runs: Line<EntryLine>[][] = [];
   for (const line of lines) {
     const run = runs.at(-1);

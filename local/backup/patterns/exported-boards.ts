@@ -3,7 +3,7 @@
  * Tracks which boards and entries an export has written. A ranking can have a million entries, so only their hashes are
  * stored.
  */
-import { hashOf } from "../resume-check.ts";
+import { hash52 } from "../resume-check.ts";
 
 export interface WrittenBoards {
   has(board: string): boolean;
@@ -22,7 +22,7 @@ export function createWrittenBoards(): WrittenBoards {
       if (entry === undefined) boards.add(JSON.parse(line).board);
       if (start !== ranking || entry === undefined) hashes.clear();
       ranking = start;
-      const hashed = hashOf(line);
+      const hashed = hash52(line);
       if (hashes.has(hashed)) return false;
       hashes.add(hashed);
       return true;

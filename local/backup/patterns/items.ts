@@ -7,13 +7,13 @@ import type { Client } from "../../../shared/client/index.ts";
 import { exactData, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {
-  type Copied,
-  type Part,
-  refusalUnlessPresent,
+  type AdapterOptions,
+  getRejectionUnlessPresent,
+  type PatternAdapter,
   ServiceFailed,
   writeEach,
 } from "../pattern-adapter.ts";
-import { faultOf, name, shapeOf, sizeFault } from "./line-schema.ts";
+import { checkSize, formatSchemaError, name, strictLineSchema } from "./line-schema.ts";
 
 const PAGE_ITEMS = 500;
 
@@ -22,25 +22,28 @@ interface Item {
   readonly value: unknown;
 }
 
-const shape = shapeOf({
+const shape = strictLineSchema({
   id: name("id"),
   value: z.unknown().refine((value) => value !== undefined, "value is missing"),
 });
 
-export const itemsAt = (client: Client, part: Part): Copied<Item> => ({
+export const createItemsAdapter = (
+  client: Client,
+  adapterOptions: AdapterOptions,
+): PatternAdapter<Item> => ({
   async read(cursor) {
-    const query = { prefix: part.prefix, cursor, limit: PAGE_ITEMS };
-    const answer = await client.request("GET /cache-aside/items", { query });
-    if (answer.data === undefined) throw new ServiceFailed(answer.error);
-    const { items, cursor: next } = await exactData(answer);
+    const query = { prefix: adapterOptions.prefix, cursor, limit: PAGE_ITEMS };
+    const response = await client.request("GET /cache-aside/items", { query });
+    if (response.data === undefined) throw new ServiceFailed(response.error);
+    const { items, cursor: next } = await exactData(response);
     return { lines: items.map(({ id, value }) => JSON.stringify({ id, value })), next };
   },
   parse(json, line) {
     const parsed = shape.safeParse(json);
-    if (!parsed.success) return faultOf(parsed.error);
+    if (!parsed.success) return formatSchemaError(parsed.error);
     const { value } = parseExactly(line) as Item;
     return (
-      sizeFault("value", value, { bytesMax: LIMITS.valueBytes }) ?? { id: parsed.data.id, value }
+      checkSize("value", value, { bytesMax: LIMITS.valueBytes }) ?? { id: parsed.data.id, value }
     );
   },
   identify: ({ id, value }) => [id, JSON.stringify(value)],
@@ -52,10 +55,10 @@ export const itemsAt = (client: Client, part: Part): Copied<Item> => ({
         const put = {
           path: { id },
           body: value,
-          headers: part.isBackup ? { "If-None-Match": "*" as const } : {},
+          headers: adapterOptions.isBackup ? { "If-None-Match": "*" as const } : {},
         };
         const { error } = await client.request("PUT /cache-aside/items/{id}", put);
-        return refusalUnlessPresent(error, "cache-aside items", part);
+        return getRejectionUnlessPresent(error, "cache-aside items", adapterOptions);
       },
     );
     return 0;

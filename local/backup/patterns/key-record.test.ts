@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { parseRecord, recordLine } from "./key-record.ts";
+import { parseRecord, serializeRecord } from "./key-record.ts";
 
 describe("a record in a file", () => {
   it("is read as it was written", ({ expect }) => {
@@ -8,13 +8,13 @@ describe("a record in a file", () => {
     );
     for (const value of [...values, new Uint8Array([0xff, 0xc3])]) {
       const record = { key: "a b", contentType: "text/x", value, expiresAtMs: 1_800_000_000_000 };
-      expect(parseRecord(JSON.parse(recordLine(record)))).toEqual(record);
+      expect(parseRecord(JSON.parse(serializeRecord(record)))).toEqual(record);
     }
   });
 
   it("shows text as text", ({ expect }) => {
     const value = new TextEncoder().encode("Grüße");
-    expect(recordLine({ key: "a", contentType: "text/plain", value, expiresAtMs: null })).toBe(
+    expect(serializeRecord({ key: "a", contentType: "text/plain", value, expiresAtMs: null })).toBe(
       '{"key":"a","contentType":"text/plain","value":"Grüße"}',
     );
   });

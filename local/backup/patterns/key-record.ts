@@ -7,7 +7,7 @@
  */
 import * as z from "zod";
 import { LIMITS } from "../../../shared/limits.ts";
-import { anyText, faultOf, shapeOf, text, time } from "./line-schema.ts";
+import { anyText, formatSchemaError, strictLineSchema, text, time } from "./line-schema.ts";
 
 export interface KeyRecord {
   readonly key: string;
@@ -18,10 +18,10 @@ export interface KeyRecord {
 }
 
 const TYPE_DEFAULT = "application/octet-stream";
-const CLOCKS_MS = 3_600_000;
+const CLOCK_SKEW_MS = 3_600_000;
 const TEXT_TYPE = "text/plain; charset=utf-8";
 
-const shape = shapeOf({
+const shape = strictLineSchema({
   key: anyText("key", LIMITS.keyBytes),
   contentType: text("contentType")
     .refine(
@@ -40,7 +40,7 @@ const shape = shapeOf({
 /** Returns the record, or an error message without a final period. */
 export function parseRecord(json: unknown): KeyRecord | string {
   const parsed = shape.safeParse(json);
-  if (!parsed.success) return faultOf(parsed.error);
+  if (!parsed.success) return formatSchemaError(parsed.error);
   const { key, contentType, value, valueBase64, expiresAt } = parsed.data;
   const isText = value !== undefined;
   const record = {
@@ -52,13 +52,13 @@ export function parseRecord(json: unknown): KeyRecord | string {
   if (record.value.length > LIMITS.valueBytes)
     return `value must be at most ${LIMITS.valueBytes} bytes`;
   // The exporting machine's clock may have been slightly ahead.
-  const isTooLate = (record.expiresAtMs ?? 0) > Date.now() + LIMITS.ttlMs + CLOCKS_MS;
+  const isTooLate = (record.expiresAtMs ?? 0) > Date.now() + LIMITS.ttlMs + CLOCK_SKEW_MS;
   return isTooLate ? "expiresAt must be within 366 days" : record;
 }
 
 /** Serializes a record as one line, without the line break. */
-export function recordLine({ key, contentType, value, expiresAtMs }: KeyRecord): string {
-  const asText = textOf(value);
+export function serializeRecord({ key, contentType, value, expiresAtMs }: KeyRecord): string {
+  const asText = tryDecodeUtf8(value);
   return JSON.stringify({
     key,
     contentType,
@@ -71,7 +71,7 @@ export function recordLine({ key, contentType, value, expiresAtMs }: KeyRecord):
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-function textOf(bytes: Uint8Array): string | null {
+function tryDecodeUtf8(bytes: Uint8Array): string | null {
   try {
     return UTF8.decode(bytes);
   } catch {

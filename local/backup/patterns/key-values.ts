@@ -6,16 +6,16 @@ import { hash } from "node:crypto";
 import type { Client } from "../../../shared/client/index.ts";
 import { LIMITS } from "../../../shared/limits.ts";
 import {
-  type Copied,
+  type AdapterOptions,
+  getRejection,
+  getRejectionUnlessPresent,
   isTooOld,
-  type Part,
-  refusalOf,
-  refusalUnlessPresent,
+  type PatternAdapter,
   ServiceFailed,
   type ServiceResult,
   writeEach,
 } from "../pattern-adapter.ts";
-import { type KeyRecord, parseRecord, recordLine } from "./key-record.ts";
+import { type KeyRecord, parseRecord, serializeRecord } from "./key-record.ts";
 
 /** Each page is one call, which must finish within the deadline. */
 const PAGE_RECORDS = 500;
@@ -76,7 +76,7 @@ interface Put {
   readonly body: Uint8Array<ArrayBuffer>;
 }
 
-interface Listed extends ServiceResult {
+interface ListResult extends ServiceResult {
   readonly data?:
     | {
         readonly items: readonly {
@@ -91,7 +91,7 @@ interface Listed extends ServiceResult {
 }
 
 interface Calls {
-  list(query: ListQuery): Promise<Listed>;
+  list(query: ListQuery): Promise<ListResult>;
   put(key: string, write: Put): Promise<ServiceResult>;
   /** Writes the records atomically. */
   batch?(operations: readonly { readonly put: BatchPut }[]): Promise<ServiceResult>;
@@ -104,14 +104,17 @@ interface BatchPut {
   readonly ttlMs?: number;
 }
 
-export interface KeyValueTarget extends Part {
+export interface KeyValueTarget extends AdapterOptions {
   readonly pattern: KeyValuePattern;
   /** The store name for bloom-sstable, and empty for other patterns. */
   readonly store: string;
 }
 
-export function keyValuesAt(client: Client, place: KeyValueTarget): Copied<KeyRecord> {
-  const { pattern, store, prefix, isBackup } = place;
+export function createKeyValueAdapter(
+  client: Client,
+  target: KeyValueTarget,
+): PatternAdapter<KeyRecord> {
+  const { pattern, store, prefix, isBackup } = target;
   const calls: Calls = KEY_VALUE_PATTERNS[pattern](client, store);
   return {
     async read(cursor) {
@@ -123,7 +126,7 @@ export function keyValuesAt(client: Client, place: KeyValueTarget): Copied<KeyRe
         value: new Uint8Array(Buffer.from(valueBase64, "base64")),
         expiresAtMs: expiresInMs === undefined ? null : Date.now() + expiresInMs,
       }));
-      return { lines: records.map(recordLine), next: data.cursor };
+      return { lines: records.map(serializeRecord), next: data.cursor };
     },
     parse: parseRecord,
     identify: ({ key, contentType, value, expiresAtMs }) =>
@@ -136,18 +139,18 @@ export function keyValuesAt(client: Client, place: KeyValueTarget): Copied<KeyRe
       const records = new Map(alive.map(({ entry }) => [entry.key, entry]));
       // If the batch is rejected, individual writes identify the bad record. A restore always writes individually,
       // because batches do not support conditions.
-      if (isBackup || !(await isBatchTaken(calls, [...records.values()]))) {
+      if (isBackup || !(await tryWriteBatch(calls, [...records.values()]))) {
         await writeEach(
           alive,
           ({ key }) => key,
           async ({ key, contentType, value, expiresAtMs }) => {
-            const query = lifeOf(expiresAtMs);
+            const query = toTtl(expiresAtMs);
             const headers = {
               ...typeHeaders(contentType),
               ...(isBackup && { "If-None-Match": "*" as const }),
             };
             const { error } = await calls.put(key, { query, headers, body: value });
-            return refusalUnlessPresent(error, `keys of ${pattern}`, place);
+            return getRejectionUnlessPresent(error, `keys of ${pattern}`, target);
           },
         );
       }
@@ -166,25 +169,25 @@ function typeHeaders(type: string): Put["headers"] {
   };
 }
 
-async function isBatchTaken({ batch }: Calls, records: readonly KeyRecord[]): Promise<boolean> {
+async function tryWriteBatch({ batch }: Calls, records: readonly KeyRecord[]): Promise<boolean> {
   const bytes = records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   if (batch === undefined || bytes > BATCH_BYTES_MAX) return false;
-  const { error } = await batch(records.map(inBatch));
-  return refusalOf(error) === null;
+  const { error } = await batch(records.map(toBatchPut));
+  return getRejection(error) === null;
 }
 
-function inBatch({ key, contentType, value, expiresAtMs }: KeyRecord) {
+function toBatchPut({ key, contentType, value, expiresAtMs }: KeyRecord) {
   const valueBase64 = Buffer.from(value).toString("base64");
-  return { put: { key, contentType, valueBase64, ...lifeOf(expiresAtMs) } };
+  return { put: { key, contentType, valueBase64, ...toTtl(expiresAtMs) } };
 }
 
-const lifeOf = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
+const toTtl = (expiresAtMs: number | null): { readonly ttlMs?: number } =>
   expiresAtMs === null
     ? {}
     : { ttlMs: Math.min(LIMITS.ttlMs, Math.max(1, expiresAtMs - Date.now())) };
 
 /** The names of the stores of bloom-sstable. @throws ServiceFailed */
-export async function storesAt(client: Client): Promise<string[]> {
+export async function listStores(client: Client): Promise<string[]> {
   const stores: string[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
     const query: { cursor: string; limit: number } = { cursor, limit: PAGE_RECORDS };
@@ -208,7 +211,7 @@ export async function expectStore(client: Client, store: string): Promise<void> 
   });
   if (first.data === undefined) throw new ServiceFailed(first.error);
   if (first.data.items.length > 0 || first.data.cursor !== null) return;
-  const stores = await storesAt(client).catch((error: unknown) => {
+  const stores = await listStores(client).catch((error: unknown) => {
     if (error instanceof ServiceFailed && isTooOld(error)) return [] as string[];
     throw error;
   });

@@ -25,7 +25,7 @@ export const anyText = (field: string, bytesMax: number) =>
  * Returns an error message if a JSON value is too large or too deeply nested, and null otherwise. `depth` is the
  * value's nesting level within the request body.
  */
-export function sizeFault(
+export function checkSize(
   field: string,
   value: unknown,
   { bytesMax, depth = 0 }: { readonly bytesMax: number; readonly depth?: number },
@@ -49,7 +49,7 @@ export const time = (field: string) =>
   });
 
 /** Creates an object schema that rejects unknown fields. */
-export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
+export const strictLineSchema = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
@@ -60,7 +60,7 @@ export const shapeOf = <Shape extends z.ZodRawShape>(shape: Shape) =>
 /**
  * Picks the message to show. An unknown field takes priority, because it is often a misspelling of the missing field.
  */
-export const faultOf = ({ issues }: z.ZodError): string =>
+export const formatSchemaError = ({ issues }: z.ZodError): string =>
   (issues.find(({ code }) => code === "unrecognized_keys") ?? issues[0])?.message ??
   "the line is not a valid record for this pattern";
 

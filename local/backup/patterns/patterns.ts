@@ -1,70 +1,79 @@
 /** @module The patterns that can be exported and imported, and the adapter for each. */
 import type { Client } from "../../../shared/client/index.ts";
-import { type Copy, type Exported, exportFile } from "../export-file.ts";
-import { type Imported, importFile } from "../import-file.ts";
-import type { Copied, Part } from "../pattern-adapter.ts";
+import { type ExportResult, exportFile, type TransferOptions } from "../export-file.ts";
+import { type ImportResult, importFile } from "../import-file.ts";
+import type { AdapterOptions, PatternAdapter } from "../pattern-adapter.ts";
 import { csvLines } from "./board-csv.ts";
-import { boardsAt } from "./boards.ts";
-import { itemsAt } from "./items.ts";
-import { expectStore, KEY_VALUE_NAMES, type KeyValuePattern, keyValuesAt } from "./key-values.ts";
-import { policiesAt } from "./policies.ts";
-import { topicsAt } from "./topic-definitions.ts";
+import { createBoardsAdapter } from "./boards.ts";
+import { createItemsAdapter } from "./items.ts";
+import {
+  createKeyValueAdapter,
+  expectStore,
+  KEY_VALUE_NAMES,
+  type KeyValuePattern,
+} from "./key-values.ts";
+import { createPoliciesAdapter } from "./policies.ts";
+import { createTopicsAdapter } from "./topic-definitions.ts";
 
-export interface CopiedFile {
-  exportTo(copy: Copy): Promise<Exported>;
-  importFrom(copy: Copy): Promise<Imported>;
+export interface FileTransfer {
+  exportTo(copy: TransferOptions): Promise<ExportResult>;
+  importFrom(copy: TransferOptions): Promise<ImportResult>;
 }
 
-const OTHERS: Readonly<Record<OtherPattern, (client: Client, place: CopyTarget) => CopiedFile>> = {
-  "cache-aside": (client, place) => inFile(() => itemsAt(client, place)),
-  leaderboard: (client, place) =>
-    inFile(() => {
-      const { board } = place;
-      return {
-        ...boardsAt(client, place),
-        ...(board && { linesOf: (file: string) => csvLines(file, { ...place, board }) }),
-      };
-    }),
-  "line-streams": (client, place) => inFile(() => topicsAt(client, place)),
-  "rate-limiting": (client, place) => inFile(() => policiesAt(client, place)),
-};
+const OTHERS: Readonly<Record<OtherPattern, (client: Client, target: CopyTarget) => FileTransfer>> =
+  {
+    "cache-aside": (client, target) => toFileTransfer(() => createItemsAdapter(client, target)),
+    leaderboard: (client, target) =>
+      toFileTransfer(() => {
+        const { board } = target;
+        return {
+          ...createBoardsAdapter(client, target),
+          ...(board && { linesOf: (file: string) => csvLines(file, { ...target, board }) }),
+        };
+      }),
+    "line-streams": (client, target) => toFileTransfer(() => createTopicsAdapter(client, target)),
+    "rate-limiting": (client, target) =>
+      toFileTransfer(() => createPoliciesAdapter(client, target)),
+  };
 
 type OtherPattern = "cache-aside" | "leaderboard" | "line-streams" | "rate-limiting";
 
-export type CopiedPattern = KeyValuePattern | OtherPattern;
+export type ExportablePattern = KeyValuePattern | OtherPattern;
 
-export const COPIED_NAMES = [
+export const EXPORTABLE_PATTERNS = [
   ...KEY_VALUE_NAMES,
   ...Object.keys(OTHERS),
-] as readonly CopiedPattern[];
+] as readonly ExportablePattern[];
 
 /** User-facing reasons why the remaining patterns cannot be exported. */
-export const WHY_NOT_COPIED: Readonly<Record<string, string>> = {
+export const WHY_NOT_EXPORTABLE: Readonly<Record<string, string>> = {
   "distributed-lock": "Locks expire within a day, and their holders would not know about the copy.",
   "session-store":
     "Sessions expire, and the service does not store their ids, so users sign in again.",
 };
 
-export interface CopyTarget extends Part {
-  readonly pattern: CopiedPattern;
+export interface CopyTarget extends AdapterOptions {
+  readonly pattern: ExportablePattern;
   /** The store name for bloom-sstable, and empty for other patterns. */
   readonly store: string;
   /** If set, the file is a CSV table of this board's scores. */
   readonly board?: string;
 }
 
-export function copiedAt(client: Client, place: CopyTarget): CopiedFile {
-  const { pattern, store } = place;
-  if (pattern in OTHERS) return OTHERS[pattern as OtherPattern](client, place);
-  const keys = inFile(() => keyValuesAt(client, { ...place, pattern: pattern as KeyValuePattern }));
-  if (store === "" || place.isBackup) return keys;
+export function createTransfer(client: Client, target: CopyTarget): FileTransfer {
+  const { pattern, store } = target;
+  if (pattern in OTHERS) return OTHERS[pattern as OtherPattern](client, target);
+  const keys = toFileTransfer(() =>
+    createKeyValueAdapter(client, { ...target, pattern: pattern as KeyValuePattern }),
+  );
+  if (store === "" || target.isBackup) return keys;
   return {
     ...keys,
     exportTo: (copy) => expectStore(client, store).then(() => keys.exportTo(copy)),
   };
 }
 
-const inFile = <Entry>(copied: () => Copied<Entry>): CopiedFile => ({
-  exportTo: (copy) => exportFile(copy, copied),
-  importFrom: (copy) => importFile(copy, copied()),
+const toFileTransfer = <Entry>(adapter: () => PatternAdapter<Entry>): FileTransfer => ({
+  exportTo: (copy) => exportFile(copy, adapter),
+  importFrom: (copy) => importFile(copy, adapter()),
 });

@@ -7,18 +7,18 @@
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
 import {
-  type Copied,
-  differenceOf,
-  EntryRefused,
-  isRaised,
-  type Part,
+  type AdapterOptions,
+  describeConflict,
+  EntryRejectedError,
+  getStored,
+  hasNewerRevision,
+  type PatternAdapter,
   putDefinition,
   ServiceFailed,
-  storedIn,
   validate,
   writeEach,
 } from "../pattern-adapter.ts";
-import { definitionRevision, faultOf, name } from "./line-schema.ts";
+import { definitionRevision, formatSchemaError, name } from "./line-schema.ts";
 
 type Body = Operations["PUT /rate-limiting/policies/{policy}"]["input"]["body"];
 type Stored = Operations["GET /rate-limiting/policies"]["data"]["policies"][number];
@@ -31,14 +31,14 @@ const shape = z.looseObject(
 type Policy = z.infer<typeof shape>;
 
 /** Removes the fields that the service computes, which are not allowed in a request. */
-function definitionOf({ revision: _, windowMs, burst, ...rest }: Stored) {
+function toDefinition({ revision: _, windowMs, burst, ...rest }: Stored) {
   if (rest.algorithm === "quota") return rest;
   const hasBurst = rest.algorithm === "gcra" || rest.algorithm === "token-bucket";
   return { ...rest, windowMs, ...(hasBurst ? { burst } : {}) };
 }
 
 /** Returns the reason why the stored policy cannot be updated to match the line, or null if it can. */
-function conflictOf(stored: Stored, line: Policy): string | null {
+function findConflict(stored: Stored, line: Policy): string | null {
   const FIXED: Readonly<Record<string, readonly string[]>> = {
     gcra: [],
     quota: ["period", "timeZone"],
@@ -46,23 +46,26 @@ function conflictOf(stored: Stored, line: Policy): string | null {
   };
   const fields = ["algorithm", ...(FIXED[stored.algorithm] ?? ["windowMs"])];
   const wanted = { burst: line["limit"], timeZone: "UTC", ...line };
-  return differenceOf(`The policy ${line.policy}`, fields, { stored, wanted });
+  return describeConflict(`The policy ${line.policy}`, fields, { stored, wanted });
 }
 
-export function policiesAt(client: Client, part: Part): Copied<Policy> {
-  const { prefix, isBackup, say } = part;
-  const storedAs = async ({ policy }: Policy) =>
-    storedIn(
+export function createPoliciesAdapter(
+  client: Client,
+  adapterOptions: AdapterOptions,
+): PatternAdapter<Policy> {
+  const { prefix, isBackup, say } = adapterOptions;
+  const loadStored = async ({ policy }: Policy) =>
+    getStored(
       await client.request("GET /rate-limiting/policies/{policy}", { path: { policy } }),
-      part,
+      adapterOptions,
     );
   /** Whether an application has redefined the policy since the backup. */
   const isOutdated = async (line: Policy) => {
-    const stored = await storedAs(line);
+    const stored = await loadStored(line);
     if (stored === null) return false;
-    const conflict = conflictOf(stored, line);
+    const conflict = findConflict(stored, line);
     if (conflict !== null) say?.(`${conflict} It was left unchanged.`);
-    const isNewer = isRaised(stored, line);
+    const isNewer = hasNewerRevision(stored, line);
     if (isNewer)
       say?.(
         `The policy ${line.policy} has a higher revision than in the backup, and keeps its settings.`,
@@ -74,18 +77,18 @@ export function policiesAt(client: Client, part: Part): Copied<Policy> {
       const { data, error } = await client.request("GET /rate-limiting/policies");
       if (data === undefined) throw new ServiceFailed(error);
       const policies = data.policies.filter(({ policy }) => policy.startsWith(prefix));
-      return { lines: policies.map((policy) => JSON.stringify(definitionOf(policy))), next: null };
+      return { lines: policies.map((policy) => JSON.stringify(toDefinition(policy))), next: null };
     },
     parse(json) {
       const parsed = shape.safeParse(json);
-      return parsed.success ? parsed.data : faultOf(parsed.error);
+      return parsed.success ? parsed.data : formatSchemaError(parsed.error);
     },
     async check(line) {
       const { policy: _, definitionRevision: __, ...body } = line.entry;
       await validate(client, line, { operation: "rate-limiting.put-policy", body });
-      const stored = isBackup ? null : await storedAs(line.entry);
-      const conflict = stored && conflictOf(stored, line.entry);
-      if (conflict) throw new EntryRefused(line, `${conflict} Delete it first.`);
+      const stored = isBackup ? null : await loadStored(line.entry);
+      const conflict = stored && findConflict(stored, line.entry);
+      if (conflict) throw new EntryRejectedError(line, `${conflict} Delete it first.`);
     },
     async write(lines) {
       await writeEach(

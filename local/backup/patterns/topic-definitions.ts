@@ -11,18 +11,18 @@
 import * as z from "zod";
 import type { Client, Operations } from "../../../shared/client/index.ts";
 import {
-  type Copied,
-  differenceOf,
-  EntryRefused,
-  isRaised,
-  type Part,
+  type AdapterOptions,
+  describeConflict,
+  EntryRejectedError,
+  getRejection,
+  getStored,
+  hasNewerRevision,
+  type PatternAdapter,
   putDefinition,
-  refusalOf,
   ServiceFailed,
-  storedIn,
   validate,
 } from "../pattern-adapter.ts";
-import { definitionRevision, faultOf, name, timestamp } from "./line-schema.ts";
+import { definitionRevision, formatSchemaError, name, timestamp } from "./line-schema.ts";
 
 const PAGE_TOPICS = 20;
 
@@ -41,51 +41,62 @@ const shape = z.looseObject(
   "the line must be a JSON object",
 );
 
-type Entry = z.infer<typeof shape>;
+type DefinitionLine = z.infer<typeof shape>;
 
-export const topicsAt = (client: Client, part: Part): Copied<Entry> => ({
+export const createTopicsAdapter = (
+  client: Client,
+  adapterOptions: AdapterOptions,
+): PatternAdapter<DefinitionLine> => ({
   async read(cursor) {
-    const query = { prefix: part.prefix, cursor, limit: PAGE_TOPICS };
+    const query = { prefix: adapterOptions.prefix, cursor, limit: PAGE_TOPICS };
     const { data, error } = await client.request("GET /line-streams/topics", { query });
     if (data === undefined) throw new ServiceFailed(error);
     const lines: string[] = [];
-    for (const { topic } of data.topics) lines.push(...(await linesOf(client, topic, part)));
+    for (const { topic } of data.topics)
+      lines.push(...(await exportTopic(client, topic, adapterOptions)));
     return { lines, next: data.cursor };
   },
   parse(json) {
     const parsed = shape.safeParse(json);
-    return parsed.success ? parsed.data : faultOf(parsed.error);
+    return parsed.success ? parsed.data : formatSchemaError(parsed.error);
   },
   async check(line) {
     const { topic, group, definitionRevision: _, createdAt, ...rest } = line.entry;
     const body = group === undefined ? { ...rest, createdAt } : rest;
     const operation = group === undefined ? "line-streams.put-topic" : "line-streams.put-group";
     await validate(client, line, { operation, body });
-    if (group === undefined || part.isBackup) return;
-    const conflict = conflictOf(await storedGroup(client, line.entry, part), line.entry);
-    if (conflict) throw new EntryRefused(line, `${conflict} Delete it first.`);
+    if (group === undefined || adapterOptions.isBackup) return;
+    const conflict = findConflict(
+      await storedGroup(client, line.entry, adapterOptions),
+      line.entry,
+    );
+    if (conflict) throw new EntryRejectedError(line, `${conflict} Delete it first.`);
   },
   async write(lines) {
     // Write sequentially, because a group needs its topic to exist.
     for (const line of lines) {
-      const refusal = await (line.entry.group === undefined ? putTopic : putGroup)(
+      const rejection = await (line.entry.group === undefined ? putTopic : putGroup)(
         client,
         line.entry,
-        part,
+        adapterOptions,
       );
-      if (refusal !== null) throw new EntryRefused(line, refusal);
+      if (rejection !== null) throw new EntryRejectedError(line, rejection);
     }
     return 0;
   },
 });
 
 /** Returns the lines for a topic and its groups, or no lines if the topic was deleted after it was listed. */
-async function linesOf(client: Client, topic: string, { say }: Part): Promise<string[]> {
+async function exportTopic(
+  client: Client,
+  topic: string,
+  { say }: AdapterOptions,
+): Promise<string[]> {
   const path = { topic };
   const stored = await client.request("GET /line-streams/topics/{topic}", { path });
   const stats = await client.request("GET /line-streams/topics/{topic}/stats", { path });
-  if (refusalOf(stored.error ?? stats.error) !== null) return [];
-  const unfinished = stats.data && unfinishedIn(stats.data);
+  if (getRejection(stored.error ?? stats.error) !== null) return [];
+  const unfinished = stats.data && describeBacklog(stats.data);
   if (unfinished) say?.(`The messages of the topic ${topic} are not exported: ${unfinished}.`);
   const { partitions, maxLength, retentionMs, definitionRevision } = stored.data ?? {};
   const limits = { maxLength: maxLength ?? undefined, retentionMs: retentionMs ?? undefined };
@@ -93,7 +104,7 @@ async function linesOf(client: Client, topic: string, { say }: Part): Promise<st
   for (const { group } of stats.data?.groups ?? []) {
     const route = "GET /line-streams/topics/{topic}/groups/{group}";
     const { data, error } = await client.request(route, { path: { topic, group } });
-    if (refusalOf(error) !== null || data === undefined) continue;
+    if (getRejection(error) !== null || data === undefined) continue;
     const createdAt = data.from === "latest" ? data.createdAt : undefined;
     lines.push(JSON.stringify({ ...data, createdAt }));
   }
@@ -101,7 +112,7 @@ async function linesOf(client: Client, topic: string, { say }: Part): Promise<st
 }
 
 /** Summarizes the backlog, such as `2 waiting, 1 delayed`. Empty if the groups have processed all messages. */
-function unfinishedIn({ length, delayed, groups }: Stats): string {
+function describeBacklog({ length, delayed, groups }: Stats): string {
   const backlogs = groups.map(({ lag, pending }) => lag + pending);
   const counts = {
     waiting: groups.length === 0 ? length : Math.max(...backlogs),
@@ -114,13 +125,16 @@ function unfinishedIn({ length, delayed, groups }: Stats): string {
     .join(", ");
 }
 
-async function putTopic(client: Client, line: Entry, part: Part) {
-  const { isBackup, say } = part;
+async function putTopic(client: Client, line: DefinitionLine, adapterOptions: AdapterOptions) {
+  const { isBackup, say } = adapterOptions;
   const { topic, definitionRevision, ...settings } = line;
   const path = { topic };
   const wanted = settings as TopicBody;
-  const stored = storedIn(await client.request("GET /line-streams/topics/{topic}", { path }), part);
-  if (isBackup && isRaised(stored, line)) {
+  const stored = getStored(
+    await client.request("GET /line-streams/topics/{topic}", { path }),
+    adapterOptions,
+  );
+  if (isBackup && hasNewerRevision(stored, line)) {
     say?.(`The topic ${topic} has a higher revision than in the backup, and keeps its settings.`);
     return null;
   }
@@ -136,23 +150,28 @@ async function putTopic(client: Client, line: Entry, part: Part) {
   );
 }
 
-const storedGroup = async (client: Client, { topic, group = "" }: Entry, part: Part) =>
-  storedIn(
+const storedGroup = async (
+  client: Client,
+  { topic, group = "" }: DefinitionLine,
+  adapterOptions: AdapterOptions,
+) =>
+  getStored(
     await client.request("GET /line-streams/topics/{topic}/groups/{group}", {
       path: { topic, group },
     }),
-    part,
+    adapterOptions,
   );
 
-const conflictOf = (stored: object | null, wanted: Entry): string | null =>
-  stored && differenceOf(`The group ${wanted.topic}/${wanted.group}`, ["from"], { stored, wanted });
+const findConflict = (stored: object | null, wanted: DefinitionLine): string | null =>
+  stored &&
+  describeConflict(`The group ${wanted.topic}/${wanted.group}`, ["from"], { stored, wanted });
 
-async function putGroup(client: Client, line: Entry, part: Part) {
-  const { isBackup, say } = part;
-  const stored = await storedGroup(client, line, part);
-  const conflict = conflictOf(stored, line);
+async function putGroup(client: Client, line: DefinitionLine, adapterOptions: AdapterOptions) {
+  const { isBackup, say } = adapterOptions;
+  const stored = await storedGroup(client, line, adapterOptions);
+  const conflict = findConflict(stored, line);
   if (conflict !== null) say?.(conflict);
-  const isNewer = isBackup && isRaised(stored, line);
+  const isNewer = isBackup && hasNewerRevision(stored, line);
   if (isNewer)
     say?.(
       `The group ${line.topic}/${line.group} has a higher revision than in the backup, and keeps its settings.`,
@@ -175,9 +194,9 @@ async function putGroup(client: Client, line: Entry, part: Part) {
       body,
       query,
     });
-  const refusal = await putDefinition(definitionRevision, async (query) => {
-    const told = await put({ ...query, ...(createdAt !== null && { createdAt }) });
-    if (createdAt === null || told.error?.code !== "bad_query") return told;
+  const rejection = await putDefinition(definitionRevision, async (query) => {
+    const result = await put({ ...query, ...(createdAt !== null && { createdAt }) });
+    if (createdAt === null || result.error?.code !== "bad_query") return result;
     say?.(
       `This version of the service cannot deliver earlier messages to ${topic}/${group}: the group only receives new ones.`,
     );
@@ -188,5 +207,5 @@ async function putGroup(client: Client, line: Entry, part: Part) {
       `The group ${topic}/${group} was recreated after the backup. It receives the messages that it missed, and later ones are redelivered.`,
     );
   }
-  return refusal;
+  return rejection;
 }

@@ -31,9 +31,9 @@ const character = fc.oneof(
 /** Short, or repeated and padded to exactly `bytesMax` bytes. */
 function text(bytesMax: number, unit = character) {
   const short = fc.string({ unit, minLength: 1, maxLength: 4 }).filter(isPathPart);
-  const filled = (part: string) => {
-    const bytes = Buffer.byteLength(part);
-    return part.repeat(Math.floor(bytesMax / bytes)) + "x".repeat(bytesMax % bytes);
+  const filled = (adapterOptions: string) => {
+    const bytes = Buffer.byteLength(adapterOptions);
+    return adapterOptions.repeat(Math.floor(bytesMax / bytes)) + "x".repeat(bytesMax % bytes);
   };
   return fc.oneof(short, short, short.map(filled));
 }

@@ -16,7 +16,7 @@ import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import { startTestRedis } from "../../testing/stores.ts";
 import { startWorkerProcesses } from "../../testing/worker-processes.ts";
 import { KEY_VALUE_NAMES } from "../patterns/key-values.ts";
-import { type CopiedPattern, copiedAt } from "../patterns/patterns.ts";
+import { createTransfer, type ExportablePattern } from "../patterns/patterns.ts";
 import * as accepted from "./accepted-inputs.ts";
 
 const SEED = 1;
@@ -102,7 +102,10 @@ const copyIn = (name: string) => ({
 });
 
 /** Imports the source's data into two empty tenants, and compares what `read` returns for each. */
-async function expectRoundTrip(pattern: CopiedPattern, read: (tenant: string) => Promise<unknown>) {
+async function expectRoundTrip(
+  pattern: ExportablePattern,
+  read: (tenant: string) => Promise<unknown>,
+) {
   const original = await read(SOURCE);
   for (const isBackup of [true, false]) {
     const target = isBackup ? "from-backup" : "from-file";
@@ -113,8 +116,8 @@ async function expectRoundTrip(pattern: CopiedPattern, read: (tenant: string) =>
       isBackup,
     };
     const copy = copyIn(`${pattern}-${target}.jsonl`);
-    await copiedAt(clientOf(SOURCE), place).exportTo(copy);
-    await copiedAt(clientOf(target), place).importFrom(copy);
+    await createTransfer(clientOf(SOURCE), place).exportTo(copy);
+    await createTransfer(clientOf(target), place).importFrom(copy);
     expect(await read(target)).toEqual(original);
   }
 }
@@ -170,7 +173,7 @@ it("export names a row that another program wrote and import would reject", asyn
     );
   const said: string[] = [];
   const place = { pattern: "cache-aside", store: "", prefix: "" } as const;
-  await copiedAt(clientOf("foreign"), place).exportTo({
+  await createTransfer(clientOf("foreign"), place).exportTo({
     ...copyIn("foreign.jsonl"),
     say: (line) => said.push(line),
   });
