@@ -9,7 +9,7 @@ const none = { isLimitGiven: false, failOnWorse: false };
 
 describe("the bounds of the user", () => {
   it("fail a run in which a pattern breaks the given limit with one caller", ({ expect }) => {
-    // With one caller the mean is 6 ms for leaderboard, and 3.5 ms for the other.
+    // With one caller, the mean is 6 ms for leaderboard and 3.5 ms for cache-aside.
     const guide = guideOfRun({ ...run, limit: { quantile: 0.5, ms: 4 } });
     const given = { ...none, isLimitGiven: true };
     expect(brokenBound(guide, given)).toEqual({

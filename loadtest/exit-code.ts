@@ -13,16 +13,16 @@ import { TargetError } from "./runner/target.ts";
 import { limitText } from "./statistics/format.ts";
 import { PatternError } from "./torture/run-torture.ts";
 
-/** Invalid run, missed bound, broken promise, or a failure. */
+/** The run was invalid, missed a threshold, violated a guarantee, or could not finish. */
 export const EXIT_FAILED = 1;
-/** Wrong arguments, a target that does not answer or refuses the key, or `--yes` is missing. */
+/** The arguments are invalid, the target is unreachable or rejects the key, or `--yes` is missing. */
 export const EXIT_USAGE = 2;
-/** `--slo` was given, and a pattern breaks it with one caller. */
+/** `--slo` was given, and a pattern misses it with one caller. */
 const EXIT_LIMIT = 3;
 /** `--fail-on-worse` was given, and something is worse than in the earlier run. */
 const EXIT_WORSE = 4;
 
-/** Any other error is a bug and shows its stack trace. */
+/** Expected errors and their exit codes. Any other error is a bug, and is printed with its stack trace. */
 const EXPECTED: readonly (readonly [new (...args: never[]) => Error, number])[] = [
   [OptionError, EXIT_USAGE],
   [TargetError, EXIT_USAGE],
@@ -50,11 +50,11 @@ export async function exitCodeOf(main: () => Promise<number>): Promise<number> {
 
 interface BrokenBound {
   readonly exitCode: number;
-  /** What broke it, and why that may not be due to the code. */
+  /** What missed the threshold, and any possible causes other than the code. */
   readonly reason: string;
 }
 
-/** The bound of the user (`--slo`, `--fail-on-worse`) that a valid run broke; `null`: none. */
+/** Returns the user's threshold (`--slo` or `--fail-on-worse`) that a valid run missed, or `null` if it missed none. */
 export function brokenBound(
   { results: { patterns, limit }, comparison }: Guide,
   { isLimitGiven, failOnWorse }: Pick<LabOptions, "isLimitGiven" | "failOnWorse">,

@@ -18,7 +18,7 @@ import { startCountingServer } from "./test/counting-server.ts";
 
 const HERE = import.meta.dirname;
 const FAKE_K6 = fileURLToPath(new URL("./test/fake-k6.ts", import.meta.url));
-/** The target of every run. The lab asks whether it answers; the stand-in for k6 sends no request. */
+/** The target of every run. The lab only checks that it responds, and the fake k6 sends no requests. */
 const server = await startCountingServer();
 const TARGET = ["--target", server.url, "--key", "k"];
 const SMALL = ["--vus", "2", "--repeats", "1", ...TARGET];
@@ -29,7 +29,8 @@ beforeAll(() => {
   const k6 = join(folder, "k6");
   writeFileSync(k6, `#!/bin/sh\nexec "${process.execPath}" "${FAKE_K6}" "$@"\n`);
   chmodSync(k6, 0o755);
-  // Before each session the lab calls `sync`, which would wait for all that other tests have written.
+  // Stub out `sync`, which the lab calls before each session. It would wait for everything that other tests have
+  // written.
   writeFileSync(join(folder, "sync"), "#!/bin/sh\n", { mode: 0o755 });
 });
 afterAll(() => {
@@ -70,7 +71,7 @@ async function outcome(child: ChildProcess): Promise<Ended> {
   return { code, said, complained };
 }
 
-/** The only run in that folder. */
+/** Reads the only run in the folder `out`. */
 const runIn = (out: string) => readRun(join(out, readdirSync(out)[0] ?? "", RUN_FILE));
 
 const isAlive = (pid: number): boolean => {

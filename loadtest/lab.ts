@@ -42,7 +42,7 @@ async function main(): Promise<number> {
       say(`${meta.pattern.padEnd(20)} ${meta.workload}`);
     return 0;
   }
-  // The results go there.
+  // The results are written to this folder.
   if (IS_PACKAGE) makeDataDir(DATA_DIR);
   const result = await runLab(options, say, stopSignal());
   return result === null ? EXIT_USAGE : conclude(result);

@@ -4,7 +4,7 @@ import type { Finding, Observed, RequestRecord } from "../protocol/k6-output.ts"
 import { checkRegisters } from "./register-history.ts";
 import { checkHistory } from "./versioned-history.ts";
 
-/** Timelines of violations, to be stored with the run. The findings name these files. */
+/** An HTML timeline of a violation, stored with the run. The finding refers to it by file name. */
 export interface Page {
   readonly file: string;
   readonly html: string;

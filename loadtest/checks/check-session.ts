@@ -1,15 +1,16 @@
 /**
  * @module
- * Validates a session: what the pattern did wrong (`failures`), and why the numbers cannot be trusted (`doubts`).
+ * Validates a session. `failures` are errors of the pattern, and `doubts` are reasons why the measurements cannot be
+ * trusted.
  *
- * Most doubts are about k6, the load generator: it must not be what limits the throughput of a single caller. Three signs are
- * checked, because each cause shows in another one:
+ * Most doubts concern k6, the load generator, which must not limit the throughput of a single caller. Different causes
+ * have different symptoms, so three are checked:
  *
  * 1. the CPU time of k6, compared with what it may use (CPU affinity, cgroup quota, GOMAXPROCS);
  * 2. the time that the caller spent between a response and the next request;
  * 3. whether the system stopped or throttled k6, or kept it on CPUs that were fully busy.
  *
- * With many callers k6 may well be the limit. The report then names it as such.
+ * With many callers, k6 may legitimately be the bottleneck, and the report then names it as such.
  */
 
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
@@ -25,32 +26,41 @@ import {
   othersPart,
 } from "../statistics/resources.ts";
 
-/** k6 needs about half as long between two requests at best. Beside a fast service that is a large part, and no doubt. */
+/**
+ * Pauses between requests up to this long are normal: k6 needs about half of this at best. Against a fast service they
+ * are a large fraction of the time, but do not invalidate the session.
+ */
 const USUAL_PAUSE_MS = 0.5;
-/** The part of the time in which a cgroup quota may throttle k6. */
+/** Maximum fraction of the time for which a cgroup quota may throttle k6. */
 const THROTTLED_SHARE_MAX = 0.05;
-/** The highest use of the CPUs that k6 is limited to. */
+/** Maximum utilization of the CPUs that k6 is pinned to. */
 const PINNED_BUSY_MAX = 0.95;
 /** Samples are taken several times a second. A longer gap means that the machine was overloaded. */
 const SAMPLE_GAP_MAX_MS = 1_000;
 const CODES_MAX = 5;
 
-/** A service may refuse requests when it has too many. These answers are honest, and the stored data is unchanged or unknown. */
+/**
+ * Statuses with which an overloaded service may reject requests. They are not wrong responses: the write was either not
+ * applied or has an unknown outcome.
+ */
 const REFUSALS: readonly number[] = [0, 429, 503, 504];
-/** The part of the requests that may be refused while there is only one caller. */
+/** Maximum fraction of requests that may be rejected under a single caller. */
 const REFUSED_ALONE_MAX = 0.01;
 
 interface SessionResults {
   readonly records: readonly RequestRecord[];
   readonly loads: readonly Load[];
-  /** Of the journey, which compares the stored data with all requests. */
+  /** Findings of the journey, which compares the stored data with the expected result of all requests. */
   readonly findings: Session["findings"];
-  /** Of the history, which knows which requests were refused. */
+  /** Findings of the history check, which takes rejected requests into account. */
   readonly history: Session["findings"];
   readonly operations: JourneyMeta["operations"];
 }
 
-/** The journey found these answers wrong. A limiter answers 429 also when it is right, and a journey that threw has status 0. */
+/**
+ * Error codes with which a journey marks a response as wrong. The status alone is ambiguous: a limiter also returns 429
+ * when it works correctly, and a journey that threw has status 0.
+ */
 const FOUND_WRONG = /^(?:journey_failed|refused_early|wrong_)/;
 
 const isRefusal = ({ status, error }: Pick<RequestRecord, "status" | "error">): boolean =>
@@ -60,7 +70,7 @@ const isRefusal = ({ status, error }: Pick<RequestRecord, "status" | "error">): 
 
 interface CheckOutcome {
   readonly failures: string[];
-  /** What nobody can judge, because writes were refused. */
+  /** Checks that are inconclusive because writes were rejected. */
   readonly unjudged: string[];
 }
 
@@ -75,11 +85,11 @@ export function judgeAnswers({
   const alone = loads.filter(({ kind }) => kind === "response").flatMap(answersOf);
   const refusedAlone = alone.filter(isRefusal);
   const isRefusing = refusedAlone.length > alone.length * REFUSED_ALONE_MAX;
-  // A refused read changes nothing, so it excuses no lost data.
+  // Rejected reads change nothing, so they cannot explain lost data.
   const refusedWrites = records.filter(
     (record) => isRefusal(record) && operations[record.operation]?.kind !== "read",
   ).length;
-  // After refused writes the stored data may differ from what all requests would have left.
+  // If writes were rejected, the stored data may legitimately differ from the expected result.
   const isUnjudged = refusedWrites > 0 && wrong.length === 0;
   return {
     failures: [
@@ -104,7 +114,7 @@ const violationsOf = (findings: Session["findings"]): string[] =>
 const answersOf = ({ requests: { outcome, outcomes } }: Load) =>
   outcome.flatMap((place) => outcomes[place] ?? []);
 
-/** `12 of 4,000 (deadline, no_reply)` */
+/** Formats a count of errors, such as `12 of 4,000 (deadline, no_reply)`. */
 function shareText(some: readonly Pick<RequestRecord, "error">[], all: readonly unknown[]): string {
   const codes = [...new Set(some.map(({ error }) => error))].slice(0, CODES_MAX).join(", ");
   return `${whole(some.length)} of ${whole(all.length)} (${codes})`;
@@ -132,7 +142,10 @@ export function doubtsOf({ loads, findings, resources, isComplete, gaps }: Judge
   ].filter((doubt) => doubt !== false);
 }
 
-/** Other programs are the only doubt for which a session is measured again. */
+/**
+ * Fraction of the CPU that other programs used during the loads. This is the only doubt that causes a session to be
+ * measured again automatically.
+ */
 export function disturbedPart({ loads, resources }: Sampled): number {
   return resources === null ? 0 : (othersPart(resources, loads.map(spanOf)) ?? 0);
 }
@@ -162,7 +175,7 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
   const share = (cpusOf(resources, "generator", alone) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
   const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
-  // Between two loads the lab itself is busy with the answers.
+  // Ignore gaps between loads, when the lab itself is busy processing the responses.
   const gapMs = timesMs.reduce((most, atMs, place) => {
     const within = ({ fromMs, toMs }: Span) =>
       Math.min(atMs, toMs) - Math.max(timesMs[place - 1] ?? atMs, fromMs);
@@ -190,7 +203,11 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
   ];
 }
 
-/** The verdict on a whole run. What several repeats have in common is said once. `unfinished`: why sessions are missing. */
+/**
+ * Decides whether a whole run is valid. A reason that several repeats share is listed once.
+ *
+ * @param unfinished why sessions are missing, if any are
+ */
 export function judgeRun(
   sessions: readonly Session[],
   unfinished: string | null = null,

@@ -1,12 +1,12 @@
 /**
  * @module
- * Checks whether the history of a load is linearizable, for patterns whose versions cannot be compared. Each write of a key
- * has a token of its own, and `shared/histories/register-check.ts` checks the tokens.
+ * Checks that the history of a load is linearizable, for patterns whose versions cannot be compared. Each write of a
+ * key has a unique token, and `shared/histories/register-check.ts` checks the tokens.
  *
- * 1. Times are whole milliseconds of one clock, rounded down. A request counts as earlier than another only if it ended in an
- *    earlier millisecond than the other began. So rounding may hide a violation, but never invents one.
- * 2. A failed request may have written or not. If any request failed, a token that no known write has counts as written by
- *    such a request, at any time.
+ * 1. Times are whole milliseconds on one clock, rounded down. Request A precedes request B only if A ended in an
+ *    earlier millisecond than B started. Rounding can therefore hide a violation, but never causes a false one.
+ * 2. A failed request may or may not have written. If any request failed, a token that matches no known write is
+ *    attributed to a failed request, which may have taken effect at any time.
  */
 import {
   checkRegister,
@@ -22,7 +22,11 @@ export interface Judged {
   readonly page: string | null;
 }
 
-/** `areWritesComplete`: every request of the load was answered. Returns `null` if there was nothing to judge. */
+/**
+ * Returns `null` if there was nothing to check.
+ *
+ * @param areWritesComplete whether every request of the load succeeded
+ */
 export function checkRegisters(
   observed: readonly Observed[],
   areWritesComplete: boolean,
@@ -61,7 +65,10 @@ const aside = ({ kind }: Observation): string => (kind === "write" ? "setup" : "
 const foundBy = ({ kind, token }: Observation): string | null =>
   kind === "write" || token === 0 ? null : String(token);
 
-/** One write for each token that was read but that no known write has. It begins before all other requests. */
+/**
+ * Infers a write for each token that was read but matches no known write. The inferred write starts no later than any
+ * other request, and never ends.
+ */
 function lostWrites(known: readonly RegisterOperation[]): readonly RegisterOperation[] {
   const name = (key: string, value: string) => `${key} ${value}`;
   const written = new Set(

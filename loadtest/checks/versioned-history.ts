@@ -1,17 +1,17 @@
 /**
  * @module
- * Checks the whole history of a load, for all virtual users together and key by key, by the consistency that the pattern
- * guarantees. It needs versions that are numbers and only grow (`register-history.ts` checks the others).
+ * Checks the combined history of all virtual users, key by key, against the consistency level that the pattern
+ * guarantees. Versions must be numbers that only increase; `register-history.ts` checks the other patterns.
  *
- * 1. `fresh` and `linearizable`: a read is stale if a higher version had been acknowledged before the read was sent. A write
- *    that is still in progress may be visible or not.
- * 2. `linearizable`: a read that begins after another read has ended does not show a lower version, and a write that begins
- *    then gets a higher one. As versions only grow, rules 1 and 2 together are equivalent to linearizability.
+ * 1. `fresh` and `linearizable`: a read is stale if a higher version had been acknowledged before the read was sent. A
+ *    write that is still in progress may or may not be visible.
+ * 2. `linearizable`: once a read has ended, no later read returns a lower version, and every later write gets a higher
+ *    version. Because versions only increase, rules 1 and 2 together are equivalent to linearizability.
  * 3. A version has one value: its writer and all its readers report the same token.
- * 4. If every write was acknowledged, no read shows a version that no write produced.
+ * 4. If every write was acknowledged, every version that a read returns was produced by some write.
  *
- * Times are whole milliseconds of one clock, rounded down. Only if the end of one request is in an earlier millisecond than
- * the start of another does it count as earlier. So rounding may hide a violation, but never invents one.
+ * Times are whole milliseconds on one clock, rounded down. Request A precedes request B only if A ended in an earlier
+ * millisecond than B started. Rounding can therefore hide a violation, but never causes a false one.
  */
 import type { ConsistencyLevel } from "../protocol/journey-meta.ts";
 import {
@@ -21,13 +21,16 @@ import {
   VIOLATIONS_MAX,
 } from "../protocol/k6-output.ts";
 
-/** After `endMs` no read may show a version below `version`. */
+/** No read that starts after `endMs` may return a version below `version`. */
 interface Minimum {
   readonly endMs: number;
   readonly version: number;
 }
 
-/** `raisedBy`: the requests after which no read may show a lower version. */
+/**
+ * The rule of one consistency level. `raisedBy` lists the kinds of request that raise the minimum version for later
+ * reads.
+ */
 interface Promised {
   readonly name: string;
   readonly raisedBy: readonly Observation["kind"][];
@@ -49,7 +52,11 @@ const PROMISED: Readonly<Record<ConsistencyLevel, Promised>> = {
   eventual: { name: "every read returned a value that was written", raisedBy: [], seen: "" },
 };
 
-/** `areWritesComplete`: no write of the load failed. Returns `null` if there was nothing to judge. */
+/**
+ * Returns `null` if there was nothing to check.
+ *
+ * @param areWritesComplete whether every write of the load succeeded
+ */
 export function checkHistory(
   operations: readonly Observed[],
   level: ConsistencyLevel,
@@ -103,7 +110,7 @@ function writtenVersions(operations: readonly Observed[]): Set<string> {
   return written;
 }
 
-/** For each key: the lowest version that later reads may show, in order of time. */
+/** Returns, for each key, how the lowest version that reads may return rises over time. */
 function minimumsOf(
   operations: readonly Observed[],
   raisedBy: readonly Observation["kind"][],

@@ -1,8 +1,8 @@
 /**
  * @module
- * Cache-aside under load: reads and some writes on 400 items. A few items are hot, so hits, misses, fills and invalidations
- * happen at the same time. Every value names the write that it comes from. A value that is older than an acknowledged write,
- * or that no request wrote, makes the run invalid.
+ * Cache-aside under load: reads and some writes on 400 items. A few items are hot, so hits, misses, fills and
+ * invalidations happen at the same time. Every value identifies the write that produced it. A value that is older than
+ * an acknowledged write, or that no request wrote, makes the run invalid.
  */
 import { batchCalls, itemCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
@@ -44,7 +44,7 @@ const items = registerJourney(meta, {
 
 export const { options, setup, run, teardown } = defineJourney({
   ...items,
-  // Once from the cache, and once from the database.
+  // Reads every item twice: from the cache, and then from the database after invalidating it.
   verify(service, run) {
     const cached = items.verify(service, run);
     const invalidations = range(ITEMS / BATCH).map((batch) =>

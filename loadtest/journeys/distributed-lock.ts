@@ -44,7 +44,7 @@ const [ACQUIRE, CONTEND, CHECK, RELEASE] = [0, 1, 2, 3];
 /** The locks that all callers share. Higher numbers are used once. */
 const LOCKS = 400;
 const SPACES = 8;
-/** Longer than any holder needs. */
+/** Long enough that no lease expires while it is in use. */
 const TTL_MS = 300_000;
 const SALT = { isNew: 1, lock: 2 } as const;
 
@@ -58,7 +58,7 @@ interface Held {
   next: number;
 }
 
-/** The lease of this virtual user. */
+/** The lease that this virtual user currently holds. */
 let held: Held | null = null;
 
 export const { options, setup, run, teardown } = defineJourney({

@@ -73,7 +73,7 @@ export const { options, setup, run, teardown } = defineJourney({
   cleanUp: (service, run) => service.sendAll(BOARDS.map((board) => callsOf(run, board).delete())),
 });
 
-/** The names of all members, as many together as a request takes. */
+/** Returns all member names, split into batches that fit in one request. */
 const batches = (): string[][] =>
   range(MEMBERS / BATCH).map((batch) => range(BATCH).map((at) => memberName(batch * BATCH + at)));
 
@@ -197,7 +197,7 @@ function wholeBoard(service: Client, run: Run, board: BoardId): Entry[] {
   return service.sendAll(pages).flatMap((reply) => entriesOf(reply.json()) ?? []);
 }
 
-/** The rank of each member must equal its place on the board. */
+/** Checks that each member's rank, looked up by name, equals its position on the board. */
 function rankViolations(
   service: Client,
   run: Run,

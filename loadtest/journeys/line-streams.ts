@@ -1,8 +1,8 @@
 /**
  * @module
- * Streams under load: half produces, a quarter polls, a quarter acknowledgements, on one topic. The content of every reply is
- * checked. After the load a second group must receive every message once and in order for each key, and the first group must
- * have nothing left.
+ * Streams under load, on one topic: half of the requests produce, a quarter poll and a quarter acknowledge. The content
+ * of every response is checked. After the load, a second group must receive every message exactly once and in order for
+ * each key, and the first group must have no messages left.
  */
 import exec from "k6/execution";
 import { groupCalls, topicCalls } from "../../local/testing/plain-requests.ts";

@@ -1,7 +1,8 @@
 /**
  * @module
- * Rate limiting under load: checks of one policy, of two policies together and of a fixed window, and reads of the current
- * use. The content of every reply is checked. After the load the use of each caller must equal its allowed requests.
+ * Rate limiting under load: checks of one policy, of two policies together and of a fixed window, and reads of the
+ * current usage. The content of every response is checked. After the load, each caller's usage must equal the number of
+ * its allowed requests.
  */
 import { batchCalls, type Call, policyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
@@ -52,7 +53,10 @@ const SHARES = meta.operations.map((operation) => operation.share);
 
 const DAY_MS = 86_400_000;
 
-/** No unit comes back within a load: 36 minutes for one of the first, 20 for one of the second. */
+/**
+ * Nothing is replenished during a load: refilling one unit takes 36 minutes for `check` and `joint`, and 20 minutes for
+ * `pair`.
+ */
 const DEFINITIONS = {
   check: { algorithm: "gcra", limit: LIMIT, windowMs: DAY_MS / 2, onError: "closed" },
   joint: { algorithm: "gcra", limit: LIMIT, windowMs: DAY_MS / 2, onError: "closed" },
@@ -120,7 +124,7 @@ function check(run: Run, { kind, key: number }: Step): Call {
   return batchCalls.check({ checks: policies.map((policy) => ({ policy, key })) });
 }
 
-/** `passed` is `null` for a read of the current use. */
+/** Checks one rate-limit decision. `passed` is `null` for a read of the current usage. */
 function judgeVerdict(
   verdict: Fields,
   passed: boolean | null,
@@ -174,6 +178,6 @@ function compared(name: string, used: readonly number[], expected: readonly numb
   return finding(name, used.length, differences);
 }
 
-/** The use only grows within a run, so it serves as the version. */
+/** Usage only increases during a run, so it serves as the version. */
 const observation = (kind: Observation["kind"], policy: CheckKind, key: number, used: number) =>
   observed(kind, `${policy}-${key}`, used);

@@ -63,7 +63,7 @@ export const { options, setup, run, teardown } = defineJourney({
   obtain: begin,
   request,
   verify,
-  // Sessions that were created during the load expire.
+  // Sessions that were created during the load are left to expire.
   cleanUp(service, _, cookies) {
     service.sendAll(cookies.map((cookie) => ({ ...sessionCalls.end(), cookie })));
   },
@@ -115,7 +115,7 @@ function call(run: Run, { operation, field, article }: Step, index: number, cook
   return { ...add, idempotencyKey: `lab-${run.id}-${index}`, cookie };
 }
 
-/** Returns the cookie with another token under the same signature. */
+/** Returns the cookie with a different token but the original signature. */
 function forged(cookie: string, index: number): string {
   const parts = cookie.split("+");
   parts[5] = String(index).padStart(43, "0");

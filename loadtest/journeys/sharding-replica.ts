@@ -1,7 +1,7 @@
 /**
  * @module
- * Sharded keys under load. Every virtual user has a session of its own. Each value names the write that it comes from, so a
- * virtual user detects a value that it has already seen replaced.
+ * Sharded keys under load. Every virtual user has its own session. Each value identifies the write that produced it, so
+ * a virtual user can detect a value that it has already seen replaced.
  */
 import { sleep } from "k6";
 import { b64decode, b64encode } from "k6/encoding";
@@ -44,14 +44,14 @@ const [GET, PUT, MGET] = [0, 1, 2] as const;
 const KEYS = 1_000;
 const KEYS_AT_ONCE = 10;
 const BATCH = 100;
-/** How often replicas are read until they have caught up. */
+/** Maximum number of polls while waiting for the replicas to catch up. */
 const LOOKS_MAX = 20;
 const LOOK_PAUSE_S = 0.5;
 const SALT = { operation: 1, key: 2 } as const;
 
 const keyRank = zipf(KEYS);
 
-/** What this virtual user has seen, and its session. */
+/** The writes that this virtual user has seen, and its session token. */
 const sights = new SessionGuarantees();
 let session = "";
 
@@ -64,7 +64,7 @@ export const { options, setup, run, teardown } = defineJourney({
 });
 
 const callsOf = (run: Run, key: number) => keyCalls(meta.pattern, keyName(run, key));
-/** All keys, as many together as a request takes. */
+/** Returns all keys, split into batches that fit in one request. */
 const batches = () =>
   range(KEYS / BATCH).map((batch) => range(BATCH).map((at) => batch * BATCH + at));
 
@@ -81,7 +81,10 @@ function fill(service: Client, run: Run) {
   return [];
 }
 
-/** Waits until the replicas have the data of their primaries: without a session a read may be older. Returns what is missing. */
+/**
+ * Waits for the replicas to catch up with their primaries, because a read without a session may be stale. Returns the
+ * writes that are still missing.
+ */
 function notReplicated(service: Client, run: Run): readonly string[] {
   const writeOf = (one: unknown) => (isObject(one) ? `${one["key"]} ${one["write"]}` : "none");
   for (let look = 1; ; look += 1) {

@@ -1,19 +1,19 @@
 /**
  * @module
- * Estimates the requests and the billed store commands of a run, before it starts. The result is an upper limit, computed
+ * Estimates the requests and billed store commands of a run before it starts. The result is an upper bound, computed
  * from what each journey declares.
  */
 import { PRICES } from "../../local/costs/prices.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { usdPerMillion } from "../statistics/price.ts";
 
-/** A Durable Object works so long for a request at most. */
+/** Assumed maximum time that a Durable Object spends on one request. */
 const ANSWER_MS = 50;
 
 export interface RunCost {
   readonly requests: number;
   readonly storeCommands: number;
-  /** For both, beyond what a plan includes. */
+  /** Price of the requests and commands, ignoring what a plan includes for free. */
   readonly usd: number;
 }
 
@@ -46,6 +46,6 @@ export function estimateCost(loads: readonly PlannedLoad[]): RunCost {
   return { requests, storeCommands: Math.ceil(storeCommands), usd };
 }
 
-/** Of a million. */
+/** Returns the price in USD of one million units of `count`. */
 const usdOf = (count: (typeof PRICES)[number]["count"]): number =>
   PRICES.reduce((sum, price) => (price.count === count ? sum + price.perMillion : sum), 0);

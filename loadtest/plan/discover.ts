@@ -1,9 +1,9 @@
 /**
  * @module
- * Finds the journeys: every file of `loadtest/journeys` is one.
+ * Finds the journeys. Every file directly in `loadtest/journeys` is a journey.
  *
- * Their `meta` is read in a separate Node process, which imports the files with empty modules in place of those of k6. So the
- * lab never runs the code of a journey in its own process.
+ * A separate Node process reads their `meta`, with empty stubs in place of k6's modules. The lab therefore never runs a
+ * journey's code in its own process.
  */
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
@@ -76,7 +76,9 @@ export async function discoverJourneys(dir: string = JOURNEYS_DIR): Promise<Disc
   return journeys.toSorted((a, b) => order.indexOf(a.meta.pattern) - order.indexOf(b.meta.pattern));
 }
 
-/** The journeys that measure a pattern beside an SDK, for those of `journeys` that have one. */
+/**
+ * Returns the journeys that compare a pattern with an SDK, for each pattern in `journeys` that has such a comparison.
+ */
 export async function discoverSdkJourneys(
   journeys: readonly DiscoveredJourney[],
 ): Promise<DiscoveredJourney[]> {

@@ -1,6 +1,6 @@
 /**
  * @module
- * The command line of the lab. Wrong arguments are reported before anything starts.
+ * Parses the lab's command line. Invalid arguments are reported before anything starts.
  */
 import { relative } from "node:path";
 import {
@@ -16,17 +16,17 @@ import type { Run } from "../run-file/schema.ts";
 
 const REPEATS = 3;
 const FEW_PATTERNS = 3;
-/** The intervals are narrower, and the run still takes about ten minutes. */
+/** With few patterns, more repeats give narrower intervals, and the run still takes about ten minutes. */
 const REPEATS_OF_FEW = 12;
 
-/** How often each pattern is measured if the user does not say it. Requests to a deployment cost money. */
+/** Default number of repeats per pattern. It stays low for a deployment, where requests cost money. */
 export const usualRepeats = (patterns: number, isRemote: boolean): number =>
   patterns <= FEW_PATTERNS && !isRemote ? REPEATS_OF_FEW : REPEATS;
 
-/** Most concurrent callers of the capacity load. */
+/** Default maximum number of concurrent callers in the capacity load. */
 const VUS_DEFAULT = 64;
 const REPEATS_MAX = 20;
-/** The key of the deployment, for those who do not want it in the list of processes or in the log of a pipeline. */
+/** Environment variable for the deployment's key, which keeps the key out of process lists and CI logs. */
 const KEY_VARIABLE = "KV_LAB_KEY";
 
 type Limit = Run["limit"];
@@ -34,7 +34,7 @@ type Limit = Run["limit"];
 const LIMIT_EXAMPLE = "p99<50ms";
 export const DEFAULT_LIMIT: Limit = { quantile: 0.99, ms: 50 };
 
-/** Returns `null` if the text is no limit. */
+/** Returns `null` if the text is not a valid limit. */
 function parseLimit(text: string): Limit | null {
   const found = /^p(50|90|95|99)\s*<\s*(\d{1,6}(?:\.\d{1,3})?)\s*(ms|s)$/i.exec(text.trim());
   if (found === null) return null;
@@ -140,34 +140,34 @@ Exit codes:
 
 export interface LabOptions {
   readonly tiers: readonly TierId[];
-  /** `null`: every pattern that has a journey. */
+  /** `null` selects every pattern that has a journey. */
   readonly patterns: readonly string[] | null;
   readonly target: string | null;
   readonly key: string | null;
   readonly yes: boolean;
   readonly seed: number;
-  /** `null`: the usual number (`usualRepeats`). */
+  /** `null` selects the default (`defaultRepeats`). */
   readonly repeats: number | null;
-  /** Most concurrent callers of the capacity load. */
+  /** Maximum number of concurrent callers in the capacity load. */
   readonly vus: number;
   readonly limit: Limit;
-  /** Whether the user set the limit. Only then does a pattern that breaks it fail the run. */
+  /** Whether the user set the limit. A pattern that misses the default limit does not fail the run. */
   readonly isLimitGiven: boolean;
   readonly out: string;
   readonly compare: string | null;
   readonly resume: string | null;
-  /** Only with `compare`. */
+  /** Requires `compare`. */
   readonly failOnWorse: boolean;
   readonly data: string;
   readonly list: boolean;
 }
 
-/** A wrong argument. The message says what is allowed. */
+/** An invalid argument. The message explains what is allowed. */
 export class OptionError extends Error {
   override readonly name = "OptionError";
 }
 
-/** A run does not store these. */
+/** Options that may be combined with `--resume`, because a run does not store them. */
 const WITH_RESUME = ["resume", "key", "yes", "out", "data"];
 
 export function readLabOptions(argv?: readonly string[]): LabOptions {
@@ -202,7 +202,10 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
   };
 }
 
-/** Without a target the variable is ignored: the local stack has its own key. */
+/**
+ * Reads the API key from the environment. Returns `null` if there is no target, because the local stack has its own
+ * key.
+ */
 export function keyOfEnvironment(target: string | null): string | null {
   const key = process.env[KEY_VARIABLE];
   return target === null || key === undefined || key === "" ? null : key;
@@ -220,7 +223,7 @@ export function parseTiers(text: string): TierId[] {
   });
 }
 
-/** Returns the wanted journeys in the order of `available`. Throws `OptionError` for an unknown name. */
+/** Returns the requested journeys in the order of `available`. Throws `OptionError` for an unknown name. */
 export function choosePatterns<Journey extends { readonly meta: { readonly pattern: string } }>(
   available: readonly Journey[],
   wanted: readonly string[] | null,

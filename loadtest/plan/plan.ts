@@ -1,7 +1,8 @@
 /**
  * @module
- * What a run sends. A session is one repeat of one pattern: a warm-up, one caller (`response`), more and more callers
- * (`capacity`), and constant rates below the capacity that was just found (`steady`).
+ * Plans the loads of a run. A session is one repeat of one pattern. It consists of a warm-up, a single caller
+ * (`response`), increasing numbers of callers (`capacity`), and constant rates below the capacity just measured
+ * (`steady`).
  */
 
 import type { Schedule } from "../protocol/tasks.ts";
@@ -14,15 +15,17 @@ import type { DiscoveredJourney } from "./discover.ts";
 import { type LabOptions, usualRepeats } from "./options.ts";
 
 export interface WantedLoad {
-  /** The answers of a warm-up are judged, but not measured. */
+  /** The responses of a warm-up are checked, but not measured. */
   readonly kind: Load["kind"] | "warm-up";
   readonly callers: number;
-  /** A load ends with its requests, or after `forMs`. */
+  /** A load ends after this many requests or after `forMs`, whichever comes first. */
   readonly requests: number;
   readonly forMs?: number;
-  /** Of `response` loads, lightest first. The last one is the whole load, the others are its first requests. */
+  /**
+   * The tiers of a `response` load, lightest first. The last tier is the whole load, and the others are prefixes of it.
+   */
   readonly tiers?: readonly TierId[];
-  /** Of `steady` loads: the rate, and which part of the capacity that is. */
+  /** The rate of a `steady` load, and that rate as a fraction of the capacity. */
   readonly perSecond?: number;
   readonly part?: number;
 }
@@ -30,37 +33,40 @@ export interface WantedLoad {
 export type SendLoad = (wanted: WantedLoad) => Promise<Load>;
 
 export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limit"> {
-  /** Its position in the plan. */
+  /** The session's position in the plan. */
   readonly step: number;
-  /** For people: `leaderboard, repeat 2`. */
+  /** Display name, such as `leaderboard, repeat 2`. */
   readonly name: string;
   readonly journey: DiscoveredJourney;
   readonly repeat: number;
   readonly repeats: number;
   /** A warm-up is only needed if the Worker has just started. */
   readonly hasWarmup: boolean;
-  /** It has only one load: the heavier tiers. */
+  /** Whether the session consists of a single load for the heavier tiers. */
   readonly isLong: boolean;
-  /** It has only one load, in which our limiter and `@upstash/ratelimit` take turns. */
+  /** Whether the session consists of a single load that alternates between our limiter and `@upstash/ratelimit`. */
   readonly isSdk: boolean;
 }
 
-/** Afterwards the code is compiled and the connections to the stores are open. */
+/** Gets the code JIT-compiled and opens the connections to the stores. */
 const WARMUP: WantedLoad = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
 const SDK_TIERS: TierId[] = ["light"];
 const LEVEL_MS = 600;
-/** No callers are added once the limit is broken and an answer takes so long: soon the service would refuse requests. */
+/**
+ * Stop adding callers once the limit is missed and a response takes this long, because the service would soon start
+ * rejecting requests.
+ */
 const OVERLOADED_MS = 1_000;
 /** Bounds the cost of a run against a deployment. */
 const LEVEL_REQUESTS_MAX = 2_000;
-/** A P99 needs ten slower requests. Three repeats with so many requests each have them. */
+/** A P99 needs ten samples above it. Three repeats of this many requests provide them. */
 const TAIL_REQUESTS = 340;
 const STEADY_MS_MIN = 1_000;
 const STEADY_MS_MAX = 4_000;
 
 /**
- * The patterns take turns, so that a machine that gets slower treats all alike. Only the lightest tier is repeated. The heavier
- * ones get a last session of their own, so they change no other number.
+ * Interleaves the patterns, so that a machine that slows down affects all of them equally. Only the lightest tier is
+ * repeated. The heavier tiers run in a separate session at the end, so that they affect no other measurement.
  *
  * @param sdkJourneys comparisons with an SDK, which are part of each repeat
  */
@@ -78,7 +84,7 @@ export function planSessions(
     ...Array.from({ length: repeats }, (_, repeat) => ({ repeat, tiers: lightest, isLong: false })),
     ...(heavier.length === 0 ? [] : [{ repeat: 0, tiers: heavier, isLong: true }]),
   ];
-  // The Worker of a deployment runs already, and its requests cost money.
+  // A deployment needs no warm-up: its Worker is already running, and requests cost money.
   const same = { repeats, vus, limit, hasWarmup: !isRemote };
   const sessions = rounds.flatMap((round) => [
     ...journeys.map((journey) => ({ journey, ...round, isSdk: false })),
@@ -125,21 +131,24 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
   }
 }
 
-/** The most requests that a session sends. Each caller opens its connection with one more. */
+/** Upper bound on the requests that a session sends, including one per caller to open its connection. */
 export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
   const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
   const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
   return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestsOf(tiers) + timed;
 }
 
-/** Requests at a constant rate may begin so much later than the last one was planned. The rest is not sent. */
+/**
+ * Grace period after the last scheduled request of a constant-rate load. Requests that have not started by then are
+ * dropped.
+ */
 const LATE_MAX_MS = 5_000;
-/** A load without a time ends early if its answers take longer than this, so that a service that only times out blocks no run. */
+/** Time limit for a load without `forMs`, so that a service that always times out cannot block the run. */
 const TIME_LIMIT = { withinMs: 150_000, moreMsEach: 150 };
 /** Time for the callers to open their connections. */
 const LEAD_MS = { local: 20, remote: 1_000, each: 2 } as const;
 
-/** The load as k6 needs it. `first`: the number of its first request. */
+/** Converts a load into the schedule that k6 follows. `first` is the index of its first request. */
 export function scheduleOf(
   { callers, requests, forMs, perSecond }: WantedLoad,
   first: number,
@@ -166,7 +175,10 @@ function levelsUpTo(callersMax: number): number[] {
   return callersMax > 1 ? [...levels, callersMax] : [];
 }
 
-/** As the report defines it, from the loads of this session alone. If even one caller breaks the limit: the rate of one caller. */
+/**
+ * Computes the capacity as the report defines it, but from this session's loads only. If even one caller misses the
+ * limit, returns the throughput of one caller.
+ */
 function capacityOf(loads: readonly Load[], limit: Run["limit"]): number {
   const levels = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
   const broken = levels.findIndex((level) => !holdsLimit([level], limit));

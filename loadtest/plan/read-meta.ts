@@ -25,7 +25,7 @@ function emptyModule(specifier: string, importer: string | undefined): string {
   return `data:text/javascript,${encodeURIComponent(`${exported}export default {};`)}`;
 }
 
-// Otherwise a journey looks for a running stack.
+// Without these variables, a journey would look for a running stack.
 Object.assign(globalThis, { __ENV: { KV_LAB_URL: "http://localhost", KV_LAB_KEY: "none" } });
 
 const metas: unknown[] = [];

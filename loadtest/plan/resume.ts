@@ -1,17 +1,20 @@
 /**
  * @module
- * What `--resume` takes from an earlier run, and what must not have changed since.
+ * Restores the options of an earlier run for `--resume`, and checks that its setup has not changed.
  *
- * A resumed run never measures a repeat again in which a pattern failed. The commit, the code, the processor, the software
- * versions and the kind of local stack must be unchanged, and a deployment needs its key and `--yes` again. The report states
- * how often the run was resumed and how many attempts were discarded.
+ * A resumed run never redoes a repeat in which a pattern failed. The commit, the code, the processor, the software
+ * versions and the kind of local stack must be unchanged, and a deployment needs its key and `--yes` again. The report
+ * states how often the run was resumed and how many attempts were discarded.
  */
 import { commandText, IS_PACKAGE } from "../../local/command/install-location.ts";
 import { allSessions } from "../run-file/journal.ts";
 import type { Fingerprint, Run, Session, Settings } from "../run-file/schema.ts";
 import { keyOfEnvironment, type LabOptions, OptionError } from "./options.ts";
 
-/** `compare` is left to the caller, which knows the run's folder. */
+/**
+ * Returns the options that the run was started with. The caller restores `compare`, because that needs the run's
+ * folder.
+ */
 export function originalOptions(run: Run, given: LabOptions): LabOptions {
   const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = settingsOf(run);
   return {
@@ -45,11 +48,11 @@ export const isComplete = (run: Run): boolean =>
 
 interface Setup extends Fingerprint {
   readonly codeSha256: string;
-  /** The lab starts a stack of its own, whose Worker it restarts for each session. */
+  /** Whether the lab starts its own stack, whose Worker it restarts for each session. */
   readonly isOwnStack: boolean;
 }
 
-/** @throws OptionError unless the code, the machine, the software versions and the kind of stack are those of the run */
+/** @throws OptionError if the code, the machine, the software versions or the kind of stack differ from the run's */
 export function requireSameSetup(run: Run, now: Setup): void {
   const then = run.fingerprint;
   const machineOf = ({ cpuModel, cpus }: Fingerprint) => `${cpuModel} with ${cpus} CPUs`;

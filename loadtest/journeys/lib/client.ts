@@ -7,39 +7,40 @@ import { sleep } from "k6";
 import http, { type Params, type RefinedResponse } from "k6/http";
 import type { Call } from "../../../local/testing/plain-requests.ts";
 
-/** Longer than any deadline that the service accepts, so that a late answer still arrives. */
+/** Longer than any deadline that the service accepts, so that late responses still arrive. */
 const REQUEST_TIMEOUT = "15s";
 
 /** Requests that `sendAll` keeps in flight. */
 const BATCH_SIZE = 20;
 
-/** How often `sendAll` repeats a call while the service is busy, and its first pause. */
+/** How often `sendAll` retries a call while the service is busy, and the delay before the first retry. */
 const RETRIES_MAX = 6;
 const RETRY_PAUSE_S = 0.5;
 /** The longest deadline that the service accepts. */
 const PATIENT_DEADLINE_MS = "10000";
 
-/** No answer, rate limited, unavailable, timed out: these say nothing about the stored data. */
+/** No response, rate limited, unavailable and timed out. These statuses reveal nothing about the stored data. */
 const BUSY_STATUSES: readonly number[] = [0, 429, 503, 504];
 
 export interface Reply {
   readonly status: number;
   readonly text: string;
-  /** k6's code of a failed request (1000 and up), or 0. */
+  /** k6's error code for a failed request (1000 and up), or 0. */
   readonly errorCode: number;
   /** Sending + waiting + receiving, in milliseconds. */
   readonly durationMs: number;
   header(name: string): string | null;
-  /** The body as an object, or `null` when it is not JSON. */
+  /** Parses the body as JSON. Returns `null` if it is not valid JSON. */
   json(): unknown;
 }
 
 export interface Client {
-  /** Sends one request once. The load consists of these. */
+  /** Sends one request, without retries. All measured requests use this method. */
   send(call: Call): Reply;
   /**
-   * For setup and verification, which are not measured. Sends all calls, at most `BATCH_SIZE` at a time, and repeats those
-   * that found the service busy, so writes must be safe to repeat. Returns the replies in the order of the calls.
+   * Sends all calls, at most `BATCH_SIZE` at a time, and returns the responses in the same order. Intended for setup
+   * and verification, which are not measured. Calls are retried while the service is busy, so writes must be
+   * idempotent.
    */
   sendAll(calls: readonly Call[]): Reply[];
 }
@@ -94,7 +95,7 @@ function request(baseUrl: string, apiKey: string, call: Call) {
   if (call.body !== undefined) headers["Content-Type"] = "application/json";
   if (call.idempotencyKey !== undefined) headers["Idempotency-Key"] = call.idempotencyKey;
   const params: Params = { headers, timeout: REQUEST_TIMEOUT, responseType: "text" };
-  // A new cookie jar: otherwise k6 would add the cookies of other replies.
+  // Use a fresh cookie jar, or k6 would send cookies that earlier responses set.
   params.jar = new http.CookieJar();
   return {
     method: call.method,

@@ -15,7 +15,7 @@ export interface Judged {
   readonly event?: string | undefined;
 }
 
-/** Asks `judge` if the status is an expected one and the body a JSON object. */
+/** Checks that the status is expected and the body is a JSON object, then passes the body to `checkBody`. */
 export function judged(
   reply: Reply,
   expected: readonly number[],
@@ -34,7 +34,7 @@ export function bodyFields(reply: Reply | undefined): Fields {
   return isObject(body) ? body : {};
 }
 
-/** The objects in a list of the reply; none if there is no such list. */
+/** Returns the objects in the array `field` of the response body, or an empty array if there is no such field. */
 export function listIn(reply: Reply | undefined, field: string): Fields[] {
   const list = bodyFields(reply)[field];
   return Array.isArray(list) ? list.filter(isObject) : [];
@@ -46,7 +46,7 @@ export const finding = (name: string, checked: number, violations: readonly stri
   violations: violations.slice(0, VIOLATIONS_MAX),
 });
 
-/** For keys whose version only grows. */
+/** Builds an observation for a key whose version only increases. */
 export const observed = (kind: Observation["kind"], key: string, version: number): Observation => ({
   kind,
   key,
@@ -56,7 +56,10 @@ export const observed = (kind: Observation["kind"], key: string, version: number
 
 export const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-/** Uses the error code of the service (`problem+json`), if there is one. */
+/**
+ * Returns a failure message if the status is unexpected. The message starts with the service's error code
+ * (`problem+json`), if there is one.
+ */
 export function wrongStatus(reply: Reply, expected: readonly number[]): string | null {
   if (expected.includes(reply.status)) return null;
   if (reply.status === 0) return `no_reply: ${reply.errorCode}`;
@@ -68,7 +71,7 @@ export function wrongStatus(reply: Reply, expected: readonly number[]): string |
 export const isObject = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-/** For `setup`: throws unless the reply has one of the expected statuses. */
+/** Throws unless the response has one of the expected statuses. Intended for `setup`. */
 export function require(reply: Reply | undefined, expected: readonly number[], what: string): void {
   if (reply === undefined) throw new Error(`${SETUP_FAILED} at ${what}: no request was sent.`);
   const wrong = wrongStatus(reply, expected);

@@ -1,16 +1,17 @@
 /**
  * @module
- * Turns the journey of a pattern into the functions that k6 calls. The lab starts k6 once for each task
- * (`../../protocol/tasks.ts`). Without the lab, `k6 run journeys/<pattern>.ts` sends 1,000 requests and prints k6's own summary.
+ * Turns a pattern's journey into the functions that k6 calls. The lab starts k6 once for each task
+ * (`../../protocol/tasks.ts`). Without the lab, `k6 run journeys/<pattern>.ts` sends 1,000 requests and prints k6's own
+ * summary.
  *
- * 1. Request `n` of a run depends only on the seed and `n`, whichever virtual user sends it.
- * 2. An answer counts as right only if `request` found nothing wrong with its content.
- * 3. For the lab, each request prints exactly one line (`../../protocol/k6-output.ts`). Setup and verification print none, so they
- *    are never counted as load.
+ * 1. Request `n` of a run depends only on the seed and `n`, regardless of which virtual user sends it.
+ * 2. A response counts as correct only if `request` found nothing wrong with its content.
+ * 3. Under the lab, each request prints exactly one line (`../../protocol/k6-output.ts`). Setup and verification print
+ *    no request lines, so they are never counted as load.
  *
- * k6 interprets JavaScript slowly: a loop of ten steps takes as long as a tenth of a request, and the line of a request costs
- * about a tenth of k6's CPU time. So keep `request` simple, and put the expected results into `journeys/models/`, which does not
- * import k6 and is tested in Node.
+ * k6 interprets JavaScript slowly: a loop of ten iterations takes a tenth as long as a request, and printing the
+ * request lines costs about a tenth of k6's CPU time. Keep `request` simple, and compute expected results in
+ * `journeys/models/`, which does not import k6 and is tested in Node.
  */
 import { check, sleep } from "k6";
 import exec from "k6/execution";
@@ -31,13 +32,13 @@ import { type Client, client, type Reply } from "./client.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
 export interface Run {
-  /** Unique. Every name that a journey creates contains it. */
+  /** Unique ID of the run, included in the name of everything that a journey creates. */
   readonly id: string;
   readonly seed: number;
 }
 
 export interface FinishedRun extends Run {
-  /** The numbers of all requests that were sent, in no order. */
+  /** Indexes of all requests that were sent, in no particular order. */
   readonly indexes: readonly number[];
 }
 
@@ -45,7 +46,7 @@ export interface Outcome {
   /** Index of the operation in `meta.operations`. */
   readonly operation: number;
   readonly reply: Reply;
-  /** What is wrong with the answer: a short code, a colon, the detail. `null`: nothing. */
+  /** What is wrong with the response, as `code: detail`, or `null` if it is correct. */
   readonly wrong: string | null;
   readonly history?: readonly Observation[];
   /** The ID of the entry in `meta.evidence` that this request counts toward. */
@@ -54,7 +55,7 @@ export interface Outcome {
 
 export interface Verification {
   readonly findings: readonly Finding[];
-  /** Reads after the load. They must show the last acknowledged writes. */
+  /** Reads made after the load, which must return the last acknowledged writes. */
   readonly final: readonly Observation[];
   /** Evidence that no single response shows, such as a store's statistics. */
   readonly counts?: Counts;
@@ -63,14 +64,17 @@ export interface Verification {
 export interface Journey {
   readonly meta: JourneyMeta;
   /**
-   * Creates what the load needs, under names that contain `run.id`. Throws if the service refuses. Returns its writes, by
-   * which later reads are judged.
+   * Creates the data that the load needs, under names that contain `run.id`. Throws if the service rejects a request.
+   * Returns the writes that it made, against which later reads are checked.
    */
   setup(service: Client, run: Run): readonly Observation[];
   /** Runs after `setup`. Returns values from the service that requests need, such as cookies. */
   obtain?(service: Client, run: Run): readonly string[];
   request(service: Client, run: Run, index: number, obtained: readonly string[]): Outcome;
-  /** Runs in each virtual user at the end of a load: gives back what it holds, because the next load has new users. */
+  /**
+   * Runs in each virtual user at the end of a load. Releases whatever the user holds, because the next load starts with
+   * new users.
+   */
   leave?(service: Client, run: Run): void;
   /** Runs after the last load. */
   verify(service: Client, run: FinishedRun, obtained: readonly string[]): Verification;
@@ -78,7 +82,7 @@ export interface Journey {
   cleanUp(service: Client, run: Run, obtained: readonly string[]): void;
 }
 
-/** Wrong answers that each virtual user prints in detail. All are counted. */
+/** Number of wrong responses that each virtual user prints in detail. All of them are counted. */
 const DESCRIBED_MAX = 3;
 
 const SETUP_TIMEOUT = "120s";
@@ -86,7 +90,7 @@ const TEARDOWN_TIMEOUT = "300s";
 /** The time limit of a load. */
 const LOADS_DURATION_MAX = "6h";
 
-/** Every virtual user gets it from the setup. */
+/** The result of the setup, which k6 passes to every virtual user. */
 export interface Started {
   readonly run: Run;
   readonly obtained: readonly string[];
@@ -155,7 +159,7 @@ export function defineJourney(journey: Journey) {
   };
 }
 
-/** For people as a sentence, for the lab as a line. */
+/** Prints a finding as a readable sentence, or as a line for the lab to parse. */
 function report(finding: Finding, isForPeople: boolean): void {
   const { name, checked, violations } = finding;
   if (!isForPeople) console.log(findingLine(finding));
@@ -164,8 +168,9 @@ function report(finding: Finding, isForPeople: boolean): void {
 }
 
 /**
- * For the lab, each virtual user sends its share in one iteration. k6's other executors tell a user neither its last request
- * nor the planned start of one, and at a constant rate they leave out those for which no user is free.
+ * Builds the k6 options. Under the lab, each virtual user sends all of its requests in one iteration. k6's other
+ * executors expose neither which request is a user's last nor a request's scheduled start time, and at a constant rate
+ * they drop requests when no user is free.
  */
 function options({ task, callers, requests }: Settings): Options {
   const alone = { executor: "shared-iterations", vus: callers, iterations: requests } as const;
@@ -179,12 +184,14 @@ function options({ task, callers, requests }: Settings): Options {
     teardownTimeout: TEARDOWN_TIMEOUT,
     ...(task === null
       ? { thresholds: { checks: ["rate==1"] } }
-      : // Every further tag costs time for each request.
+      : // Each additional tag slows down every request.
         { systemTags: ["scenario"] }),
   };
 }
 
-/** If a journey throws, the answer was of an unexpected kind. It counts as wrong, not as a missing request. */
+/**
+ * A journey throws when a response has an unexpected shape. Count that as a wrong response, not as a missing request.
+ */
 function attempt(request: () => Outcome): Outcome {
   try {
     return request();
@@ -227,7 +234,7 @@ function record(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) 
   };
 }
 
-/** The code that the report counts by: no answer, refused by the service, or a wrong answer. */
+/** Returns the code by which the report groups a network error, a rejection or a wrong response. */
 function errorCode(reply: Reply, wrong: string): string {
   if (reply.errorCode >= 1_000 && reply.status === 0) return `k6_${reply.errorCode}`;
   const code = /^[a-z0-9_]+/.exec(wrong);

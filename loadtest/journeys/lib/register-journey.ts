@@ -1,7 +1,8 @@
 /**
  * @module
- * The common journey of patterns that store values by name: reads and some writes. A few keys are hot, so many clients write a
- * key while others read it. Every value names the write that it comes from, so the lab can judge the history of each key.
+ * The journey shared by the patterns that store values by key: mostly reads, and some writes. A few keys are hot, so
+ * many clients write a key while others read it. Every value identifies the write that produced it, which lets the lab
+ * check each key's history.
  */
 import type { Call, ValueCalls } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
@@ -13,7 +14,7 @@ import type { Client, Reply } from "./client.ts";
 import { finding, type Judged, range, require, wrongStatus } from "./expect.ts";
 import type { Outcome, Run } from "./journey.ts";
 
-/** The common part of the `meta` of those with linearizable keys. */
+/** The `meta` fields shared by the patterns with linearizable keys. */
 export const REGISTER_WORKLOAD = {
   workload:
     "80 % reads, 20 % writes; 500 keys with values of about 250 bytes chosen by Zipf 0.99, all written once before the load",
@@ -24,7 +25,7 @@ export const REGISTER_WORKLOAD = {
 } as const satisfies Partial<JourneyMeta>;
 
 const [READ, WRITE] = [0, 1];
-/** Keys that the verification creates and deletes. */
+/** Number of extra keys that the verification creates and deletes. */
 const ABSENT = 20;
 const SALT = { operation: 1, key: 2 } as const;
 
@@ -100,7 +101,10 @@ export function registerJourney(
 }
 
 function judgeOf({ judgedBy }: JourneyMeta) {
-  /** The token identifies the write. An edge that compresses may turn a strong `ETag` into a weak one. */
+  /**
+   * Records an observation, whose token identifies the write. Weak ETags are accepted, because a proxy that compresses
+   * responses may weaken a strong `ETag`.
+   */
   const seen = (
     kind: Observation["kind"],
     reply: Reply,
@@ -121,7 +125,10 @@ function judgeOf({ judgedBy }: JourneyMeta) {
   return { seen, read };
 }
 
-/** Reads keys that do not exist (twice, because a cache keeps the absence), creates, reads, deletes and reads them again. */
+/**
+ * Reads keys that do not exist, twice, because a cache also stores misses. Then creates, reads and deletes them, and
+ * reads them again.
+ */
 function comesAndGoes(service: Client, keys: readonly ValueCalls[]): Finding {
   const all = (calls: readonly Call[], status: number, what: string) =>
     service.sendAll(calls).flatMap((reply) => {
@@ -141,5 +148,5 @@ function comesAndGoes(service: Client, keys: readonly ValueCalls[]): Finding {
   ]);
 }
 
-/** Names a write after its key, so that a repeat gets the first answer. */
+/** Derives the idempotency key from the key's name, so that a retry gets the original response. */
 const once = (call: Call): Call => ({ ...call, idempotencyKey: call.path.replace(/.*\//, "") });

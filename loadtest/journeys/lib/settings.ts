@@ -1,7 +1,8 @@
 /**
  * @module
- * Where a journey sends its requests. The lab passes this in environment variables, because every user of the machine
- * can read arguments. Run by k6 alone, a journey finds the running local stack itself.
+ * The settings of a journey, such as where it sends its requests. The lab passes them in environment variables, because
+ * command-line arguments are visible to every user of the machine. When k6 runs without the lab, the journey finds the
+ * running local stack itself.
  */
 import type { Task } from "../../protocol/tasks.ts";
 
@@ -10,13 +11,13 @@ const STACK_FILE = "../../../.local/stack.json";
 export interface Settings {
   readonly url: string;
   readonly key: string;
-  /** Unique. Every name that a journey creates contains it. */
+  /** Unique ID of the run, included in the name of everything that a journey creates. */
   readonly runId: string;
   readonly seed: number;
-  /** Without the lab: the number of callers and of requests. */
+  /** The numbers of callers and requests, used only when k6 runs without the lab. */
   readonly callers: number;
   readonly requests: number;
-  /** `null` without the lab. */
+  /** The lab's task, or `null` when k6 runs without the lab. */
   readonly task: Task | null;
 }
 

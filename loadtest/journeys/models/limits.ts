@@ -1,7 +1,8 @@
 /**
  * @module
- * The requests of the rate-limiting journey and the expected use after them, computed from the seed alone. Limits refill so
- * slowly that no unit comes back within a run. So each caller is allowed every request up to its limit, and none above it.
+ * The requests of the rate-limiting journey and the expected usage after them, computed from the seed alone. The limits
+ * refill so slowly that nothing is replenished during a run. Each caller's requests must therefore be allowed up to its
+ * limit, and rejected from then on.
  */
 import { unit } from "../../protocol/random.ts";
 import { pick, zipf } from "../../protocol/zipf.ts";
@@ -9,12 +10,12 @@ import { pick, zipf } from "../../protocol/zipf.ts";
 /** The limit of every policy that callers can exhaust. */
 export const LIMIT = 20;
 
-/** Callers of each kind of check. A few of them send far more requests than their limit. */
+/** Number of callers for each kind of check. A few callers send far more requests than their limit. */
 export const KEYS = { check: 400, joint: 200, fixed: 200 } as const;
 
 export type CheckKind = keyof typeof KEYS;
 
-/** Separates the draws of one request from each other. */
+/** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, key: 2, looked: 3 } as const;
 
 const keyOf = { check: zipf(KEYS.check), joint: zipf(KEYS.joint), fixed: zipf(KEYS.fixed) };
@@ -22,14 +23,14 @@ const keyOf = { check: zipf(KEYS.check), joint: zipf(KEYS.joint), fixed: zipf(KE
 const KINDS: readonly CheckKind[] = ["check", "joint", "fixed"];
 
 export interface Step {
-  /** Index in the given shares: the three kinds of check, then a read of the current use. */
+  /** Index into `shares`: the three kinds of check, followed by a read of the current usage. */
   readonly operation: number;
-  /** The kind that is checked or read. */
+  /** The kind of check to make, or whose usage to read. */
   readonly kind: CheckKind;
   readonly key: number;
 }
 
-/** Request `index` of a run with this seed. */
+/** Returns request number `index` of a run with this seed. */
 export function step(seed: number, index: number, shares: readonly number[]): Step {
   const operation = pick(shares, unit(seed, index, SALT.operation));
   const looked = KINDS[Math.floor(unit(seed, index, SALT.looked) * KINDS.length)] ?? "check";
@@ -37,7 +38,7 @@ export function step(seed: number, index: number, shares: readonly number[]): St
   return { operation, kind, key: keyOf[kind](unit(seed, index, SALT.key)) };
 }
 
-/** The expected use of each caller after these requests. */
+/** Returns each caller's expected usage after these requests. */
 export function finalUse(
   seed: number,
   indexes: readonly number[],

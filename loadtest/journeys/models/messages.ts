@@ -1,25 +1,26 @@
 /**
  * @module
- * The messages that the line-streams journey produces, computed from the seed alone, and the check of them after the load.
+ * The messages that the line-streams journey produces, computed from the seed alone, and their verification after the
+ * load.
  */
 import { unit } from "../../protocol/random.ts";
 import { pick, zipf } from "../../protocol/zipf.ts";
 
-/** Keys that messages are produced under; a few of them are hot. */
+/** Number of distinct message keys. A few of them are hot. */
 const KEYS = 200;
 
-/** Separates the draws of one request from each other. */
+/** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, key: 2 } as const;
 
 const keyOf = zipf(KEYS);
 
 export interface Step {
-  /** Index in the given shares. */
+  /** Index of the operation in `shares`. */
   readonly operation: number;
   readonly key: string;
 }
 
-/** Request `index` of a run with this seed. */
+/** Returns request number `index` of a run with this seed. */
 export function step(seed: number, index: number, shares: readonly number[]): Step {
   const operation = pick(shares, unit(seed, index, SALT.operation));
   return { operation, key: `key-${keyOf(unit(seed, index, SALT.key))}` };
@@ -29,13 +30,14 @@ export interface Message {
   readonly id: string;
   readonly partition: number;
   readonly key: string | null;
-  /** The request that produced it. */
+  /** Index of the request that produced the message. */
   readonly index: number;
 }
 
 /**
- * Returns the violations in the messages of a group that no other consumer has read. The message of each request with the
- * operation `produced` must exist once, with its key, and each key must be on one partition, in the order of the ids.
+ * Checks the messages delivered to a group that had not been read before, and returns the violations. Each request
+ * whose operation is `produced` must have exactly one message, with the right key. All messages of a key must be on one
+ * partition, in ID order.
  */
 export function messageViolations(
   {
@@ -76,7 +78,7 @@ export function messageViolations(
   return found;
 }
 
-/** Whether the first id is higher. An id is `<ms>-<sequence>-<partition>`. */
+/** Whether `id` comes after `other`. IDs have the form `<ms>-<sequence>-<partition>`. */
 export function isBehind(id: string, other: string): boolean {
   const [ms = 0, sequence = 0] = id.split("-").map(Number);
   const [otherMs = 0, otherSequence = 0] = other.split("-").map(Number);

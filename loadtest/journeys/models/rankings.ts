@@ -11,20 +11,20 @@ import { pick, zipf } from "../../protocol/zipf.ts";
 
 export const MEMBERS = 1_000;
 
-/** So few that many of the `MEMBERS` members have equal scores. */
+/** Number of distinct scores on `best`, small enough that many members tie. */
 const BEST_SCORES = 1_000;
 const INCREMENT_MAX = 100;
 
 export type BoardId = "best" | "sum";
 export const BOARDS: readonly BoardId[] = ["best", "sum"];
 
-/** Separates the draws of one request from each other. */
+/** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, board: 2, member: 3, score: 4 } as const;
 
 const memberRank = zipf(MEMBERS);
 
 export interface Step {
-  /** Index in the given shares. */
+  /** Index of the operation in `shares`. */
   readonly operation: number;
   readonly board: BoardId;
   /** 0 to `MEMBERS` - 1. */
@@ -33,7 +33,7 @@ export interface Step {
   readonly score: number;
 }
 
-/** Request `index` of a run with this seed. */
+/** Returns request number `index` of a run with this seed. */
 export function step(seed: number, index: number, shares: readonly number[]): Step {
   const board: BoardId = unit(seed, index, SALT.board) < 0.5 ? "best" : "sum";
   const most = board === "best" ? BEST_SCORES : INCREMENT_MAX;
@@ -45,13 +45,13 @@ export function step(seed: number, index: number, shares: readonly number[]): St
   };
 }
 
-/** The order of the names is independent of how often a member is drawn. */
+/** Names start with a hash, so that their sort order is unrelated to how hot a member is. */
 export const memberName = (member: number): string =>
   `m-${hash32(97, member).toString(36).padStart(7, "0")}-${member}`;
 
 export const memberOf = (name: string): number => Number(name.slice(name.lastIndexOf("-") + 1));
 
-/** The expected scores on both boards after these requests. Every member begins with 0. */
+/** Returns the expected scores on both boards after these requests. Every member starts at 0. */
 export function finalScores(
   seed: number,
   indexes: readonly number[],
@@ -75,7 +75,10 @@ export interface Entry {
   readonly score: number;
 }
 
-/** Returns the first wrong rank or rising score on a page of a descending board, or `null`. */
+/**
+ * Describes the first wrong rank or out-of-order score on a page of a descending board. Returns `null` if there is
+ * none.
+ */
 export function disorder(entries: readonly Entry[], firstRank: number): string | null {
   let lowest = Number.POSITIVE_INFINITY;
   let rank = firstRank;
@@ -91,7 +94,7 @@ export function disorder(entries: readonly Entry[], firstRank: number): string |
 export interface BoardCheck {
   readonly scores: readonly number[];
   readonly entries: readonly Entry[];
-  /** Whether equal scores must be in the order of their names. */
+  /** Whether members with equal scores must be sorted by name. */
   readonly tiesByName: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Checks read-your-writes and monotonic reads for one caller: it must never read a value that it has already seen replaced.
- * Every write has a number of its own; their order need not be known.
+ * Checks read-your-writes and monotonic reads for one caller, which must never read a value that it has already seen
+ * replaced. Every write has a unique number, but the order of the writes need not be known.
  */
 export class SessionGuarantees {
   readonly #latest = new Map<number, number>();

@@ -2,8 +2,8 @@
  * @module
  * The requests of the session journey and the expected sessions after them, computed from the seed alone.
  *
- * Each write contains the number of its request. A session has many fields and few requests write the same one, so a lost
- * update is visible. The cart counts additions, so one that is lost or counted twice is visible too.
+ * Each write stores the index of its request. A session has many fields and few requests write the same field, so a
+ * lost update is detected. The cart counts additions, so a lost or duplicated addition is detected too.
  */
 import { unit } from "../../protocol/random.ts";
 import { pick, zipf } from "../../protocol/zipf.ts";
@@ -17,14 +17,14 @@ const SALT = { operation: 1, session: 2, field: 3, article: 4 } as const;
 const sessionRank = zipf(SESSIONS, 0.6);
 
 export interface Step {
-  /** Index in the given shares. */
+  /** Index of the operation in `shares`. */
   readonly operation: number;
   readonly session: number;
   readonly field: number;
   readonly article: number;
 }
 
-/** Request `index` of a run with this seed. */
+/** Returns request number `index` of a run with this seed. */
 export function step(seed: number, index: number, shares: readonly number[]): Step {
   return {
     operation: pick(shares, unit(seed, index, SALT.operation)),
@@ -35,15 +35,18 @@ export function step(seed: number, index: number, shares: readonly number[]): St
 }
 
 export interface Left {
-  /** By session and field: the requests that wrote it. The field must hold the number of one of them. */
+  /**
+   * The requests that wrote each field, indexed by session and field. The field must hold the index of one of these
+   * requests.
+   */
   readonly writers: readonly (readonly ReadonlySet<number>[])[];
-  /** By session and article: the number of additions. */
+  /** The number of additions to the cart, indexed by session and item. */
   readonly carts: readonly (readonly number[])[];
-  /** By session: the number of changes to its data and its cart. */
+  /** The number of changes to the data and the cart, indexed by session. */
   readonly changes: readonly number[];
 }
 
-/** The expected sessions after these requests. `patch` and `add` are indexes in the shares. */
+/** Returns the expected sessions after these requests. `patch` and `add` are indexes into `shares`. */
 export function left(
   run: { readonly seed: number; readonly indexes: readonly number[] },
   shares: readonly number[],

@@ -7,7 +7,7 @@ const SALT = 3;
 
 export interface Value {
   readonly key: number;
-  /** Write 0 of a key comes from the setup, and write n + 1 from request n. */
+  /** 0 for the write of the setup, and n + 1 for the write of request n. */
   readonly write: number;
   readonly payload: string;
 }

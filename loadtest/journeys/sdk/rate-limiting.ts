@@ -1,7 +1,7 @@
 /**
  * @module
- * Our limiter beside `@upstash/ratelimit`: both count 100 requests per minute in a sliding window. They take turns request by
- * request, so a machine that speeds up or slows down affects both alike.
+ * Compares our limiter with `@upstash/ratelimit`. Both allow 100 requests per minute in a sliding window. Requests
+ * alternate between them, so a change in the machine's speed affects both equally.
  */
 import { type Call, policyCalls, upstashCheck } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
