@@ -7,8 +7,8 @@ const patterns = ["leaderboard", "cache-aside"] as const;
 const run = syntheticRun({ patterns, slower: { leaderboard: 2 } });
 const none = { isLimitGiven: false, failOnWorse: false };
 
-describe("the bounds of the user", () => {
-  it("fail a run in which a pattern breaks the given limit with one caller", ({ expect }) => {
+describe("user-supplied thresholds", () => {
+  it("fail a run in which a pattern misses the given limit with one caller", ({ expect }) => {
     // With one caller, the mean is 6 ms for leaderboard and 3.5 ms for cache-aside.
     const guide = guideOfRun({ ...run, limit: { quantile: 0.5, ms: 4 } });
     const given = { ...none, isLimitGiven: true };
@@ -20,7 +20,7 @@ describe("the bounds of the user", () => {
     expect(brokenBound(guideOfRun(run), given)).toBeNull();
   });
 
-  it("fail a run with worse numbers than the earlier one, if the user wants that", ({ expect }) => {
+  it("fail a run that is worse than the baseline, with --fail-on-worse", ({ expect }) => {
     const guide = guideOfRun(run, syntheticRun({ patterns, seed: 2 }));
     const wanted = { ...none, failOnWorse: true };
     expect(brokenBound(guide, wanted)?.exitCode).toBe(4);
@@ -28,7 +28,7 @@ describe("the bounds of the user", () => {
     expect(brokenBound(guideOfRun(run, run), wanted)).toBeNull();
   });
 
-  it("fail a run if the earlier one cannot tell whether something is worse", ({ expect }) => {
+  it("fail a run if the baseline is too unreliable to compare with", ({ expect }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const sessions = earlier.sessions.map((one) => ({ ...one, doubts: ["k6 was too slow"] }));
     const guide = guideOfRun(run, { ...earlier, sessions });
@@ -49,7 +49,9 @@ describe("the bounds of the user", () => {
     });
   });
 
-  it("say that the machine may be the reason, if it was another one", ({ expect }) => {
+  it("mention the machine as a possible cause if the baseline ran on a different one", ({
+    expect,
+  }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const fingerprint = { ...earlier.fingerprint, calibrationMs: 10 };
     const guide = guideOfRun(run, { ...earlier, fingerprint });

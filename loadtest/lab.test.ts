@@ -83,7 +83,7 @@ const isAlive = (pid: number): boolean => {
 };
 
 describe("the lab's exit code", () => {
-  it("is 1 for a run with wrong answers, which is stored all the same", async ({ expect }) => {
+  it("is 1 for a run with wrong responses, which is still stored", async ({ expect }) => {
     const out = join(folder, "wrong");
     const args = ["--pattern", "leaderboard", "--out", out, ...SMALL];
     const { code, said } = await start("lab.ts", args, "wrong").ended;
@@ -92,7 +92,7 @@ describe("the lab's exit code", () => {
     expect(runIn(out).verdict.valid).toBe(false);
   });
 
-  it("is 1 if a linearizable pattern shows a reader an older version than another reader saw before", async ({
+  it("is 1 if a linearizable pattern returns an older version than an earlier read did", async ({
     expect,
   }) => {
     const args = ["--pattern", "leaderboard", "--out", join(folder, "back"), ...SMALL];
@@ -132,7 +132,7 @@ describe("the lab's exit code", () => {
     expect(server.requests()).toBe(before);
   });
 
-  it("is 2 for wrong arguments, with a message and no stack trace, for lab and bench", async ({
+  it("is 2 for invalid arguments to lab or bench, with a message and no stack trace", async ({
     expect,
   }) => {
     for (const [program, args] of [
@@ -163,7 +163,7 @@ describe("a lab that ends early", () => {
     ...TARGET,
   ];
 
-  it("goes on with the other patterns if one cannot be measured, and stores no text of k6", async ({
+  it("continues with the other patterns if one cannot be measured, and stores no k6 output", async ({
     expect,
   }) => {
     const out = join(folder, "failed");
@@ -185,7 +185,7 @@ describe("a lab that ends early", () => {
     ]);
   });
 
-  it("stores what was measured when it is stopped, even by two signals, ends k6 and deletes its data", async ({
+  it("stores its measurements, ends k6 and deletes its data when stopped, even by two signals", async ({
     expect,
   }) => {
     const out = join(folder, "stopped");
@@ -243,8 +243,8 @@ describe("a lab that ends early", () => {
   });
 });
 
-describe("a target that does not answer", () => {
-  it("is named at once, in one sentence", async ({ expect }) => {
+describe("an unreachable target", () => {
+  it("is reported immediately, in one sentence", async ({ expect }) => {
     const gone = await startCountingServer();
     gone.close();
     const { code, complained } = await start("lab.ts", ["--target", gone.url, "--key", "k"]).ended;
