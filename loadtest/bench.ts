@@ -18,7 +18,7 @@ import { runSoak } from "./bench/run-soak.ts";
 import { runSlowNode } from "./bench/slow-node.ts";
 import { SOAK_RUNS } from "./bench/soak.ts";
 import { BATCH_KEYS, compareStores, comparisonTable } from "./bench/store-comparison.ts";
-import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
+import { EXIT_FAILED, runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { choosePatterns, OptionError } from "./plan/options.ts";
 import { resolveTarget } from "./runner/target.ts";
@@ -132,4 +132,4 @@ function chooseRows(only: readonly string[] | null): readonly Row[] {
   throw new OptionError(`There is no row "${unknown}".${hint} Rows: ${ids.join(", ")}.`);
 }
 
-process.exitCode = await exitCodeOf(main);
+process.exitCode = await runMain(main);

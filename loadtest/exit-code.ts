@@ -37,7 +37,7 @@ const EXPECTED: readonly (readonly [new (...args: never[]) => Error, number])[] 
 ];
 
 /** Returns the result of `main`. If it throws an expected error, prints the message and returns the exit code of that error. */
-export async function exitCodeOf(main: () => Promise<number>): Promise<number> {
+export async function runMain(main: () => Promise<number>): Promise<number> {
   try {
     return await main();
   } catch (error) {
@@ -48,17 +48,17 @@ export async function exitCodeOf(main: () => Promise<number>): Promise<number> {
   }
 }
 
-interface BrokenBound {
+interface MissedThreshold {
   readonly exitCode: number;
   /** What missed the threshold, and any possible causes other than the code. */
   readonly reason: string;
 }
 
 /** Returns the user's threshold (`--slo` or `--fail-on-worse`) that a valid run missed, or `null` if it missed none. */
-export function brokenBound(
+export function findMissedThreshold(
   { results: { patterns, limit }, comparison }: Guide,
   { isLimitGiven, failOnWorse }: Pick<LabOptions, "isLimitGiven" | "failOnWorse">,
-): BrokenBound | null {
+): MissedThreshold | null {
   const slow = patterns.filter(({ capacity }) => capacity !== null && capacity.perSecond === null);
   if (isLimitGiven && slow.length > 0) {
     const names = slow.map(({ pattern }) => pattern.id).join(", ");

@@ -45,7 +45,7 @@ const environment = (fakeK6: string) => ({
   FAKE_K6_PID: pidFile,
 });
 
-interface Ended {
+interface ProcessResult {
   readonly code: number | null;
   readonly said: string;
   readonly complained: string;
@@ -59,16 +59,16 @@ function start(program: "lab.ts" | "bench.ts", args: readonly string[], fakeK6 =
   return { child, ended: outcome(child) };
 }
 
-async function outcome(child: ChildProcess): Promise<Ended> {
-  let [said, complained] = ["", ""];
+async function outcome(child: ChildProcess): Promise<ProcessResult> {
+  let [stdout, stderr] = ["", ""];
   child.stdout?.on("data", (chunk: Buffer) => {
-    said += chunk.toString();
+    stdout += chunk.toString();
   });
   child.stderr?.on("data", (chunk: Buffer) => {
-    complained += chunk.toString();
+    stderr += chunk.toString();
   });
   const [code] = await once(child, "close");
-  return { code, said, complained };
+  return { code, said: stdout, complained: stderr };
 }
 
 /** Reads the only run in the folder `out`. */
@@ -86,9 +86,9 @@ describe("the lab's exit code", () => {
   it("is 1 for a run with wrong responses, which is still stored", async ({ expect }) => {
     const out = join(folder, "wrong");
     const args = ["--pattern", "leaderboard", "--out", out, ...SMALL];
-    const { code, said } = await start("lab.ts", args, "wrong").ended;
+    const { code, said: stdout } = await start("lab.ts", args, "wrong").ended;
     expect(code).toBe(1);
-    expect(said).toMatch(/errors and wrong responses: \d+ of [\d,]+ \(wrong_score\)/);
+    expect(stdout).toMatch(/errors and wrong responses: \d+ of [\d,]+ \(wrong_score\)/);
     expect(runIn(out).verdict.valid).toBe(false);
   });
 
@@ -96,9 +96,9 @@ describe("the lab's exit code", () => {
     expect,
   }) => {
     const args = ["--pattern", "leaderboard", "--out", join(folder, "back"), ...SMALL];
-    const { code, said } = await start("lab.ts", args, "goes-back").ended;
+    const { code, said: stdout } = await start("lab.ts", args, "goes-back").ended;
     expect(code).toBe(1);
-    expect(said).toMatch(
+    expect(stdout).toMatch(
       /check failed: .* \(key k: a read returned version 1 after version 2 had been read or acknowledged\)/,
     );
   });
@@ -125,10 +125,10 @@ describe("the lab's exit code", () => {
     const deployment = `http://kv.localhost:${server.port}`;
     const args = ["--pattern", "leaderboard", "--target", deployment, "--key", "k"];
     const before = server.requests();
-    const { code, said } = await start("lab.ts", args).ended;
+    const { code, said: stdout } = await start("lab.ts", args).ended;
     expect(code).toBe(2);
-    expect(said).toMatch(/at most about [\d,]+ requests to kv\.localhost/);
-    expect(said).toContain("Add --yes");
+    expect(stdout).toMatch(/at most about [\d,]+ requests to kv\.localhost/);
+    expect(stdout).toContain("Add --yes");
     expect(server.requests()).toBe(before);
   });
 
@@ -141,10 +141,10 @@ describe("the lab's exit code", () => {
       ["bench.ts", ["--only", "leaderbord-top"]],
       ["bench.ts", ["--pairs", "1"]],
     ] as const) {
-      const { code, complained } = await start(program, args).ended;
+      const { code, complained: stderr } = await start(program, args).ended;
       expect(code).toBe(2);
-      expect(complained).not.toMatch(/\n\s+at /);
-      expect(complained).toMatch(/leaderboard|at least 4/);
+      expect(stderr).not.toMatch(/\n\s+at /);
+      expect(stderr).toMatch(/leaderboard|at least 4/);
     }
   });
 });
@@ -167,9 +167,9 @@ describe("a lab that ends early", () => {
     expect,
   }) => {
     const out = join(folder, "failed");
-    const { code, said } = await start("lab.ts", args(out), "fails").ended;
+    const { code, said: stdout } = await start("lab.ts", args(out), "fails").ended;
     expect(code).toBe(1);
-    expect(said).toContain("could not open /a/private/path");
+    expect(stdout).toContain("could not open /a/private/path");
     const run = runIn(out);
     expect(run.verdict).toEqual({
       valid: false,
@@ -193,9 +193,9 @@ describe("a lab that ends early", () => {
     await expect.poll(() => existsSync(pidFile), { timeout: 30_000 }).toBe(true);
     child.kill("SIGINT");
     child.kill("SIGINT");
-    const { code, complained } = await ended;
+    const { code, complained: stderr } = await ended;
     expect(code).toBe(1);
-    expect(complained).toContain("The run was stopped.");
+    expect(stderr).toContain("The run was stopped.");
     const run = runIn(out);
     expect(run.sessions).toHaveLength(1);
     expect(run.verdict.reasons.at(-1)).toBe("the run was stopped after 1 of 2 sessions");
@@ -217,9 +217,9 @@ describe("a lab that ends early", () => {
     const k6 = Number(readFileSync(pidFile, "utf8"));
     await expect.poll(() => isAlive(k6), { timeout: 30_000 }).toBe(false);
 
-    const { said } = await start("lab.ts", resume).ended;
-    expect(said).toContain("CPU use of other programs unknown");
-    expect(said.replaceAll("\n", " ")).toContain("resumed once");
+    const { said: stdout } = await start("lab.ts", resume).ended;
+    expect(stdout).toContain("CPU use of other programs unknown");
+    expect(stdout.replaceAll("\n", " ")).toContain("resumed once");
     const { id, seed, sessions, parts, discarded } = runIn(out);
     expect([seed, sessions.map(({ repeat }) => repeat)]).toEqual([7, [0, 1]]);
     expect(parts?.map(({ state }) => state)).toEqual(["killed", "finished"]);
@@ -247,8 +247,9 @@ describe("an unreachable target", () => {
   it("is reported immediately, in one sentence", async ({ expect }) => {
     const gone = await startCountingServer();
     gone.close();
-    const { code, complained } = await start("lab.ts", ["--target", gone.url, "--key", "k"]).ended;
+    const { code, complained: stderr } = await start("lab.ts", ["--target", gone.url, "--key", "k"])
+      .ended;
     expect(code).toBe(2);
-    expect(complained).toMatch(/^http:\S+ does not respond: .*ECONNREFUSED.*\.\n$/);
+    expect(stderr).toMatch(/^http:\S+ does not respond: .*ECONNREFUSED.*\.\n$/);
   });
 });

@@ -25,7 +25,7 @@
 import { relative } from "node:path";
 import { DATA_DIR, IS_PACKAGE, makeDataDir, pagePath } from "../local/command/install-location.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
-import { brokenBound, EXIT_FAILED, EXIT_USAGE, exitCodeOf } from "./exit-code.ts";
+import { EXIT_FAILED, EXIT_USAGE, findMissedThreshold, runMain } from "./exit-code.ts";
 import { discoverJourneys } from "./plan/discover.ts";
 import { readLabOptions } from "./plan/options.ts";
 import { isComplete } from "./plan/resume.ts";
@@ -62,10 +62,10 @@ function conclude({ run, baseline, folder, options }: LabResult): number {
       say(`To measure the untrustworthy sessions again: ${resumeCommand(folder)}`);
     return EXIT_FAILED;
   }
-  const broken = brokenBound(guide, options);
+  const broken = findMissedThreshold(guide, options);
   if (broken === null) return 0;
   say(broken.reason);
   return broken.exitCode;
 }
 
-process.exitCode = await exitCodeOf(main);
+process.exitCode = await runMain(main);

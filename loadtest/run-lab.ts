@@ -21,7 +21,7 @@ import {
   needsMeasuring,
   originalOptions,
   requireSameSetup,
-  settingsOf,
+  requireSettings,
 } from "./plan/resume.ts";
 import { allSessions, Journal } from "./run-file/journal.ts";
 import { type Fingerprint, RUN_FORMAT, RUN_VERSION, type Run } from "./run-file/schema.ts";
@@ -86,7 +86,9 @@ export async function runLab(
   try {
     const earlier = readRun(path);
     const options = originalOptions(earlier, given);
-    const baseline = settingsOf(earlier).isCompared ? readRun(join(folder, BASELINE_FILE)) : null;
+    const baseline = requireSettings(earlier).isCompared
+      ? readRun(join(folder, BASELINE_FILE))
+      : null;
     if (!isComplete(earlier)) {
       return await measure(
         { options, baseline, id: earlier.id, folder, earlier },

@@ -16,7 +16,7 @@ import { join, relative, resolve } from "node:path";
 import { DATA_DIR, RESULTS_DIR } from "../local/command/install-location.ts";
 import { stopSignal } from "../local/command/stop-signals.ts";
 import { readStack } from "../local/stack-file.ts";
-import { EXIT_FAILED, exitCodeOf } from "./exit-code.ts";
+import { EXIT_FAILED, runMain } from "./exit-code.ts";
 import { type OwnStack, startOwnStack } from "./runner/stack/own-stack.ts";
 import { TargetError } from "./runner/target.ts";
 import { readTortureOptions } from "./torture/options.ts";
@@ -100,4 +100,4 @@ function progress(): (run: TortureRun) => void {
   };
 }
 
-process.exitCode = await exitCodeOf(main);
+process.exitCode = await runMain(main);

@@ -5,35 +5,35 @@ import { checkRegisters } from "./register-history.ts";
 import { checkHistory } from "./versioned-history.ts";
 
 /** An HTML timeline of a violation, stored with the run. The finding refers to it by file name. */
-export interface Page {
+export interface TimelinePage {
   readonly file: string;
   readonly html: string;
 }
 
-export interface JudgedHistory {
+export interface HistoryResult {
   readonly findings: readonly Finding[];
-  readonly pages: readonly Page[];
+  readonly pages: readonly TimelinePage[];
 }
 
-export function judgeHistory(
+export function checkConsistency(
   { records, asides }: { records: readonly RequestRecord[]; asides: readonly Observed[] },
   { pattern, consistency, judgedBy }: JourneyMeta,
   repeat: number,
-): JudgedHistory {
-  const answered = records
+): HistoryResult {
+  const succeeded = records
     .filter((record) => record.error === null)
     .map(({ index, startMs, elapsedMs, history }) => {
       return { request: index, startMs, endMs: startMs + elapsedMs, history };
     });
-  const observed = [...asides, ...answered];
-  const areWritesComplete = answered.length === records.length;
+  const observed = [...asides, ...succeeded];
+  const areWritesComplete = succeeded.length === records.length;
   if (consistency !== "linearizable" || judgedBy !== "tokens") {
     const finding = checkHistory(observed, consistency, areWritesComplete);
     return { findings: finding === null ? [] : [finding], pages: [] };
   }
-  const judged = checkRegisters(observed, areWritesComplete);
-  if (judged === null) return { findings: [], pages: [] };
-  const { finding, page } = judged;
+  const result = checkRegisters(observed, areWritesComplete);
+  if (result === null) return { findings: [], pages: [] };
+  const { finding, page } = result;
   if (page === null) return { findings: [finding], pages: [] };
   const file = `history-${pattern}-${repeat + 1}.html`;
   const violations = finding.violations.map(

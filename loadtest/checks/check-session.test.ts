@@ -2,14 +2,14 @@ import { describe, it } from "vitest";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Resources, Session } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { disturbedPart, doubtsOf, judgeAnswers } from "./check-session.ts";
+import { checkResponses, findDoubts, otherProgramsCpuShare } from "./check-session.ts";
 
 const [session] = syntheticRun({ patterns: ["leaderboard"], repeats: 1 }).sessions;
 if (session === undefined || session.resources === null) throw new Error("there is one session");
 const good = { ...session, resources: session.resources, isComplete: true, gaps: [] };
 
 const doubts = (change: Partial<typeof good>): readonly string[] =>
-  doubtsOf({ ...good, ...change });
+  findDoubts({ ...good, ...change });
 
 const withGenerator = (change: Partial<Resources["generator"]>): Partial<typeof good> => ({
   resources: { ...good.resources, generator: { ...good.resources.generator, ...change } },
@@ -51,7 +51,7 @@ describe("the failures of a pattern", () => {
   });
 
   const judged = (records: readonly RequestRecord[], findings: Session["findings"] = []) =>
-    judgeAnswers({ records, loads: good.loads, findings, history: [], operations });
+    checkResponses({ records, loads: good.loads, findings, history: [], operations });
   const lost = [{ name: "nothing is lost", checked: 9, violations: ["m-1 is missing", "m-2"] }];
 
   it("are wrong answers, with their codes, and data that does not hold", ({ expect }) => {
@@ -80,7 +80,7 @@ describe("the failures of a pattern", () => {
     });
     const history = [{ name: "no read is stale", checked: 1, violations: ["key k"] }];
     const { loads } = good;
-    const both = judgeAnswers({ records: [refused], loads, findings: lost, history, operations });
+    const both = checkResponses({ records: [refused], loads, findings: lost, history, operations });
     expect(both.failures).toEqual(["check failed: no read is stale (key k)"]);
   });
 
@@ -105,7 +105,7 @@ describe("the failures of a pattern", () => {
         outcomes: load.requests.outcomes.map((one) => ({ ...one, status: 503, error: "deadline" })),
       },
     }));
-    const { failures } = judgeAnswers({
+    const { failures } = checkResponses({
       records: [],
       loads,
       findings: [],
@@ -118,8 +118,8 @@ describe("the failures of a pattern", () => {
 
 describe("doubts about a measurement", () => {
   it("are none if nothing disturbed it", ({ expect }) => {
-    expect(doubtsOf(good)).toEqual([]);
-    expect(disturbedPart(good)).toBeLessThan(0.1);
+    expect(findDoubts(good)).toEqual([]);
+    expect(otherProgramsCpuShare(good)).toBeLessThan(0.1);
   });
 
   it("arise from other programs that use the CPU, however busy the stack itself is", ({
@@ -178,7 +178,7 @@ describe("doubts about a measurement", () => {
   });
 
   it("arise if samples have a gap, do not cover the loads, or are missing", ({ expect }) => {
-    expect(doubtsOf({ ...good, resources: null })).toEqual(["CPU and memory were not sampled"]);
+    expect(findDoubts({ ...good, resources: null })).toEqual(["CPU and memory were not sampled"]);
     const moved = (change: (timeMs: number) => number) => ({
       resources: { ...good.resources, timesMs: good.resources.timesMs.map(change) },
     });

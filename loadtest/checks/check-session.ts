@@ -43,9 +43,9 @@ const CODES_MAX = 5;
  * Statuses with which an overloaded service may reject requests. They are not wrong responses: the write was either not
  * applied or has an unknown outcome.
  */
-const REFUSALS: readonly number[] = [0, 429, 503, 504];
+const REJECTION_STATUSES: readonly number[] = [0, 429, 503, 504];
 /** Maximum fraction of requests that may be rejected under a single caller. */
-const REFUSED_ALONE_MAX = 0.01;
+const SINGLE_CALLER_REJECTED_MAX = 0.01;
 
 interface SessionResults {
   readonly records: readonly RequestRecord[];
@@ -61,12 +61,12 @@ interface SessionResults {
  * Error codes with which a journey marks a response as wrong. The status alone is ambiguous: a limiter also returns 429
  * when it works correctly, and a journey that threw has status 0.
  */
-const FOUND_WRONG = /^(?:journey_failed|refused_early|wrong_)/;
+const WRONG_RESPONSE_CODES = /^(?:journey_failed|refused_early|wrong_)/;
 
-const isRefusal = ({ status, error }: Pick<RequestRecord, "status" | "error">): boolean =>
+const isRejection = ({ status, error }: Pick<RequestRecord, "status" | "error">): boolean =>
   error !== null &&
-  !FOUND_WRONG.test(error) &&
-  (error === "contended" || REFUSALS.includes(status));
+  !WRONG_RESPONSE_CODES.test(error) &&
+  (error === "contended" || REJECTION_STATUSES.includes(status));
 
 interface CheckOutcome {
   readonly failures: string[];
@@ -74,45 +74,48 @@ interface CheckOutcome {
   readonly unjudged: string[];
 }
 
-export function judgeAnswers({
+export function checkResponses({
   records,
   loads,
   findings,
   history,
   operations,
 }: SessionResults): CheckOutcome {
-  const wrong = records.filter((record) => record.error !== null && !isRefusal(record));
-  const alone = loads.filter(({ kind }) => kind === "response").flatMap(answersOf);
-  const refusedAlone = alone.filter(isRefusal);
-  const isRefusing = refusedAlone.length > alone.length * REFUSED_ALONE_MAX;
+  const wrong = records.filter((record) => record.error !== null && !isRejection(record));
+  const singleCaller = loads.filter(({ kind }) => kind === "response").flatMap(listOutcomes);
+  const singleCallerRejected = singleCaller.filter(isRejection);
+  const hasTooManyRejections =
+    singleCallerRejected.length > singleCaller.length * SINGLE_CALLER_REJECTED_MAX;
   // Rejected reads change nothing, so they cannot explain lost data.
-  const refusedWrites = records.filter(
-    (record) => isRefusal(record) && operations[record.operation]?.kind !== "read",
+  const rejectedWrites = records.filter(
+    (record) => isRejection(record) && operations[record.operation]?.kind !== "read",
   ).length;
   // If writes were rejected, the stored data may legitimately differ from the expected result.
-  const isUnjudged = refusedWrites > 0 && wrong.length === 0;
+  const isInconclusive = rejectedWrites > 0 && wrong.length === 0;
   return {
     failures: [
       ...(wrong.length > 0 ? [`errors and wrong responses: ${shareText(wrong, records)}`] : []),
-      ...(isRefusing ? [`rejected with a single caller: ${shareText(refusedAlone, alone)}`] : []),
-      ...violationsOf(isUnjudged ? history : [...findings, ...history]).map(
+      ...(hasTooManyRejections
+        ? [`rejected with a single caller: ${shareText(singleCallerRejected, singleCaller)}`]
+        : []),
+      ...describeViolations(isInconclusive ? history : [...findings, ...history]).map(
         (violation) => `check failed: ${violation}`,
       ),
     ],
-    unjudged: violationsOf(isUnjudged ? findings : []).map(
+    unjudged: describeViolations(isInconclusive ? findings : []).map(
       (violation) =>
-        `${refusedWrites} requests were rejected, so this check is inconclusive: ${violation}`,
+        `${rejectedWrites} requests were rejected, so this check is inconclusive: ${violation}`,
     ),
   };
 }
 
-const violationsOf = (findings: Session["findings"]): string[] =>
+const describeViolations = (findings: Session["findings"]): string[] =>
   findings
     .filter((finding) => finding.violations.length > 0)
     .map(({ name, violations }) => `${name} (${violations[0]})`);
 
-const answersOf = ({ requests: { outcome, outcomes } }: Load) =>
-  outcome.flatMap((place) => outcomes[place] ?? []);
+const listOutcomes = ({ requests: { outcome, outcomes } }: Load) =>
+  outcome.flatMap((index) => outcomes[index] ?? []);
 
 /** Formats a count of errors, such as `12 of 4,000 (deadline, no_reply)`. */
 function shareText(some: readonly Pick<RequestRecord, "error">[], all: readonly unknown[]): string {
@@ -120,17 +123,23 @@ function shareText(some: readonly Pick<RequestRecord, "error">[], all: readonly 
   return `${whole(some.length)} of ${whole(all.length)} (${codes})`;
 }
 
-interface Sampled {
+interface SampledLoads {
   readonly loads: readonly Load[];
   readonly resources: Resources | null;
 }
 
-interface Judged extends Sampled, Pick<Session, "findings"> {
+interface MeasuredSession extends SampledLoads, Pick<Session, "findings"> {
   readonly isComplete: boolean;
   readonly gaps: readonly string[];
 }
 
-export function doubtsOf({ loads, findings, resources, isComplete, gaps }: Judged): string[] {
+export function findDoubts({
+  loads,
+  findings,
+  resources,
+  isComplete,
+  gaps,
+}: MeasuredSession): string[] {
   return [
     ...gaps,
     ...loads.map(loadDoubt),
@@ -146,7 +155,7 @@ export function doubtsOf({ loads, findings, resources, isComplete, gaps }: Judge
  * Fraction of the CPU that other programs used during the loads. This is the only doubt that causes a session to be
  * measured again automatically.
  */
-export function disturbedPart({ loads, resources }: Sampled): number {
+export function otherProgramsCpuShare({ loads, resources }: SampledLoads): number {
   return resources === null ? 0 : (othersPart(resources, loads.map(spanOf)) ?? 0);
 }
 
@@ -170,15 +179,15 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
   const { allowedCpus, machineCpus, limitedBy } = limits;
   const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
   const spans = loads.map(spanOf);
-  const others = disturbedPart({ loads, resources });
-  const alone = loads.filter(({ kind }) => kind === "response").map(spanOf);
-  const share = (cpusOf(resources, "generator", alone) ?? 0) / allowedCpus;
+  const others = otherProgramsCpuShare({ loads, resources });
+  const singleCaller = loads.filter(({ kind }) => kind === "response").map(spanOf);
+  const share = (cpusOf(resources, "generator", singleCaller) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
   const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
   // Ignore gaps between loads, when the lab itself is busy processing the responses.
-  const gapMs = timesMs.reduce((most, atMs, place) => {
+  const gapMs = timesMs.reduce((most, atMs, index) => {
     const within = ({ fromMs, toMs }: Span) =>
-      Math.min(atMs, toMs) - Math.max(timesMs[place - 1] ?? atMs, fromMs);
+      Math.min(atMs, toMs) - Math.max(timesMs[index - 1] ?? atMs, fromMs);
     return Math.max(
       most,
       sumOf(spans, (span) => Math.max(0, within(span))),
@@ -208,7 +217,7 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
  *
  * @param unfinished why sessions are missing, if any are
  */
-export function judgeRun(
+export function validateRun(
   sessions: readonly Session[],
   unfinished: string | null = null,
 ): Run["verdict"] {

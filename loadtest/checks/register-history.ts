@@ -16,7 +16,7 @@ import {
 import { timelinePage } from "../../shared/histories/timeline.ts";
 import type { Finding, Observation, Observed } from "../protocol/k6-output.ts";
 
-export interface Judged {
+export interface RegisterResult {
   readonly finding: Finding;
   /** The violation as an HTML page. */
   readonly page: string | null;
@@ -30,10 +30,10 @@ export interface Judged {
 export function checkRegisters(
   observed: readonly Observed[],
   areWritesComplete: boolean,
-): Judged | null {
-  const known = observed.flatMap(operationsOf);
+): RegisterResult | null {
+  const known = observed.flatMap(toOperations);
   if (known.length === 0) return null;
-  const operations = areWritesComplete ? known : [...known, ...lostWrites(known)];
+  const operations = areWritesComplete ? known : [...known, ...inferLostWrites(known)];
   const verdict = checkRegister(operations);
   const violations = verdict.kind === "violation" ? [`key ${verdict.key}: ${verdict.reason}`] : [];
   return {
@@ -42,34 +42,34 @@ export function checkRegisters(
       checked: known.length,
       violations,
     },
-    page: pageOf(verdict, operations),
+    page: renderTimeline(verdict, operations),
   };
 }
 
-function operationsOf({ startMs, endMs, history, request }: Observed): RegisterOperation[] {
+function toOperations({ startMs, endMs, history, request }: Observed): RegisterOperation[] {
   return history.map((observation) => ({
-    client: request === undefined ? aside(observation) : `request ${request}`,
+    client: request === undefined ? phaseName(observation) : `request ${request}`,
     key: observation.key,
     call:
       observation.kind === "write"
         ? { kind: "write", value: String(observation.token) }
         : { kind: "read" },
     startedAt: startMs,
-    ended: { at: endMs, answer: foundBy(observation) },
+    ended: { at: endMs, answer: readValue(observation) },
   }));
 }
 
-const aside = ({ kind }: Observation): string => (kind === "write" ? "setup" : "verification");
+const phaseName = ({ kind }: Observation): string => (kind === "write" ? "setup" : "verification");
 
 /** Token 0 stands for a key without a value. */
-const foundBy = ({ kind, token }: Observation): string | null =>
+const readValue = ({ kind, token }: Observation): string | null =>
   kind === "write" || token === 0 ? null : String(token);
 
 /**
  * Infers a write for each token that was read but matches no known write. The inferred write starts no later than any
  * other request, and never ends.
  */
-function lostWrites(known: readonly RegisterOperation[]): readonly RegisterOperation[] {
+function inferLostWrites(known: readonly RegisterOperation[]): readonly RegisterOperation[] {
   const name = (key: string, value: string) => `${key} ${value}`;
   const written = new Set(
     known.flatMap(({ key, call }) => (call.kind === "write" ? [name(key, call.value)] : [])),
@@ -87,7 +87,7 @@ function lostWrites(known: readonly RegisterOperation[]): readonly RegisterOpera
   });
 }
 
-const pageOf = (
+const renderTimeline = (
   verdict: RegisterVerdict,
   operations: readonly RegisterOperation[],
 ): string | null =>

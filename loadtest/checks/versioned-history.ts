@@ -31,13 +31,13 @@ interface Minimum {
  * The rule of one consistency level. `raisedBy` lists the kinds of request that raise the minimum version for later
  * reads.
  */
-interface Promised {
+interface Guarantee {
   readonly name: string;
   readonly raisedBy: readonly Observation["kind"][];
   readonly seen: string;
 }
 
-const PROMISED: Readonly<Record<ConsistencyLevel, Promised>> = {
+const GUARANTEES: Readonly<Record<ConsistencyLevel, Guarantee>> = {
   linearizable: {
     name: "no request saw or wrote an older version than one that was read or acknowledged before it started",
     raisedBy: ["write", "read"],
@@ -62,8 +62,8 @@ export function checkHistory(
   level: ConsistencyLevel,
   areWritesComplete: boolean,
 ): Finding | null {
-  const { name, raisedBy, seen } = PROMISED[level];
-  const minimums = minimumsOf(operations, raisedBy);
+  const { name, raisedBy, seen } = GUARANTEES[level];
+  const minimums = computeMinimums(operations, raisedBy);
   const tokens = new Map<string, number>();
   const violations: string[] = [];
   let checked = 0;
@@ -111,7 +111,7 @@ function writtenVersions(operations: readonly Observed[]): Set<string> {
 }
 
 /** Returns, for each key, how the lowest version that reads may return rises over time. */
-function minimumsOf(
+function computeMinimums(
   operations: readonly Observed[],
   raisedBy: readonly Observation["kind"][],
 ): Map<string, Minimum[]> {

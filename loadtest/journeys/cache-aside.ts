@@ -50,15 +50,15 @@ export const { options, setup, run, teardown } = defineJourney({
     const invalidations = range(ITEMS / BATCH).map((batch) =>
       batchCalls.invalidate({ ids: range(BATCH).map((at) => keyName(run, batch * BATCH + at)) }),
     );
-    const refused = service
+    const rejected = service
       .sendAll(invalidations)
       .flatMap((reply) => wrongStatus(reply, [200]) ?? []);
     const stored = items.readAll(service, run);
     const differing = cached.final
-      .filter((seen, place) => seen.version !== stored.final[place]?.version)
+      .filter((seen, index) => seen.version !== stored.final[index]?.version)
       .map((seen) => `item ${seen.key} differs`);
     const same = finding("cache and database hold the same version of every item", ITEMS, [
-      ...refused,
+      ...rejected,
       ...stored.violations,
       ...differing,
     ]);

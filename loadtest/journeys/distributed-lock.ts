@@ -13,7 +13,7 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { unit } from "../protocol/random.ts";
 import { zipf } from "../protocol/zipf.ts";
 import type { Client } from "./lib/client.ts";
-import { finding, judged, observed, range, wrongStatus } from "./lib/expect.ts";
+import { checkResponse, finding, observed, range, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 
 export const meta = {
@@ -50,7 +50,7 @@ const SALT = { isNew: 1, lock: 2 } as const;
 
 const lockRank = zipf(LOCKS);
 
-interface Held {
+interface HeldLock {
   readonly lock: number;
   readonly lease: string;
   readonly fence: number;
@@ -59,7 +59,7 @@ interface Held {
 }
 
 /** The lease that this virtual user currently holds. */
-let held: Held | null = null;
+let held: HeldLock | null = null;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
@@ -84,13 +84,13 @@ export const { options, setup, run, teardown } = defineJourney({
   cleanUp: forceAll,
 });
 
-const callsOf = (run: Run, lock: number) =>
+const callsFor = (run: Run, lock: number) =>
   lockCalls(`lab-${run.id}-${lock % SPACES}`, `lock-${lock}`);
 
 function acquire(service: Client, run: Run, lock: number) {
   const owner = `vu-${exec.vu.idInTest}`;
-  const reply = service.send(callsOf(run, lock).acquire({ owner, ttlMs: TTL_MS }));
-  const outcome = judged(reply, [200, 423], ({ fence, lease }) => {
+  const reply = service.send(callsFor(run, lock).acquire({ owner, ttlMs: TTL_MS }));
+  const outcome = checkResponse(reply, [200, 423], ({ fence, lease }) => {
     if (reply.status === 423) return { wrong: null, event: "contended" };
     if (typeof fence !== "number" || typeof lease !== "string") {
       return { wrong: "wrong_answer: lease or fencing token is missing" };
@@ -102,8 +102,8 @@ function acquire(service: Client, run: Run, lock: number) {
   return { operation: ACQUIRE, ...outcome };
 }
 
-function contend(service: Client, run: Run, holder: Held) {
-  const reply = service.send(callsOf(run, holder.lock).acquire({ owner: "rival", ttlMs: TTL_MS }));
+function contend(service: Client, run: Run, holder: HeldLock) {
+  const reply = service.send(callsFor(run, holder.lock).acquire({ owner: "rival", ttlMs: TTL_MS }));
   holder.next = CHECK;
   const wrong =
     reply.status === 200
@@ -112,30 +112,30 @@ function contend(service: Client, run: Run, holder: Held) {
   return { operation: CONTEND, reply, wrong, event: "contended" };
 }
 
-function check(service: Client, run: Run, holder: Held) {
+function check(service: Client, run: Run, holder: HeldLock) {
   const { lock, fence } = holder;
-  const reply = service.send(callsOf(run, lock).check({ fence }));
+  const reply = service.send(callsFor(run, lock).check({ fence }));
   holder.next = RELEASE;
   const history = [observed("read", `lock-${lock}`, fence)];
-  return { operation: CHECK, ...judged(reply, [200], () => ({ wrong: null, history })) };
+  return { operation: CHECK, ...checkResponse(reply, [200], () => ({ wrong: null, history })) };
 }
 
-function release(service: Client, run: Run, { lock, lease }: Held) {
-  const reply = service.send(callsOf(run, lock).release({ lease }));
+function release(service: Client, run: Run, { lock, lease }: HeldLock) {
+  const reply = service.send(callsFor(run, lock).release({ lease }));
   held = null;
   return { operation: RELEASE, reply, wrong: wrongStatus(reply, [200]) };
 }
 
 function forceAll(service: Client, run: Run): void {
-  service.sendAll(range(LOCKS).map((lock) => callsOf(run, lock).force()));
+  service.sendAll(range(LOCKS).map((lock) => callsFor(run, lock).force()));
 }
 
 function verify(service: Client, run: Run) {
   // The load may end while virtual users still hold leases.
   forceAll(service, run);
-  const replies = service.sendAll(range(LOCKS).map((lock) => callsOf(run, lock).state()));
+  const replies = service.sendAll(range(LOCKS).map((lock) => callsFor(run, lock).state()));
   const states = replies.map((reply, lock) =>
-    judged(reply, [200], ({ state, fence }) => ({
+    checkResponse(reply, [200], ({ state, fence }) => ({
       wrong: state === "free" ? null : `it is ${state}`,
       history: Number(fence) > 0 ? [observed("read", `lock-${lock}`, Number(fence))] : [],
     })),

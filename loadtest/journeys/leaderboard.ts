@@ -8,26 +8,26 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Finding, Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
 import {
+  checkResponse,
   type Fields,
   finding,
   isObject,
-  type Judged,
-  judged,
   observed,
+  type ResponseCheck,
   range,
   require,
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
 import {
   BOARDS,
+  type BoardEntry,
   type BoardId,
   boardViolations,
-  disorder,
-  type Entry,
   finalScores,
+  findOrderViolation,
   MEMBERS,
   memberName,
-  memberOf,
+  parseMemberIndex,
   type Step,
   step,
 } from "./models/rankings.ts";
@@ -62,7 +62,7 @@ const RADIUS = 5;
 const BATCH = 100;
 const RANGE_PAGE = 250;
 
-const callsOf = (run: Run, board: BoardId, member = "") =>
+const callsFor = (run: Run, board: BoardId, member = "") =>
   boardCalls(`lab-${run.id}-${board}`, member);
 
 export const { options, setup, run, teardown } = defineJourney({
@@ -70,7 +70,7 @@ export const { options, setup, run, teardown } = defineJourney({
   setup: prepare,
   request,
   verify,
-  cleanUp: (service, run) => service.sendAll(BOARDS.map((board) => callsOf(run, board).delete())),
+  cleanUp: (service, run) => service.sendAll(BOARDS.map((board) => callsFor(run, board).delete())),
 });
 
 /** Returns all member names, split into batches that fit in one request. */
@@ -79,7 +79,7 @@ const batches = (): string[][] =>
 
 function prepare(service: Client, run: Run): Observation[] {
   return BOARDS.flatMap((board) => {
-    const { create, submitAll } = callsOf(run, board);
+    const { create, submitAll } = callsFor(run, board);
     const [created] = service.sendAll([
       board === "best"
         ? create({ order: "desc", mode: "best", tie: "member" })
@@ -98,21 +98,21 @@ function prepare(service: Client, run: Run): Observation[] {
 function request(service: Client, run: Run, index: number) {
   const drawn = step(run.seed, index, SHARES);
   const { operation } = drawn;
-  const judge = operation === SUBMIT ? judgeSubmit : operation === RANK ? judgeRank : judgePage;
+  const checkBody = operation === SUBMIT ? checkSubmit : operation === RANK ? checkRank : checkPage;
   const reply = service.send(call(run, drawn, index));
-  return { operation, ...judged(reply, [200], (body) => judge(drawn, body)) };
+  return { operation, ...checkResponse(reply, [200], (body) => checkBody(drawn, body)) };
 }
 
 function call(run: Run, { operation, board, member, score }: Step, index: number): Call {
   const name = memberName(member);
-  const { submit, top, rank, around } = callsOf(run, board, name);
+  const { submit, top, rank, around } = callsFor(run, board, name);
   if (operation === TOP) return top({ limit: TOP_LIMIT });
   if (operation === RANK) return rank();
   if (operation === AROUND) return around({ radius: RADIUS });
   return { ...submit({ member: name, score }), idempotencyKey: `lab-${run.id}-${index}` };
 }
 
-function judgeSubmit({ board, member, score }: Step, body: Fields): Judged {
+function checkSubmit({ board, member, score }: Step, body: Fields): ResponseCheck {
   const { applied, previous, score: now, rank, total } = body;
   if (typeof previous !== "number" || typeof now !== "number") {
     return { wrong: "wrong_answer: the previous or the current score is missing" };
@@ -130,7 +130,7 @@ function judgeSubmit({ board, member, score }: Step, body: Fields): Judged {
   };
 }
 
-function judgeRank({ board, member }: Step, body: Fields): Judged {
+function checkRank({ board, member }: Step, body: Fields): ResponseCheck {
   const { member: name, score, rank, total } = body;
   if (name !== memberName(member))
     return { wrong: "wrong_member: the response is about another member" };
@@ -142,12 +142,12 @@ function judgeRank({ board, member }: Step, body: Fields): Judged {
   };
 }
 
-function judgePage({ operation, board, member }: Step, body: Fields): Judged {
-  const entries = entriesOf(body);
+function checkPage({ operation, board, member }: Step, body: Fields): ResponseCheck {
+  const entries = parseEntries(body);
   const first = entries?.[0];
   if (!entries || !first) return { wrong: "wrong_answer: there are no entries" };
   const history = entries.map((entry) =>
-    observation("read", board, memberOf(entry.member), entry.score),
+    observation("read", board, parseMemberIndex(entry.member), entry.score),
   );
   const [least, most] = operation === TOP ? [TOP_LIMIT, TOP_LIMIT] : [RADIUS + 1, 2 * RADIUS + 1];
   if (entries.length < least || entries.length > most) {
@@ -155,7 +155,7 @@ function judgePage({ operation, board, member }: Step, body: Fields): Judged {
   }
   if (operation === TOP && first.rank !== 1)
     return { wrong: "wrong_page: it does not start with rank 1", history };
-  const broken = disorder(entries, first.rank);
+  const broken = findOrderViolation(entries, first.rank);
   if (broken !== null) return { wrong: `wrong_order: ${broken}`, history };
   if (operation === AROUND && !entries.some((entry) => entry.member === memberName(member))) {
     return { wrong: "wrong_page: the member is not among those around it", history };
@@ -176,7 +176,7 @@ function verify(service: Client, run: FinishedRun) {
   for (const board of BOARDS) {
     const entries = wholeBoard(service, run, board);
     for (const entry of entries) {
-      final.push(observation("read", board, memberOf(entry.member), entry.score));
+      final.push(observation("read", board, parseMemberIndex(entry.member), entry.score));
     }
     const scores = expected[board];
     const violations = [
@@ -190,11 +190,11 @@ function verify(service: Client, run: FinishedRun) {
   return { findings, final };
 }
 
-function wholeBoard(service: Client, run: Run, board: BoardId): Entry[] {
+function wholeBoard(service: Client, run: Run, board: BoardId): BoardEntry[] {
   const pages = range(MEMBERS / RANGE_PAGE).map((page) =>
-    callsOf(run, board).range({ from: page * RANGE_PAGE + 1, to: (page + 1) * RANGE_PAGE }),
+    callsFor(run, board).range({ from: page * RANGE_PAGE + 1, to: (page + 1) * RANGE_PAGE }),
   );
-  return service.sendAll(pages).flatMap((reply) => entriesOf(reply.json()) ?? []);
+  return service.sendAll(pages).flatMap((reply) => parseEntries(reply.json()) ?? []);
 }
 
 /** Checks that each member's rank, looked up by name, equals its position on the board. */
@@ -202,14 +202,14 @@ function rankViolations(
   service: Client,
   run: Run,
   board: BoardId,
-  entries: readonly Entry[],
+  entries: readonly BoardEntry[],
 ): string[] {
   const places = new Map(entries.map((entry) => [entry.member, entry.rank]));
-  const calls = batches().map((members) => callsOf(run, board).ranks({ members }));
+  const calls = batches().map((members) => callsFor(run, board).ranks({ members }));
   return service.sendAll(calls).flatMap((reply) => {
-    const answered = entriesOf(reply.json());
-    if (!answered) return [`the request for ranks failed with status ${reply.status}`];
-    return answered
+    const ranked = parseEntries(reply.json());
+    if (!ranked) return [`the request for ranks failed with status ${reply.status}`];
+    return ranked
       .filter((entry) => entry.rank !== places.get(entry.member))
       .map(
         ({ member, rank }) =>
@@ -218,17 +218,17 @@ function rankViolations(
   });
 }
 
-function entriesOf(body: unknown): Entry[] | null {
+function parseEntries(body: unknown): BoardEntry[] | null {
   const value = isObject(body) ? body["entries"] : null;
   if (!Array.isArray(value)) return null;
-  const sound = value.every(
+  const isValid = value.every(
     (entry) =>
       isObject(entry) &&
       typeof entry["rank"] === "number" &&
       typeof entry["member"] === "string" &&
       typeof entry["score"] === "number",
   );
-  return sound ? (value as Entry[]) : null;
+  return isValid ? (value as BoardEntry[]) : null;
 }
 
 /** On both boards a member's score only grows, so it serves as the version. */

@@ -9,9 +9,9 @@ import { groupCalls, topicCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
-import { finding, isObject, judged, listIn, require } from "./lib/expect.ts";
+import { checkResponse, finding, isObject, listIn, require } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
-import { isBehind, type Message, messageViolations, step } from "./models/messages.ts";
+import { isAfter, type Message, messageViolations, step } from "./models/messages.ts";
 
 export const meta = {
   pattern: "line-streams",
@@ -65,8 +65,8 @@ export const { options, setup, run, teardown } = defineJourney({
   setup: prepare,
   request,
   leave(service, run) {
-    held.push(...failed.splice(0));
-    while (held.length > 0) settle(service, run, "ack");
+    pendingReceipts.push(...failed.splice(0));
+    while (pendingReceipts.length > 0) settle(service, run, "ack");
   },
   verify,
   cleanUp: (service, run) => service.sendAll([topic(run).delete()]),
@@ -84,28 +84,29 @@ function prepare(service: Client, run: Run): Observation[] {
 }
 
 /** The receipts that this virtual user has yet to acknowledge, and those that it has yet to return. */
-const held: string[] = [];
+const pendingReceipts: string[] = [];
 const failed: string[] = [];
 /** The last message that this virtual user received from each partition. */
 const lastIdOn = new Map<number, string>();
-const partitionOf = new Map<string, number>();
+const partitionByKey = new Map<string, number>();
 
 function request(service: Client, run: Run, index: number) {
   const { operation: drawn, key } = step(run.seed, index, SHARES);
   if (drawn === PRODUCE) return { operation: PRODUCE, ...produce(service, run, index, key) };
   if (drawn === ACK && failed.length > 0)
     return { operation: NACK, ...settle(service, run, "nack") };
-  if (drawn === ACK && held.length > 0) return { operation: ACK, ...settle(service, run, "ack") };
+  if (drawn === ACK && pendingReceipts.length > 0)
+    return { operation: ACK, ...settle(service, run, "ack") };
   return { operation: POLL, ...poll(service, run) };
 }
 
 function produce(service: Client, run: Run, index: number, key: string) {
   const call = topic(run).send({ key, payload: { index, key } });
   const reply = service.send({ ...call, idempotencyKey: `lab-${run.id}-${index}` });
-  return judged(reply, [201], ({ partition }) => {
+  return checkResponse(reply, [201], ({ partition }) => {
     if (typeof partition !== "number") return { wrong: "wrong_answer: the partition is missing" };
-    const known = partitionOf.get(key) ?? partition;
-    partitionOf.set(key, partition);
+    const known = partitionByKey.get(key) ?? partition;
+    partitionByKey.set(key, partition);
     if (known === partition) return { wrong: null, event: "produced" };
     return { wrong: `wrong_partition: ${key} is on ${known} and ${partition}` };
   });
@@ -114,14 +115,14 @@ function produce(service: Client, run: Run, index: number, key: string) {
 function poll(service: Client, run: Run) {
   const consumer = `vu-${exec.vu.idInTest}`;
   const reply = service.send(group(run, "work").poll({ consumer, max: POLL_MAX, waitMs: 0 }));
-  return judged(reply, [200], (body) => {
-    const messages = messagesOf(body);
+  return checkResponse(reply, [200], (body) => {
+    const messages = parseMessages(body);
     if (messages === null) return { wrong: "wrong_answer: the list of messages is missing" };
     for (const { receipt, index, deliveries } of messages) {
-      (deliveries === 1 && index % FAILS_EVERY === 0 ? failed : held).push(receipt);
+      (deliveries === 1 && index % FAILS_EVERY === 0 ? failed : pendingReceipts).push(receipt);
     }
     const hasRedelivery = messages.some(({ deliveries }) => deliveries > 1);
-    return { wrong: judgePoll(run, messages), event: hasRedelivery ? "redelivery" : undefined };
+    return { wrong: checkPoll(run, messages), event: hasRedelivery ? "redelivery" : undefined };
   });
 }
 
@@ -130,26 +131,26 @@ interface Delivered extends Message {
   readonly receipt: string;
 }
 
-function judgePoll(run: Run, messages: readonly Delivered[]): string | null {
+function checkPoll(run: Run, messages: readonly Delivered[]): string | null {
   if (messages.length > POLL_MAX) return `wrong_page: ${messages.length} messages`;
   for (const { id, partition, key, index, deliveries } of messages) {
-    const wanted = step(run.seed, index, SHARES);
-    if (wanted.operation !== PRODUCE || wanted.key !== key)
+    const planned = step(run.seed, index, SHARES);
+    if (planned.operation !== PRODUCE || planned.key !== key)
       return `wrong_message: ${id} is not one that this load produced`;
     if (deliveries === 2 && index % FAILS_EVERY === 0) continue;
     if (deliveries !== 1) return `handed_out_twice: ${id} was delivered ${deliveries} times`;
     const last = lastIdOn.get(partition);
-    if (last !== undefined && !isBehind(id, last)) return `wrong_order: ${id} came after ${last}`;
+    if (last !== undefined && !isAfter(id, last)) return `wrong_order: ${id} came after ${last}`;
     lastIdOn.set(partition, id);
   }
   return null;
 }
 
 function settle(service: Client, run: Run, action: "ack" | "nack") {
-  const receipts = (action === "ack" ? held : failed).splice(0, RECEIPTS_MAX);
+  const receipts = (action === "ack" ? pendingReceipts : failed).splice(0, RECEIPTS_MAX);
   const { ack, nack } = group(run, "work");
   const reply = service.send(action === "ack" ? ack({ receipts }) : nack({ receipts, delayMs: 0 }));
-  return judged(reply, [200], ({ results }) => {
+  return checkResponse(reply, [200], ({ results }) => {
     const settled = Array.isArray(results) ? results.map((result) => result?.status) : [];
     if (settled.length === receipts.length && settled.every((status) => status === "ok")) {
       return { wrong: null };
@@ -186,7 +187,7 @@ function drain(service: Client, run: Run, name: "work" | "audit"): Delivered[] {
   const drained: Delivered[] = [];
   for (;;) {
     const [polled] = service.sendAll([poll({ consumer: "teardown", max: PAGE, waitMs: 0 })]);
-    const messages = messagesOf(polled?.json());
+    const messages = parseMessages(polled?.json());
     if (messages === null || messages.length === 0) return drained;
     drained.push(...messages);
     service.sendAll([ack({ receipts: messages.map(({ receipt }) => receipt) })]);
@@ -206,16 +207,16 @@ function leftovers(service: Client, run: Run): string[] {
   );
 }
 
-function messagesOf(body: unknown): Delivered[] | null {
+function parseMessages(body: unknown): Delivered[] | null {
   const messages = isObject(body) ? body["messages"] : null;
   if (!Array.isArray(messages)) return null;
-  const sound = messages.every(
+  const isValid = messages.every(
     (message) =>
       isObject(message) &&
       typeof message["id"] === "string" &&
       typeof message["receipt"] === "string" &&
       isObject(message["payload"]),
   );
-  if (!sound) return null;
+  if (!isValid) return null;
   return messages.map((message) => ({ ...message, index: Number(message.payload.index) }));
 }

@@ -10,17 +10,17 @@ import type { Observation } from "../protocol/k6-output.ts";
 import type { Client } from "./lib/client.ts";
 import {
   bodyFields,
+  checkResponse,
   type Fields,
   finding,
   isObject,
-  type Judged,
-  judged,
   observed,
+  type ResponseCheck,
   range,
   require,
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
-import { type CheckKind, finalUse, KEYS, LIMIT, type Step, step } from "./models/limits.ts";
+import { type CheckKind, finalUsage, KEYS, LIMIT, type Step, step } from "./models/limits.ts";
 
 export const meta = {
   pattern: "rate-limiting",
@@ -69,10 +69,10 @@ type PolicyId = keyof typeof DEFINITIONS;
 const POLICIES = Object.keys(DEFINITIONS) as PolicyId[];
 const KINDS = Object.keys(KEYS) as CheckKind[];
 
-const policyOf = (run: Run, policy: PolicyId) => `lab-${run.id}-${policy}`;
+const policyName = (run: Run, policy: PolicyId) => `lab-${run.id}-${policy}`;
 const keyName = (key: number) => `caller ${key}`;
-const callsOf = (run: Run, policy: PolicyId, key = 0) =>
-  policyCalls(policyOf(run, policy), keyName(key));
+const callsFor = (run: Run, policy: PolicyId, key = 0) =>
+  policyCalls(policyName(run, policy), keyName(key));
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
@@ -81,13 +81,13 @@ export const { options, setup, run, teardown } = defineJourney({
   verify,
   cleanUp(service, run) {
     // The counters of the other policies expire after twelve hours at most.
-    service.sendAll(range(KEYS.fixed).map((key) => callsOf(run, "fixed", key).reset()));
-    service.sendAll(POLICIES.map((policy) => callsOf(run, policy).delete()));
+    service.sendAll(range(KEYS.fixed).map((key) => callsFor(run, "fixed", key).reset()));
+    service.sendAll(POLICIES.map((policy) => callsFor(run, policy).delete()));
   },
 });
 
 function prepare(service: Client, run: Run): Observation[] {
-  const creations = POLICIES.map((policy) => callsOf(run, policy).create(DEFINITIONS[policy]));
+  const creations = POLICIES.map((policy) => callsFor(run, policy).create(DEFINITIONS[policy]));
   for (const reply of service.sendAll(creations)) require(reply, [200, 201], "creating a policy");
   return KINDS.flatMap((kind) =>
     range(KEYS[kind]).map((key) => observation("write", kind, key, 0)),
@@ -97,40 +97,40 @@ function prepare(service: Client, run: Run): Observation[] {
 function request(service: Client, run: Run, index: number) {
   const drawn = step(run.seed, index, SHARES);
   const { operation, kind, key } = drawn;
-  const isLook = operation >= KINDS.length;
-  const reply = service.send(isLook ? callsOf(run, kind, key).usage() : check(run, drawn));
-  const outcome = judged(reply, isLook ? [200] : [200, 429], (body) => {
-    if (isLook) return judgeVerdict(body, null, kind, key);
+  const isUsageRead = operation >= KINDS.length;
+  const reply = service.send(isUsageRead ? callsFor(run, kind, key).usage() : check(run, drawn));
+  const outcome = checkResponse(reply, isUsageRead ? [200] : [200, 429], (body) => {
+    if (isUsageRead) return checkDecision(body, null, kind, key);
     const passed = reply.status === 200;
     if (body["allowed"] !== passed)
       return { wrong: "wrong_answer: status and `allowed` contradict each other" };
     if (!passed && reply.header("Retry-After") === null)
       return { wrong: "wrong_answer: the header Retry-After is missing" };
-    if (kind !== "joint") return judgeVerdict(body, passed, kind, key);
+    if (kind !== "joint") return checkDecision(body, passed, kind, key);
     const { results } = body;
     if (Array.isArray(results) && results.length === 2 && isObject(results[0])) {
-      return judgeVerdict(results[0], passed, kind, key);
+      return checkDecision(results[0], passed, kind, key);
     }
     return { wrong: "wrong_answer: there are not two results" };
   });
   const decision = reply.status === 200 ? "allowed" : "rejected";
-  return { operation, ...outcome, event: isLook ? undefined : decision };
+  return { operation, ...outcome, event: isUsageRead ? undefined : decision };
 }
 
 function check(run: Run, { kind, key: number }: Step): Call {
   const key = keyName(number);
-  if (kind !== "joint") return callsOf(run, kind).check({ key });
-  const policies = [policyOf(run, "joint"), policyOf(run, "pair")];
+  if (kind !== "joint") return callsFor(run, kind).check({ key });
+  const policies = [policyName(run, "joint"), policyName(run, "pair")];
   return batchCalls.check({ checks: policies.map((policy) => ({ policy, key })) });
 }
 
 /** Checks one rate-limit decision. `passed` is `null` for a read of the current usage. */
-function judgeVerdict(
+function checkDecision(
   verdict: Fields,
   passed: boolean | null,
   kind: CheckKind,
   key: number,
-): Judged {
+): ResponseCheck {
   const { limit, remaining, retryAfterMs } = verdict;
   if (limit !== LIMIT) return { wrong: `wrong_limit: ${limit} instead of ${LIMIT}` };
   if (typeof remaining !== "number" || remaining < 0 || remaining > LIMIT) {
@@ -143,35 +143,35 @@ function judgeVerdict(
   if (typeof retryAfterMs !== "number" || (passed === false && retryAfterMs <= 0)) {
     return { wrong: `wrong_retry: ${retryAfterMs}` };
   }
-  const kindOf = passed === true ? "write" : "read";
-  return { wrong: null, history: [observation(kindOf, kind, key, LIMIT - remaining)] };
+  const observationKind = passed === true ? "write" : "read";
+  return { wrong: null, history: [observation(observationKind, kind, key, LIMIT - remaining)] };
 }
 
 function verify(service: Client, run: FinishedRun) {
-  const expected = finalUse(run.seed, run.indexes, SHARES);
+  const expected = finalUsage(run.seed, run.indexes, SHARES);
   const final: Observation[] = [];
   const findings = KINDS.map((kind) => {
-    const used = usedOf(service, run, kind, KEYS[kind]);
+    const used = readUsage(service, run, kind, KEYS[kind]);
     for (const [key, units] of used.entries()) final.push(observation("read", kind, key, units));
     const name = `every caller's usage of the ${kind} policy equals its requests, up to the limit`;
-    return compared(name, used, expected[kind]);
+    return compareUsage(name, used, expected[kind]);
   });
-  const charged = usedOf(service, run, "pair", KEYS.joint);
+  const charged = readUsage(service, run, "pair", KEYS.joint);
   findings.push(
-    compared("a check of two policies counted on both or neither", charged, expected.joint),
+    compareUsage("a check of two policies counted on both or neither", charged, expected.joint),
   );
   return { findings, final };
 }
 
-function usedOf(service: Client, run: Run, policy: PolicyId, keys: number): number[] {
-  const calls = range(keys).map((key) => callsOf(run, policy, key).usage());
+function readUsage(service: Client, run: Run, policy: PolicyId, keys: number): number[] {
+  const calls = range(keys).map((key) => callsFor(run, policy, key).usage());
   return service.sendAll(calls).map((reply) => {
     const { remaining } = bodyFields(reply);
     return typeof remaining === "number" ? DEFINITIONS[policy].limit - remaining : -1;
   });
 }
 
-function compared(name: string, used: readonly number[], expected: readonly number[]) {
+function compareUsage(name: string, used: readonly number[], expected: readonly number[]) {
   const differences = used.flatMap((units, key) =>
     units === expected[key] ? [] : [`${keyName(key)} used ${units} instead of ${expected[key]}`],
   );

@@ -6,19 +6,25 @@
 import { type Call, cartCalls, sessionCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Observation } from "../protocol/k6-output.ts";
-import type { Client, Reply } from "./lib/client.ts";
+import type { Client, HttpResponse } from "./lib/client.ts";
 import {
+  checkResponse,
   type Fields,
   finding,
   isObject,
-  type Judged,
-  judged,
   observed,
+  type ResponseCheck,
   range,
   require,
 } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Run } from "./lib/journey.ts";
-import { type Left, left, SESSIONS, type Step, step } from "./models/sessions.ts";
+import {
+  type ExpectedSessions,
+  expectedSessions,
+  SESSIONS,
+  type Step,
+  step,
+} from "./models/sessions.ts";
 
 export const meta = {
   pattern: "session-store",
@@ -55,12 +61,12 @@ const [READ, EDIT, ADD, SIGN_IN] = [0, 1, 2, 3] as const;
 /** The evidence that each operation counts toward. */
 const EVENTS = [undefined, "changed", "changed", "created", "forged"];
 
-const userOf = (run: Run, session: number) => `lab-${run.id}-${session}`;
+const userName = (run: Run, session: number) => `lab-${run.id}-${session}`;
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup: () => range(SESSIONS).map((session) => observed("write", `session-${session}`, 1)),
-  obtain: begin,
+  obtain: createSessions,
   request,
   verify,
   // Sessions that were created during the load are left to expire.
@@ -70,11 +76,11 @@ export const { options, setup, run, teardown } = defineJourney({
 });
 
 /** Creates the sessions and returns their cookies. */
-function begin(service: Client, run: Run): string[] {
-  const calls = range(SESSIONS).map((session) => signIn(userOf(run, session)));
+function createSessions(service: Client, run: Run): string[] {
+  const calls = range(SESSIONS).map((session) => signIn(userName(run, session)));
   return service.sendAll(calls).map((reply) => {
     require(reply, [201], "creating a session");
-    return cookieOf(reply) ?? "";
+    return parseCookie(reply) ?? "";
   });
 }
 
@@ -83,7 +89,7 @@ function signIn(userId: string): Call {
 }
 
 /** Returns `name=value` of the cookie that a reply sets. */
-function cookieOf(reply: Reply): string | null {
+function parseCookie(reply: HttpResponse): string | null {
   return /^[^;]+\+[^;]+/.exec(reply.header("Set-Cookie") ?? "")?.[0] ?? null;
 }
 
@@ -91,11 +97,11 @@ function request(service: Client, run: Run, index: number, cookies: readonly str
   const drawn = step(run.seed, index, SHARES);
   const { operation } = drawn;
   const reply = service.send(call(run, drawn, index, cookies[drawn.session] ?? ""));
-  const outcome = judged(reply, [expectedStatus(operation)], (body) => {
-    if (operation === READ) return judgeSession(run, drawn, body);
-    if (operation === EDIT || operation === ADD) return judgeChange(drawn, reply, body);
-    if (operation !== SIGN_IN) return { wrong: judgeForged(reply, body) };
-    return { wrong: cookieOf(reply) === null ? "no_cookie: the reply sets no cookie" : null };
+  const outcome = checkResponse(reply, [expectedStatus(operation)], (body) => {
+    if (operation === READ) return checkSession(run, drawn, body);
+    if (operation === EDIT || operation === ADD) return checkChange(drawn, reply, body);
+    if (operation !== SIGN_IN) return { wrong: checkForged(reply, body) };
+    return { wrong: parseCookie(reply) === null ? "no_cookie: the reply sets no cookie" : null };
   });
   return { operation, ...outcome, event: EVENTS[operation] };
 }
@@ -109,7 +115,7 @@ function call(run: Run, { operation, field, article }: Step, index: number, cook
   if (operation === READ) return { ...sessionCalls.read(), cookie };
   if (operation === EDIT)
     return { ...sessionCalls.edit({ set: { [`f${field}`]: index } }), cookie };
-  if (operation === SIGN_IN) return signIn(`${userOf(run, SESSIONS)}-${index}`);
+  if (operation === SIGN_IN) return signIn(`${userName(run, SESSIONS)}-${index}`);
   if (operation !== ADD) return { ...sessionCalls.read(), cookie: forged(cookie, index) };
   const add = cartCalls(`article-${article}`).add({ quantity: 1 });
   return { ...add, idempotencyKey: `lab-${run.id}-${index}`, cookie };
@@ -122,40 +128,48 @@ function forged(cookie: string, index: number): string {
   return parts.join("+");
 }
 
-function judgeSession(run: Run, { session }: Step, body: Fields): Judged {
-  if (body["userId"] !== userOf(run, session)) {
+function checkSession(run: Run, { session }: Step, body: Fields): ResponseCheck {
+  if (body["userId"] !== userName(run, session)) {
     return { wrong: "wrong_session: the response is about another session" };
   }
   if (!isObject(body["data"]) || !isObject(body["cart"])) {
     return { wrong: "wrong_answer: data or cart is missing" };
   }
-  return seen("read", session, body["version"]);
+  return observeVersion("read", session, body["version"]);
 }
 
-function judgeChange({ operation, session, article }: Step, reply: Reply, body: object): Judged {
+function checkChange(
+  { operation, session, article }: Step,
+  reply: HttpResponse,
+  body: object,
+): ResponseCheck {
   const { version, cart }: { readonly version?: unknown; readonly cart?: unknown } = body;
-  if (operation === EDIT) return seen("write", session, version);
+  if (operation === EDIT) return observeVersion("write", session, version);
   const quantity = isObject(cart) ? cart[`article-${article}`] : null;
   if (typeof quantity !== "number" || quantity < 1) {
     return { wrong: "wrong_cart: the added item is missing" };
   }
-  return seen("write", session, /\.(\d+)"$/.exec(reply.header("Etag") ?? "")?.[1]);
+  return observeVersion("write", session, /\.(\d+)"$/.exec(reply.header("Etag") ?? "")?.[1]);
 }
 
-function seen(kind: Observation["kind"], session: number, version: unknown): Judged {
+function observeVersion(
+  kind: Observation["kind"],
+  session: number,
+  version: unknown,
+): ResponseCheck {
   const number = typeof version === "string" ? Number(version) : Number.NaN;
   if (!Number.isSafeInteger(number)) return { wrong: `wrong_version: ${version}` };
   return { wrong: null, history: [observed(kind, `session-${session}`, number)] };
 }
 
-function judgeForged(reply: Reply, body: Fields): string | null {
+function checkForged(reply: HttpResponse, body: Fields): string | null {
   if (body["code"] !== "no_session") return `wrong_code: ${body["code"]}`;
   const cost = reply.header("Kv-Cost");
   return cost === "trips=0, requests=0" ? null : `wrong_cost: ${cost}`;
 }
 
 function verify(service: Client, run: FinishedRun, cookies: readonly string[]) {
-  const expected = left(run, SHARES, { patch: EDIT, add: ADD });
+  const expected = expectedSessions(run, SHARES, { patch: EDIT, add: ADD });
   const final: Observation[] = [];
   const violations: string[] = [];
   const replies = service.sendAll(cookies.map((cookie) => ({ ...sessionCalls.read(), cookie })));
@@ -176,26 +190,27 @@ function verify(service: Client, run: FinishedRun, cookies: readonly string[]) {
 function sessionViolations(
   session: number,
   { data, cart, version }: Fields,
-  { writers, carts, changes }: Left,
+  { writers, carts, changes }: ExpectedSessions,
 ): string[] {
   const fields = isObject(data) ? data : {};
-  const articles = isObject(cart) ? cart : {};
+  const items = isObject(cart) ? cart : {};
   const found: string[] = [];
   for (const [field, requests] of (writers[session] ?? []).entries()) {
     const value = fields[`f${field}`];
-    const isOne = requests.size === 0 ? value === undefined : requests.has(Number(value));
-    if (!isOne) found.push(`session ${session} has ${value} in f${field}, which no request wrote`);
+    const isExpected = requests.size === 0 ? value === undefined : requests.has(Number(value));
+    if (!isExpected)
+      found.push(`session ${session} has ${value} in f${field}, which no request wrote`);
   }
   for (const [article, quantity] of (carts[session] ?? []).entries()) {
-    const held = articles[`article-${article}`] ?? 0;
+    const held = items[`article-${article}`] ?? 0;
     if (held !== quantity) {
       found.push(
         `session ${session} has ${held} of article-${article} in its cart instead of ${quantity}`,
       );
     }
   }
-  const wanted = String(1 + (changes[session] ?? 0));
-  if (version !== wanted)
-    found.push(`session ${session} has version ${version} instead of ${wanted}`);
+  const expectedVersion = String(1 + (changes[session] ?? 0));
+  if (version !== expectedVersion)
+    found.push(`session ${session} has version ${version} instead of ${expectedVersion}`);
   return found;
 }

@@ -10,7 +10,7 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { unit } from "../protocol/random.ts";
 import { SETUP_FAILED } from "../protocol/setup-failure.ts";
 import { pick, zipf } from "../protocol/zipf.ts";
-import type { Client, Reply } from "./lib/client.ts";
+import type { Client, HttpResponse } from "./lib/client.ts";
 import { finding, isObject, listIn, range, require, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";
 import { keyName } from "./lib/register-journey.ts";
@@ -45,14 +45,14 @@ const KEYS = 1_000;
 const KEYS_AT_ONCE = 10;
 const BATCH = 100;
 /** Maximum number of polls while waiting for the replicas to catch up. */
-const LOOKS_MAX = 20;
-const LOOK_PAUSE_S = 0.5;
+const POLLS_MAX = 20;
+const POLL_INTERVAL_S = 0.5;
 const SALT = { operation: 1, key: 2 } as const;
 
 const keyRank = zipf(KEYS);
 
 /** The writes that this virtual user has seen, and its session token. */
-const sights = new SessionGuarantees();
+const guarantees = new SessionGuarantees();
 let session = "";
 
 export const { options, setup, run, teardown } = defineJourney({
@@ -60,23 +60,23 @@ export const { options, setup, run, teardown } = defineJourney({
   setup: fill,
   request,
   verify,
-  cleanUp: (service, run) => service.sendAll(range(KEYS).map((key) => callsOf(run, key).delete())),
+  cleanUp: (service, run) => service.sendAll(range(KEYS).map((key) => callsFor(run, key).delete())),
 });
 
-const callsOf = (run: Run, key: number) => keyCalls(meta.pattern, keyName(run, key));
+const callsFor = (run: Run, key: number) => keyCalls(meta.pattern, keyName(run, key));
 /** Returns all keys, split into batches that fit in one request. */
 const batches = () =>
   range(KEYS / BATCH).map((batch) => range(BATCH).map((at) => batch * BATCH + at));
 
 function fill(service: Client, run: Run) {
-  const itemOf = (key: number) => ({
+  const toItem = (key: number) => ({
     key: keyName(run, key),
     valueBase64: b64encode(JSON.stringify(valueFor(run.seed, key, 0))),
     contentType: "application/json",
   });
-  const fills = batches().map((keys) => batchCalls.mset({ items: keys.map(itemOf) }));
+  const fills = batches().map((keys) => batchCalls.mset({ items: keys.map(toItem) }));
   for (const reply of service.sendAll(fills)) require(reply, [200], "filling the keys");
-  if (notReplicated(service, run).length > 0)
+  if (waitForReplicas(service, run).length > 0)
     throw new Error(`${SETUP_FAILED}: the replicas did not receive the keys within 10 seconds.`);
   return [];
 }
@@ -85,14 +85,15 @@ function fill(service: Client, run: Run) {
  * Waits for the replicas to catch up with their primaries, because a read without a session may be stale. Returns the
  * writes that are still missing.
  */
-function notReplicated(service: Client, run: Run): readonly string[] {
-  const writeOf = (one: unknown) => (isObject(one) ? `${one["key"]} ${one["write"]}` : "none");
-  for (let look = 1; ; look += 1) {
-    const atReplicas = new Set(readAll(service, run, "replica").map(writeOf));
-    const atPrimaries = readAll(service, run, "primary").map(writeOf);
-    const unlike = atPrimaries.filter((write) => !atReplicas.has(write));
-    if (unlike.length === 0 || look === LOOKS_MAX) return unlike;
-    sleep(LOOK_PAUSE_S);
+function waitForReplicas(service: Client, run: Run): readonly string[] {
+  const describeWrite = (one: unknown) =>
+    isObject(one) ? `${one["key"]} ${one["write"]}` : "none";
+  for (let poll = 1; ; poll += 1) {
+    const atReplicas = new Set(readAll(service, run, "replica").map(describeWrite));
+    const atPrimaries = readAll(service, run, "primary").map(describeWrite);
+    const missing = atPrimaries.filter((write) => !atReplicas.has(write));
+    if (missing.length === 0 || poll === POLLS_MAX) return missing;
+    sleep(POLL_INTERVAL_S);
   }
 }
 
@@ -107,7 +108,7 @@ function request(service: Client, run: Run, index: number) {
   const key = keyRank(unit(run.seed, index, SALT.key));
   const operation = pick(SHARES, unit(run.seed, index, SALT.operation));
   const headers: Record<string, string> = session === "" ? {} : { "Kv-Session": session };
-  const reply = service.send({ ...callOf(run, operation, key, index), headers });
+  const reply = service.send({ ...buildCall(run, operation, key, index), headers });
   session = reply.header("Kv-Session") ?? session;
   const wrong = wrongStatus(reply, [200]);
   if (wrong !== null) return { operation, reply, wrong };
@@ -119,7 +120,7 @@ function request(service: Client, run: Run, index: number) {
     };
   }
   if (operation === PUT) {
-    sights.wrote(key, index + 1);
+    guarantees.wrote(key, index + 1);
     return { operation, reply, wrong: null, event: "write" };
   }
   const found = operation === GET ? [reply.json()] : valuesIn(reply);
@@ -128,44 +129,44 @@ function request(service: Client, run: Run, index: number) {
     operation,
     reply,
     event,
-    wrong: judge(run, found, operation === GET ? 1 : KEYS_AT_ONCE),
+    wrong: checkValues(run, found, operation === GET ? 1 : KEYS_AT_ONCE),
   };
 }
 
-function callOf(run: Run, operation: number, key: number, index: number): Call {
-  if (operation === GET) return callsOf(run, key).get();
+function buildCall(run: Run, operation: number, key: number, index: number): Call {
+  if (operation === GET) return callsFor(run, key).get();
   if (operation === MGET) {
     return batchCalls.mget({
       keys: range(KEYS_AT_ONCE).map((at) => keyName(run, (key + at) % KEYS)),
     });
   }
-  const put = callsOf(run, key).put(valueFor(run.seed, key, index + 1));
+  const put = callsFor(run, key).put(valueFor(run.seed, key, index + 1));
   return { ...put, idempotencyKey: `lab-${run.id}-${index}` };
 }
 
 /** The values of all keys that were found. */
-const valuesIn = (reply: Reply): unknown[] =>
+const valuesIn = (reply: HttpResponse): unknown[] =>
   listIn(reply, "items").flatMap(({ valueBase64: value }) =>
     typeof value === "string" ? [JSON.parse(b64decode(value, "std", "s"))] : [],
   );
 
-function judge(run: Run, found: readonly unknown[], expected: number): string | null {
+function checkValues(run: Run, found: readonly unknown[], expected: number): string | null {
   if (found.length !== expected)
     return `missing: only ${found.length} of ${expected} keys were found`;
   for (const one of found) {
     if (!isValue(run.seed, one)) return "wrong_value: this load did not write it";
-    const wrong = sights.saw(one.key, one.write);
+    const wrong = guarantees.saw(one.key, one.write);
     if (wrong !== null) return wrong;
   }
   return null;
 }
 
 function verify(service: Client, run: Run) {
-  const unlike = notReplicated(service, run);
-  const wrong = judge(run, readAll(service, run, "primary"), KEYS);
+  const missing = waitForReplicas(service, run);
+  const wrong = checkValues(run, readAll(service, run, "primary"), KEYS);
   const findings = [
     finding("every key holds a value of this load", KEYS, wrong === null ? [] : [wrong]),
-    finding("the replicas caught up with their primaries", KEYS, unlike),
+    finding("the replicas caught up with their primaries", KEYS, missing),
   ];
   return { findings, final: [] };
 }

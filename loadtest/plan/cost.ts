@@ -8,7 +8,7 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import { usdPerMillion } from "../statistics/price.ts";
 
 /** Assumed maximum time that a Durable Object spends on one request. */
-const ANSWER_MS = 50;
+const OBJECT_TIME_MAX_MS = 50;
 
 export interface RunCost {
   readonly requests: number;
@@ -35,17 +35,18 @@ export function estimateCost(loads: readonly PlannedLoad[]): RunCost {
     );
     requests += measured + meta.sideRequests;
     storeCommands += measured * perRequest + meta.sideCommands;
-    const counted = usdPerMillion({ id: meta.pattern, operations }, [], ANSWER_MS) ?? 0;
-    const declared = perRequest * usdOf("redisCommands") + usdOf("workerRequests");
+    const counted = usdPerMillion({ id: meta.pattern, operations }, [], OBJECT_TIME_MAX_MS) ?? 0;
+    const declared =
+      perRequest * pricePerMillion("redisCommands") + pricePerMillion("workerRequests");
     usd +=
       (measured * Math.max(counted, declared) +
-        meta.sideCommands * usdOf("redisCommands") +
-        meta.sideRequests * usdOf("workerRequests")) /
+        meta.sideCommands * pricePerMillion("redisCommands") +
+        meta.sideRequests * pricePerMillion("workerRequests")) /
       1_000_000;
   }
   return { requests, storeCommands: Math.ceil(storeCommands), usd };
 }
 
 /** Returns the price in USD of one million units of `count`. */
-const usdOf = (count: (typeof PRICES)[number]["count"]): number =>
+const pricePerMillion = (count: (typeof PRICES)[number]["count"]): number =>
   PRICES.reduce((sum, price) => (price.count === count ? sum + price.perMillion : sum), 0);

@@ -71,7 +71,10 @@ export async function discoverJourneys(dir: string = JOURNEYS_DIR): Promise<Disc
   const journeys = z
     .array(z.unknown())
     .parse(metas)
-    .map((meta, place) => ({ path: files[place] ?? "", meta: checked(meta, files[place] ?? "") }));
+    .map((meta, index) => ({
+      path: files[index] ?? "",
+      meta: parseMeta(meta, files[index] ?? ""),
+    }));
   const order = PATTERNS.map((pattern): string => pattern.id);
   return journeys.toSorted((a, b) => order.indexOf(a.meta.pattern) - order.indexOf(b.meta.pattern));
 }
@@ -83,14 +86,14 @@ export async function discoverSdkJourneys(
   journeys: readonly DiscoveredJourney[],
 ): Promise<DiscoveredJourney[]> {
   const dir = join(JOURNEYS_DIR, "sdk");
-  const hasOne = ({ meta }: DiscoveredJourney) =>
+  const hasSdkJourney = ({ meta }: DiscoveredJourney) =>
     existsSync(join(dir, `${meta.pattern}${CODE_EXTENSION}`));
-  const patterns = journeys.filter(hasOne).map(({ meta }) => meta.pattern);
+  const patterns = journeys.filter(hasSdkJourney).map(({ meta }) => meta.pattern);
   if (patterns.length === 0) return [];
   return (await discoverJourneys(dir)).filter(({ meta }) => patterns.includes(meta.pattern));
 }
 
-function checked(meta: unknown, file: string): JourneyMeta {
+function parseMeta(meta: unknown, file: string): JourneyMeta {
   const parsed = metaSchema.safeParse(meta);
   if (parsed.success) return parsed.data;
   throw new Error(

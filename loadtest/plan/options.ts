@@ -17,11 +17,11 @@ import type { Run } from "../run-file/schema.ts";
 const REPEATS = 3;
 const FEW_PATTERNS = 3;
 /** With few patterns, more repeats give narrower intervals, and the run still takes about ten minutes. */
-const REPEATS_OF_FEW = 12;
+const REPEATS_FOR_FEW_PATTERNS = 12;
 
 /** Default number of repeats per pattern. It stays low for a deployment, where requests cost money. */
-export const usualRepeats = (patterns: number, isRemote: boolean): number =>
-  patterns <= FEW_PATTERNS && !isRemote ? REPEATS_OF_FEW : REPEATS;
+export const defaultRepeats = (patterns: number, isRemote: boolean): number =>
+  patterns <= FEW_PATTERNS && !isRemote ? REPEATS_FOR_FEW_PATTERNS : REPEATS;
 
 /** Default maximum number of concurrent callers in the capacity load. */
 const VUS_DEFAULT = 64;
@@ -80,7 +80,7 @@ const COMMAND = {
       kind: "number",
       value: "N",
       range: [1, REPEATS_MAX],
-      help: `measurements per pattern; more give narrower intervals (default ${REPEATS}, locally ${REPEATS_OF_FEW} for at most ${FEW_PATTERNS} patterns)`,
+      help: `measurements per pattern; more give narrower intervals (default ${REPEATS}, locally ${REPEATS_FOR_FEW_PATTERNS} for at most ${FEW_PATTERNS} patterns)`,
     },
     vus: {
       kind: "number",
@@ -168,11 +168,11 @@ export class OptionError extends Error {
 }
 
 /** Options that may be combined with `--resume`, because a run does not store them. */
-const WITH_RESUME = ["resume", "key", "yes", "out", "data"];
+const ALLOWED_WITH_RESUME = ["resume", "key", "yes", "out", "data"];
 
 export function readLabOptions(argv?: readonly string[]): LabOptions {
   const { options, given } = readCommandLine(COMMAND, argv);
-  const fixed = [...given].find((name) => !WITH_RESUME.includes(name));
+  const fixed = [...given].find((name) => !ALLOWED_WITH_RESUME.includes(name));
   if (options.resume !== null && fixed !== undefined) {
     throw new OptionError(
       `--${fixed} cannot be used with --resume, which keeps the run's original options.`,
@@ -195,7 +195,7 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
     vus,
     limit,
     failOnWorse,
-    key: rest.key ?? keyOfEnvironment(rest.target),
+    key: rest.key ?? readKeyFromEnv(rest.target),
     isLimitGiven: slo !== null,
     tiers: parseTiers(tier),
     patterns: pattern === null ? null : pattern.split(",").filter((name) => name !== ""),
@@ -206,7 +206,7 @@ export function readLabOptions(argv?: readonly string[]): LabOptions {
  * Reads the API key from the environment. Returns `null` if there is no target, because the local stack has its own
  * key.
  */
-export function keyOfEnvironment(target: string | null): string | null {
+export function readKeyFromEnv(target: string | null): string | null {
   const key = process.env[KEY_VARIABLE];
   return target === null || key === undefined || key === "" ? null : key;
 }
@@ -226,15 +226,15 @@ export function parseTiers(text: string): TierId[] {
 /** Returns the requested journeys in the order of `available`. Throws `OptionError` for an unknown name. */
 export function choosePatterns<Journey extends { readonly meta: { readonly pattern: string } }>(
   available: readonly Journey[],
-  wanted: readonly string[] | null,
+  requested: readonly string[] | null,
 ): Journey[] {
-  if (wanted === null) return [...available];
+  if (requested === null) return [...available];
   const names = available.map((journey) => journey.meta.pattern);
-  for (const name of wanted) {
+  for (const name of requested) {
     if (names.includes(name)) continue;
     const near = nearest(name, names);
     const hint = near === null ? "" : ` Did you mean ${near}?`;
     throw new OptionError(`There is no pattern "${name}".${hint} Patterns: ${names.join(", ")}.`);
   }
-  return available.filter((journey) => wanted.includes(journey.meta.pattern));
+  return available.filter((journey) => requested.includes(journey.meta.pattern));
 }

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { DiscoveredJourney } from "./discover.ts";
 import { DEFAULT_LIMIT } from "./options.ts";
-import { drive, planSessions, requestsAtMost, type WantedLoad } from "./plan.ts";
+import { type LoadSpec, planSessions, requestsAtMost, sendLoads } from "./plan.ts";
 
 const journeys = (count: number) =>
   Array.from({ length: count }, () => ({ meta: {} }) as DiscoveredJourney);
@@ -20,11 +20,11 @@ describe("the plan of a run", () => {
   }) => {
     const tiers = ["heavy", "light", "medium"] as const;
     const plan = planSessions(journeys(1), { ...options, tiers, repeats: 2 }, true);
-    const wanted: WantedLoad[] = [];
+    const wanted: LoadSpec[] = [];
     const requests = { endStepMs: [], durationUs: [], outcome: [], outcomes: [] };
     const none = { tier: null, perSecond: null, part: null, plannedMs: null, startMs: 0, requests };
     for (const session of plan) {
-      await drive(async (load) => {
+      await sendLoads(async (load) => {
         wanted.push(load);
         return { kind: "capacity", callers: load.callers, ...none };
       }, session);

@@ -12,9 +12,9 @@ import { highest, holdsLimit } from "../statistics/capacity.ts";
 import { singleLoad, sumOf } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import type { DiscoveredJourney } from "./discover.ts";
-import { type LabOptions, usualRepeats } from "./options.ts";
+import { defaultRepeats, type LabOptions } from "./options.ts";
 
-export interface WantedLoad {
+export interface LoadSpec {
   /** The responses of a warm-up are checked, but not measured. */
   readonly kind: Load["kind"] | "warm-up";
   readonly callers: number;
@@ -30,7 +30,7 @@ export interface WantedLoad {
   readonly part?: number;
 }
 
-export type SendLoad = (wanted: WantedLoad) => Promise<Load>;
+export type SendLoad = (spec: LoadSpec) => Promise<Load>;
 
 export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limit"> {
   /** The session's position in the plan. */
@@ -49,7 +49,7 @@ export interface PlannedSession extends Pick<LabOptions, "tiers" | "vus" | "limi
 }
 
 /** Gets the code JIT-compiled and opens the connections to the stores. */
-const WARMUP: WantedLoad = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
+const WARMUP: LoadSpec = { kind: "warm-up", callers: 8, requests: 2_000, forMs: 800 };
 const SDK_TIERS: TierId[] = ["light"];
 const LEVEL_MS = 600;
 /**
@@ -77,7 +77,7 @@ export function planSessions(
   sdkJourneys: readonly DiscoveredJourney[] = [],
 ): PlannedSession[] {
   const { vus, limit } = options;
-  const repeats = options.repeats ?? usualRepeats(journeys.length, isRemote);
+  const repeats = options.repeats ?? defaultRepeats(journeys.length, isRemote);
   const all = TIERS.map(({ id }) => id).filter((id) => options.tiers.includes(id));
   const [lightest, heavier] = [all.slice(0, 1), all.slice(1)];
   const rounds = [
@@ -95,10 +95,15 @@ export function planSessions(
       isSdk: true,
     })),
   ]);
-  return sessions.map((session, step) => ({ ...session, ...same, step, name: nameOf(session) }));
+  return sessions.map((session, step) => ({
+    ...session,
+    ...same,
+    step,
+    name: sessionName(session),
+  }));
 }
 
-function nameOf({
+function sessionName({
   journey,
   repeat,
   isLong,
@@ -108,10 +113,12 @@ function nameOf({
 }
 
 /** Sends the loads of a session. */
-export async function drive(send: SendLoad, plan: PlannedSession): Promise<void> {
+export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<void> {
   const { hasWarmup, tiers, vus, limit } = plan;
   if (hasWarmup) await send(WARMUP);
-  const levels = [await send({ kind: "response", tiers, callers: 1, requests: requestsOf(tiers) })];
+  const levels = [
+    await send({ kind: "response", tiers, callers: 1, requests: requestCount(tiers) }),
+  ];
   if (plan.isLong || plan.isSdk) return;
   for (const callers of levelsUpTo(vus)) {
     const bounds = { forMs: LEVEL_MS, requests: LEVEL_REQUESTS_MAX };
@@ -120,7 +127,7 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
     const isOverloaded = level.requests.durationUs.some((us) => us > OVERLOADED_MS * 1_000);
     if (isOverloaded && !holdsLimit([singleLoad(level)], limit)) break;
   }
-  const capacity = capacityOf(levels, limit);
+  const capacity = estimateCapacity(levels, limit);
   for (const part of STEADY_PARTS) {
     const perSecond = Math.min(capacity * part, (LEVEL_REQUESTS_MAX * 1_000) / STEADY_MS_MIN);
     if (perSecond < 1) return;
@@ -135,7 +142,7 @@ export async function drive(send: SendLoad, plan: PlannedSession): Promise<void>
 export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
   const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
   const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
-  return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestsOf(tiers) + timed;
+  return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestCount(tiers) + timed;
 }
 
 /**
@@ -149,8 +156,8 @@ const TIME_LIMIT = { withinMs: 150_000, moreMsEach: 150 };
 const LEAD_MS = { local: 20, remote: 1_000, each: 2 } as const;
 
 /** Converts a load into the schedule that k6 follows. `first` is the index of its first request. */
-export function scheduleOf(
-  { callers, requests, forMs, perSecond }: WantedLoad,
+export function toSchedule(
+  { callers, requests, forMs, perSecond }: LoadSpec,
   first: number,
   target: Run["target"]["kind"],
 ): Schedule {
@@ -165,7 +172,7 @@ export function scheduleOf(
   };
 }
 
-const requestsOf = (tiers: readonly TierId[]): number =>
+const requestCount = (tiers: readonly TierId[]): number =>
   TIERS.findLast(({ id }) => tiers.includes(id))?.requests ?? 0;
 
 /** 2, 4, 8, … up to `callersMax`. One caller is measured by the response load. */
@@ -179,7 +186,7 @@ function levelsUpTo(callersMax: number): number[] {
  * Computes the capacity as the report defines it, but from this session's loads only. If even one caller misses the
  * limit, returns the throughput of one caller.
  */
-function capacityOf(loads: readonly Load[], limit: Run["limit"]): number {
+function estimateCapacity(loads: readonly Load[], limit: Run["limit"]): number {
   const levels = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
   const broken = levels.findIndex((level) => !holdsLimit([level], limit));
   const holding = broken === -1 ? levels : levels.slice(0, Math.max(1, broken));

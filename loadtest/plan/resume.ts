@@ -9,14 +9,14 @@
 import { commandText, IS_PACKAGE } from "../../local/command/install-location.ts";
 import { allSessions } from "../run-file/journal.ts";
 import type { Fingerprint, Run, Session, Settings } from "../run-file/schema.ts";
-import { keyOfEnvironment, type LabOptions, OptionError } from "./options.ts";
+import { type LabOptions, OptionError, readKeyFromEnv } from "./options.ts";
 
 /**
  * Returns the options that the run was started with. The caller restores `compare`, because that needs the run's
  * folder.
  */
 export function originalOptions(run: Run, given: LabOptions): LabOptions {
-  const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = settingsOf(run);
+  const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = requireSettings(run);
   return {
     ...given,
     tiers,
@@ -25,14 +25,14 @@ export function originalOptions(run: Run, given: LabOptions): LabOptions {
     isLimitGiven,
     failOnWorse,
     target,
-    key: given.key ?? keyOfEnvironment(target),
+    key: given.key ?? readKeyFromEnv(target),
     seed: run.seed,
     limit: run.limit,
     patterns: run.patterns.map(({ id }) => id),
   };
 }
 
-export function settingsOf({ id, settings }: Run): Settings {
+export function requireSettings({ id, settings }: Run): Settings {
   if (settings !== undefined) return settings;
   throw new OptionError(
     `Run ${id} was made by an earlier version of the lab, and cannot be resumed. Start a new run: ${commandText("lab")}`,
@@ -55,7 +55,7 @@ interface Setup extends Fingerprint {
 /** @throws OptionError if the code, the machine, the software versions or the kind of stack differ from the run's */
 export function requireSameSetup(run: Run, now: Setup): void {
   const then = run.fingerprint;
-  const machineOf = ({ cpuModel, cpus }: Fingerprint) => `${cpuModel} with ${cpus} CPUs`;
+  const describeMachine = ({ cpuModel, cpus }: Fingerprint) => `${cpuModel} with ${cpus} CPUs`;
   const names = Object.keys({ ...then.versions, ...now.versions });
   const changed = names.find((name) => then.versions[name] !== now.versions[name]);
   const isOtherStack = allSessions(run).some(
@@ -64,12 +64,12 @@ export function requireSameSetup(run: Run, now: Setup): void {
   const difference = [
     then.commit !== now.commit &&
       `at commit ${then.commit ?? "unknown"}, and this is ${now.commit ?? "unknown"}. Check out that commit`,
-    settingsOf(run).codeSha256 !== now.codeSha256 &&
+    requireSettings(run).codeSha256 !== now.codeSha256 &&
       (IS_PACKAGE
         ? "with another build of the package. Install that version"
         : "with different source files. Undo your changes"),
-    machineOf(then) !== machineOf(now) &&
-      `on ${machineOf(then)}, and this is ${machineOf(now)}. Resume it there`,
+    describeMachine(then) !== describeMachine(now) &&
+      `on ${describeMachine(then)}, and this is ${describeMachine(now)}. Resume it there`,
     changed !== undefined &&
       `with ${changed} ${then.versions[changed] ?? "missing"}, and this is ${now.versions[changed] ?? "missing"}. Install that version`,
     isOtherStack &&

@@ -5,7 +5,7 @@
  *
  * Every attempt ends up either as a session or in `discarded`.
  */
-import { judgeRun } from "../checks/check-session.ts";
+import { validateRun } from "../checks/check-session.ts";
 import type { PlannedSession } from "../plan/plan.ts";
 import type { Fingerprint, Part, Run, Session } from "./schema.ts";
 
@@ -112,7 +112,7 @@ export class Journal {
       sdkSessions,
       parts: [...this.#earlierParts, { ...this.#part, savedAt: new Date().toISOString() }],
       discarded: [...this.#discarded],
-      verdict: judgeRun([...sessions, ...sdkSessions], unfinished),
+      verdict: validateRun([...sessions, ...sdkSessions], unfinished),
     };
     this.#save(run);
     return run;

@@ -5,10 +5,10 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signals.ts";
-import { judgeHistory, type Page } from "../checks/check-consistency.ts";
+import { checkConsistency, type TimelinePage } from "../checks/check-consistency.ts";
 import { checkEvidence } from "../checks/check-evidence.ts";
-import { doubtsOf, judgeAnswers } from "../checks/check-session.ts";
-import { type SendLoad, scheduleOf, type WantedLoad } from "../plan/plan.ts";
+import { checkResponses, findDoubts } from "../checks/check-session.ts";
+import { type LoadSpec, type SendLoad, toSchedule } from "../plan/plan.ts";
 import type { Output, RequestRecord } from "../protocol/k6-output.ts";
 import { toColumns } from "../run-file/requests.ts";
 import type { Load, Session } from "../run-file/schema.ts";
@@ -30,7 +30,7 @@ export interface SessionOptions extends GeneratorOptions {
   /** Sends the loads. Each resolves with its numbers, so that the next one can depend on them. */
   readonly drive: (send: SendLoad) => Promise<void>;
   /** Called with the number of answers of the load in progress. */
-  readonly onProgress: (done: number, wanted: WantedLoad) => void;
+  readonly onProgress: (done: number, wanted: LoadSpec) => void;
   /** Aborting stops the loads, deletes the data, and throws `RunStoppedError`. */
   readonly signal: AbortSignal;
 }
@@ -39,7 +39,7 @@ export interface FinishedSession {
   readonly session: Session;
   /** Descriptions of wrong answers, and warnings of k6. */
   readonly notes: readonly string[];
-  readonly pages: readonly Page[];
+  readonly pages: readonly TimelinePage[];
 }
 
 /** @throws LoadFailedError, RunStoppedError */
@@ -81,9 +81,9 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
   const verified = await runK6(options, task, { signal }).catch(failed);
   throwIfStopped(signal);
   const asides = [...setUp.asides, ...(verified?.asides ?? [])];
-  const history = judgeHistory({ records, asides }, journey.meta, repeat);
+  const history = checkConsistency({ records, asides }, journey.meta, repeat);
   const stored = verified?.findings ?? [];
-  const { failures, unjudged } = judgeAnswers({
+  const { failures, unjudged } = checkResponses({
     records,
     loads,
     findings: stored,
@@ -91,7 +91,7 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
     operations: journey.meta.operations,
   });
   const findings = [...stored, ...history.findings];
-  const doubts = doubtsOf({ loads, findings, resources, gaps, isComplete: verified !== null });
+  const doubts = findDoubts({ loads, findings, resources, gaps, isComplete: verified !== null });
   const coverage = checkEvidence(journey.meta.evidence, {
     records,
     loads,
@@ -129,7 +129,7 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   const send: SendLoad = async (wanted) => {
     throwIfStopped(signal);
     onProgress(0, wanted);
-    const task = { kind: "load", obtained, load: scheduleOf(wanted, first, target.kind) } as const;
+    const task = { kind: "load", obtained, load: toSchedule(wanted, first, target.kind) } as const;
     const onLines = (count: number) => onProgress(count, wanted);
     const output = await runK6(options, task, { signal, onStart, onLines });
     first += wanted.requests;
@@ -159,14 +159,14 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
 }
 
 /** Other loads end with their time. */
-function gapsOf({ kind, callers, requests }: WantedLoad, sent: number): string[] {
+function gapsOf({ kind, callers, requests }: LoadSpec, sent: number): string[] {
   if (sent >= requests || (kind !== "response" && kind !== "steady")) return [];
   const load = kind === "steady" ? "a constant rate" : callersText(callers);
   return [`only ${sent} of ${requests} requests were sent in time (${load})`];
 }
 
 /** Its `startMs` is the start of its first request, since 1970. */
-function loadOf(wanted: WantedLoad, records: readonly RequestRecord[]): Load {
+function loadOf(wanted: LoadSpec, records: readonly RequestRecord[]): Load {
   const { kind, callers, tiers = [], perSecond = null, part = null, forMs = null } = wanted;
   const startMs = records.reduce((first, one) => Math.min(first, one.startMs), Date.now());
   const ended = records.map((one) => ({ ...one, endMs: one.startMs + one.elapsedMs - startMs }));

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Progress, progressLine } from "../../local/command/progress-line.ts";
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
-import { disturbedPart } from "../checks/check-session.ts";
-import { drive, type PlannedSession, type WantedLoad } from "../plan/plan.ts";
+import { otherProgramsCpuShare } from "../checks/check-session.ts";
+import { type LoadSpec, type PlannedSession, sendLoads } from "../plan/plan.ts";
 import { needsMeasuring } from "../plan/resume.ts";
 import { TIERS } from "../protocol/tiers.ts";
 import type { Journal } from "../run-file/journal.ts";
@@ -129,7 +129,7 @@ export async function undisturbed(
   for (let again = 0; ; again += 1) {
     const session = await attempt();
     if (session === null || session.failures.length > 0 || again >= timesMax) return session;
-    if (disturbedPart(session) <= OTHERS_MAX) return session;
+    if (otherProgramsCpuShare(session) <= OTHERS_MAX) return session;
     say("    Measuring it again.");
   }
 }
@@ -160,7 +160,7 @@ async function measureOnce(
     ...context,
     journey: planned.journey,
     repeat: planned.repeat,
-    drive: (send) => drive(send, planned),
+    drive: (send) => sendLoads(send, planned),
     isFreshProcess: target.restartWorker !== null,
     onProgress: (done, wanted) => progress.show(progressText(done, wanted)),
     signal,
@@ -173,7 +173,7 @@ async function measureOnce(
   return session;
 }
 
-function progressText(done: number, { kind, callers, requests, perSecond }: WantedLoad): string {
+function progressText(done: number, { kind, callers, requests, perSecond }: LoadSpec): string {
   return {
     "warm-up": "warming up",
     response: `${whole(done)} of ${whole(requests)} requests, one caller`,

@@ -3,7 +3,7 @@
  * Synthetic runs with random numbers, for tests of everything that is computed from a run. They are not measurements.
  */
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
-import { judgeRun } from "../checks/check-session.ts";
+import { validateRun } from "../checks/check-session.ts";
 import { hash32, randomStream } from "../protocol/random.ts";
 import { TIERS, type TierId } from "../protocol/tiers.ts";
 import { type Load, RUN_FORMAT, RUN_VERSION, type Run, type Session } from "../run-file/schema.ts";
@@ -83,7 +83,7 @@ export function syntheticRun(plan: SyntheticPlan = {}): Run {
         measuredAt: "2026-01-01T00:00:00.000Z",
         commit: null,
       })),
-    verdict: judgeRun(sessions),
+    verdict: validateRun(sessions),
   };
 }
 

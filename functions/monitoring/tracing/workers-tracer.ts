@@ -60,7 +60,7 @@ export function workersTracer(tracing: Tracing): Tracer {
         const counted = new SpanTrips(name === DELIVERY ? NO_TRIPS : undefined);
         const endChild = open.get(parent)?.startChild();
         open.set(span, counted);
-        pending = started(work);
+        pending = startWork(work);
         const result = await pending.then(
           (value) => describeResult(name, value),
           (error) => describeError(name, error),
@@ -90,7 +90,7 @@ function activeSpan(tracing: Tracing): Span | undefined {
 }
 
 /** Turns a synchronous error into a rejection, without the extra microtasks of an async function. */
-function started<Result>(work: () => Promise<Result>): Promise<Result> {
+function startWork<Result>(work: () => Promise<Result>): Promise<Result> {
   try {
     return work();
   } catch (error) {

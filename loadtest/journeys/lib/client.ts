@@ -17,12 +17,12 @@ const BATCH_SIZE = 20;
 const RETRIES_MAX = 6;
 const RETRY_PAUSE_S = 0.5;
 /** The longest deadline that the service accepts. */
-const PATIENT_DEADLINE_MS = "10000";
+const MAX_DEADLINE_MS = "10000";
 
 /** No response, rate limited, unavailable and timed out. These statuses reveal nothing about the stored data. */
 const BUSY_STATUSES: readonly number[] = [0, 429, 503, 504];
 
-export interface Reply {
+export interface HttpResponse {
   readonly status: number;
   readonly text: string;
   /** k6's error code for a failed request (1000 and up), or 0. */
@@ -36,13 +36,13 @@ export interface Reply {
 
 export interface Client {
   /** Sends one request, without retries. All measured requests use this method. */
-  send(call: Call): Reply;
+  send(call: Call): HttpResponse;
   /**
    * Sends all calls, at most `BATCH_SIZE` at a time, and returns the responses in the same order. Intended for setup
    * and verification, which are not measured. Calls are retried while the service is busy, so writes must be
    * idempotent.
    */
-  sendAll(calls: readonly Call[]): Reply[];
+  sendAll(calls: readonly Call[]): HttpResponse[];
 }
 
 export function client(baseUrl: string, apiKey: string): Client {
@@ -51,34 +51,37 @@ export function client(baseUrl: string, apiKey: string): Client {
       const { method, url, body, params } = request(baseUrl, apiKey, call);
       return reply(http.request(method, url, body, params));
     },
-    sendAll: (calls) => patiently(calls, (part) => batch(baseUrl, apiKey, part)),
+    sendAll: (calls) => sendWithRetries(calls, (part) => batch(baseUrl, apiKey, part)),
   };
 }
 
-function patiently(calls: readonly Call[], send: (calls: readonly Call[]) => Reply[]): Reply[] {
+function sendWithRetries(
+  calls: readonly Call[],
+  send: (calls: readonly Call[]) => HttpResponse[],
+): HttpResponse[] {
   const replies = send(calls);
   for (let retry = 1; retry <= RETRIES_MAX; retry += 1) {
-    const places = [...replies.keys()].filter((place) => isBusy(replies[place]));
-    if (places.length === 0) break;
+    const busyIndexes = [...replies.keys()].filter((index) => isBusy(replies[index]));
+    if (busyIndexes.length === 0) break;
     sleep(RETRY_PAUSE_S * retry);
-    const again = send(places.flatMap((place) => calls[place] ?? []));
-    for (const [at, place] of places.entries()) {
-      const answer = again[at];
-      if (answer) replies[place] = answer;
+    const retried = send(busyIndexes.flatMap((index) => calls[index] ?? []));
+    for (const [at, index] of busyIndexes.entries()) {
+      const answer = retried[at];
+      if (answer) replies[index] = answer;
     }
   }
   return replies;
 }
 
-const isBusy = (reply: Reply | undefined): boolean =>
+const isBusy = (reply: HttpResponse | undefined): boolean =>
   reply !== undefined && BUSY_STATUSES.includes(reply.status);
 
-function batch(baseUrl: string, apiKey: string, calls: readonly Call[]): Reply[] {
-  const replies: Reply[] = [];
+function batch(baseUrl: string, apiKey: string, calls: readonly Call[]): HttpResponse[] {
+  const replies: HttpResponse[] = [];
   for (let from = 0; from < calls.length; from += BATCH_SIZE) {
     const requests = calls.slice(from, from + BATCH_SIZE).map((call) => {
       const prepared = request(baseUrl, apiKey, call);
-      const headers = { ...prepared.params.headers, "Kv-Deadline-Ms": PATIENT_DEADLINE_MS };
+      const headers = { ...prepared.params.headers, "Kv-Deadline-Ms": MAX_DEADLINE_MS };
       return { ...prepared, params: { ...prepared.params, headers } };
     });
     for (const answer of Object.values(http.batch(requests))) replies.push(reply(answer));
@@ -90,7 +93,7 @@ function request(baseUrl: string, apiKey: string, call: Call) {
   const headers: Record<string, string> =
     call.cookie === undefined
       ? { Authorization: `Bearer ${apiKey}` }
-      : { Cookie: call.cookie, Origin: originOf(baseUrl) };
+      : { Cookie: call.cookie, Origin: parseOrigin(baseUrl) };
   Object.assign(headers, call.headers);
   if (call.body !== undefined) headers["Content-Type"] = "application/json";
   if (call.idempotencyKey !== undefined) headers["Idempotency-Key"] = call.idempotencyKey;
@@ -105,11 +108,11 @@ function request(baseUrl: string, apiKey: string, call: Call) {
   };
 }
 
-function originOf(url: string): string {
+function parseOrigin(url: string): string {
   return /^[a-z]+:\/\/[^/]+/.exec(url)?.[0] ?? url;
 }
 
-function reply(response: RefinedResponse<"text">): Reply {
+function reply(response: RefinedResponse<"text">): HttpResponse {
   return {
     status: response.status,
     text: typeof response.body === "string" ? response.body : "",

@@ -5,37 +5,37 @@
  */
 import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/k6-output.ts";
 import { SETUP_FAILED } from "../../protocol/setup-failure.ts";
-import type { Reply } from "./client.ts";
+import type { HttpResponse } from "./client.ts";
 
 export type Fields = Record<string, unknown>;
 
-export interface Judged {
+export interface ResponseCheck {
   readonly wrong: string | null;
   readonly history?: readonly Observation[];
   readonly event?: string | undefined;
 }
 
 /** Checks that the status is expected and the body is a JSON object, then passes the body to `checkBody`. */
-export function judged(
-  reply: Reply,
+export function checkResponse(
+  reply: HttpResponse,
   expected: readonly number[],
-  judge: (body: Fields) => Judged,
-): Judged & { readonly reply: Reply } {
+  checkBody: (body: Fields) => ResponseCheck,
+): ResponseCheck & { readonly reply: HttpResponse } {
   const wrong = wrongStatus(reply, expected);
   if (wrong !== null) return { reply, wrong };
   const body = reply.json();
   if (!isObject(body)) return { reply, wrong: "not_json: the body is not a JSON object" };
-  return { reply, ...judge(body) };
+  return { reply, ...checkBody(body) };
 }
 
 /** The fields of a JSON response, or none if it is not an object. */
-export function bodyFields(reply: Reply | undefined): Fields {
+export function bodyFields(reply: HttpResponse | undefined): Fields {
   const body = reply?.json();
   return isObject(body) ? body : {};
 }
 
 /** Returns the objects in the array `field` of the response body, or an empty array if there is no such field. */
-export function listIn(reply: Reply | undefined, field: string): Fields[] {
+export function listIn(reply: HttpResponse | undefined, field: string): Fields[] {
   const list = bodyFields(reply)[field];
   return Array.isArray(list) ? list.filter(isObject) : [];
 }
@@ -60,7 +60,7 @@ export const range = (count: number): number[] => Array.from({ length: count }, 
  * Returns a failure message if the status is unexpected. The message starts with the service's error code
  * (`problem+json`), if there is one.
  */
-export function wrongStatus(reply: Reply, expected: readonly number[]): string | null {
+export function wrongStatus(reply: HttpResponse, expected: readonly number[]): string | null {
   if (expected.includes(reply.status)) return null;
   if (reply.status === 0) return `no_reply: ${reply.errorCode}`;
   const problem = reply.json();
@@ -72,7 +72,11 @@ export const isObject = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Throws unless the response has one of the expected statuses. Intended for `setup`. */
-export function require(reply: Reply | undefined, expected: readonly number[], what: string): void {
+export function require(
+  reply: HttpResponse | undefined,
+  expected: readonly number[],
+  what: string,
+): void {
   if (reply === undefined) throw new Error(`${SETUP_FAILED} at ${what}: no request was sent.`);
   const wrong = wrongStatus(reply, expected);
   if (wrong !== null)

@@ -28,7 +28,7 @@ import {
   requestLine,
 } from "../../protocol/k6-output.ts";
 import { firstIndexes, type Schedule, sendShare } from "../../protocol/tasks.ts";
-import { type Client, client, type Reply } from "./client.ts";
+import { type Client, client, type HttpResponse } from "./client.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
 export interface Run {
@@ -45,7 +45,7 @@ export interface FinishedRun extends Run {
 export interface Outcome {
   /** Index of the operation in `meta.operations`. */
   readonly operation: number;
-  readonly reply: Reply;
+  readonly reply: HttpResponse;
   /** What is wrong with the response, as `code: detail`, or `null` if it is correct. */
   readonly wrong: string | null;
   readonly history?: readonly Observation[];
@@ -91,7 +91,7 @@ const TEARDOWN_TIMEOUT = "300s";
 const LOADS_DURATION_MAX = "6h";
 
 /** The result of the setup, which k6 passes to every virtual user. */
-export interface Started {
+export interface SetupResult {
   readonly run: Run;
   readonly obtained: readonly string[];
 }
@@ -100,20 +100,20 @@ export function defineJourney(journey: Journey) {
   const settings = readSettings();
   const { task } = settings;
   const service = client(settings.url, settings.key);
-  const say = task === null ? () => {} : (line: string) => console.log(line);
+  const print = task === null ? () => {} : (line: string) => console.log(line);
   let described = 0;
 
-  const send = (index: number, plannedMs: number | null, { run, obtained }: Started) => {
+  const send = (index: number, plannedMs: number | null, { run, obtained }: SetupResult) => {
     const startMs = Date.now();
     const outcome = attempt(() => journey.request(service, run, index, obtained));
-    if (task !== null) say(requestLine(record(outcome, { index, startMs, plannedMs })));
+    if (task !== null) print(requestLine(record(outcome, { index, startMs, plannedMs })));
     else check(null, { "every response is correct": () => outcome.wrong === null });
     if (outcome.wrong === null || described >= DESCRIBED_MAX) return;
     described += 1;
     console.warn(`request ${index}: ${outcome.wrong}`);
   };
 
-  const sendLoad = (load: Schedule, started: Started) => {
+  const sendLoad = (load: Schedule, started: SetupResult) => {
     // Opens the connection before the load begins.
     if (load.leadMs > 0) service.send({ method: "GET", path: "/health/live" });
     sendShare(load, {
@@ -128,20 +128,20 @@ export function defineJourney(journey: Journey) {
 
   return {
     options: options(settings),
-    setup(): Started {
+    setup(): SetupResult {
       const run = { id: settings.runId, seed: settings.seed };
       if (task !== null && task.kind !== "setup") return { run, obtained: task.obtained };
       const written = journey.setup(service, run);
-      say(asideLine(Date.now(), written));
+      print(asideLine(Date.now(), written));
       const obtained = journey.obtain?.(service, run) ?? [];
-      say(obtainedLine(obtained));
+      print(obtainedLine(obtained));
       return { run, obtained };
     },
-    run(started: Started) {
+    run(started: SetupResult) {
       if (task === null) send(exec.scenario.iterationInTest, null, started);
       else if (task.kind === "load") sendLoad(task.load, started);
     },
-    teardown({ run, obtained }: Started) {
+    teardown({ run, obtained }: SetupResult) {
       if (task === null || task.kind === "verify") {
         const indexes = task?.indexes ?? firstIndexes(settings.requests);
         const startMs = Date.now();
@@ -151,8 +151,8 @@ export function defineJourney(journey: Journey) {
           counts = {},
         } = journey.verify(service, { ...run, indexes }, obtained);
         for (const finding of findings) report(finding, task === null);
-        say(asideLine(startMs, final));
-        say(countsLine(counts));
+        print(asideLine(startMs, final));
+        print(countsLine(counts));
       }
       if (task === null || task.kind === "clean-up") journey.cleanUp(service, run, obtained);
     },
@@ -160,9 +160,9 @@ export function defineJourney(journey: Journey) {
 }
 
 /** Prints a finding as a readable sentence, or as a line for the lab to parse. */
-function report(finding: Finding, isForPeople: boolean): void {
+function report(finding: Finding, isStandalone: boolean): void {
   const { name, checked, violations } = finding;
-  if (!isForPeople) console.log(findingLine(finding));
+  if (!isStandalone) console.log(findingLine(finding));
   else if (violations.length === 0) console.log(`holds: ${name} (checked: ${checked})`);
   else console.warn(`check failed: ${name}: ${violations.join("; ")}`);
 }
@@ -173,12 +173,16 @@ function report(finding: Finding, isForPeople: boolean): void {
  * they drop requests when no user is free.
  */
 function options({ task, callers, requests }: Settings): Options {
-  const alone = { executor: "shared-iterations", vus: callers, iterations: requests } as const;
+  const standalone = { executor: "shared-iterations", vus: callers, iterations: requests } as const;
   const vus = task?.kind === "load" ? task.load.callers : 1;
   const shares = { executor: "per-vu-iterations", vus, iterations: 1 } as const;
   return {
     scenarios: {
-      load: { ...(task === null ? alone : shares), maxDuration: LOADS_DURATION_MAX, exec: "run" },
+      load: {
+        ...(task === null ? standalone : shares),
+        maxDuration: LOADS_DURATION_MAX,
+        exec: "run",
+      },
     },
     setupTimeout: SETUP_TIMEOUT,
     teardownTimeout: TEARDOWN_TIMEOUT,
@@ -196,7 +200,7 @@ function attempt(request: () => Outcome): Outcome {
   try {
     return request();
   } catch (error) {
-    const reply: Reply = {
+    const reply: HttpResponse = {
       status: 0,
       text: "",
       errorCode: 0,
@@ -235,7 +239,7 @@ function record(outcome: Outcome, { index, startMs, plannedMs }: RequestTiming) 
 }
 
 /** Returns the code by which the report groups a network error, a rejection or a wrong response. */
-function errorCode(reply: Reply, wrong: string): string {
+function errorCode(reply: HttpResponse, wrong: string): string {
   if (reply.errorCode >= 1_000 && reply.status === 0) return `k6_${reply.errorCode}`;
   const code = /^[a-z0-9_]+/.exec(wrong);
   return code ? code[0] : "wrong_answer";

@@ -10,8 +10,8 @@ import type { Finding, Observation } from "../../protocol/k6-output.ts";
 import { unit } from "../../protocol/random.ts";
 import { pick, zipf } from "../../protocol/zipf.ts";
 import { isValue, valueFor } from "../models/values.ts";
-import type { Client, Reply } from "./client.ts";
-import { finding, type Judged, range, require, wrongStatus } from "./expect.ts";
+import type { Client, HttpResponse } from "./client.ts";
+import { finding, type ResponseCheck, range, require, wrongStatus } from "./expect.ts";
 import type { Outcome, Run } from "./journey.ts";
 
 /** The `meta` fields shared by the patterns with linearizable keys. */
@@ -35,11 +35,14 @@ interface RegisterOptions {
   readonly calls: (name: string, run: Run) => ValueCalls;
   readonly keys?: number;
   /** Names the evidence that a successful request counts toward. */
-  readonly event?: (kind: "read" | "write", reply: Reply) => string | undefined;
+  readonly event?: (kind: "read" | "write", reply: HttpResponse) => string | undefined;
 }
 
 /** Counts the reads and writes for which the Worker sent several store requests, as replication requires. */
-export const replicationEvent = (kind: "read" | "write", reply: Reply): string | undefined =>
+export const replicationEvent = (
+  kind: "read" | "write",
+  reply: HttpResponse,
+): string | undefined =>
   Number(/requests=(\d+)/.exec(reply.header("Kv-Cost") ?? "")?.[1]) > 1
     ? `replicated-${kind}`
     : undefined;
@@ -56,11 +59,11 @@ export function registerJourney(
     ...calls(run, key).put(valueFor(run.seed, key, write)),
     idempotencyKey: `${keyName(run, key)}-${write}`,
   });
-  const judge = judgeOf(meta);
+  const checker = createChecker(meta);
   const readAll = (service: Client, run: Run) => {
     const reads = service
       .sendAll(range(keys).map((key) => calls(run, key).get()))
-      .map((reply, key) => judge.read(run, key, reply));
+      .map((reply, key) => checker.read(run, key, reply));
     return {
       violations: reads.flatMap(({ wrong }, key) => (wrong ? `key ${key}: ${wrong}` : [])),
       final: reads.flatMap(({ history }) => history ?? []),
@@ -72,16 +75,16 @@ export function registerJourney(
     const write = index + 1;
     const reply = service.send(kind === "read" ? calls(run, key).get() : put(run, key, write));
     const sent = { operation: kind === "read" ? READ : WRITE, reply, event: event?.(kind, reply) };
-    if (kind === "read") return { ...sent, ...judge.read(run, key, reply) };
+    if (kind === "read") return { ...sent, ...checker.read(run, key, reply) };
     const wrong = wrongStatus(reply, [200]);
-    return { ...sent, ...(wrong ? { wrong } : judge.seen("write", reply, { key, write })) };
+    return { ...sent, ...(wrong ? { wrong } : checker.seen("write", reply, { key, write })) };
   };
   return {
     meta,
     setup: (service: Client, run: Run) =>
       service.sendAll(range(keys).map((key) => put(run, key, 0))).flatMap((reply, key) => {
         require(reply, [200, 201], `writing key ${key}`);
-        return judge.seen("write", reply, { key, write: 0 }).history ?? [];
+        return checker.seen("write", reply, { key, write: 0 }).history ?? [];
       }),
     send,
     request(service: Client, run: Run, index: number) {
@@ -93,29 +96,29 @@ export function registerJourney(
       const { violations, final } = readAll(service, run);
       const whole = finding("every key exists and holds a value of this load", keys, violations);
       const unused = range(ABSENT).map((place) => calls(run, keys + place));
-      return { findings: [whole, comesAndGoes(service, unused)], final };
+      return { findings: [whole, checkCreateAndDelete(service, unused)], final };
     },
     cleanUp: (service: Client, run: Run) =>
       service.sendAll(range(keys).map((key) => calls(run, key).delete())),
   };
 }
 
-function judgeOf({ judgedBy }: JourneyMeta) {
+function createChecker({ judgedBy }: JourneyMeta) {
   /**
    * Records an observation, whose token identifies the write. Weak ETags are accepted, because a proxy that compresses
    * responses may weaken a strong `ETag`.
    */
   const seen = (
     kind: Observation["kind"],
-    reply: Reply,
+    reply: HttpResponse,
     { key, write }: { readonly key: number; readonly write: number },
-  ): Judged => {
+  ): ResponseCheck => {
     const version =
       judgedBy === "tokens" ? 0 : Number(/^(?:W\/)?"(\d+)"$/.exec(reply.header("Etag") ?? "")?.[1]);
     if (Number.isNaN(version)) return { wrong: "bad_version: the ETag has no version" };
     return { wrong: null, history: [{ kind, key: String(key), version, token: write + 1 }] };
   };
-  const read = (run: Run, key: number, reply: Reply): Judged => {
+  const read = (run: Run, key: number, reply: HttpResponse): ResponseCheck => {
     const wrong = wrongStatus(reply, [200]);
     if (wrong !== null) return { wrong };
     const value = reply.json();
@@ -129,14 +132,14 @@ function judgeOf({ judgedBy }: JourneyMeta) {
  * Reads keys that do not exist, twice, because a cache also stores misses. Then creates, reads and deletes them, and
  * reads them again.
  */
-function comesAndGoes(service: Client, keys: readonly ValueCalls[]): Finding {
+function checkCreateAndDelete(service: Client, keys: readonly ValueCalls[]): Finding {
   const all = (calls: readonly Call[], status: number, what: string) =>
     service.sendAll(calls).flatMap((reply) => {
       const wrong = wrongStatus(reply, [status]);
       return wrong === null ? [] : [`a new key ${what}: ${wrong}`];
     });
   const reads = keys.map((key) => key.get());
-  const writes = keys.map((key) => key.put(0)).map(once);
+  const writes = keys.map((key) => key.put(0)).map(withIdempotencyKey);
   const deletes = keys.map((key) => key.delete());
   return finding("a key exists after its first write and not after its deletion", keys.length, [
     ...all(reads, 404, "before it was written"),
@@ -149,4 +152,7 @@ function comesAndGoes(service: Client, keys: readonly ValueCalls[]): Finding {
 }
 
 /** Derives the idempotency key from the key's name, so that a retry gets the original response. */
-const once = (call: Call): Call => ({ ...call, idempotencyKey: call.path.replace(/.*\//, "") });
+const withIdempotencyKey = (call: Call): Call => ({
+  ...call,
+  idempotencyKey: call.path.replace(/.*\//, ""),
+});

@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
-import { finalUse, KEYS, LIMIT, step } from "./limits.ts";
+import { finalUsage, KEYS, LIMIT, step } from "./limits.ts";
 
 const SHARES = [0.5, 0.2, 0.1, 0.2];
 const LOOK = 3;
 const REQUESTS = 10_000;
 
 describe("the expected result of the rate-limiting journey", () => {
-  const use = finalUse(1, firstIndexes(REQUESTS), SHARES);
+  const use = finalUsage(1, firstIndexes(REQUESTS), SHARES);
 
   it("counts every check of the run up to the limit, but no read", ({ expect }) => {
     const asked = new Map<string, number>();

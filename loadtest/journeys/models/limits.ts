@@ -18,7 +18,7 @@ export type CheckKind = keyof typeof KEYS;
 /** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, key: 2, looked: 3 } as const;
 
-const keyOf = { check: zipf(KEYS.check), joint: zipf(KEYS.joint), fixed: zipf(KEYS.fixed) };
+const drawKey = { check: zipf(KEYS.check), joint: zipf(KEYS.joint), fixed: zipf(KEYS.fixed) };
 
 const KINDS: readonly CheckKind[] = ["check", "joint", "fixed"];
 
@@ -33,13 +33,13 @@ export interface Step {
 /** Returns request number `index` of a run with this seed. */
 export function step(seed: number, index: number, shares: readonly number[]): Step {
   const operation = pick(shares, unit(seed, index, SALT.operation));
-  const looked = KINDS[Math.floor(unit(seed, index, SALT.looked) * KINDS.length)] ?? "check";
-  const kind = KINDS[operation] ?? looked;
-  return { operation, kind, key: keyOf[kind](unit(seed, index, SALT.key)) };
+  const readKind = KINDS[Math.floor(unit(seed, index, SALT.looked) * KINDS.length)] ?? "check";
+  const kind = KINDS[operation] ?? readKind;
+  return { operation, kind, key: drawKey[kind](unit(seed, index, SALT.key)) };
 }
 
 /** Returns each caller's expected usage after these requests. */
-export function finalUse(
+export function finalUsage(
   seed: number,
   indexes: readonly number[],
   shares: readonly number[],

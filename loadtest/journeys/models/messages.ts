@@ -12,7 +12,7 @@ const KEYS = 200;
 /** Salts that make the random choices of one request independent of each other. */
 const SALT = { operation: 1, key: 2 } as const;
 
-const keyOf = zipf(KEYS);
+const drawKey = zipf(KEYS);
 
 export interface Step {
   /** Index of the operation in `shares`. */
@@ -23,7 +23,7 @@ export interface Step {
 /** Returns request number `index` of a run with this seed. */
 export function step(seed: number, index: number, shares: readonly number[]): Step {
   const operation = pick(shares, unit(seed, index, SALT.operation));
-  return { operation, key: `key-${keyOf(unit(seed, index, SALT.key))}` };
+  return { operation, key: `key-${drawKey(unit(seed, index, SALT.key))}` };
 }
 
 export interface Message {
@@ -55,19 +55,19 @@ export function messageViolations(
 ): string[] {
   const found: string[] = [];
   const times = new Map<number, number>();
-  const lastOf = new Map<string, Message>();
+  const lastByKey = new Map<string, Message>();
   for (const message of messages) {
     const { index, key } = message;
     times.set(index, (times.get(index) ?? 0) + 1);
-    const wanted = step(seed, index, shares);
-    if (wanted.operation !== produced)
+    const planned = step(seed, index, shares);
+    if (planned.operation !== produced)
       found.push(`there is a message of request ${index}, which produced none`);
-    else if (wanted.key !== key)
-      found.push(`${message.id} has the key ${key} instead of ${wanted.key}`);
-    const last = lastOf.get(key ?? "");
+    else if (planned.key !== key)
+      found.push(`${message.id} has the key ${key} instead of ${planned.key}`);
+    const last = lastByKey.get(key ?? "");
     if (last && last.partition !== message.partition) found.push(`${key} is on two partitions`);
-    if (last && isBehind(last.id, message.id)) found.push(`${message.id} came after ${last.id}`);
-    lastOf.set(key ?? "", message);
+    if (last && isAfter(last.id, message.id)) found.push(`${message.id} came after ${last.id}`);
+    lastByKey.set(key ?? "", message);
   }
   for (const index of indexes) {
     if (step(seed, index, shares).operation !== produced) continue;
@@ -79,7 +79,7 @@ export function messageViolations(
 }
 
 /** Whether `id` comes after `other`. IDs have the form `<ms>-<sequence>-<partition>`. */
-export function isBehind(id: string, other: string): boolean {
+export function isAfter(id: string, other: string): boolean {
   const [ms = 0, sequence = 0] = id.split("-").map(Number);
   const [otherMs = 0, otherSequence = 0] = other.split("-").map(Number);
   return ms > otherMs || (ms === otherMs && sequence > otherSequence);

@@ -2,20 +2,20 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
 import {
+  type BoardEntry,
   boardViolations,
-  disorder,
-  type Entry,
   finalScores,
+  findOrderViolation,
   MEMBERS,
   memberName,
-  memberOf,
+  parseMemberIndex,
   step,
 } from "./rankings.ts";
 
 const SHARES = [0.5, 0.25, 0.15, 0.1];
 
 /** The board that must be left, sorted by the dumbest means. */
-function sortedBoard(scores: readonly number[]): Entry[] {
+function sortedBoard(scores: readonly number[]): BoardEntry[] {
   return scores
     .map((score, member) => ({ member: memberName(member), score }))
     .sort((a, b) => b.score - a.score || (a.member < b.member ? -1 : 1))
@@ -24,7 +24,7 @@ function sortedBoard(scores: readonly number[]): Entry[] {
 
 const { best, sum } = finalScores(1, firstIndexes(5_000), SHARES, 0);
 const right = sortedBoard(best);
-const violations = (entries: readonly Entry[]) =>
+const violations = (entries: readonly BoardEntry[]) =>
   boardViolations({ scores: best, entries, tiesByName: true });
 
 describe("the expected result of the leaderboard journey", () => {
@@ -53,7 +53,7 @@ describe("the expected result of the leaderboard journey", () => {
   it("names members uniquely and reads the names back", ({ expect }) => {
     const names = Array.from({ length: MEMBERS }, (_, member) => memberName(member));
     expect(new Set(names).size).toBe(MEMBERS);
-    expect(names.map(memberOf)).toEqual(names.map((_, member) => member));
+    expect(names.map(parseMemberIndex)).toEqual(names.map((_, member) => member));
   });
 
   it("accepts the right board", ({ expect }) => {
@@ -63,7 +63,7 @@ describe("the expected result of the leaderboard journey", () => {
   it("finds a lost submit, one counted twice, a missing member and a member listed twice", ({
     expect,
   }) => {
-    const changed = (change: (entry: Entry) => Entry) =>
+    const changed = (change: (entry: BoardEntry) => BoardEntry) =>
       right.map((entry) => (entry.rank === 500 ? change(entry) : entry));
     expect(
       violations(changed((entry) => ({ ...entry, score: entry.score - 1 }))).length,
@@ -95,7 +95,7 @@ describe("the expected result of the leaderboard journey", () => {
 
   it("finds any wrong rank and any rising score on a page", ({ expect }) => {
     const page = right.slice(10, 21);
-    expect(disorder(page, 11)).toBeNull();
+    expect(findOrderViolation(page, 11)).toBeNull();
     fc.assert(
       fc.property(fc.nat({ max: 10 }), fc.constantFrom("rank", "score"), (at, field) => {
         const entry = page[at];
@@ -104,7 +104,7 @@ describe("the expected result of the leaderboard journey", () => {
           ...entry,
           [field]: field === "rank" ? entry.rank + 1 : 10_000,
         });
-        expect(disorder(broken, 11) !== null).toBe(field === "rank" || at > 0);
+        expect(findOrderViolation(broken, 11) !== null).toBe(field === "rank" || at > 0);
       }),
     );
   });

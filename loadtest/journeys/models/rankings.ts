@@ -49,7 +49,8 @@ export function step(seed: number, index: number, shares: readonly number[]): St
 export const memberName = (member: number): string =>
   `m-${hash32(97, member).toString(36).padStart(7, "0")}-${member}`;
 
-export const memberOf = (name: string): number => Number(name.slice(name.lastIndexOf("-") + 1));
+export const parseMemberIndex = (name: string): number =>
+  Number(name.slice(name.lastIndexOf("-") + 1));
 
 /** Returns the expected scores on both boards after these requests. Every member starts at 0. */
 export function finalScores(
@@ -69,7 +70,7 @@ export function finalScores(
   return { best, sum };
 }
 
-export interface Entry {
+export interface BoardEntry {
   readonly rank: number;
   readonly member: string;
   readonly score: number;
@@ -79,7 +80,10 @@ export interface Entry {
  * Describes the first wrong rank or out-of-order score on a page of a descending board. Returns `null` if there is
  * none.
  */
-export function disorder(entries: readonly Entry[], firstRank: number): string | null {
+export function findOrderViolation(
+  entries: readonly BoardEntry[],
+  firstRank: number,
+): string | null {
   let lowest = Number.POSITIVE_INFINITY;
   let rank = firstRank;
   for (const entry of entries) {
@@ -93,7 +97,7 @@ export function disorder(entries: readonly Entry[], firstRank: number): string |
 
 export interface BoardCheck {
   readonly scores: readonly number[];
-  readonly entries: readonly Entry[];
+  readonly entries: readonly BoardEntry[];
   /** Whether members with equal scores must be sorted by name. */
   readonly tiesByName: boolean;
 }
@@ -101,13 +105,13 @@ export interface BoardCheck {
 /** Returns one sentence for each difference between a whole board and the expected scores. */
 export function boardViolations({ scores, entries, tiesByName }: BoardCheck): string[] {
   const violations: string[] = [];
-  const broken = disorder(entries, 1);
+  const broken = findOrderViolation(entries, 1);
   if (broken !== null) violations.push(broken);
   const seen = new Set<string>();
   for (const { member, score } of entries) {
     if (seen.has(member)) violations.push(`${member} is listed twice`);
     seen.add(member);
-    const expected = scores[memberOf(member)];
+    const expected = scores[parseMemberIndex(member)];
     if (score !== expected) violations.push(`${member} has ${score} instead of ${expected}`);
   }
   const missing = scores.filter((_, member) => !seen.has(memberName(member))).length;
@@ -116,7 +120,7 @@ export function boardViolations({ scores, entries, tiesByName }: BoardCheck): st
   return violations;
 }
 
-function tieViolations(entries: readonly Entry[]): string[] {
+function tieViolations(entries: readonly BoardEntry[]): string[] {
   const violations: string[] = [];
   for (const [place, entry] of entries.entries()) {
     const before = entries[place - 1];

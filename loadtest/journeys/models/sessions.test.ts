@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { firstIndexes } from "../../protocol/tasks.ts";
-import { ARTICLES, FIELDS, left, SESSIONS, step } from "./sessions.ts";
+import { CART_ITEMS, expectedSessions, FIELDS, SESSIONS, step } from "./sessions.ts";
 
 const SHARES = [0.5, 0.3, 0.1, 0.05, 0.05];
 const [PATCH, ADD] = [1, 2];
@@ -8,7 +8,7 @@ const REQUESTS = 10_000;
 const RUN = { seed: 1, indexes: firstIndexes(REQUESTS) };
 
 describe("the expected result of the session journey", () => {
-  const { writers, carts, changes } = left(RUN, SHARES, { patch: PATCH, add: ADD });
+  const { writers, carts, changes } = expectedSessions(RUN, SHARES, { patch: PATCH, add: ADD });
 
   it("counts exactly the edits and additions of the run", ({ expect }) => {
     let [patches, adds] = [0, 0];
@@ -31,7 +31,7 @@ describe("the expected result of the session journey", () => {
     expect(changes).toHaveLength(SESSIONS);
     expect(changes.filter((times) => times > 0).length).toBeGreaterThan(0.9 * SESSIONS);
     expect(writers[0]).toHaveLength(FIELDS);
-    expect(carts[0]).toHaveLength(ARTICLES);
+    expect(carts[0]).toHaveLength(CART_ITEMS);
     const sizes = writers.flat().map((requests) => requests.size);
     expect(sizes.filter((size) => size > 1).length).toBeGreaterThan(0);
     expect(sizes.filter((size) => size === 1).length).toBeGreaterThan(REQUESTS / 5);

@@ -10,7 +10,7 @@ import { pick, zipf } from "../../protocol/zipf.ts";
 
 export const SESSIONS = 300;
 export const FIELDS = 100;
-export const ARTICLES = 5;
+export const CART_ITEMS = 5;
 
 const SALT = { operation: 1, session: 2, field: 3, article: 4 } as const;
 
@@ -30,11 +30,11 @@ export function step(seed: number, index: number, shares: readonly number[]): St
     operation: pick(shares, unit(seed, index, SALT.operation)),
     session: sessionRank(unit(seed, index, SALT.session)),
     field: Math.floor(unit(seed, index, SALT.field) * FIELDS),
-    article: Math.floor(unit(seed, index, SALT.article) * ARTICLES),
+    article: Math.floor(unit(seed, index, SALT.article) * CART_ITEMS),
   };
 }
 
-export interface Left {
+export interface ExpectedSessions {
   /**
    * The requests that wrote each field, indexed by session and field. The field must hold the index of one of these
    * requests.
@@ -47,13 +47,13 @@ export interface Left {
 }
 
 /** Returns the expected sessions after these requests. `patch` and `add` are indexes into `shares`. */
-export function left(
+export function expectedSessions(
   run: { readonly seed: number; readonly indexes: readonly number[] },
   shares: readonly number[],
   { patch, add }: { readonly patch: number; readonly add: number },
-): Left {
+): ExpectedSessions {
   const writers = grid(FIELDS, () => new Set<number>());
-  const carts = grid(ARTICLES, () => 0);
+  const carts = grid(CART_ITEMS, () => 0);
   const changes = Array.from({ length: SESSIONS }, () => 0);
   for (const index of run.indexes) {
     const { operation, session, field, article } = step(run.seed, index, shares);

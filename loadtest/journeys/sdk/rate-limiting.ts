@@ -6,7 +6,7 @@
 import { type Call, policyCalls, upstashCheck } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import type { Client } from "../lib/client.ts";
-import { finding, judged, require } from "../lib/expect.ts";
+import { checkResponse, finding, require } from "../lib/expect.ts";
 import { defineJourney, type Run } from "../lib/journey.ts";
 
 export const meta = {
@@ -33,25 +33,25 @@ const POLICY = {
 /** More than the limit, because the window slides while a distant deployment is verified. */
 const UNTIL_REJECTED_MAX = 250;
 
-const policyOf = (run: Run) => policyCalls(`lab-${run.id}-sliding`);
+const callsFor = (run: Run) => policyCalls(`lab-${run.id}-sliding`);
 
 function check(run: Run, operation: number, caller: string | number): Call {
   const key = `lab-${run.id}-${caller}`;
-  return operation === 0 ? policyOf(run).check({ key }) : upstashCheck(key);
+  return operation === 0 ? callsFor(run).check({ key }) : upstashCheck(key);
 }
 
 export const { options, setup, run, teardown } = defineJourney({
   meta,
   setup(service, run) {
     require(service.sendAll([check(run, 1, "setup")])[0], [200], "calling the SDK's route");
-    require(service.sendAll([policyOf(run).create(POLICY)])[0], [200, 201], "creating a policy");
+    require(service.sendAll([callsFor(run).create(POLICY)])[0], [200, 201], "creating a policy");
     return [];
   },
   request(service, run, index) {
     const operation = index % 2;
     // Each caller uses half of its limit with each limiter.
     const reply = service.send(check(run, operation, Math.floor(index / LIMIT)));
-    const outcome = judged(reply, [200], () => ({
+    const outcome = checkResponse(reply, [200], () => ({
       wrong:
         reply.header("Ratelimit") === null ? "wrong_answer: the header RateLimit is missing" : null,
     }));
@@ -67,7 +67,7 @@ export const { options, setup, run, teardown } = defineJourney({
     return { findings: [finding(meta.verifies, meta.operations.length, violations)], final: [] };
   },
   // The counters expire after two minutes.
-  cleanUp: (service, run) => void service.sendAll([policyOf(run).delete()]),
+  cleanUp: (service, run) => void service.sendAll([callsFor(run).delete()]),
 });
 
 function sendUntilRejected(service: Client, call: Call) {
