@@ -15,7 +15,7 @@ import type {
 /** Runs a step in one object. */
 export type Run = <Name extends StepName>(step: Name, call: CallOf<Name>) => Promise<ReplyOf<Name>>;
 
-/** Reads the policy from the object that has it, and runs the step only if the guess was right. */
+/** Reads the policy from the tenant's policies object, and runs the step only if the guess was right. */
 export async function runIfExpected<Name extends StepName>(
   { step, call, expected, counters }: GuessedStep<Name>,
   objects: { readonly policies: Run; readonly counts: Run },

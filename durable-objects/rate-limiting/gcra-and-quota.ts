@@ -1,8 +1,8 @@
 /**
  * @module
- * `gcra` and quotas, by the rules of gcra-state.lua, quota.lua, gcra-decision.lua, gcra.lua and settle-gcra.lua in
- * `functions/rate-limiting/redis/`. The reasoning is in those scripts. `test/stores/parity.redis.test.ts` of that
- * pattern checks that both give the same results.
+ * `gcra` and quotas, following the same rules as gcra-state.lua, quota.lua, gcra-decision.lua, gcra.lua and
+ * settle-gcra.lua in `functions/rate-limiting/redis/`. The reasoning is in those scripts.
+ * `test/stores/parity.redis.test.ts` of that pattern checks that both give the same results.
  */
 import {
   type CallOf,
@@ -15,35 +15,35 @@ import {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { effective, settleOnce, type Work } from "./idempotency.ts";
 
-/** How much longer than its period the level of a quota is kept. */
+/** How long a quota's level is retained after its period ends. */
 const QUOTA_MARGIN_MS = 3_600_000;
 
 interface Stored {
-  /** A unit raises it by `windowMs`, and each millisecond lowers it by `limit`. */
+  /** The usage. Each unit adds `windowMs`, and each millisecond drains `limit`. */
   level: number;
-  /** When it was so high. Of a quota: the number of the period. */
+  /** The time at which `level` was computed. For a quota, the number of the period. */
   readonly at: number;
-  /** When a check first saw the clock behind `at`, or 0. */
+  /** When a check first noticed that the clock had stepped back to before `at`, or 0. */
   readonly backMs: number;
   readonly rate: Rate;
-  /** The one that ends first is first. */
+  /** The active reservations, earliest expiry first. */
   holds: readonly { readonly id: number; readonly units: number; readonly untilMs: number }[];
 }
 
-/** A level at this moment. */
+/** A stored level, advanced to the current time. */
 interface CurrentLevel extends Stored {
   /** What one unit adds to `level`. A quota is stored in multiples of its window, and computed in units. */
   readonly unit: number;
   readonly rules: LevelRules;
   readonly nowMs: number;
-  /** Until it drains again. */
+  /** The time until the level resumes draining, if the clock has stepped back. */
   readonly behindMs: number;
-  /** Only of a quota: until its period ends. */
+  /** Quotas only. The time until the period ends. */
   readonly leftMs?: number;
   readonly newer: Rate | null;
-  /** It must be stored, also if nothing is charged. */
+  /** Whether the level must be written even if nothing is charged. */
   readonly isOutdated: boolean;
-  /** It had the hold that ends with this call. */
+  /** Whether the level had the hold that this call releases. */
   readonly wasHeld: boolean;
 }
 
@@ -54,7 +54,7 @@ export function judgeLevels(
   const judged = [];
   for (const { cost, ...rules } of checks) {
     let found = readLevel(work, rules, ends);
-    // Other objects are charging this check already, so it cannot begin again.
+    // Other objects are already charging this check, so it cannot be restarted. Apply the newer rate instead.
     if (found?.wasHeld && found.newer)
       found = readLevel(work, { ...rules, rate: found.newer }, ends);
     if (found === null) return { kind: "clock", storeNowMs: work.nowMs };
@@ -92,7 +92,7 @@ export function settleLevel(work: Work, call: CallOf<"settleLevel">): ReplyOf<"s
   });
 }
 
-/** Null when the present period is not among those of the call. */
+/** Returns null if the call's periods do not include the current one. */
 function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): CurrentLevel | null {
   const { revision, since = 0, limit, windowMs, burst } = rules.rate;
   const stored = rows.ofKey(rules.key).get<Stored>(rules.level);
@@ -155,7 +155,10 @@ function inPeriod(
   return { ...plain, level: at < current ? 0 : level, at: current, leftMs: endMs - nowMs };
 }
 
-/** Until a cost may pass: the earliest of now and the ends of the holds, each with the time that the level needs to drain. */
+/**
+ * Returns the time until `cost` can be allowed. It considers the current time and the expiry of each hold, allows for
+ * the time that the level needs to drain, and picks the earliest.
+ */
 function waitMsOf(found: CurrentLevel, cost: number, isHold: boolean): number {
   const { level, unit, holds, nowMs, leftMs, behindMs } = found;
   const { limit, burst } = found.rate;

@@ -10,14 +10,14 @@ import type {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Rows } from "./rows.ts";
 
-/** One step in the object. */
+/** The context of one step. */
 export interface Work {
   readonly rows: Rows;
-  /** By the clock of the object. */
+  /** The current time by the Durable Object's clock. */
   readonly nowMs: number;
 }
 
-/** Does a write, unless it was done before or comes too late. A repeat gets the first answer. */
+/** Performs a write, unless it was already applied or has expired. A retry gets the first result. */
 export function idempotent<Reply>(work: Work, call: Once, write: () => Reply): Reply | Expired {
   const row = work.rows.named(call.operation);
   const known = row.get<Reply>("answer");
@@ -28,7 +28,10 @@ export function idempotent<Reply>(work: Work, call: Once, write: () => Reply): R
   return reply;
 }
 
-/** As settle.lua. The same idempotency key with another `key` may be in another object, so it is another operation everywhere. */
+/**
+ * The counterpart of settle.lua. Reusing an idempotency key with another `key` may reach another object, so it always
+ * counts as a separate operation.
+ */
 export function settleOnce<State>(
   work: Work,
   call: Settle,
@@ -44,7 +47,10 @@ export function settleOnce<State>(
   return { kind, units, facts, isReplay: first.nonce !== nonce };
 }
 
-/** The part of `units` that takes effect. Nobody gets back more than is used, and what is used never rises above `usedMax`. */
+/**
+ * Returns the part of `units` that takes effect. A refund never exceeds the usage, and a charge never raises the usage
+ * above `usedMax`.
+ */
 export function effective(units: number, { used, usedMax }: Usage): number {
   return units < 0 ? Math.max(units, 0 - used) : Math.max(0, Math.min(units, usedMax - used));
 }

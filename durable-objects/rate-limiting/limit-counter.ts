@@ -2,8 +2,9 @@
  * @module
  * The store of a limiter without Redis. The class is a shell: `operations.ts` decides, `rows.ts` stores.
  *
- * No count is in memory, and the platform holds a reply back until its rows are durable. So an eviction changes no
- * result. Counting in memory and writing now and then would be cheaper, but an eviction would then allow or reject too much.
+ * No count is held in memory, and the platform holds a reply back until its rows are durable, so an eviction changes no
+ * result. Counting in memory and writing periodically would be cheaper, but an eviction would then allow or reject too
+ * much.
  *
  * Each step of `shared/protocols/rate-limiting/store-operations.ts` also exists as a Lua script in
  * `functions/rate-limiting/redis/`. Change both: `npm test -- stores/parity` sends them the same random calls.
@@ -32,10 +33,13 @@ import { type Run, runIfExpected } from "./expected-policy.ts";
 import { STEPS } from "./operations.ts";
 import { createRows, Rows, sweep } from "./rows.ts";
 
-/** How long after a write old rows are deleted. A deletion costs a written row, which a caller who comes back before saves. */
+/**
+ * The delay between a write and the sweep of expired rows. Each deletion is billed as a written row, and the delay
+ * avoids that cost for callers who return in time.
+ */
 const SWEEP_AFTER_MS = 3_600_000;
 
-/** How often a full object sweeps at most, while calls keep failing. A sweep reads every row. */
+/** The minimum interval between sweeps while the storage is full and calls keep failing. A sweep reads every row. */
 const FULL_SWEEP_EVERY_MS = 60_000;
 
 const BINDING = "LIMIT_COUNTER";
@@ -68,8 +72,8 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
   }
 
   /**
-   * Runs a check by a guessed policy. The policies are in another object, which is usually much closer to this one than to the
-   * Worker. Null if this object cannot reach its peers.
+   * Runs a check against a guessed policy. The policies are in another object, which is usually much closer to this one
+   * than to the Worker. Returns null if this object cannot reach its peers.
    */
   async runIfExpected<Name extends StepName>(
     guessed: GuessedStep<Name>,
@@ -90,7 +94,10 @@ export class LimitCounter extends DurableObject<WorkerEnv> {
     if (atMs !== null) await this.ctx.storage.setAlarm(atMs);
   }
 
-  /** If the storage is full, starts a sweep now. The planned one may be as far off as the last row's expiry. */
+  /**
+   * Saves the changed rows. If the storage is full, starts a sweep immediately, because the scheduled sweep may be as
+   * late as the last row's expiry.
+   */
   #save(rows: Rows, nowMs: number): boolean {
     const { storage } = this.ctx;
     try {

@@ -33,7 +33,7 @@ export const STEPS: {
   policyTexts,
 };
 
-/** `next` is null at the end of this object. */
+/** `next` is null when this object has no more keys. */
 function scanCounts(
   { rows }: Work,
   { prefix, part, after }: CallOf<"scanCounts">,

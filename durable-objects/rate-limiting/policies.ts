@@ -1,7 +1,7 @@
 /**
  * @module
- * The stored policies of a tenant, in one row, by the rules of put-policy.lua in `functions/rate-limiting/redis/`. Here every
- * policy has a `since`, so nothing needs to be kept of a deleted one.
+ * The stored policies of a tenant, all in one row. The rules are those of put-policy.lua in
+ * `functions/rate-limiting/redis/`. Here every policy has a `since`, so a deleted policy needs no marker.
  */
 import type {
   CallOf,
@@ -81,7 +81,7 @@ export function policyTexts(work: Work, { names }: CallOf<"policyTexts">): Reply
   return names.map((name) => readPolicies(work, { name })[0]?.text ?? null);
 }
 
-/** The text is that of `functions/rate-limiting/policy.ts`. */
+/** The text format is defined in `functions/rate-limiting/policy.ts`. */
 function rowOf({ revision, definition, since, timeZone, definitionRevision }: Stored): PolicyRow {
   return { text: `${revision} ${definition} ${since} ${timeZone}`.trimEnd(), definitionRevision };
 }

@@ -1,17 +1,17 @@
 /**
  * @module
- * What the object stores: rows of named entries, each with a time to live. A check is billed by the rows that it
- * writes. So all counts of a key share one row, the table has no index, and a row is written only if a step has changed
+ * The Durable Object's storage: rows of named entries, each with a TTL. A check is billed by the rows that it writes.
+ * Therefore all counts of a key share one row, the table has no index, and a row is written only if a step has changed
  * it.
  */
 import { readRows, type Sql } from "../sql.ts";
 
-/** Rows that one sweep deletes. */
+/** The maximum number of rows that one sweep deletes. */
 export const SWEEP_ROWS_MAX = 5_000;
 
 const FOR_EVER = Number.MAX_SAFE_INTEGER;
 
-/** The platform refuses a later alarm. */
+/** The platform rejects alarms later than this. */
 const ALARM_MS_MAX = Date.UTC(2189, 0, 1);
 
 type Entry = readonly [name: string, value: unknown, untilMs: number];
@@ -33,12 +33,12 @@ export class Rows {
     this.#nowMs = nowMs;
   }
 
-  /** All that this key has used. */
+  /** Returns the row that holds all of this key's usage. */
   ofKey(key: string): Row {
     return this.named(`key ${key}`);
   }
 
-  /** The next keys that have a row, in order, each with all that it has used. */
+  /** Returns up to `limit` keys that sort after `key`, in order, each with its row. */
   keysAfter(key: string, limit: number): [key: string, row: Row][] {
     const query =
       "SELECT name, entries FROM counts WHERE name > ? AND name < 'key!' ORDER BY name LIMIT ?";
@@ -56,11 +56,12 @@ export class Rows {
     return row;
   }
 
-  /** Writes the rows that have changed, and says whether there was one. */
+  /** Writes the rows that have changed, and returns whether there were any. */
   save(): boolean {
     const changed = [...this.#open].filter(([, row]) => row.isChanged);
     for (const [name, { entries }] of changed) {
-      // With `VALUES`, a full database would abort the transaction and reset the object, which then could not plan a sweep.
+      // With `VALUES`, a full database would abort the transaction and reset the object, which then could not schedule
+      // a sweep.
       this.#sql.exec(
         "INSERT INTO counts SELECT ?, ?, ? WHERE TRUE ON CONFLICT (name) DO UPDATE SET entries = excluded.entries, until_ms = excluded.until_ms",
         name,
@@ -92,7 +93,7 @@ export class Row {
     return this.entries.find(([one]) => one === name)?.[1] as Value | undefined;
   }
 
-  /** Without `ttlMs` the entry stays for ever. */
+  /** An entry without `ttlMs` never expires. */
   set(name: string, value: unknown, ttlMs = FOR_EVER): void {
     this.delete(name);
     if (ttlMs <= 0) return;
@@ -108,9 +109,9 @@ export class Row {
 }
 
 /**
- * Deletes rows whose time is over.
+ * Deletes expired rows.
  *
- * @returns when to sweep again if nobody calls: when the last row is over. Null if none ever will be
+ * @returns when to sweep again if the object stays idle, which is when the last row expires. Null if no row will expire
  */
 export function sweep(sql: Sql, nowMs: number): number | null {
   const deleted = sql.exec(

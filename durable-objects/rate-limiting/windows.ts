@@ -1,7 +1,7 @@
 /**
  * @module
- * `fixed-window`, `sliding-window` and `token-bucket`, by the rules of the Lua scripts with these names in
- * `functions/rate-limiting/redis/`. They go by the clock of the Worker.
+ * `fixed-window`, `sliding-window` and `token-bucket`, following the Lua scripts of the same names in
+ * `functions/rate-limiting/redis/`. They use the Worker's clock.
  */
 import {
   type CallOf,
@@ -12,7 +12,7 @@ import {
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { effective, settleOnce, type Work } from "./idempotency.ts";
 
-/** A fixed window is a sliding one that has no previous counter. */
+/** A fixed window is treated as a sliding window without a previous counter. */
 export function countWindow(work: Work, call: CallOf<"fixedWindow">): ReplyOf<"slidingWindow"> {
   const { limit, windowMs, nowMs, cost, charges } = call;
   const { used, usedBefore, ttlMs } = readCounters(work, call);
@@ -68,7 +68,7 @@ function readBucket({ rows }: Work, call: BucketCall): Tokens {
   return refilled(rows.ofKey(call.key).get<Tokens>(call.bucket), call);
 }
 
-/** It is kept until it is full. */
+/** The bucket expires once it has refilled completely. */
 function storeBucket({ rows }: Work, call: BucketCall, left: Tokens): Tokens {
   const { key, bucket, limit, windowMs, burst, base = 0 } = call;
   const ttlMs = Math.ceil((burst - left.tokens) / limit) * windowMs;

@@ -2,10 +2,10 @@
  * @module
  * Caches the checks that this isolate has rejected, so that a flood of them costs no round trip.
  *
- * It rejects from memory only if the store has said exactly when the check may pass, only until then, and at most for
- * `BLOCKED_MS_MAX`, so that changes from other isolates soon take effect. A cached rejection also holds for a higher
- * cost, if that cost's retry delay follows from it. It does not hold for a newer policy, for other limits of the same revision
- * (another plan), or after this isolate has changed the usage.
+ * A rejection is cached only if the store reported exactly when the check can be retried. It applies until that time,
+ * and for at most `BLOCKED_MS_MAX`, so that changes from other isolates soon take effect. A cached rejection also
+ * applies to a higher cost, if the retry delay for that cost can be derived from it. It does not apply to a newer
+ * policy, to other limits with the same revision (another plan), or after this isolate has changed the usage.
  */
 import {
   type BoundedCache,
@@ -26,34 +26,34 @@ export const BLOCKED: BoundedCacheOptions = { entriesMax: 10_000, ttlMs: BLOCKED
 export interface Blocked {
   readonly judged: readonly Judged[];
   readonly costs: readonly number[];
-  /** The revisions of the policies that judged. */
+  /** The revisions of the policies that were applied. */
   readonly revisions: readonly number[];
-  /** When the store was asked, by the clock of the isolate. */
+  /** When the check was sent to the store, by the isolate's clock. */
   readonly sentAtMs: number;
-  /** When its answer came. Later callers get the times of that answer, less what has passed since. */
+  /** When the store's reply arrived. Later callers get the reply's delays minus the time elapsed since then. */
   readonly toldAtMs: number;
 }
 
 const NUMBERS = ["limit", "windowMs", "burst"] as const;
 
-/** A check by the cached policy. */
+/** A check, with its policy as this isolate has cached it. */
 export interface CheckInput {
   readonly policy: Pick<Policy, "algorithm" | "revision" | (typeof NUMBERS)[number]>;
   readonly cost: number;
 }
 
-/** Callers choose the names of levels, so eight of them can be long: then their hash is the name. */
+/** Level names contain caller-chosen keys and can be long. A cache key above this length is replaced by its hash. */
 const MEMORY_KEY_LENGTH_MAX = 256;
 
-/** The name under which checks of these levels are remembered. */
+/** Returns the cache key for checks of these levels. */
 export function memoryKey(levels: readonly string[]): string {
   const names = levels.join(" ");
   return names.length <= MEMORY_KEY_LENGTH_MAX ? names : shortHash(names);
 }
 
 /**
- * Whether this verdict may be remembered. Not if its times come from reservations: a settlement ends those at any moment, and
- * their times say nothing about a higher cost.
+ * Whether the result has an exact retry time, and can therefore be cached. Times that come from reservations are not
+ * exact: a settlement can end a reservation at any moment, and the delay for a higher cost cannot be derived from them.
  */
 function saysExactlyWhen({ policy, verdict }: Judged, cost: number): boolean {
   const { allowed, resetMs, retryAfterMs } = verdict;
@@ -62,7 +62,7 @@ function saysExactlyWhen({ policy, verdict }: Judged, cost: number): boolean {
   return Math.abs(drainMsOf(cost, policy, resetMs) - retryAfterMs) <= 1;
 }
 
-/** What the isolate knows of checks of these levels, or null when the store must be asked. */
+/** Returns the cached rejection for these levels, or null if the store must be queried. */
 export function recall(
   blocked: BoundedCache<Blocked>,
   levels: readonly string[],
@@ -83,7 +83,10 @@ export function isExact({ judged, costs }: Blocked): boolean {
   return judged.every((one, i) => saysExactlyWhen(one, costs[i] ?? 0));
 }
 
-/** The verdicts for a check that has waited for this rejection, or null if it did not hold when that check arrived. */
+/**
+ * Returns the results for a check that was waiting when this rejection came in, or null if the rejection did not apply
+ * at the time the check arrived.
+ */
 export function sharedRejection(
   rejection: Blocked,
   asked: readonly CheckInput[],
@@ -96,7 +99,9 @@ export function sharedRejection(
   return holds ? stillBlocked({ ...rejection, sentAtMs: toldAtMs }, asked, toldAtMs) : null;
 }
 
-/** A rejection by these says nothing about the retry delay of a higher cost, or about the next window. */
+/**
+ * Whether the algorithm's rejections reveal nothing about the retry delay of a higher cost, or about the next window.
+ */
 function isOpaque({ algorithm }: Pick<Policy, "algorithm">): boolean {
   return algorithm === "sliding-window" || algorithm === "token-bucket";
 }
@@ -107,8 +112,8 @@ function holdsForMs(judged: readonly Judged[]): number {
 }
 
 /**
- * Notes that these levels have changed: a check was charged, or a key was reset. Refusals by any of them are then outdated,
- * also those whose answer is still on its way.
+ * Records that the usage of these levels has changed, because a check was charged or a key was reset. This invalidates
+ * the rejections that involve any of the levels, including those whose reply is still in flight.
  */
 export function noteChange(
   blocked: BoundedCache<Blocked>,
@@ -119,12 +124,15 @@ export function noteChange(
   for (const level of levels) blocked.set(changeKey(level), markAt(nowMs), nowMs);
 }
 
-/** When levels were last reset or settled. The middleware and `kv.limiter` each have their own cache of rejections. */
+/**
+ * When each level was last reset or settled. Shared by the whole isolate, because the middleware and `kv.limiter` have
+ * separate rejection caches.
+ */
 const corrections = /* @__PURE__ */ isolateWide("limiter-corrections@1", () =>
   boundedCache<number>(BLOCKED),
 );
 
-/** Notes a reset or a settlement, which invalidates the rejections by this level in every cache that can have one. */
+/** Records a reset or a settlement, which invalidates this level's rejections in every cache. */
 export function noteCorrection(
   { blocked, space }: { readonly blocked: BoundedCache<Blocked>; readonly space: LimitSpace },
   level: string,
@@ -156,12 +164,12 @@ function correctionKey(level: string): string {
   return memoryKey(["corrected", level]);
 }
 
-/** Checks are never remembered under this name, because no level is called `changed`. */
+/** Cannot collide with the key of a cached check, because no level is named `changed`. */
 function changeKey(level: string): string {
   return memoryKey(["changed", level]);
 }
 
-/** The remembered verdicts with their times as of now, or null when the store must be asked. */
+/** Returns the cached results with their delays adjusted to the current time, or null if the store must be queried. */
 export function stillBlocked(
   { judged, costs, revisions, sentAtMs, toldAtMs }: Blocked,
   asked: readonly CheckInput[],
@@ -189,21 +197,25 @@ export function stillBlocked(
   });
 }
 
-/** The verdict of a window or a quota on a higher cost. A quota may have let the lower one pass, beside a policy that did not. */
+/**
+ * Derives the result of a window or quota for a higher cost. A quota may have allowed the lower cost while another
+ * policy of the same check rejected it.
+ */
 function inWindow(cost: number, _: Judged["policy"], verdict: CheckResult): CheckResult {
   if (!verdict.allowed || cost <= verdict.remaining) return verdict;
   return { ...verdict, allowed: false, retryAfterMs: verdict.resetMs };
 }
 
-/** The verdict of `gcra` on a higher cost. */
+/** Derives the result of `gcra` for a higher cost. */
 function atCost(cost: number, policy: Judged["policy"], verdict: CheckResult): CheckResult {
   const retryAfterMs = Math.max(verdict.retryAfterMs, drainMsOf(cost, policy, verdict.resetMs));
   return { ...verdict, allowed: retryAfterMs === 0, retryAfterMs };
 }
 
 /**
- * All units are back after `resetMs`, and a check may pass as soon as all but `burst - cost` are: at most a millisecond later
- * than the store would say, because `resetMs` is rounded up.
+ * Returns the time until `cost` units are available. The level is empty after `resetMs`, and a check is allowed once at
+ * most `burst - cost` units are in use. The result can exceed the store's by a millisecond, because `resetMs` is
+ * rounded up.
  */
 function drainMsOf(cost: number, policy: Judged["policy"], resetMs: number): number {
   const { limit, windowMs, burst } = policy;

@@ -1,15 +1,15 @@
 /**
  * @module
- * Decides whether a request is allowed. It loads the policies, consults the isolate's cache of rejections, then calls the
- * store. If the store is unavailable, the policies' `onError` decides. A rejected token always fails the check.
+ * Decides whether a request is allowed. It loads the policies, consults the isolate's cache of rejections, then calls
+ * the store. If the store is unavailable, the policies' `onError` decides. A rejected Redis token always fails the
+ * check.
  *
  * Invariants:
- *
- * 1. A check is sent once. If its response is lost, its cost stays charged, so one unit never admits two requests.
+ * 1. A check is never retried. If its response is lost, its cost stays charged, so one unit never admits two requests.
  * 2. Several checks are one decision: all are charged, or none.
- * 3. When all policies are `open`, each call to the store gets `OPEN_BUDGET_MS`, or as long as that store needs from here
- *    (`store-link.ts`), and then the check passes. When one is `closed`, the store has until shortly before the deadline, and
- *    then the check fails. A configured `timeoutMs` replaces both.
+ * 3. When all policies are `open`, each call to the store times out after `OPEN_BUDGET_MS`, or later for a distant
+ *    store (`store-link.ts`), and the check is then allowed. When a policy is `closed`, the call times out shortly
+ *    before the deadline, and the check then fails. A configured `timeoutMs` replaces both timeouts.
  */
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { TIMEOUT_MAX_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
@@ -28,16 +28,22 @@ import { cachedPolicy, doubtPolicy, knownPolicies, lastKnownPolicies } from "./p
 import { costMax, hasLevels, type Policy } from "./policy.ts";
 import { judgeWindow, windowPort } from "./windows/windows.ts";
 
-/** How long a call waits for a store nearby when all policies are `open`. */
+/** The timeout for a nearby store when all policies are `open`. */
 export const OPEN_BUDGET_MS = 300;
 
-/** How long before the deadline a decision gives up when a policy is `closed`, so that the reply still arrives. */
+/**
+ * When a policy is `closed`, a check gives up this long before the deadline, so that its response still arrives in
+ * time.
+ */
 export const REFUSAL_MS = 400;
 
-/** The highest `timeoutMs` that can be configured. With `REFUSAL_MS` it fits into the longest deadline. */
+/**
+ * The highest `timeoutMs` that can be configured. Together with `RESPONSE_MARGIN_MS`, it fits into the longest
+ * deadline.
+ */
 export const CHECK_TIMEOUT_MS_MAX = 9_000;
 
-/** Checks in one decision. */
+/** The maximum number of checks in one decision. */
 export const CHECKS_MAX = 8;
 
 export interface NamedCheck {
@@ -54,7 +60,7 @@ export interface Check {
 
 export type Decision =
   | { readonly kind: "judged"; readonly allowed: boolean; readonly judged: readonly Judged[] }
-  /** The store did not answer, and all policies are `open`. */
+  /** The store was unavailable, and all policies are `open`. */
   | { readonly kind: "let_pass"; readonly policies: readonly Policy[] };
 
 export type Undecidable =
@@ -66,16 +72,17 @@ export type Undecidable =
 export interface CheckOptions {
   /** Reserves the costs instead of charging them. */
   readonly hold?: Hold | undefined;
-  /** The time that was left until the deadline when the decision began. Default: what is left now. */
+  /** The time that was left until the deadline when the decision began. Default: the time left now. */
   readonly leftAtStartMs?: number;
 }
 
 /**
- * Decides by stored policies. One round trip while the isolate has them cached or can guess the only one, and none while it knows
- * that the check cannot pass yet.
+ * Checks against stored policies. Takes one round trip if the isolate has the policies cached or can guess the only
+ * one, and none if a cached rejection applies.
  *
- * @returns also `no_such_policy` while a `carried` definition that differs from the stored policy has yet to be stored
- * @throws UpstreamError when the store does not answer, and a policy is `closed` or unknown to this isolate
+ * @returns the decision. The result is also `no_such_policy` if a `carried` definition differs from the stored policy
+ * and has yet to be stored
+ * @throws UpstreamError if the store is unavailable, and a policy is `closed` or unknown to this isolate
  */
 export async function checkNamed(
   access: LimiterAccess,
@@ -92,7 +99,7 @@ export async function checkNamed(
     : decision;
 }
 
-/** Null if there is no need to guess, or if the guess was wrong. */
+/** Checks against a guessed policy. Returns null if there is no need to guess, or if the guess was wrong. */
 async function checkByGuess(
   access: LimiterAccess,
   [only, ...others]: readonly NamedCheck[],
@@ -105,7 +112,7 @@ async function checkByGuess(
   try {
     const checks = [{ ...only, policy: guess.policy }];
     const decision = await check({ ...access, store: guess.store }, checks, options);
-    // The stored policy may allow what the guess does not.
+    // Any other result falls through, because the stored policy may allow what the guess does not.
     if (decision.kind === "judged" || decision.kind === "let_pass") return decision;
   } catch (error) {
     if (!(error instanceof WrongGuess)) throw error;
@@ -136,7 +143,10 @@ async function checkByStored(
   return await check(access, checks, options);
 }
 
-/** The check may have been judged by a newer policy than the cached one, with a smaller burst. */
+/**
+ * Finds a cost that can never be allowed. The store may have applied a newer policy than the cached one, with a smaller
+ * burst.
+ */
 function neverPasses(named: readonly NamedCheck[], judged: readonly Judged[]): Undecidable | null {
   for (const [which, { policy }] of judged.entries()) {
     const max = costMax(policy);
@@ -145,7 +155,7 @@ function neverPasses(named: readonly NamedCheck[], judged: readonly Judged[]): U
   return null;
 }
 
-/** Decides by the policies given. */
+/** Checks against the given policies. */
 export async function check(
   access: LimiterAccess,
   checks: readonly Check[],
@@ -162,7 +172,7 @@ export async function check(
   const policies = checks.map(({ policy }) => policy);
   const asked = checks.map(({ policy, key, cost }) => ({ ...levelOf(access, policy, key), cost }));
   const levels = asked.map(({ level }) => level);
-  // A cached rejection may be by a policy that has changed since.
+  // A cached rejection may come from a policy that has changed since.
   const mustBeFresh = policies.some(isGuess);
   const blocked = mustBeFresh ? null : recall(access.blocked, levels, checks, clock());
   if (blocked) return { kind: "judged", allowed: false, judged: blocked };
@@ -189,7 +199,7 @@ export async function check(
   turn.end(result);
   const allowed = judged.every(({ verdict }) => verdict.allowed);
   if (allowed) {
-    // Others must now wait longer. A fixed window ends when it ends.
+    // The charge makes cached retry delays too short, unless every window has a fixed end.
     if (!policies.every(hasFixedEnd)) noteChange(access.blocked, levels, result.toldAtMs);
   } else if (isExact(result)) access.blocked.set(memoryKey(levels), result, sentAtMs);
   return { kind: "judged", allowed, judged };
@@ -208,14 +218,14 @@ function revisionOf(access: LimiterAccess, policy: Policy): number {
   return isGuess(policy) ? (cachedPolicy(access, policy.name)?.revision ?? 0) : policy.revision;
 }
 
-/** `policy` is the one that judged, which may be newer than the one of the check. */
+/** `policy` is the policy that was applied, which may be newer than the check's. */
 interface JudgedBy extends Judged {
   readonly policy: Policy;
 }
 
 interface Judging {
   readonly checks: readonly Check[];
-  /** The same checks, as the store is asked. */
+  /** The same checks, in the form that is sent to the store. */
   readonly asked: readonly GcraCheck[];
   readonly hold: Hold | undefined;
 }
@@ -243,7 +253,10 @@ async function judge(
   });
 }
 
-/** A stored policy is read again when a newer one shows up. One in the code stays overruled, as after a rollback. */
+/**
+ * Warns if the store applied a newer revision of an inline policy, as happens after a rollback. Unlike a stored policy,
+ * it cannot be reloaded.
+ */
 function warnIfOverruled({ name, revision }: Policy, applied: Rate | undefined): void {
   if (applied === undefined || applied.revision <= revision) return;
   warnOnce(
@@ -251,12 +264,12 @@ function warnIfOverruled({ name, revision }: Policy, applied: Rate | undefined):
   );
 }
 
-/** Whether a check passes when the store does not answer. */
+/** Whether a check is allowed while the store is unavailable. */
 function isOpen(policies: readonly Policy[]): boolean {
   return policies.length > 0 && policies.every(({ onError }) => onError === "open");
 }
 
-/** Returns the timeouts for each next call of a decision. */
+/** Returns a function that computes the timeouts for the next store call of a decision. */
 function timeoutsOf(
   { attempts: { deadline }, timeoutMs }: LimiterAccess,
   policies: readonly Policy[],
@@ -275,9 +288,10 @@ function timeoutsOf(
 
 async function onFailure(policies: readonly Policy[], error: unknown): Promise<Decision> {
   if (!(error instanceof UpstreamError) || !isOpen(policies)) throw error;
-  // Failing open would switch the limiter off for good.
+  // Failing open would disable the limiter permanently.
   if (isTokenRejected(error)) throw error;
-  // If the store has only become slower, its late response corrects the timeout. The runtime would cancel it with the request.
+  // If the store has only become slower, its late response raises the adaptive timeout. Keep the request alive, or the
+  // runtime would cancel that response.
   if (error.fault === "timeout") await keepAliveFor(TIMEOUT_MAX_MS);
   return { kind: "let_pass", policies };
 }

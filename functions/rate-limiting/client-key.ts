@@ -1,23 +1,23 @@
 /**
  * @module
- * Whom a limit counts: the API key, else the user, else the address that Cloudflare saw.
+ * Builds the key under which a caller is counted: the API key, else the user, else the address that Cloudflare saw.
  *
- * `X-Forwarded-For` is never read, because any caller can write it. An app behind a proxy of its own may name it: then the last
- * address counts, which that proxy has added. An IPv6 address counts by its first 64 bits, because a subscriber has all
- * addresses that begin with them (RFC 6177).
+ * `X-Forwarded-For` is not read by default, because any caller can set it. An app behind its own proxy can pass that
+ * header as the address. The last entry then counts, which is the one that the proxy added. An IPv6 address counts by
+ * its first 64 bits, because a subscriber owns the whole /64 (RFC 6177).
  */
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 
 export interface Client {
   /** The id of a verified key. With unverified keys each guess would have its own limit. */
   readonly apiKey?: string | undefined;
-  /** From a verified session. */
+  /** The user ID from a verified session. */
   readonly user?: string | undefined;
-  /** `CF-Connecting-IP`, or what a proxy says: also a list, or with a port. */
+  /** The value of `CF-Connecting-IP` or of a proxy's header, which may be a list or include a port. */
   readonly address?: string | undefined;
 }
 
-/** Clients without any of the three share one limit. */
+/** Clients without an API key, user or address share one limit. */
 export function clientKey({ apiKey, user, address }: Client): string {
   if (apiKey !== undefined) return `key:${storable(apiKey)}`;
   if (user !== undefined) return `user:${storable(user)}`;
@@ -36,7 +36,7 @@ const ENCODED_LENGTH_MAX = 30_000;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** The id itself, or its hash if it is too long for a Redis key or is not valid Unicode. */
+/** Returns the id, or its hash if the id is too long for a Redis key or is not valid Unicode. */
 export function storable(id: string): string {
   const fits = !LONE_SURROGATE.test(id) && encodeURIComponent(id).length <= ENCODED_LENGTH_MAX;
   return fits ? id : `sha256-${shortHash(JSON.stringify(id))}`;
@@ -48,13 +48,15 @@ export function isUserKey(key: string): boolean {
 
 const IPV4_IN_IPV6 = /^(?:0{0,4}:)*:?ffff:(\d{1,3}(?:\.\d{1,3}){3})$/i;
 
-/** The last address of a list, without the port that some proxies add: it changes with each connection. */
+/**
+ * Returns the last address of a list. Strips the port that some proxies add, because it changes with each connection.
+ */
 export function lastAddress(text: string): string {
   const last = text.slice(text.lastIndexOf(",") + 1).trim();
   return /^(?:\[(?<v6>.+)\]|(?<v4>[\d.]+))(?::\d+)?$/.exec(last)?.slice(1).find(Boolean) ?? last;
 }
 
-/** An IPv4 address as it is, an IPv6 address as its /64. */
+/** Returns an IPv4 address unchanged, and the /64 prefix of an IPv6 address. */
 function network(text: string): string {
   const address = lastAddress(text);
   if (!address.includes(":")) return address;

@@ -20,23 +20,26 @@ export interface LimiterAccess {
   readonly store: LimitStore;
   readonly attempts: Attempts;
   readonly space: LimitSpace;
-  /** 128 random bits, in characters of base64url. */
+  /** Returns 128 random bits as base64url. */
   readonly newId: () => string;
   /** Cached policies, by tenant and name. */
   readonly policies: BoundedCache<Policy>;
-  /** The same policies, kept longer: they say what happens while the store does not answer. */
+  /** The same policies with a longer TTL. Their `onError` applies while the store is unavailable. */
   readonly lastKnown: BoundedCache<Policy>;
-  /** Refused checks that cannot pass yet. */
+  /** Cached rejections. */
   readonly blocked: BoundedCache<Blocked>;
-  /** How long a check waits for the store. Default: it follows the round-trip time. */
+  /** How long a check waits for the store. By default, the timeout adapts to the round-trip time. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Redis (`redis/redis-store.ts`) or Durable Objects (`durable-object/object-store.ts`). All that decides is above this. */
+/**
+ * The limiter's storage: Redis (`redis/redis-store.ts`) or Durable Objects (`durable-object/object-store.ts`). The code
+ * above this interface is the same for both.
+ */
 export interface LimitStore {
   readonly dependency: Dependency;
   /**
-   * Sends one step once. Without `timeout` it may take until the deadline.
+   * Runs one step, without retries. If `timeout` is omitted, the call may take until the deadline.
    *
    * @throws UpstreamError
    */
@@ -45,11 +48,14 @@ export interface LimitStore {
     call: CallOf<Name>,
     timeout?: Timeout,
   ): Promise<ReplyOf<Name>>;
-  /** The same store for one check by a guessed policy. Its `run` throws `WrongGuess` unless that is the stored one. */
+  /**
+   * Returns a view of this store for one check against a guessed policy. Its `run` throws `WrongGuess` unless the guess
+   * matches the stored policy.
+   */
   expecting(expected: ExpectedPolicy, onStored: OnStored): LimitStore;
 }
 
-/** A number is the timeout for a store nearby, and only the deadline limits that of one far away. */
+/** A plain number is the timeout for a nearby store. For a distant store, the timeout may grow up to the deadline. */
 export type Timeout = number | Timeouts;
 
 export function timeoutOptions(timeout: Timeout | undefined): Partial<Timeouts> {
@@ -62,19 +68,22 @@ export type OnStored = (text: string | null) => Promise<void>;
 /** The store could not confirm a guessed policy, and has counted nothing. */
 export class WrongGuess extends Error {}
 
-/** After this time every isolate knows a change of a policy. */
+/** The longest time until every isolate sees a policy change. */
 const POLICY_TTL_MS = 5_000;
 
 export const POLICIES: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: POLICY_TTL_MS };
 export const LAST_KNOWN: BoundedCacheOptions = { entriesMax: 1_000, ttlMs: 600_000 };
 
-/** Says how much of `budgetMs` is left, counted from now. One budget covers all round trips of a call, and excludes stalls. */
+/**
+ * Starts a time budget, and returns a function that reports how much of it is left. The budget covers all round trips
+ * of a call, and excludes stalls.
+ */
 export function timeLeft(deadline: Deadline, budgetMs: number): () => number {
   const beyondMs = deadline.remainingMs() - budgetMs;
   return () => Math.max(0, deadline.remainingMs() - beyondMs);
 }
 
-/** Sends a write until the store has answered. All its copies are one operation, so it takes effect once. */
+/** Retries a write until the store replies. All attempts share one operation ID, so the write takes effect once. */
 export async function writeOnce<Reply extends { readonly kind: string }>(
   { store, attempts, space, newId }: LimiterAccess,
   send: (once: Once, timeoutMs: number) => Promise<Reply | Expired>,

@@ -3,7 +3,7 @@ import type { PolicyDefinition } from "./policy.ts";
 
 export type { CheckResult };
 
-/** A policy and its verdict: what headers and bodies are made of. */
+/** A policy and the result of its check. Response headers and bodies are built from these. */
 export interface Judged {
   readonly policy: { readonly name: string } & Pick<
     PolicyDefinition,
@@ -12,7 +12,7 @@ export interface Judged {
   readonly verdict: CheckResult;
 }
 
-/** How long until all of them may pass together. */
+/** Returns the time until all of the checks can be allowed together. */
 export function retryAfterMsOf(judged: readonly Judged[]): number {
   return judged.reduce((longest, { verdict }) => Math.max(longest, verdict.retryAfterMs), 0);
 }

@@ -1,15 +1,15 @@
 /**
  * @module
- * Limits the checks in flight for a key that was recently rejected, so that a flood stays cheap in the moments when no cached
+ * Limits the checks in flight for a key that was recently rejected, so that a flood stays cheap even when no cached
  * rejection applies (`blocked-cache.ts`).
  *
  * Invariants:
- *
- * 1. As many checks are in flight as the key can have regained since its latest result, and at least one. The others wait. So a
- *    check that the limit allows is delayed only after a reset or a refund.
- * 2. Nothing is rejected on a guess. A waiting check shares a rejection by the store that held when it arrived, or is sent itself.
- * 3. A waiting check polls with its own timer, for a bounded time. It never awaits another request's promise, which the runtime
- *    cancels along with that request.
+ * 1. The number of checks in flight is limited to what the key can have regained since its latest result, and is at
+ *    least one. Further checks wait. A check that the limit allows is therefore delayed only after a reset or a refund.
+ * 2. No check is rejected on a guess. A waiting check either shares a rejection from the store that applied when the
+ *    check arrived, or is sent to the store itself.
+ * 3. A waiting check polls with its own timer, for a bounded time. It never awaits another request's promise, which the
+ *    runtime cancels along with that request.
  */
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
@@ -26,11 +26,14 @@ import type { Judged } from "./decision.ts";
 /** A key counts as exhausted for this long after a rejection. */
 const EXHAUSTED = { entriesMax: BLOCKED.entriesMax, ttlMs: 10_000 };
 
-/** A check waits for the one in flight and for the next. The rest allows for jitter. */
+/** The longest wait, in round trips: one for the check in flight, one for the next check, and one for jitter. */
 const WAIT_TRIPS = 3;
 const WAIT_MARGIN_MS = 100;
 
-/** A wait leaves this many round trips for the check itself, and at least half of its budget. A timeout could fail open. */
+/**
+ * Waiting must leave this many round trips, and at least half of the budget, for the check itself. Otherwise the check
+ * could time out and fail open.
+ */
 const RESERVED_TRIPS = 2;
 
 const POLLS_PER_TRIP = 8;
@@ -44,7 +47,7 @@ interface ExhaustedKey {
   readonly inFlight: Set<{ readonly sentAtMs: number }>;
 }
 
-/** Each cache of rejections has its own. */
+/** Each rejection cache has its own set of exhausted keys. */
 const exhaustedKeys = new WeakMap<LimiterAccess["blocked"], BoundedCache<ExhaustedKey>>();
 
 export interface PendingCheck {
@@ -58,10 +61,10 @@ export interface PendingCheck {
 
 export type Turn =
   | { readonly kind: "rejected"; readonly judged: readonly Judged[] }
-  /** Send the check, and then call `end` with its result, or with null if it has failed. */
+  /** The caller must send the check, and then call `end` with the result, or with null if the check failed. */
   | { readonly kind: "send"; end(result: Blocked | null): void };
 
-/** Waits until the check may be sent, or until another one's rejection answers it. */
+/** Waits until the check may be sent, or until it can share another check's rejection. */
 export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Promise<Turn> {
   const { clock, sleep, deadline } = access.attempts;
   const keys = exhaustedKeys.get(access.blocked) ?? boundedCache<ExhaustedKey>(EXHAUSTED);
@@ -81,7 +84,7 @@ export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Pr
       if (key.inFlight.size < checksRegained(key.latest, pending.checks, clock())) break;
       const dueAtMs = clock() + pollMs;
       await sleep(pollMs);
-      // Other requests' computing must not use up the budget, or this check would fail open.
+      // Time that the isolate spends on other requests must not use up the budget, or this check would fail open.
       deadline.exclude?.({ fromMs: dueAtMs, toMs: clock() });
       waitedMs = Math.max(waitedMs + pollMs, clock() - arrivedAtMs);
       const { rejection } = key;
@@ -112,7 +115,7 @@ function record(keys: BoundedCache<ExhaustedKey>, name: string, result: Blocked)
   keys.set(name, key, result.toldAtMs);
 }
 
-/** A check whose request was cancelled never ends. */
+/** Drops overdue checks. A check whose request was cancelled never calls `end`. */
 function dropSentBefore({ inFlight }: ExhaustedKey, atMs: number): void {
   for (const flight of inFlight) {
     if (flight.sentAtMs >= atMs) return;
@@ -120,7 +123,7 @@ function dropSentBefore({ inFlight }: ExhaustedKey, atMs: number): void {
   }
 }
 
-/** An upper bound on how many such checks can pass now, and at least 1. */
+/** Returns an upper bound on how many such checks can be allowed now, and at least 1. */
 function checksRegained(latest: Blocked, checks: readonly CheckInput[], nowMs: number): number {
   const counts = latest.judged.map((judged, i) => {
     const cost = checks[i]?.cost ?? 0;

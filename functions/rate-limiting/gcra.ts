@@ -9,9 +9,10 @@
  * 1. Checks that are evaluated together are all charged, or none. A check that is rejected consumes nothing.
  * 2. The clock of the caller is never read, so callers whose clocks differ share one limit.
  * 3. A level records the newest policy that has evaluated it. A call with an older policy evaluates nothing and gets
- *    the newer one back. Usage carries over when a policy changes. So during a change, no interval admits more than the
+ *    the newer one back. Usage carries over when a policy changes. During a change, no interval admits more than the
  *    larger burst plus what the faster rate of the two allows in that time.
- * 4. A level that only knows policies from before `since` belongs to a deleted policy of the same name. It counts as empty.
+ * 4. A level whose recorded revision is older than `since` belongs to a deleted policy of the same name. It counts as
+ *    empty.
  */
 
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
@@ -27,18 +28,18 @@ import { type Policy, periodOf } from "./policy.ts";
 import { knownPeriods } from "./quota/periods.ts";
 import { limitKeys } from "./redis/keys.ts";
 
-/** What a key has used of a policy: where the store has it, and by which rules it counts. */
+/** A key's usage of a policy: where it is stored, and the rate at which it is counted. */
 export interface Level {
   readonly key: string;
   readonly level: string;
   readonly rate: Rate;
-  /** Only of a quota: its periods around now, or around the time by the clock of the store. */
+  /** Quotas only. Returns the periods around the current time, or around `storeNowMs` if given. */
   readonly periods?: (storeNowMs?: number) => readonly number[];
-  /** Numbers by which other policies of the same name count (`counter-names.ts`). */
+  /** The limits of other policies with the same name (`counter-names.ts`). */
   readonly others?: ReadonlySet<string> | undefined;
 }
 
-/** With an algorithm that has no levels, `level` only names the key in memory. */
+/** For an algorithm without levels, `level` serves only as a key in the isolate's caches. */
 export function levelOf({ space, attempts }: LimiterAccess, policy: Policy, key: string): Level {
   const { name, counter = name, others, timeZone } = policy;
   const keys = limitKeys(space);
@@ -52,36 +53,37 @@ export function levelOf({ space, attempts }: LimiterAccess, policy: Policy, key:
 }
 
 export interface GcraCheck extends Level {
-  /** Units, 1 to the rate's burst. */
+  /** The units to consume, from 1 to the rate's burst. */
   readonly cost: number;
 }
 
 export interface GcraVerdicts {
   readonly kind: "judged";
-  /** Whether all passed. */
+  /** Whether all checks were allowed. */
   readonly allowed: boolean;
   readonly verdicts: readonly CheckResult[];
-  /** By what each check was judged: the rate of the call, or a newer one. */
+  /** The rate that was applied to each check: the one that was sent, or a newer one. */
   readonly rates: readonly Rate[];
-  /** Whether a level knew a newer policy than the call. */
+  /** Whether a level had recorded a newer policy than the one that was sent. */
   readonly wasStale: boolean;
 }
 
-/** How often one call may be corrected. */
+/** How many times a call is resent after the store has corrected its policy or its periods. */
 export const CORRECTIONS_MAX = 3;
 
 export interface GcraOptions {
   /** The timeout of the next round trip. */
   readonly timeout?: () => Timeout;
-  /** False to look only: then nothing changes. A hold reserves the costs. */
+  /** True charges the costs, a hold reserves them, and false only reads. */
   readonly charges: boolean | Hold;
 }
 
 /**
- * Judges checks together. One round trip; one more when a level knows a newer policy, or when the clocks of Worker and store
- * are more than a period of a quota apart. A call without an answer may have charged.
+ * Evaluates checks as one decision. Takes one round trip, plus another if a level has recorded a newer policy, or if
+ * the clocks of the Worker and the store differ by more than a quota's period. A call that gets no reply may still have
+ * charged.
  *
- * @throws UpstreamError also when the policies change with every attempt
+ * @throws UpstreamError if the store fails, or if the policies change on every attempt
  */
 export async function judgeGcra(
   store: LimitStore,
@@ -110,12 +112,12 @@ export async function judgeGcra(
   throw neverAgreed(store);
 }
 
-/** Each answer of the store has corrected the call. */
+/** The error for a call that the store corrected on every attempt. */
 export function neverAgreed({ dependency }: LimitStore): UpstreamError {
   return new UpstreamError({ dependency, fault: "refused", outcome: "not_applied" });
 }
 
-/** What the store is told of a policy. */
+/** Converts a level to the form that is sent to the store. */
 export function rulesOf({ key, level, rate, periods, others = NONE }: Level): LevelRules {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = { revision, since, limit, windowMs, burst };
@@ -124,13 +126,13 @@ export function rulesOf({ key, level, rate, periods, others = NONE }: Level): Le
 
 const NONE: ReadonlySet<string> = new Set();
 
-/** The same level, with its periods around the time by the clock of the store. */
+/** Returns a copy of the level whose periods follow the store's clock. */
 export function byClock<Given extends Level>(level: Given, storeNowMs: number): Given {
   const { periods } = level;
   return periods === undefined ? level : { ...level, periods: () => periods(storeNowMs) };
 }
 
-/** A level names its holds by numbers above 0. */
+/** Derives the id of a hold from a reservation. Levels identify their holds by positive integers. */
 export function holdIdOf(reservation: string): number {
   return 1 + Number.parseInt(shortHash(reservation).slice(0, 13), 16);
 }

@@ -1,7 +1,8 @@
 /**
  * @module
- * Saves the round trip that reads a stored policy. A check goes by a guess instead: the policy as the isolate knew it last, or the
- * definition in the caller's code. The store compares the guess with the stored policy, and counts nothing if they differ.
+ * Saves the round trip that reads a stored policy. The check uses a guess instead: the policy that the isolate saw
+ * last, or the definition in the caller's code. The store compares the guess with the stored policy, and counts nothing
+ * if they differ.
  */
 import { decodedRead } from "../../shared/redis/reply.ts";
 import type { LimiterAccess, LimitStore } from "./context.ts";
@@ -11,18 +12,21 @@ import { definitionText, type Policy, type PolicyDefinition, parsePolicy } from 
 /** The definition that `kv.rateLimit` was given. */
 export interface CarriedPolicy {
   readonly definition: PolicyDefinition;
-  /** Until the isolate has stored it, it may be about to replace the stored policy, which therefore must not be applied. */
+  /**
+   * Whether this isolate has stored the definition. Until it has, the stored policy may be about to be replaced, and
+   * must not be applied.
+   */
   readonly isStored: boolean;
 }
 
 export interface Guess {
-  /** Its revision is 0, which tells the store to fill in the stored one. */
+  /** The guessed policy. Its revision is 0, which makes the store fill in the stored revision. */
   readonly policy: Policy;
-  /** Its checks throw `WrongGuess` if the guess is wrong, and cache the stored policy. */
+  /** A store whose checks cache the stored policy, and throw `WrongGuess` if the guess is wrong. */
   readonly store: LimitStore;
 }
 
-/** Null if the cached policy applies, or if there is nothing to go by. */
+/** Returns null if the cached policy applies, or if there is nothing to base a guess on. */
 export function guessPolicy(
   access: LimiterAccess,
   name: string,
@@ -46,7 +50,7 @@ export function guessPolicy(
   const store = access.store.expecting(expected, (text) =>
     decodedRead(async () => {
       const stored = text === null ? undefined : parsePolicy(name, text);
-      // What is about to be replaced must not displace the result of its replacement, which may have arrived first.
+      // Do not cache a policy that is about to be replaced: the reply with its replacement may have arrived first.
       if (carried?.isStored !== false || isUsable(stored))
         rememberText(access, name, text, sinceMs);
     }),

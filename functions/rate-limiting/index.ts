@@ -15,7 +15,7 @@ export { createLimiter, type Limiter, type LimiterOptions } from "./limiter.ts";
 export { type RateLimiter, type RateLimitOptions, rateLimit } from "./middleware.ts";
 
 /**
- * The routes that store policies and check keys by them.
+ * The routes that store policies and check keys against them.
  *
  * @example
  * app.route("/rate-limiting", rateLimiting());

@@ -38,15 +38,18 @@ export interface LimiterOptions {
   /** The REST URL of an Upstash Redis database. */
   readonly url?: string | undefined;
   readonly token?: string | undefined;
-  /** Instead of `url` and `token`: the `env` of a Worker. The limiter then counts where `rateLimit` does, in Redis or in Durable Objects. */
+  /**
+   * The `env` of a Worker, as an alternative to `url` and `token`. The limiter then uses the same store as `rateLimit`:
+   * Redis or Durable Objects.
+   */
   readonly env?: WorkerEnv | undefined;
   /**
-   * Separates applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the tenant `app`.
-   * `kv.limiter` finds the counters of `app` under the tenant `main`, and those of any other name under that tenant. It cannot
-   * reach those of a space whose tenant is named `main`.
+   * Separates applications that share a database. Default: the instance `main`, or the `INSTANCE` of `env`, and the
+   * tenant `app`. `kv.limiter` finds the counters of `app` under the tenant `main`, and those of any other name under
+   * that tenant. It cannot reach the counters of a space whose tenant is named `main`.
    */
   readonly space?: LimitSpace | undefined;
-  /** These four are the platform's own, unless a test replays something. */
+  /** Tests can override `clock`, `random`, `sleep` and `newId`. They default to the platform's. */
   readonly clock?: Clock | undefined;
   readonly random?: Random | undefined;
   readonly sleep?: Sleep | undefined;
@@ -55,9 +58,10 @@ export interface LimiterOptions {
 
 export interface Limiter {
   /**
-   * What one request needs. Its deadline starts with this call.
+   * Creates the context for one request. The request's deadline starts with this call.
    *
-   * @param timeoutMs like the option of `rateLimit`. Pass it here if it exceeds 1.6 s, which the default deadline leaves a check
+   * @param timeoutMs the same as the option of `rateLimit`. Pass it here if it exceeds 1.6 s, the time that the default
+   * deadline leaves for a check
    */
   access(timeoutMs?: number): LimiterAccess;
 }
@@ -122,7 +126,10 @@ function locationOf(env: WorkerEnv): StoreLocation {
   }
 }
 
-/** Without them every check would fail, and a limiter that is `open` would let everybody pass. */
+/**
+ * Validates `url` and `token`. If either were missing, every check would fail, and an `open` limiter would allow every
+ * request.
+ */
 function databaseOf({ url, token }: LimiterOptions): {
   readonly url: string;
   readonly token: string;
@@ -140,7 +147,7 @@ function databaseOf({ url, token }: LimiterOptions): {
   };
 }
 
-/** What an isolate remembers between requests. */
+/** Creates the caches that an isolate retains between requests. */
 function limiterMemory(): Pick<LimiterAccess, "policies" | "lastKnown" | "blocked"> {
   return {
     policies: boundedCache<Policy>(POLICIES),
@@ -152,7 +159,7 @@ function limiterMemory(): Pick<LimiterAccess, "policies" | "lastKnown" | "blocke
 const limiters = new WeakMap<WorkerEnv, Limiter>();
 
 /**
- * The limiter of a Worker, made once for each isolate.
+ * Returns the Worker's limiter, which is created once per isolate.
  *
  * @throws NotConfigured
  */

@@ -32,7 +32,8 @@ import { settleUsage } from "./settle-usage.ts";
 export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
   /**
    * The store for this request. Default: the Redis database that `env` names with `UPSTASH_REDIS_REST_URL` and
-   * `UPSTASH_REDIS_REST_TOKEN`, and without Redis the Durable Objects `LimitCounter`. For another one, keep what `createLimiter` returns, and call its `access()` here.
+   * `UPSTASH_REDIS_REST_TOKEN`, and without Redis the Durable Objects `LimitCounter`. To use another store, create a
+   * limiter once with `createLimiter`, and call its `access()` here.
    */
   readonly access?: ((c: Context<E>) => LimiterAccess) | undefined;
   /**
@@ -83,9 +84,9 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
    */
   settle(c: Context, units: number): Promise<boolean>;
   /**
-   * Clears the usage of this request's `user`. Call it after a correct password, so that only failures count.
-   * If the request was counted by its address or API key, only its own cost is refunded. Those are shared by many
-   * accounts, so the owner of one account could otherwise keep guessing the passwords of the others.
+   * Clears the usage of this request's `user`. Call it after a correct password, so that only failures count. If the
+   * request was counted by its address or API key, only its own cost is refunded. An address or API key is shared by
+   * many accounts, so the owner of one account could otherwise keep guessing the passwords of the others.
    *
    * @returns false if the store was unavailable, now or when the request arrived. Then the count may stand
    */
@@ -147,7 +148,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     counted.add(c);
     const key = clientKey(await callerOf(c, options));
     const policies = await policiesOf(c);
-    // A table of costs need not have every route.
+    // `cost` may return undefined, such as for a route that is missing from a table of costs.
     const units = unitsOf("cost", (await cost(c)) ?? 1);
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const decision =
@@ -171,7 +172,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
     const charge = charges.get(c);
     if (charge === undefined) return false;
     const units = unitsOf("units", used);
-    // First, so that a second call corrects this one.
+    // Record the new cost first, so that a second call is relative to this one.
     charges.set(c, { ...charge, units });
     const isSettled = await correct(charge, units);
     if (!isSettled) charges.delete(c);
@@ -179,7 +180,7 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   };
   const reset: RateLimiter<E>["reset"] = (c) => {
     const charge = charges.get(c);
-    // As if this request had been charged everything: nobody gets back more than is used.
+    // Pretend that this request was charged the maximum. The refund is capped at the key's usage, so it clears the key.
     if (charge && isUserKey(charge.key))
       charges.set(c, { ...charge, units: Number.MAX_SAFE_INTEGER });
     return settle(c, 0);
@@ -195,7 +196,7 @@ function checkTimeout(timeoutMs: number | undefined): void {
   );
 }
 
-/** A list is checked once, when the limiter is made. */
+/** A fixed list is validated once, when the limiter is created. */
 function policySource<E extends Env>({
   policies,
   access,
@@ -217,7 +218,10 @@ interface Charge {
   readonly access: () => LimiterAccess;
 }
 
-/** False when the store did not answer. */
+/**
+ * Charges or refunds the difference between `units` and the original charge. Returns false if the store was
+ * unavailable.
+ */
 async function correct(
   { policies, key, units: charged, access }: Charge,
   units: number,
@@ -240,13 +244,13 @@ async function correct(
   }
 }
 
-/** Answers instead of the route. */
+/** Sets the error response for a request that does not reach the route. */
 async function refuse<E extends Env>(
   c: Context<E>,
   decision: Exclude<Decided, { kind: "let_pass" }>,
   onLimited: RateLimitOptions<E>["onLimited"],
 ): Promise<void> {
-  // Hono adds the headers of outer middleware to any reply that replaces this one, but only if it was read.
+  // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if `c.res` was read.
   void c.res;
   if (decision === null) c.res = unavailable(c);
   else if (decision.kind === "cost_too_high") c.res = tooCostly(c);
@@ -256,10 +260,10 @@ async function refuse<E extends Env>(
   }
 }
 
-/** Null when the store does not answer and a policy is `closed`. */
+/** Null if the store is unavailable and a policy is `closed`. */
 type Decided = Decision | Extract<Undecidable, { kind: "cost_too_high" }> | null;
 
-/** Without a policy, or with a limit of 0, there is nothing to count. Null otherwise. */
+/** Decides without the store if there is no policy, or if a policy has a limit of 0. Returns null otherwise. */
 function constantDecision(policies: readonly Policy[]): Decision | null {
   const judged = policies
     .filter(isConstant)

@@ -1,7 +1,7 @@
 /**
  * @module
- * The one validator of a policy's settings, for the middleware, `kv.limiter` and stored policies. It does not import zod,
- * so that a Worker with only the middleware stays small.
+ * Validates a policy's settings for the middleware, `kv.limiter` and stored policies. It does not import zod, so that a
+ * Worker with only the middleware stays small.
  */
 import { isTimeZone } from "../../shared/kernel/time-zone.ts";
 import { EXACT_MAX } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -17,19 +17,19 @@ export const SETTING_MAX = 999_999_999_999_999;
 
 type Setting = "algorithm" | "limit" | "windowMs" | "burst" | "period" | "timeZone" | "onError";
 
-/** Unchecked, because it may come from JavaScript or from `env`. */
+/** A definition that has not been validated. It may come from JavaScript or from `env`. */
 export type GivenDefinition = { readonly [Name in Setting]?: unknown };
 
 export interface SettingIssue {
   /** `invalid`: unusable. `ignored`: it has no effect with this algorithm. `inexact`: counts may be off by rounding. */
   readonly kind: "invalid" | "ignored" | "inexact";
   readonly setting: Setting | "name" | "revision";
-  /** Continues a sentence that starts with the setting. */
+  /** The rest of a sentence that starts with the setting's name. */
   readonly message: string;
 }
 
 export interface ParsedDefinition {
-  /** With the defaults applied. Null if a setting is invalid. */
+  /** The definition with defaults applied, or null if a setting is invalid. */
   readonly definition: PolicyDefinition | null;
   readonly issues: readonly SettingIssue[];
 }

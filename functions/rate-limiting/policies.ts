@@ -1,9 +1,9 @@
 /**
  * @module
- * The policies of a tenant: cached by each isolate for `POLICY_TTL_MS`.
+ * Reads and writes a tenant's stored policies. Each isolate caches them for `POLICY_TTL_MS`.
  *
- * Every change has an operation id. The store keeps it until the call has expired, so that a copy of the call that
- * comes late undoes no newer change.
+ * Every change has an operation ID. The store retains the ID until the call has expired, so that a delayed duplicate
+ * cannot undo a newer change.
  */
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { PolicyRow } from "../../shared/protocols/rate-limiting/store-operations.ts";
@@ -17,17 +17,17 @@ import {
   parsePolicy,
 } from "./policy.ts";
 
-/** Policies of one tenant. `listPolicies` reads them all in one reply. */
+/** The maximum number of policies per tenant. `listPolicies` reads them all in one reply. */
 export const POLICIES_MAX = 1_000;
 
 export interface StoredPolicy extends Policy {
-  /** The highest revision that a caller gave with a definition. No count depends on it. */
+  /** The highest revision that a caller has sent with a definition. It does not affect any count. */
   readonly definitionRevision?: number;
 }
 
 export type PutPolicy =
   | { readonly kind: "created" | "changed" | "unchanged"; readonly policy: StoredPolicy }
-  /** A policy of this name exists, and what it has counted cannot be carried over (`continuityOf`). */
+  /** A policy with this name exists, and its counts cannot be carried over (see `continuityKey`). */
   | { readonly kind: "differs"; readonly policy: StoredPolicy }
   /** Another definition is stored with this `definitionRevision`. */
   | { readonly kind: "same_revision"; readonly policy: StoredPolicy }
@@ -36,8 +36,8 @@ export type PutPolicy =
 /**
  * Creates or changes a policy. One round trip.
  *
- * @param definitionRevision from 1. With it, only a definition with a lower one or with none is replaced, and a policy with a
- * higher one is `unchanged`. Without it, the stored one stays
+ * @param definitionRevision 1 or higher. If given, only a definition with a lower revision or without one is replaced,
+ * and a policy with a higher revision is `unchanged`. If omitted, the stored revision is preserved
  */
 export async function putPolicy(
   access: LimiterAccess,
@@ -63,7 +63,7 @@ export async function putPolicy(
   return { kind: reply.kind, policy };
 }
 
-/** Deletes a policy, if there is one. Other isolates use it for up to `POLICY_TTL_MS` more. One round trip. */
+/** Deletes a policy, if it exists. Other isolates may keep using it for up to `POLICY_TTL_MS`. One round trip. */
 export async function deletePolicy(access: LimiterAccess, name: string): Promise<void> {
   await writeOnce(access, (once, timeoutMs) =>
     access.store.run("deletePolicy", { ...once, name }, timeoutMs),
@@ -97,8 +97,8 @@ export async function listPolicies(access: LimiterAccess): Promise<readonly Stor
 }
 
 /**
- * Reads policies from the cache, and those that are not there from the store in one round trip, or in two if one does not
- * exist. In the order of the names; null for a name without a policy.
+ * Reads policies from the cache, and fetches the missing ones from the store. That takes one round trip, or two if a
+ * policy does not exist. The result follows the order of `names`, with null for a policy that does not exist.
  */
 export async function knownPolicies(
   access: LimiterAccess,
@@ -113,12 +113,12 @@ export async function knownPolicies(
   return names.map((name, i) => known[i] ?? byName.get(name) ?? null);
 }
 
-/** The policy, if the isolate has read it recently enough to use it unchecked. */
+/** Returns the policy if the isolate has read it recently enough to use it without verification. */
 export function cachedPolicy(access: LimiterAccess, name: string): Policy | undefined {
   return access.policies.get(cacheKey(access, name), access.attempts.clock());
 }
 
-/** The policies as the isolate knew them last, for when the store does not answer. */
+/** Returns the policies that the isolate saw last, for use while the store is unavailable. */
 export function lastKnownPolicies(
   access: LimiterAccess,
   names: readonly string[],
@@ -127,7 +127,7 @@ export function lastKnownPolicies(
   return names.map((name) => access.lastKnown.get(cacheKey(access, name), nowMs));
 }
 
-/** The next check reads the policy from the store. */
+/** Evicts a policy from the cache, so that the next check reads it from the store. */
 export function doubtPolicy(access: LimiterAccess, name: string): void {
   access.policies.delete(cacheKey(access, name));
 }
@@ -145,7 +145,10 @@ function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
   return { ...parsePolicy(name, row.text), ...(definitionRevision > 0 && { definitionRevision }) };
 }
 
-/** A replica that is behind may answer, which saves a command. So the primary is asked before a policy is missing. */
+/**
+ * Lets a replica serve the read, which saves a command. A replica may lag, so a missing policy is confirmed on the
+ * primary.
+ */
 async function storedTexts(
   { store }: LimiterAccess,
   names: readonly string[],
@@ -169,7 +172,11 @@ async function fetchPolicies(
   );
 }
 
-/** Caches what the store has. @throws MalformedReply when this version cannot read it */
+/**
+ * Parses and caches a policy's stored text. Null evicts the policy.
+ *
+ * @throws MalformedReply if this version cannot parse the text
+ */
 export function rememberText(
   access: LimiterAccess,
   name: string,
@@ -182,7 +189,10 @@ export function rememberText(
   return policy;
 }
 
-/** @param sinceMs when the store was asked: the policy may have changed before the answer came */
+/**
+ * @param sinceMs when the request was sent. The TTL counts from then, because the policy may have changed before the
+ * reply arrived
+ */
 function remember(access: LimiterAccess, policy: Policy, sinceMs: number): void {
   const key = cacheKey(access, policy.name);
   access.policies.set(key, policy, sinceMs);

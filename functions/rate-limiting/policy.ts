@@ -1,15 +1,15 @@
 /**
  * @module
- * A policy, and the text that it is stored as:
+ * Defines a policy and its stored text format:
  *
  *     <revision> 1 gcra 100 60000 100 closed <since>
  *
- * First the revision, then the version of this format, algorithm, limit, windowMs, burst and onError. The revisions of a
- * tenant only rise, also when a policy is deleted and created again. So everybody can tell which of two policies of one
- * name is newer. `since` may be absent.
+ * The fields are the revision, the format version, algorithm, limit, windowMs, burst, onError and the optional `since`.
+ * A tenant's revisions only increase, even when a policy is deleted and created again, so the higher revision always
+ * identifies the newer of two policies with the same name.
  *
- * A quota has its time zone at the end. Before it stands a fixed window of the same length: versions that know no quotas
- * count by that.
+ * A quota is stored as a fixed window of the same length, followed by its time zone. Versions that do not support
+ * quotas apply that fixed window.
  *
  *     <revision> 1 fixed-window 10000 86400000 10000 open <since> Europe/Berlin
  */
@@ -24,20 +24,20 @@ export const ON_ERROR = ["closed", "open"] as const;
 export type Algorithm = (typeof ALGORITHMS)[number];
 export type OnError = (typeof ON_ERROR)[number];
 
-/** The algorithms with a burst of their own. With the others the whole limit may pass at once. */
+/** The algorithms that have a `burst` setting. The others allow the whole limit at once. */
 const WITH_BURST: ReadonlySet<PolicyDefinition["algorithm"]> = new Set(["gcra", "token-bucket"]);
 
-/** What the caller chooses. */
+/** The settings of a policy that the caller chooses. */
 export interface PolicyDefinition {
   readonly algorithm: Algorithm | "quota";
   /** Units per window. */
   readonly limit: number;
   readonly windowMs: number;
-  /** Units that may pass at once. Equals the limit when the algorithm has no burst. */
+  /** Units that can be consumed at once. Equals the limit if the algorithm has no burst. */
   readonly burst: number;
-  /** Whether checks fail (`closed`) or pass (`open`) while the store does not answer. */
+  /** Whether checks fail (`closed`) or are allowed (`open`) while the store is unavailable. */
   readonly onError: OnError;
-  /** Whose midnight begins a new period. Only a quota has one. */
+  /** Quotas only. The time zone at whose midnight a new period starts. */
   readonly timeZone?: string | undefined;
 }
 
@@ -46,7 +46,7 @@ export interface QuotaDefinition extends Pick<PolicyDefinition, "limit" | "onErr
   readonly algorithm: "quota";
   /** A week begins on Monday. */
   readonly period: Period;
-  /** A name of the IANA database, such as `Europe/Berlin`. A new period begins at its midnight. Default `UTC`. */
+  /** An IANA time zone, such as `Europe/Berlin`. Periods start at its midnight. Default: `UTC`. */
   readonly timeZone?: string | undefined;
 }
 
@@ -62,7 +62,7 @@ export function quotaOf({ limit, onError, period, timeZone }: QuotaDefinition): 
   };
 }
 
-/** Of a quota. */
+/** Returns the period of a quota. */
 export function periodOf({ windowMs }: Pick<PolicyDefinition, "windowMs">): Period {
   return PERIODS.find((period) => PERIOD_MS[period] === windowMs) ?? "month";
 }
@@ -71,15 +71,17 @@ export interface Policy extends PolicyDefinition {
   readonly name: string;
   readonly revision: number;
   /**
-   * The revision with which the policy was created, if a deleted policy of the same name may have left counters: they do
-   * not count for this one.
+   * The revision at which the policy was created. Set if a deleted policy of the same name may have left counters
+   * behind, which this policy must ignore.
    */
   readonly since?: number;
-  /** What its counters are called, if not by its name (`counter-names.ts`). */
+  /** The name of the policy's counters. Default: `name` (see `counter-names.ts`). */
   readonly counter?: string;
-  /** Numbers of the other policies that an app has made with this name, if this one's counters have that name. */
+  /**
+   * The limits of the app's other policies with the same name. Set only on the policy that counts under the plain name.
+   */
   readonly others?: ReadonlySet<string>;
-  /** Its numbers travel with each call and may differ between calls, so its counters must not depend on them. */
+  /** The limits are sent with each call and may differ between calls, so counter names must not depend on them. */
   readonly isPerCall?: true;
 }
 
@@ -91,19 +93,22 @@ export function isGcra({ algorithm }: Pick<PolicyDefinition, "algorithm">): bool
   return algorithm === "gcra";
 }
 
-/** Whether the policy counts in levels, by the clock of the store. Only such policies can judge together. */
+/**
+ * Whether the policy counts in levels (`gcra.ts`), by the store's clock. Only such policies can be combined in one
+ * decision.
+ */
 export function hasLevels({ algorithm }: Pick<PolicyDefinition, "algorithm">): boolean {
   return algorithm === "gcra" || algorithm === "quota";
 }
 
-/** The highest cost that can ever pass. */
+/** The highest cost that the policy can ever allow. */
 export function costMax({ burst }: Pick<PolicyDefinition, "burst">): number {
   return burst;
 }
 
 /**
- * What must not change in a stored policy. With another algorithm or other windows every key would begin a new count
- * beside its old one. And a bucket keeps what it has, which may be more than a smaller burst.
+ * Encodes the settings of a stored policy that must not change. With another algorithm or window, every key would start
+ * a new count next to its old one. A token bucket retains its tokens, which could exceed a smaller burst.
  */
 export function continuityOf(definition: PolicyDefinition): string {
   const { algorithm, windowMs, burst, timeZone } = definition;
@@ -116,7 +121,7 @@ export function continuityOf(definition: PolicyDefinition): string {
 
 const FORMAT = "1";
 
-/** Without `since` and the time zone. */
+/** Formats the definition part of the stored text, which excludes the revision, `since` and the time zone. */
 export function definitionText(definition: PolicyDefinition): string {
   const { algorithm, limit, windowMs, burst, onError } = definition;
   const known = algorithm === "quota" ? "fixed-window" : algorithm;

@@ -1,6 +1,6 @@
 /**
- * Rounds a computed cost or duration up to an integer. Floating-point noise does not count: `1.1 * 1000` is
- * 1100.0000000000002, and gives 1100.
+ * Rounds a computed cost or duration up to an integer, ignoring floating-point noise. For example, `1.1 * 1000` is
+ * 1100.0000000000002, which rounds to 1100.
  */
 export function roundUp(value: number): number {
   // Adding 0 turns -0 into 0.

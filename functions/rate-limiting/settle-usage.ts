@@ -5,7 +5,7 @@
  * Invariants:
  *
  * 1. A settlement takes effect at most once, however often and late its duplicates arrive.
- * 2. It counts when it arrives, as a check does. A refund never exceeds the usage that still counts against the key. So
+ * 2. It counts when it arrives, as a check does. A refund never exceeds the usage that still counts against the key, so
  *    a key never has more remaining than an unused key.
  * 3. A charge may exceed what remains. The key is then in debt, and its checks are rejected until that is paid off. It
  *    owes at most `limit` units, which refill in one window. Any excess is not charged.
@@ -33,19 +33,19 @@ import { bucketBase, windowKeys } from "./windows/windows.ts";
 export interface Settlement {
   readonly policy: Policy;
   readonly key: string;
-  /** Above 0 to charge more, below 0 to give back. */
+  /** Positive to charge more, negative to refund. */
   readonly units: number;
-  /** Only with `gcra` and quotas. It takes the place of the idempotency key, and `units` is all that was used. */
+  /** Only for `gcra` and quotas. The reservation replaces the idempotency key, and `units` is then the total usage. */
   readonly reservation?: string | undefined;
 }
 
-/** `facts`: what a check of cost 1 would be answered. */
+/** `facts` is the result that a check of cost 1 would get. */
 export type Settled = SettleReply<CheckResult>;
 
 /**
- * Charges more than a check has charged, or gives back. One round trip.
+ * Charges additional units after a check, or refunds units. One round trip.
  *
- * @param idempotencyKey null when the caller has none: the caller's own repeats then count again
+ * @param idempotencyKey null if the caller has none, in which case the caller's own retries count again
  */
 export async function settleUsage(
   access: LimiterAccess,
@@ -53,7 +53,7 @@ export async function settleUsage(
   idempotencyKey: string | null,
 ): Promise<Settled> {
   const { policy, key, units, reservation } = settlement;
-  // An answer belongs to one life of the policy. When it is created again, nothing of the old one counts.
+  // The scope includes `since`, so that a policy that was deleted and created again replays no results of the old one.
   const scope = `${policy.counter ?? policy.name}/${reservation ? "reserved" : "settle"}/${policy.algorithm}/${policy.since ?? 0}`;
   const name = reservation ?? idempotencyKey;
   const caller = name === null ? null : { idempotencyKey: name, scope };
@@ -71,7 +71,7 @@ export async function settleUsage(
 interface Call {
   readonly policy: Policy;
   readonly settle: Settle;
-  /** The id of the hold that ends, or 0. */
+  /** The id of the hold to release, or 0 for none. */
   readonly ends: number;
   readonly timeoutMs: number;
 }
@@ -82,7 +82,7 @@ function callOf(
   { id, resultTtlMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
 ): Call {
-  // A clock may have fractions of a millisecond, which Redis refuses.
+  // A clock may return fractional milliseconds, which Redis rejects.
   const expiresAtMs = Math.floor(attempt.expiresAtMs);
   const operation = limitKeys(space).operation(id);
   const once = {
@@ -96,7 +96,7 @@ function callOf(
   return { policy, settle: { ...once, key, units }, ends, timeoutMs: attempt.timeoutMs };
 }
 
-/** Up to `CORRECTIONS_MAX` more round trips, as a check has (`gcra.ts`). */
+/** Like a check (`gcra.ts`), this takes up to `CORRECTIONS_MAX` extra round trips. */
 async function settleLevel(
   access: LimiterAccess,
   { policy, settle, ends, timeoutMs }: Call,
@@ -138,7 +138,7 @@ async function settleWindow(
       fixedVerdict({ ...counted, windowMs }, { ...counted, allowed: counted.used < counted.limit }),
     );
   }
-  // A new algorithm does not compile here until it has its case. Those with levels never come here.
+  // Fails to compile if a new algorithm has no case above. `gcra` and `quota` never reach this function.
   algorithm satisfies "sliding-window" | "gcra" | "quota";
   const reply = await store.run("settleCounter", { ...call, counter, previous: first }, timeoutMs);
   return withVerdict(reply, (counted) => {

@@ -30,7 +30,10 @@ interface Lookup {
 
 type Usage = Lookup & { readonly verdict: CheckResult };
 
-/** What a check of cost 1 would return, by the counter that has the least left. Nothing is counted. One round trip. */
+/**
+ * Returns what a check of cost 1 would return, from the counter with the least remaining. Charges nothing. One round
+ * trip.
+ */
 export async function readUsage(
   access: LimiterAccess,
   counters: Counters,
@@ -51,8 +54,8 @@ export type LimitedKey = { readonly key: string } & Pick<CheckResult, "resetMs" 
 const OBJECT_STEPS_MAX = 40;
 
 /**
- * The keys whose check of cost 1 would be rejected. Checks maintain no index for this, so it scans the store: two round trips
- * for each part of it, and up to two more for customers who may be on another plan.
+ * Lists the keys for which a check of cost 1 would be rejected. There is no index for this, so it scans the store. Each
+ * scan step takes two round trips, and up to two more for customers who may be on another plan.
  */
 export async function listLimited(
   access: LimiterAccess,
@@ -86,7 +89,10 @@ export async function listLimited(
   return { items: [...byKey.values()], next };
 }
 
-/** Clears the usage of a key. One round trip. Other isolates may reject it from memory for up to `BLOCKED_MS_MAX` more. */
+/**
+ * Clears the usage of a key. One round trip. Other isolates may keep rejecting it from their caches for up to
+ * `BLOCKED_MS_MAX`.
+ */
 export async function resetUsage(
   access: LimiterAccess,
   counters: Counters,
@@ -105,7 +111,7 @@ export async function resetUsage(
   for (const level of levels) noteCorrection(access, level, clock());
 }
 
-/** Evaluates checks of cost 1 that have one algorithm, and changes nothing. */
+/** Evaluates checks of cost 1 without charging them. All policies must have the same algorithm. */
 async function peek(access: LimiterAccess, lookups: readonly Lookup[]): Promise<Usage[]> {
   const [first] = lookups;
   if (first === undefined) return [];
@@ -132,7 +138,7 @@ async function withoutLargerPlans(
   access: LimiterAccess,
   usages: readonly Usage[],
 ): Promise<Usage[]> {
-  // Every stored level has a higher revision than 0, so its own numbers apply.
+  // Every stored level has a revision above 0, so the limits that it recorded apply.
   const lookups = usages
     .filter(({ policy }) => namesItsPlan(policy))
     .map(({ policy, key }) => ({ policy: { ...policy, revision: 0 }, key }));

@@ -1,7 +1,8 @@
 /**
  * @module
- * The limiter's store in Durable Objects. A tenant has one object for its policies, and `OBJECTS` for its counts. The hash of a key
- * says which of them has all that the key has used, so a check of one key is one call, by however many policies.
+ * The limiter's store in Durable Objects. Each tenant has one object for its policies, and `OBJECTS` objects for its
+ * counts. A key's hash selects the object that holds all of that key's usage, so checking one key takes one call,
+ * however many policies apply.
  */
 
 import { unsetFault } from "../../../shared/config/read-binding.ts";
@@ -40,12 +41,12 @@ import { holdIdOf } from "../gcra.ts";
 import { type LimitSpace, limitKeys } from "../redis/keys.ts";
 
 /**
- * Never change it: where a count is stored depends on it. One Durable Object per key would be closer to its caller, but each new
- * key would wait for one to be created, and pay for its own alarm.
+ * Never change this number: it determines where each count is stored. One Durable Object per key would be closer to its
+ * caller, but each new key would wait for its object to be created, and pay for its own alarm.
  */
 const OBJECTS = 32;
 
-/** How long the units of a check over several objects stay reserved when its Worker dies. */
+/** How long the units of a check that spans several objects stay reserved if its Worker dies. */
 const HOLD_MS = 10_000;
 
 export interface LimitCounterStub {
@@ -61,9 +62,9 @@ const MOVED_TO_REDIS =
   "rate-limiting counts in Redis because Redis is configured and RATE_LIMIT_STORE is not set. Counts and policies in the Durable Object LimitCounter do not apply, so every limit and quota counted there starts from zero. Set RATE_LIMIT_STORE to durable-objects to keep using them, or to redis to confirm the choice.";
 
 /**
- * Whether a deployment counts in objects, and not in Redis.
+ * Whether a deployment counts in Durable Objects rather than Redis.
  *
- * @throws NotConfigured when it should and cannot
+ * @throws NotConfigured if the setting is malformed, or if the Durable Object is needed but not bound
  */
 export function countsInObjects(choice: LimitStoreChoice, objects: ObjectLookup): boolean {
   if (choice.kind === "malformed") throw new NotConfigured(choice);
@@ -168,10 +169,10 @@ function objectOf(key: string): number {
 }
 
 /**
- * Checks whose keys are in several objects take two round trips. Each object first reserves its costs. Then all charge them, or
- * all give them back. A reservation that nobody ends returns by itself.
+ * Evaluates checks as one decision. If their keys are in several objects, this takes two round trips: each object
+ * reserves its costs, and then all of them charge or all of them refund. An abandoned reservation expires by itself.
  *
- * @throws UpstreamError; in the second round trip some of the objects may have charged
+ * @throws UpstreamError. If the second round trip fails, some of the objects may have charged
  */
 async function judgeTogether(
   judge: Run<"judgeLevels">,
@@ -194,10 +195,10 @@ async function judgeTogether(
       if (one?.status !== "fulfilled") return null;
       if (!isHeld[i]) return one.value;
       const ended = judge({ checks, charges: areAllHeld && call.charges, ends: id });
-      // A refusal stays one, or a policy that is `open` would let it pass.
+      // A failed refund must not turn the rejection into an error, or an `open` policy would allow the check.
       if (!areAllHeld) return await ended.catch(() => one.value);
       return await ended.catch((error: unknown) => {
-        // The other objects may have charged, and a caller sends again what is `not_applied`.
+        // The other objects may have charged, and callers retry errors that are `not_applied`.
         throw error instanceof UpstreamError ? error.withOutcome("unknown") : error;
       });
     }),

@@ -16,20 +16,20 @@ import { redisStore } from "../redis/redis-store.ts";
 
 type CallContext = Pick<Call, "deps" | "principal">;
 
-/** For stored policies. */
+/** Builds the context for stored policies. */
 export function accessOf({ deps, principal }: CallContext): LimiterAccess {
   return accessIn(deps, { instance: deps.config.instance, tenant: principal.tenant });
 }
 
-/** For inline policies: the counters that the caller's tenant shares with the middleware. */
+/** Builds the context for inline policies, whose counters the caller's tenant shares with the middleware. */
 export function inlineAccessOf({ deps, principal }: CallContext): LimiterAccess {
   const tenant = inlineTenantOf(principal.tenant);
   return accessIn(deps, { instance: deps.config.instance, tenant, isInline: true });
 }
 
 /**
- * The middleware counts under `app` by default, and those counters belong to the default tenant `main`. So a real tenant
- * named `app` is moved aside. No tenant's name can contain `!`.
+ * The middleware counts under `app` by default, and those counters belong to the default tenant `main`. A real tenant
+ * named `app` therefore counts under `app!`, which is not a valid tenant name.
  */
 function inlineTenantOf(tenant: string): string {
   if (tenant === MAIN_TENANT) return APP_TENANT;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads from a request who is calling and how much it costs, for every rate-limiting middleware.
+ * Determines a request's caller and cost. Shared by all rate-limiting middleware.
  */
 import type { Context, Env } from "hono";
 import { assert } from "../../../shared/kernel/assert.ts";
@@ -13,13 +13,16 @@ type CallerId = string | null | undefined;
 export interface CallerOptions<E extends Env> {
   /** The id of the caller's API key. Return it only after the key is verified, or each guessed key gets its own limit. */
   readonly apiKey?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
-  /** The id of the signed-in user. Return it only after the session is verified. Before a sign-in: the account that is tried. */
+  /**
+   * The id of the signed-in user. Return it only after the session is verified. On a sign-in route, return the account
+   * that the caller is trying to sign in to.
+   */
   readonly user?: ((c: Context<E>) => CallerId | Promise<CallerId>) | undefined;
   /**
-   * The address of the caller, for requests with neither of them. An IPv6 address counts by its first 64 bits. Default: what
-   * Cloudflare has set as `CF-Connecting-IP`. Name your own proxy's header where there is one, and the address of the connection in Node.
-   * Of a list, such as `X-Forwarded-For`, the last address counts: the others come from the caller. Callers without an address share
-   * one limit.
+   * The caller's address, used when there is no API key or user. An IPv6 address counts by its first 64 bits. Default:
+   * Cloudflare's `CF-Connecting-IP` header. Behind your own proxy, return its header. In Node, return the connection's
+   * address. In a list such as `X-Forwarded-For`, only the last address counts, because the caller controls the others.
+   * Callers without an address share one limit.
    */
   readonly address?: ((c: Context<E>) => string | null | undefined) | undefined;
 }
@@ -36,7 +39,10 @@ export async function callerOf<E extends Env>(
   };
 }
 
-/** The compiler does not see what variables of the app hold. Numbers are ids, and all objects would be the same caller. */
+/**
+ * Validates an id at run time, because an app's variables are often untyped. Numbers are accepted. Objects are not,
+ * because they would all stringify to the same caller.
+ */
 function idOf(option: "apiKey" | "user", id: unknown): string | undefined {
   if (id === undefined || id === null || id === "") return undefined;
   const type = typeof id;

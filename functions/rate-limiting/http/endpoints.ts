@@ -1,6 +1,6 @@
 /**
  * @module
- * The endpoints of the limiter as data: what each accepts and what it returns.
+ * Declares the limiter's endpoints: what each one accepts and returns.
  */
 import { revisionQuery } from "../../http/definition-revision.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
@@ -265,8 +265,8 @@ const LIMITER_EXAMPLE = {
 };
 
 /**
- * The scope `write` may send its own numbers, because it may also store any policy and reset any key of its tenant. The scope
- * `read` may too, because its calls change nothing.
+ * The `write` scope may send its own limits, because it can already store any policy and reset any key of its tenant.
+ * The `read` scope may send them too, because its calls change nothing.
  */
 export const LIMITER_CHECK = {
   operation: "rate-limiting.limiter-check",

@@ -1,4 +1,7 @@
-/** @module Lists the policies of the middleware and of `kv.limiter`, so that an operator can find whom they limit. */
+/**
+ * @module
+ * Lists the policies of the middleware and of `kv.limiter`, so that an operator can find the callers that they limit.
+ */
 import * as z from "zod";
 import { type Endpoint, type EndpointSpec, endpoint } from "../../http/endpoint.ts";
 import { SCAN_PAGE } from "../../http/key-value/skip-empty-pages.ts";

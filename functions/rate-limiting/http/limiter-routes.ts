@@ -2,8 +2,8 @@
  * @module
  * The routes of `kv.limiter`. Each request carries its policy, so nothing is stored or read first.
  *
- * Checks, reservations and settlements use the counters of the middleware's policy functions. Reading, listing and resetting
- * also reach the counters of its lists.
+ * Checks, reservations and settlements use the counters of the middleware's policy functions. Reading, listing and
+ * resetting also reach the counters of the middleware's fixed policy lists.
  */
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { type Endpoint, endpoint } from "../../http/endpoint.ts";

@@ -8,7 +8,7 @@ import { writableHeaders } from "../../http/hono/writable-headers.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { LISTS } from "./rate-limit-headers.ts";
 
-/** The policies that the reply to a request names already, because another limiter has run behind this one. */
+/** The policy names that each request's response headers already list, because an inner limiter has added them. */
 const told = /* @__PURE__ */ isolateWide(
   "listed-policies@1",
   () => new WeakMap<Context, Set<string>>(),
@@ -20,7 +20,10 @@ export function toldTo(c: Context): Set<string> {
   return names;
 }
 
-/** Call it in a `finally`, so that the response of the app's error handler gets the headers too. */
+/**
+ * Adds the headers to the response. Call it in a `finally` block, so that a response from the app's error handler gets
+ * them too.
+ */
 export function addHeaders(c: Context, headers: Readonly<Record<string, string>>): void {
   // This also reads `c.res`. Only then does Hono copy its headers to a response that replaces it.
   const sent = writableHeaders(c);
@@ -30,7 +33,7 @@ export function addHeaders(c: Context, headers: Readonly<Record<string, string>>
   }
 }
 
-/** The problem `rate_limited`. */
+/** The `rate_limited` problem. */
 export const RATE_LIMITED = {
   status: 429,
   title: "Too many requests",

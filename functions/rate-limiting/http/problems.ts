@@ -50,7 +50,7 @@ export const refuse = problemsOf({
   rate_limited: RATE_LIMITED,
 });
 
-/** Of `same_revision`: the fields that could change, and differ. */
+/** Builds the details of a `same_revision` problem, which list the changeable fields that differ. */
 export function otherPolicy(policy: Policy, wanted: PolicyDefinition): ProblemDetails {
   const errors = (["limit", "windowMs", "burst", "onError"] as const)
     .filter((field) => field !== "burst" || hasBurst(policy.algorithm))
@@ -59,7 +59,7 @@ export function otherPolicy(policy: Policy, wanted: PolicyDefinition): ProblemDe
   return sameRevision(`policy "${policy.name}"`, errors);
 }
 
-/** The fields that cannot be changed, with what they are in the stored policy. */
+/** Lists the fields that cannot be changed, with their values in the stored policy. */
 export function fixedFields(policy: Policy): FieldError[] {
   const { algorithm, windowMs, burst, timeZone } = policy;
   const fixed = [{ at: "body.algorithm", message: `is ${algorithm} in the policy` }];

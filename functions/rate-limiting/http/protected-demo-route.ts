@@ -1,6 +1,6 @@
 /**
  * @module
- * `/protected` shows the middleware at work. So it is a route of Hono, and exists only over HTTP.
+ * `/protected` demonstrates the middleware. It is a plain Hono route, and is available only over HTTP.
  */
 import type { Hono } from "hono";
 import type { AppEnv } from "../../http/app-env.ts";
@@ -13,7 +13,6 @@ import { PROTECTED } from "./endpoints.ts";
 import { refuse } from "./problems.ts";
 import { rateLimitingRoutes } from "./routes.ts";
 
-/** The policy of `/protected`. */
 const PROTECTED_POLICY: InlinePolicy = {
   name: "protected",
   algorithm: "gcra",

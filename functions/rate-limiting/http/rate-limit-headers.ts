@@ -1,22 +1,23 @@
 /**
  * @module
- * A decision as headers: `RateLimit-Policy`, `RateLimit` (structured-field lists, RFC 9651) and `Retry-After` (RFC 9110
- * section 10.2.3). Seconds are rounded up, so that a caller who waits that long is never too early.
+ * Formats a decision as headers: `RateLimit-Policy`, `RateLimit` (structured-field lists, RFC 9651) and `Retry-After`
+ * (RFC 9110 section 10.2.3). Seconds are rounded up, so that a caller who waits that long never retries too early.
  *
- * Of draft-ietf-httpapi-ratelimit-headers two versions are in use. An item of `RateLimit` has the parameters `r` and `t` in draft 10,
- * `a` and `w` in draft 12. Both let clients ignore other parameters, so an item has all four.
+ * Two versions of draft-ietf-httpapi-ratelimit-headers are in use. An item of `RateLimit` has the parameters `r` and
+ * `t` in draft 10, and `a` and `w` in draft 12. Both drafts let clients ignore unknown parameters, so each item has all
+ * four.
  */
 import type { Decision } from "../check.ts";
 import { type Judged, retryAfterMsOf } from "../decision.ts";
 import { isGcra } from "../policy.ts";
 
-/** Says that a request passed because the store did not answer. */
+/** Marks a request that was allowed because the store was unavailable. */
 const LIMITER_HEADER = "Kv-Limiter";
 
 /** Headers that hold one item for each policy. */
 export const LISTS: ReadonlySet<string> = new Set(["RateLimit-Policy", "RateLimit"]);
 
-/** @param told the policies that the reply names already. Those of this decision are added */
+/** @param listed the policy names that the response already lists. This decision's policies are added to the set */
 export function rateLimitHeaders(
   decision: Decision,
   told: Set<string> = new Set(),
@@ -34,7 +35,10 @@ export function rateLimitHeaders(
   };
 }
 
-/** What is known without a decision. The name of a policy has no character that must be escaped in a structured field. */
+/**
+ * Builds the `RateLimit-Policy` header, which needs no decision. Policy names contain no characters that a structured
+ * field must escape.
+ */
 export function policyHeader(
   all: readonly Judged["policy"][],
   told: Set<string> = new Set(),
@@ -48,12 +52,12 @@ export function policyHeader(
   return items.length === 0 ? {} : { "RateLimit-Policy": items.join(", ") };
 }
 
-/** A list names no policy twice, and "Api" is the same as "api" (draft 12, section 2.1). */
+/** A header must not list a policy twice, and names are case-insensitive (draft 12, section 2.1). */
 function identifierOf({ name }: Pick<Judged["policy"], "name">): string {
   return name.toLowerCase();
 }
 
-/** One verdict of each policy: a check may ask for several keys. */
+/** Picks the strictest result of each policy, because one decision can check several keys against the same policy. */
 function strictest(judged: readonly Judged[]): readonly Judged[] {
   const byName = new Map<string, Judged>();
   for (const one of judged) {
@@ -76,7 +80,10 @@ function limit({ policy, verdict }: Judged): string {
   return `"${policy.name}";r=${left};t=${untilMore};a=${left};w=${untilMore}`;
 }
 
-/** Until more units may pass than now. With `gcra` one unit comes back after the other, else all come together. */
+/**
+ * Returns the time until more units are available. `gcra` refills one unit at a time, and the other algorithms refill
+ * all at once.
+ */
 function moreAfterMs({ policy, verdict: { remaining, resetMs } }: Judged): number {
   if (!isGcra(policy)) return resetMs;
   const { limit, windowMs, burst } = policy;

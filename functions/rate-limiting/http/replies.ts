@@ -1,6 +1,6 @@
 /**
  * @module
- * Turns the results of checks, reservations and settlements into replies, for stored and inline policies alike.
+ * Turns the results of checks, reservations and settlements into responses, for stored and inline policies alike.
  */
 import { assert } from "../../../shared/kernel/assert.ts";
 import type { Call } from "../../http/endpoint.ts";
@@ -48,7 +48,7 @@ export function isUndecidable(decision: Decision | Undecidable): decision is Und
 
 interface CheckFields {
   readonly checks: readonly Pick<NamedCheck, "policy">[];
-  /** Where in the request the policy and the cost of a check are, for error messages. */
+  /** Where a check's policy and cost are in the request, for error messages. */
   readonly policy: (which: number) => string;
   readonly cost: (which: number) => string;
 }
@@ -93,7 +93,7 @@ function verdictOf(decision: Decision): Verdict {
   return verdict;
 }
 
-/** When the store did not answer, nobody knows what is left: the reply then promises nothing more. */
+/** If the store was unavailable, the remaining units are unknown and are reported as 0. */
 export function verdictsOf(decision: Decision): readonly Verdict[] {
   if (decision.kind === "judged") return decision.judged.map(({ verdict }) => verdict);
   return decision.policies.map(({ limit }) => ({

@@ -154,7 +154,7 @@ async function checkOne(
   if (isStored && cachedPolicy(access, call.params.policy))
     return await checkNamed(access, named, hold);
   const { data: definition } = PolicyBody.safeParse(body);
-  // The attempt to store an invalid definition reports what is wrong with it.
+  // An invalid definition is reported in detail when the client then tries to store it.
   if (definition === undefined) return { kind: "no_such_policy", which: 0 };
   return await checkNamed(access, named, hold, { definition, isStored });
 }

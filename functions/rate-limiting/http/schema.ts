@@ -1,6 +1,6 @@
 /**
  * @module
- * The shapes of requests and replies. `endpoints.ts` says which endpoint has which.
+ * The schemas of requests and responses. `endpoints.ts` assigns them to endpoints.
  */
 import * as z from "zod";
 import type { ScanPosition } from "../../../shared/protocols/rate-limiting/store-operations.ts";
@@ -15,7 +15,7 @@ import { ALGORITHMS, hasBurst, ON_ERROR } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
 import { roundUp } from "../round-up.ts";
 
-/** Any text, since it may be an address, a path or the name of a person. */
+/** Any text is allowed, since a key may be an address, a path or a person's name. */
 const Key = z
   .string()
   .min(1)
@@ -74,7 +74,7 @@ const calendar = {
   }),
 };
 
-/** Only their types: `parseDefinition` has the rules. */
+/** Checks only the types of the settings. `parseDefinition` validates how they combine. */
 export const settings = {
   ...definition,
   windowMs: z.number().min(1).optional().meta({
@@ -158,7 +158,7 @@ export const ChecksBody = z.strictObject({
 });
 
 const RESERVATION_MS = 300_000;
-/** The level of a quota outlives its period by this much. */
+/** Matches the time for which a quota's level is retained after its period ends. */
 const RESERVATION_MS_MAX = 3_600_000;
 
 export const reserveFields = {

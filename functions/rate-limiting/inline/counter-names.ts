@@ -1,14 +1,14 @@
 /**
  * @module
- * Names the counters of an inline policy. Two limiters that an app creates with the same name and different limits,
- * such as copies of an example, must not charge each other's callers. So the first keeps the name, even when its limits
- * change with a new deployment, and the others count by name and limits.
+ * Names the counters of an inline policy. Two limiters with the same name and different limits, such as copies of an
+ * example, must not charge each other's callers. The first limiter therefore counts under the plain name, even when a
+ * deployment changes its limits. The others count under their name and limits.
  *
- * When a deployment puts another one first, that one starts from zero: levels record the limits they were counted
- * under, and the store is given the limits of the others.
+ * If a deployment changes which limiter is first, the new first one starts from zero: levels record the limits that
+ * they were counted under, and the store is sent the limits of the other limiters.
  *
- * The first must be the same one in every isolate. Modules are loaded in one order everywhere, but requests arrive in
- * any order. So a limiter that is created inside a request is never the first.
+ * The same limiter must be first in every isolate. Modules load in the same order everywhere, but requests arrive in
+ * any order, so a limiter that is created inside a request is never the first.
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
@@ -17,20 +17,20 @@ import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy
 
 interface First {
   readonly numbers: string;
-  /** Limit, window and burst of the others. */
+  /** The limit, window and burst of each later policy with the same name. */
   readonly others: Set<string>;
   isWarned: boolean;
 }
 
 const firsts = /* @__PURE__ */ isolateWide("first-policies@1", () => new Map<string, First>());
 
-/** Only a program that makes up names has more. They count by the name alone. */
+/** Only an app that generates policy names exceeds this limit. Further policies count under their plain name. */
 const FIRSTS_MAX = 1_000;
 const OTHERS_MAX = 16;
 
 /**
- * @param store tells apart limiters that count in different places
- * @returns as `counter` the name, or a text with spaces, which is no name of a policy
+ * @param store distinguishes limiters that count in different stores
+ * @returns in `counter`, either the policy's name or a string with spaces, which cannot be a policy name
  */
 export function counterOf(
   name: string,
@@ -58,9 +58,10 @@ export function counterOf(
 }
 
 /**
- * The policy as a function of the middleware or `kv.limiter` applies it. Its counters are named without limit and burst, so
- * usage survives a change of plan. Only `gcra` can convert usage to another window. The revision is always 1, or a plan with a
- * higher one would keep applying after the customer has left it.
+ * Adapts a policy that comes from the middleware's policy function or from `kv.limiter`. Its counter name omits the
+ * limit and burst, so that usage survives a change of plan. The name includes the window, except for `gcra`, which can
+ * convert usage to another window. The revision is always 1, or a plan with a higher revision would keep applying after
+ * the customer has left it.
  */
 export function perCallPolicy(policy: Policy): Policy {
   const counter = `${policy.name} ${policy.algorithm}/${isGcra(policy) ? "" : policy.windowMs}`;
@@ -68,8 +69,8 @@ export function perCallPolicy(policy: Policy): Policy {
 }
 
 /**
- * The policy under each name that the middleware may count it by: from a function, as the first list with its name, and as
- * any other list. Code that has only the policy cannot know which one applies.
+ * Returns the policy under each counter name that the middleware may use for it: the name for a policy function, for
+ * the first list with this policy name, and for any later list. The policy alone does not reveal which one applies.
  */
 export function possibleCounters(policy: Policy): readonly Policy[] {
   const numbered = `${policy.name} ${numbersOf(policy)}`;
@@ -93,7 +94,7 @@ function registryKey(name: string, definition: PolicyDefinition, store: string):
   return `${store} ${hasLevels(definition) ? definition.algorithm : "window"} ${name}`;
 }
 
-/** What `onError` says is no reason to count apart. */
+/** Omits `onError`, because policies that differ only in that setting share their counters. */
 function numbersOf({ algorithm, limit, windowMs, burst, timeZone }: PolicyDefinition): string {
   return [algorithm, limit, windowMs, burst, ...(timeZone === undefined ? [] : [timeZone])].join(
     " ",

@@ -37,7 +37,10 @@ const REQUESTS_PER_STEP = 2;
 /** Calls to Durable Objects have a separate and much higher limit, so one page can visit all objects of a tenant. */
 const OBJECT_STEPS_MAX = 40;
 
-/** One page. A policy that is charged with different limits, such as one per plan, is found once for each. */
+/**
+ * Returns one page of policies. A policy that is charged with different limits, such as one per plan, is listed once
+ * for each limit.
+ */
 export async function discoverPolicies(
   access: LimiterAccess,
   start: ScanPosition,
@@ -66,13 +69,13 @@ export async function discoverPolicies(
   return { items: distinct([...declared, ...items]), next };
 }
 
-/** @param text `<kind>:<counter>:<caller>`, and for a window its number */
+/** @param text `<kind>:<counter>:<caller>`, followed by the window number for a window counter */
 function parseCounter(text: string): Counter {
   const [kind, name = "", key = ""] = text.split(":").map(decodeURIComponent);
   return { isQuota: kind === "quota", isWindow: kind === "counter", name, key };
 }
 
-/** @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, and for a quota its time zone */
+/** @param counter `<name> <algorithm> <limit> <windowMs> <burst>`, followed by the time zone for a quota */
 function fromNumbers(counter: string): FoundPolicy[] {
   const [name = "", text, limit, windowMs, burst, timeZone] = counter.split(" ");
   const algorithm = [...ALGORITHMS, "quota" as const].find((one) => one === text);
@@ -89,7 +92,10 @@ function fromWindow(counter: string): FoundPolicy[] {
   return [{ name, algorithm, limit: 1, windowMs: Number(windowMs), burst: 1, unknown: "limit" }];
 }
 
-/** Older than any real policy, so a level responds to it with the numbers that it was charged under. */
+/**
+ * A policy that is older than any real one. Checking against it makes a level reply with the limits that it was charged
+ * under.
+ */
 const OUTDATED = {
   revision: 0,
   limit: 1,

@@ -66,12 +66,12 @@ interface CommonSettings {
 
 export type InlinePolicies = readonly (InlinePolicy | InlineQuota)[];
 
-/** @param store where they count, see `counterOf` */
+/** @param store identifies the store in which the policies count: see `assignCounter` */
 export function inlinePolicies(given: InlinePolicies, store: string): readonly Policy[] {
   return checked(given).map((policy) => ({ ...policy, ...counterOf(policy.name, policy, store) }));
 }
 
-/** Policies that a function has returned for one request. The isolate retains nothing of them. */
+/** Validates the policies that a function has returned for one request. The isolate retains no state for them. */
 export function policiesOfRequest(given: InlinePolicies): readonly Policy[] {
   return checked(given).map(perCallPolicy);
 }
@@ -82,8 +82,9 @@ export interface GivenPolicy extends GivenDefinition {
 }
 
 /**
- * Validates a policy. Settings that have no effect or cannot be exact are only logged, where a stored policy is rejected:
- * running apps have them, such as a `limit` of `Number.MAX_SAFE_INTEGER` for an unlimited plan.
+ * Validates an inline policy. A setting that has no effect or cannot be counted exactly only logs a warning, although a
+ * stored policy would be rejected for it. Running apps have such settings, for example a `limit` of
+ * `Number.MAX_SAFE_INTEGER` for an unlimited plan.
  *
  * @returns the policy, or its invalid settings
  */
@@ -110,7 +111,7 @@ export function parseInlinePolicy(given: GivenPolicy): Policy | SettingIssue[] {
 
 const NAME_FORM = "1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -";
 
-/** Leaves out the policies without a limit. */
+/** Validates the policies, and drops those whose limit is `Infinity`. */
 function checked(given: InlinePolicies): readonly Policy[] {
   assert(
     Array.isArray(given) && given.length <= CHECKS_MAX,
@@ -119,7 +120,7 @@ function checked(given: InlinePolicies): readonly Policy[] {
   const names = new Set(given.map(({ name }) => name).filter(isName));
   assert(names.size === given.length, `each policy needs its own \`name\`, of ${NAME_FORM}`);
   const policies = given.flatMap((one) => {
-    // Its other settings are checked too, so that a mistake shows on every plan.
+    // The other settings are still validated, so that a mistake shows up on every plan.
     const policy = parseInlinePolicy(countable(one));
     const issues = Array.isArray(policy) ? policy : [];
     assert(!Array.isArray(policy), issues.map((issue) => describe(one.name, issue)).join("; "));
@@ -133,7 +134,7 @@ function checked(given: InlinePolicies): readonly Policy[] {
   return policies;
 }
 
-/** In JavaScript a name can be a number, which would pass the test as a string. */
+/** A JavaScript caller can pass a number, which the pattern alone would accept. */
 function isName(name: unknown): name is string {
   return typeof name === "string" && PLAIN_NAME.test(name);
 }

@@ -1,9 +1,9 @@
 /**
  * @module
- * The days, weeks and months of a time zone, as instants.
+ * Computes when the days, weeks and months of a time zone start.
  *
- * Each period has a number, and the next one has the next number. So the store can tell which of two is later, also when
- * Workers know different rules of a time zone.
+ * Periods are numbered consecutively, so the store can order two periods even when Workers have different rules for a
+ * time zone.
  */
 import { boundedCache } from "../../../shared/kernel/bounded-cache.ts";
 import { createOffsetLookup, startOfDay } from "../../../shared/kernel/time-zone.ts";
@@ -15,13 +15,13 @@ export const PERIODS = ["day", "week", "month"] as const;
 export type Period = (typeof PERIODS)[number];
 
 export interface Periods {
-  /** The number of the first one. */
+  /** The number of the first period. */
   readonly first: number;
-  /** When they begin. Each but the last one ends when the next one begins. */
+  /** The start of each period. A period ends when the next one starts. */
   readonly startsMs: readonly number[];
 }
 
-/** One before, the present one, two behind it, and the end of the last one. */
+/** The starts of the previous period, the current one and the next two, and the end of the last. */
 const STARTS = 5;
 
 /** Days are counted from 1970-01-01, a Thursday. Weeks begin on Monday. */
@@ -38,10 +38,13 @@ const NUMBERS: Readonly<Record<Period, { of(day: number): number; firstDay(of: n
     },
   };
 
-/** To find them takes half a millisecond. They are the same for everybody, so all requests of an isolate share them. */
+/**
+ * Computing the periods takes half a millisecond. They do not depend on the caller, so all requests of an isolate share
+ * this cache.
+ */
 const known = boundedCache<Periods>({ entriesMax: 1_000, ttlMs: DAY_MS });
 
-/** The periods around an instant, from memory while the present one lasts. */
+/** Returns the periods around an instant. They are cached until the current period ends. */
 export function knownPeriods(period: Period, timeZone: string, nowMs: number): Periods {
   const name = `${period} ${timeZone}`;
   const remembered = known.get(name, nowMs);
@@ -52,7 +55,11 @@ export function knownPeriods(period: Period, timeZone: string, nowMs: number): P
   return periods;
 }
 
-/** The periods around an instant. @throws RangeError when there is no such time zone */
+/**
+ * Computes the periods around an instant.
+ *
+ * @throws RangeError if the time zone does not exist
+ */
 export function periodsAround(period: Period, timeZone: string, nowMs: number): Periods {
   const offsetAt = createOffsetLookup(timeZone);
   const numbers = NUMBERS[period];

@@ -1,35 +1,39 @@
 import { type KeySpace, storeKey } from "../../../shared/redis/keys.ts";
 
-/** Whose limits: the deployment and the tenant. */
+/** The deployment and tenant that a limiter's keys belong to. */
 export interface LimitSpace extends Pick<KeySpace, "instance" | "tenant"> {
-  /** For the policies that an app brings itself: they share no count with stored policies of the same name. */
+  /** True for policies that an app defines in code. They share no counts with stored policies of the same name. */
   readonly isInline?: boolean | undefined;
 }
 
-/** Every key of one tenant. */
+/** The Redis keys of one tenant. */
 export interface LimitKeys {
-  /** hash: name of a policy to its text, see policy.ts. */
+  /** hash: maps each policy name to its stored text, see policy.ts. */
   readonly policies: string;
-  /** string: the last revision given to a policy. */
+  /** string: the last revision assigned to a policy. */
   readonly revision: string;
-  /** hash: name of a policy to the revision of its definition, if a caller gave one. */
+  /** hash: maps each policy name to its definition revision, if a caller sent one. */
   readonly defined: string;
-  /** string: what one caller has used of a `gcra` policy, see gcra-state.lua. */
+  /** string: one caller's usage of a `gcra` policy, see gcra-state.lua. */
   level(policy: string, key: string): string;
-  /** string: the same of a quota, in periods instead of milliseconds. */
+  /** string: one caller's usage of a quota, timed in periods instead of milliseconds. */
   quota(policy: string, key: string): string;
-  /** string: there, while counters of a deleted policy of this name may exist. `gcra` does not need it. */
+  /**
+   * string: a marker that exists while a deleted policy of this name may still have counters. `gcra` does not need it.
+   */
   former(policy: string): string;
   /**
-   * How the keys of the other algorithms begin. A policy with `since` has counters of its own. No name of a policy has a
-   * space.
+   * The key prefix for the window and bucket algorithms. A policy with `since` has separate counters, which cannot
+   * collide with another policy's because policy names contain no spaces.
    */
   counters(policy: string, since?: number): string;
-  /** What follows in those keys: the caller, escaped so that no two callers share a counter. */
+  /**
+   * The part of a key that follows the `counters` prefix: the caller, escaped so that no two callers share a counter.
+   */
   counterId(key: string): string;
-  /** How the keys of all inline levels, quotas and counters begin. */
+  /** The common key prefix of all inline levels, quotas and counters. */
   readonly inlinePrefix: string;
-  /** string: the answer to a write, kept until no copy of the write can arrive any more. */
+  /** string: the result of a write, retained until no duplicate of the write can arrive. */
   operation(id: string): string;
 }
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * The limiter's store in Redis: for each step its script, with the order of its arguments and the form of its reply.
+ * The limiter's store in Redis. Maps each step to its script, encodes the arguments and decodes the reply.
  */
 
 import type { Expired } from "../../../shared/kernel/attempts.ts";
@@ -56,7 +56,10 @@ import settleLevelSource from "./settle-gcra.lua";
 import slidingWindowSource from "./sliding-window.lua";
 import tokenBucketSource from "./token-bucket.lua";
 
-/** These free space. A caller with a definition sends `putPolicy` first, and the number of policies is limited. */
+/**
+ * Steps that run even when Redis is full. `reset` and `deletePolicy` free space. `putPolicy` precedes the checks of a
+ * caller that has a definition, and the number of policies is limited.
+ */
 const EVEN_IF_FULL: readonly StepName[] = ["reset", "deletePolicy", "putPolicy"];
 
 export function redisStore(redis: RedisPort, space: LimitSpace): LimitStore {
@@ -83,7 +86,7 @@ type Send<Name extends StepName> = (call: CallOf<Name>, target: Target) => Promi
 
 type Run<Reply> = RunScript<string[], RedisArgument[], Reply>;
 
-/** @param given KEYS and ARGV */
+/** @param given returns the script's KEYS and ARGV */
 function script<Name extends StepName>(
   run: Run<ReplyOf<Name>>,
   given: (call: CallOf<Name>, space: LimitSpace) => readonly [string[], RedisArgument[]],
@@ -311,7 +314,10 @@ function onceOf({ expiresAtMs, answerUntilMs, fingerprint, nonce }: Settle): Red
   return [expiresAtMs, answerUntilMs, fingerprint, nonce];
 }
 
-/** What a script that reads levels answers instead of working. */
+/**
+ * Decodes the correction (`clock` or `stale`) that a level script returns instead of a result. Returns null for any
+ * other reply.
+ */
 function corrected([kind, ...facts]: readonly RedisReply[]) {
   if (kind === "clock") return { kind, storeNowMs: integer(facts[0]) } as const;
   if (kind !== "stale") return null;

@@ -66,7 +66,7 @@ export function upstashRoute(): Hono<AppEnv> {
 
 const clients = new WeakMap<object, ReturnType<typeof sdkRedis>>();
 
-/** The tenant's limiter. Its calls keep to the request's deadline and count in `Kv-Cost`. */
+/** The tenant's limiter. Its calls respect the request's deadline and count in `Kv-Cost`. */
 function limiterOf({ deps, principal: { tenant } }: Call): SdkLimiter {
   const { config, traffic, attempts } = deps;
   if (config.redis === null || config.faults.instance !== null) throw missingStore(config, "redis");

@@ -106,7 +106,7 @@ export function sdkMiddleware<E extends Env>(
     const resetMs = Math.max(1, result.reset - PLATFORM.clock());
     try {
       if (result.success) return await next();
-      // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if it was read.
+      // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if `c.res` was read.
       void c.res;
       c.res = (await options.onLimited?.(c, resetMs)) ?? limited(c, resetMs);
     } finally {
@@ -159,7 +159,7 @@ function identifierOf(caller: Client): string {
   return key.slice(key.indexOf(":") + 1);
 }
 
-/** What the SDK looks up in its deny lists, besides the identifier. It skips empty values. */
+/** The values that the SDK looks up in its deny lists, besides the identifier. It skips empty values. */
 function listedValues(c: Context, { address = "" }: Client) {
   const country: unknown = c.req.raw.cf?.country;
   return {
@@ -196,7 +196,7 @@ function headersOf(
   { name, windowMs = 0 }: { readonly name: string; readonly windowMs: number | undefined },
   { success: allowed, limit, remaining, resetMs }: SdkResult & { readonly resetMs: number },
 ): Readonly<Record<string, string>> {
-  // As in a fixed window, the SDK gives all units back at `reset`.
+  // As in a fixed window, the SDK restores all units at `reset`.
   const policy = { name, algorithm: "fixed-window", limit, windowMs, burst: limit } as const;
   const retryAfterMs = allowed ? 0 : resetMs;
   // `cachedFixedWindow` keeps counting below zero.

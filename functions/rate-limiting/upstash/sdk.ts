@@ -29,10 +29,10 @@ export class BlockedCallers extends Map<string, number> {
 }
 
 /**
- * A client that concurrent requests can share. `Ratelimit` stops waiting at its timeout but leaves the request open, so the
- * client aborts it a little later.
+ * A client that concurrent requests can share. `Ratelimit` stops waiting at its timeout but leaves the request open, so
+ * the client aborts it a little later.
  *
- * @param timeoutMs that of the `Ratelimit`, or 0 for none
+ * @param timeoutMs the timeout of the `Ratelimit`, or 0 for none
  */
 export function sdkRedis(
   { url, token }: { readonly url: string; readonly token: string },
@@ -55,8 +55,9 @@ export function ratelimitOf(env: WorkerEnv, config: SdkConfig): SdkLimiter {
 }
 
 /**
- * Whether the instance has `enableProtection`, which the SDK's types hide. All instances share one cache of denied values, so
- * one without it would reject a country or user agent for a minute after another one has.
+ * Whether the instance has `enableProtection`, which the SDK's types hide. All instances share one cache of denied
+ * values, so an instance without protection would otherwise reject a country or user agent for a minute after another
+ * instance has denied it.
  */
 export function usesDenyLists(limiter: SdkLimiter): boolean {
   return Reflect.get(limiter, "enableProtection") !== false;
@@ -77,7 +78,7 @@ export function failureOf(error: unknown): UpstreamError {
     : new UpstreamError({ dependency: "redis", fault: "refused", ...rejection });
 }
 
-/** Goes by the error's name, because the user's instance may come from another copy of the SDK. */
+/** Checks the error's name instead of its class, because the user's instance may come from another copy of the SDK. */
 function redisMessageOf(error: unknown): string {
   const isFromRedis = error instanceof Error && error.name === "UpstashError";
   return isFromRedis ? error.message.replace(/^Command failed: /, "") : "";

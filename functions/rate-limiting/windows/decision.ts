@@ -12,11 +12,11 @@ type Rules = Pick<Policy, "limit" | "windowMs">;
 
 interface CheckInput {
   readonly allowed: boolean;
-  /** By the Worker's clock. */
+  /** The current time by the Worker's clock. */
   readonly nowMs: number;
 }
 
-/** @param used units in this window */
+/** @param used the units used in the current window */
 export function fixedVerdict(
   { limit, windowMs }: Rules,
   { allowed, nowMs, used }: CheckInput & { readonly used: number },
@@ -28,7 +28,7 @@ export function fixedVerdict(
 
 export interface Sliding extends CheckInput {
   readonly cost: number;
-  /** Units in this window, and in the previous one. */
+  /** Units used in the current window. `usedBefore` is the count of the previous window. */
   readonly used: number;
   readonly usedBefore: number;
 }
@@ -52,7 +52,7 @@ export function slidingVerdict(
 
 export interface Bucket extends CheckInput {
   readonly cost: number;
-  /** Less than 0 when the key owes some. */
+  /** Negative when the key is in debt. */
   readonly tokens: number;
   readonly refilledAtMs: number;
 }

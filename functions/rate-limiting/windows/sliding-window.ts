@@ -1,20 +1,22 @@
 /**
  * @module
- * The arithmetic of `sliding-window`: when a rejected check may pass.
+ * The arithmetic of `sliding-window`: computes when a rejected check can be retried.
  */
 import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Policy } from "../policy.ts";
 
 export interface Refused {
   readonly cost: number;
-  /** Units used in this window, and in the previous one. */
+  /** Units used in the current window. `usedBefore` is the count of the previous window. */
   readonly used: number;
   readonly usedBefore: number;
-  /** How long this window has lasted. */
+  /** The time since the current window started. */
   readonly sinceStartMs: number;
 }
 
-/** How long until a refused check may pass, if nothing else passes before: in this window or in the next one. */
+/**
+ * Returns the time until a rejected check can be allowed, in this window or the next, if nothing else is charged first.
+ */
 export function slidingWaitMs(
   { limit, windowMs }: Pick<Policy, "limit" | "windowMs">,
   { cost, used, usedBefore, sinceStartMs }: Refused,
@@ -24,12 +26,15 @@ export function slidingWaitMs(
   return windowMs - sinceStartMs + roomAfterMs(used, limit - cost, windowMs);
 }
 
-/** How long after its start a window counts at most `room` units of the previous one; `windowMs` if not before its end. */
+/**
+ * Returns how far into a window the weighted count of the previous window drops to `room` or less. Returns `windowMs`
+ * if that does not happen within the window.
+ */
 function roomAfterMs(usedBefore: number, room: number, windowMs: number): number {
   if (room < 0) return windowMs;
   const earliestMs = Math.floor(windowMs * (1 - (room + 1) / usedBefore));
   let afterMs = usedBefore <= room ? 0 : Math.max(0, earliestMs);
-  // At most twice, because of rounding.
+  // Corrects for rounding, in at most two iterations.
   while (afterMs < windowMs && weighted(usedBefore, afterMs, windowMs) > room) afterMs += 1;
   return afterMs;
 }

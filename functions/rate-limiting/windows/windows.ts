@@ -1,10 +1,10 @@
 /**
  * @module
- * The algorithms `fixed-window`, `sliding-window` and `token-bucket`. They count like `@upstash/ratelimit` 2.2, in the same
- * keys, except that a check that does not pass uses nothing.
+ * The algorithms `fixed-window`, `sliding-window` and `token-bucket`. They count like `@upstash/ratelimit` 2.2 and use
+ * the same keys, except that a rejected check consumes nothing.
  *
- * They go by the Worker's clock. So isolates whose clocks differ count in different windows, and up to twice the limit may
- * pass where two windows meet. A check is never sent twice, because a repeat would count again.
+ * They use the Worker's clock. Isolates whose clocks differ therefore count in different windows, and up to twice the
+ * limit may be allowed at a window boundary. A check is never retried, because the retry would count again.
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
 import { refilled, weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
@@ -20,7 +20,7 @@ export interface WindowCheck {
   readonly cost: number;
 }
 
-/** What a check of these algorithms needs. */
+/** The dependencies of a window or bucket check. */
 export interface WindowPort {
   readonly store: LimitStore;
   /** The timeout of the next round trip. */
@@ -36,7 +36,10 @@ export function windowPort(
   return { store, timeout, keys: limitKeys(space), clock: attempts.clock };
 }
 
-/** What checks of cost 1 would return. They must have one algorithm. Charges nothing. One round trip. */
+/**
+ * Returns what checks of cost 1 would return, without charging them. All policies must have the same algorithm. One
+ * round trip.
+ */
 export async function peekWindows(
   { store, keys, clock, timeout }: WindowPort,
   checks: readonly Omit<WindowCheck, "cost">[],
@@ -68,8 +71,8 @@ export async function peekWindows(
 }
 
 /**
- * The keys of a caller's counters: of this window and its neighbours, because clocks of Workers differ. A token bucket has
- * one key.
+ * Returns the keys of a caller's counters for the previous, current and next window, because Workers' clocks differ. A
+ * token bucket has a single key.
  */
 export function windowKeys(
   { keys, clock }: Pick<WindowPort, "keys" | "clock">,
@@ -80,7 +83,9 @@ export function windowKeys(
   return [window - 1, window, window + 1].map((which) => counterKey(keys, policy, key, which));
 }
 
-/** Judges a check, and charges it if it passes. One round trip. A call without an answer may have charged. */
+/**
+ * Evaluates a check, and charges it if it is allowed. One round trip. A call that gets no reply may still have charged.
+ */
 export async function judgeWindow(
   { store, keys, clock, timeout }: WindowPort,
   { policy, key, cost }: WindowCheck,
@@ -115,18 +120,26 @@ function counterKey(keys: LimitKeys, policy: Policy, key: string, window: number
   return `${countersOf(keys, policy)}:${keys.counterId(key)}:${window}`;
 }
 
-/** The key of a bucket names its burst: a bucket that was made with a larger one may have more than may pass now. */
+/**
+ * A bucket's key includes its burst, because a bucket that was created with a larger burst may hold more tokens than
+ * the policy now allows.
+ */
 function bucketKey(keys: LimitKeys, policy: Policy, key: string): string {
   const id = keys.counterId(policy.isPerCall ? key : `${policy.burst} ${key}`);
   return `${countersOf(keys, policy)}:${id}`;
 }
 
-/** A bucket whose burst can change from call to call is stored relative to it. */
+/**
+ * Returns the offset that is subtracted from a bucket's tokens when they are stored. If the burst can change from call
+ * to call, the tokens are stored relative to it.
+ */
 export function bucketBase({ isPerCall, burst }: Policy): number {
   return isPerCall ? burst : 0;
 }
 
-/** How the names of a policy's counters or buckets start. The encoded key follows, up to a colon or the end. */
+/**
+ * Returns the key prefix of a policy's counters or buckets. The encoded caller key follows, up to a colon or the end.
+ */
 export function windowPrefix(keys: LimitKeys, policy: Policy): string {
   return policy.algorithm === "token-bucket"
     ? bucketKey(keys, policy, "")
