@@ -20,7 +20,10 @@ export interface SecondaryStorage {
   increment(key: string, ttl: number): Promise<number>;
 }
 
-/** The longest `ttlMs` of a key. What should live longer stays until it is deleted: better-auth checks the expiry itself. */
+/**
+ * The longest TTL that the stores accept. A value with a longer TTL is stored without one, because better-auth checks
+ * the expiry itself.
+ */
 const TTL_S_MAX = 366 * 24 * 60 * 60;
 
 /** The errors of a Durable Object or a service that is too old to have `increment`. */
@@ -32,16 +35,16 @@ type Storage = Pick<Values, "get" | "entry" | "set" | "update" | "delete"> & {
   readonly increment?: Store["increment"] | undefined;
 };
 
-/** How a count is stored without `increment`, which stores a plain number. */
+/** The stored form of a count when the store has no `increment`. `increment` stores a plain number. */
 interface Counter {
   readonly count: number;
   readonly untilMs: number;
 }
 
 /**
- * The option `secondaryStorage` of better-auth. Every read sees the last write, so a sign-out holds in all Workers at once,
- * unless better-auth's `cookieCache` is on. Keys are stored as hashes, because they can have any characters.
- * Values are not hidden, and contain session tokens.
+ * Implements better-auth's `secondaryStorage` option. Every read sees the last write, so a sign-out takes effect in all
+ * Workers at once, unless better-auth's `cookieCache` is on. Keys are stored as hashes, because they can have any
+ * characters. Values are not hidden, and contain session tokens.
  *
  * @param values `kv.store(name)`, which needs no Redis and counts atomically; or `kv.quorum`, `kv.ring` or `kv.shards`,
  * whose counts for better-auth's rate limiter have to retry under a burst from one address

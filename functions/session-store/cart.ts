@@ -91,7 +91,7 @@ export class SessionCart implements Cart {
     );
   }
 
-  /** From now on it is the cart of another session. */
+  /** Switches this cart to the contents of another session's cart. */
   become(other: SessionCart): void {
     this.#known = other.#known;
   }
@@ -101,14 +101,14 @@ export class SessionCart implements Cart {
     if (updated.kind === "version")
       throw new TypeError("unexpected version conflict in an unconditional cart update");
     if (updated.kind !== "done") throw refusalError(updated.kind);
-    // The answer to a repeat is an old one, and answers to parallel changes come in any order.
+    // Accept only newer versions: a retry replays an old result, and concurrent changes finish in any order.
     if (Number(updated.version) > Number(this.#known.version)) this.#known = updated;
     return Object.fromEntries(updated.cart);
   }
 }
 
 function nameOf(sku: string): Change["name"] {
-  // In JavaScript it can be undefined.
+  // A JavaScript caller can pass undefined.
   if (typeof sku === "string" && isForeignId(sku)) return articleName(sku);
   throw invalidError("bad_name", `sku ${FOREIGN_ID_RULE}`);
 }
@@ -117,10 +117,10 @@ function isQuantity(quantity: number): boolean {
   return Number.isInteger(quantity) && quantity >= 1 && quantity <= QUANTITY_MAX;
 }
 
-/** The scope is that of the HTTP route, so a key counts once in both. */
+/** Uses the same scope as the HTTP route, so an idempotency key applies once across the middleware and the route. */
 function callerOf(sku: string, idempotencyKey: string | undefined): CallerOperation | null {
   if (idempotencyKey === undefined) return null;
-  // In JavaScript a missing key can be null, which would pass as one text for all clicks.
+  // A JavaScript caller can pass null, which would otherwise become one idempotency key for all requests.
   if (typeof idempotencyKey !== "string" || !IDEMPOTENCY_KEY.pattern.test(idempotencyKey)) {
     throw invalidError("bad_header", `The idempotency key ${IDEMPOTENCY_KEY.rule}`);
   }

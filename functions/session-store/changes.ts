@@ -1,11 +1,11 @@
-/** One change of a session. A write may hold only one change of each name. */
+/** One change to a session. A write may contain at most one change per name. */
 export type Change =
   | { readonly kind: "set"; readonly name: FactName; readonly value: string }
   | { readonly kind: "unset"; readonly name: FactName }
-  /** Adds `value` to the quantity of an article, or takes away if it is negative. At zero the article leaves the cart. */
+  /** Adds `value` to an item's quantity, or subtracts if it is negative. The item is removed from the cart at zero. */
   | { readonly kind: "add"; readonly name: FactName; readonly value: number };
 
-/** `d:` and the name of a field, or `c:` and the SKU of an article in the cart. */
+/** `d:<field name>` for a field, or `c:<SKU>` for an item in the cart. */
 export type FactName = `d:${string}` | `c:${string}`;
 
 export type Fields = readonly (readonly [field: string, json: string])[];
@@ -26,7 +26,7 @@ export function changeArguments(changes: readonly Change[]): (string | number)[]
   ]);
 }
 
-/** How much of a session's size limit the fields take: their names and their JSON in UTF-8. */
+/** Returns how many bytes the fields count against a session's size limit: their names and their JSON, in UTF-8. */
 export function sizeBytes(fields: Fields): number {
   const encoder = new TextEncoder();
   return fields.reduce(

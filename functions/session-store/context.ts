@@ -1,7 +1,7 @@
 /**
  * @module
- * What every operation needs for one request: the stores, the signing secrets and the policy. Also the results that
- * several operations share: no session, and the successor of a rotated cookie.
+ * The per-request context of every session operation: the stores, the signing secrets and the policy. Also defines the
+ * results that several operations share: no session, and the successor of a rotated cookie.
  */
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret } from "../../shared/config/signatures.ts";
@@ -25,7 +25,7 @@ export interface SessionAccess extends SessionStores {
   /** Identifies the deployment. Other instances neither accept its cookies nor see its sessions. */
   readonly instance: string;
   readonly policy: SessionPolicy;
-  /** The first one signs new cookies; cookies of the others stay valid. */
+  /** The first secret signs new cookies. Cookies signed with the others stay valid. */
   readonly secrets: readonly [SessionSecret, ...SessionSecret[]];
   /** Returns 22 random characters of base64url. */
   readonly newId: () => string;
@@ -46,7 +46,7 @@ export interface NoSession {
 /** The new cookie needs a signing secret that this Worker does not have. */
 export interface UnknownSecret {
   readonly kind: "unknown_secret";
-  /** True when no deployment is under way that could bring the secret: it has been removed. */
+  /** True if the secret has been removed, as opposed to still being rolled out by a deployment. */
   readonly isRemoved?: boolean;
 }
 
@@ -69,7 +69,7 @@ export function newToken({ newId }: SessionAccess): string {
   return (newId() + newId()).slice(0, 43);
 }
 
-/** The text of the cookie, as the caller sends it from now on. */
+/** Signs a cookie, and returns the value that the caller must send from now on. */
 export function sealed(
   access: SessionAccess,
   cookie: SessionCookie,
@@ -81,19 +81,19 @@ export function sealed(
 /** The cookie to use from now on, when the one that was sent has been rotated. */
 export type Successor =
   | { readonly cookie: null }
-  /** `lifeMs`: for how long the browser must keep it. */
+  /** `lifeMs` is how long the browser must retain the cookie. */
   | { readonly cookie: string; readonly lifeMs: number };
 
-/** What a script says of the successor of a token. */
+/** The information about a token's successor that a script returns. */
 export interface SuccessorInfo {
-  /** Names the secret that the successor is derived from; "" for the current token, which has none. */
+  /** The id of the secret from which the successor is derived. Empty for the current token, which has no successor. */
   readonly kid: string;
   readonly lifeMs: number;
 }
 
 /**
- * The new cookie for a caller whose token has been rotated; always the same one for the same old token. Null when
- * the token is the current one, or when this Worker does not have the secret.
+ * Builds the new cookie for a caller whose token has been rotated. The same old token always yields the same cookie.
+ * `cookie` is null if the token is the current one, or if this Worker does not have the secret.
  */
 export function successorCookie(
   access: SessionAccess,
@@ -107,8 +107,8 @@ export function successorCookie(
 }
 
 /**
- * The reply of a write whose answers the store does not keep. A repeat of such a write can find the session gone
- * because the attempt before it took effect, so the reply says when that is possible.
+ * Marks `no_session` as ambiguous if an earlier attempt got no reply. For writes whose results are not stored, a retry
+ * may find the session gone only because that earlier attempt took effect.
  */
 export function markAmbiguous<Reply extends { readonly kind: string }>({
   reply,

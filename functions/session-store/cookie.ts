@@ -5,8 +5,8 @@
  *     1+<kid>+<tenant>+<user hash>+<public id>+<token>+<mac>
  *
  * `1` is the version of the format. The MAC is HMAC-SHA-256 with the secret named `kid`, over the instance and
- * everything before the MAC. So a Worker rejects a forged cookie without a call to Redis, and finds the keys of the
- * session and of its user in the cookie itself. Only the token is secret.
+ * everything before the MAC. A Worker can therefore reject a forged cookie without a call to Redis, and derive the
+ * Redis keys of the session and its user from the cookie alone. Only the token is secret.
  */
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { findSecret, isTimingSafeEqual, mac } from "../../shared/config/signatures.ts";
@@ -15,19 +15,19 @@ import type { SessionName } from "./redis/keys.ts";
 import { TOKEN_CHARACTERS } from "./tokens.ts";
 
 export interface SessionCookie extends SessionName {
-  /** As stored: see `tenants.ts`. */
+  /** The tenant's stored name: see `tenants.ts`. */
   readonly tenant: string;
   readonly token: string;
 }
 
-/** What a cookie is checked against. */
+/** The instance and secrets that a cookie is verified against. */
 export interface CookieKeys {
   readonly instance: string;
   readonly secrets: readonly SessionSecret[];
 }
 
 const VERSION = "1";
-/** Names cannot contain it, and a cookie can without escaping (RFC 6265 section 4.1.1). */
+/** Names cannot contain this character, and a cookie can contain it without escaping (RFC 6265 section 4.1.1). */
 const SEPARATOR = "+";
 
 const COOKIE = new RegExp(
@@ -49,7 +49,7 @@ const verified = /* @__PURE__ */ boundedCache<string>({
   ttlMs: Number.POSITIVE_INFINITY,
 });
 
-/** Checks a cookie; null when it was not signed with one of the secrets for this instance. */
+/** Verifies and parses a cookie. Returns null unless it was signed for this instance with one of the secrets. */
 export function openCookie(text: string, { instance, secrets }: CookieKeys): SessionCookie | null {
   const [, kid, tenant, userHash, publicId, token, seal] = COOKIE.exec(text) ?? [];
   if (!kid || !tenant || !userHash || !publicId || !token || !seal) return null;
@@ -72,47 +72,52 @@ function sealOf(text: string, instance: string, secret: string): string {
 export interface CookieContext {
   readonly name: "__Host-sid" | "sid" | "__Secure-sid" | "domain-sid";
   readonly isSecure: boolean;
-  /** For a cookie that subdomains share: their domain. */
+  /** The `Domain` attribute, if subdomains share the cookie. */
   readonly domain?: string;
-  /** With `domain`: the cookie that browsers may still have from before it was set. */
+  /**
+   * Set together with `domain`: the host-only cookie that browsers may still have from before the domain was
+   * configured.
+   */
   readonly hostOnly?: CookieContext;
 }
 
 /**
- * Plain http to this machine. It has all names below `localhost`, too (RFC 6761). URLs of requests are normalized, so a pattern
- * is enough.
+ * Matches plain HTTP to this machine, including subdomains of `localhost` (RFC 6761). Request URLs are normalized, so a
+ * regular expression is enough.
  */
 const PLAIN =
   /^http:\/\/(?:(?:[^/:@]+\.)?localhost|127\.\d{1,3}\.\d{1,3}\.\d{1,3}|\[::1\])(?::\d+)?\//;
-/** Plain http to a private address (RFC 1918) or a name of the local network (RFC 6762). */
+/** Matches plain HTTP to a private address (RFC 1918) or a `.local` name (RFC 6762). */
 const LAN =
   /^http:\/\/(?:(?:10\.\d+|172\.(?:1[6-9]|2\d|3[01])|192\.168)\.\d+\.\d+|[^/:@]+\.local)(?::\d+)?\//;
 const SECURE_CONTEXT: CookieContext = { name: "__Host-sid", isSecure: true };
 const PLAIN_CONTEXT: CookieContext = { name: "sid", isSecure: false };
 
 /**
- * `__Host-sid`, but `sid` for plain http to this machine: browsers refuse the prefix `__Host-` there.
+ * Chooses the cookie name: `__Host-sid`, or `sid` for plain HTTP to this machine, where browsers reject the `__Host-`
+ * prefix.
  *
- * @param allowsLanHttp the same for the local network. The address alone is not enough: a proxy that ends TLS sends such ones
+ * @param allowsLanHttp also use `sid` for plain HTTP on the local network. This is opt-in, because a proxy that
+ * terminates TLS forwards requests to such addresses too
  */
 export function cookieContext(url: string, allowsLanHttp = false): CookieContext {
   return PLAIN.test(url) || (allowsLanHttp && LAN.test(url)) ? PLAIN_CONTEXT : SECURE_CONTEXT;
 }
 
 /**
- * White space as RFC 6265 allows it. `trim()` would remove more, and so take a cookie that another site could set (its
- * name begins with a Unicode space, then `__Host-`) for ours.
+ * The white space that RFC 6265 allows. `trim()` also removes Unicode spaces, so it would mistake a cookie whose name
+ * is such a space followed by `__Host-` for ours. Another site could set that cookie.
  */
 const AROUND_PAIR = /^[ \t]+|[ \t]+$/g;
 
-/** Cookies of one name that are looked at: each can cost an HMAC. */
+/** The maximum number of cookies with the same name that are verified. Each can cost an HMAC. */
 const SAME_NAME_MAX = 8;
 
 /**
- * Opens the cookie of this name in a `Cookie` header. Of several the valid one counts. Null when there is none, or when two
- * that differ are valid: one may be planted.
+ * Finds and verifies the named cookie in a `Cookie` header. If the name occurs several times, the valid cookie is used.
+ * Returns null if none is valid, or if two different ones are, because an attacker may have planted one.
  *
- * @param open checks the text of a cookie, as `openCookie` does
+ * @param open verifies a cookie's value, like `openCookie`
  */
 export function cookieIn<Opened>(
   header: string | undefined,
@@ -129,7 +134,7 @@ export function cookieIn<Opened>(
   return valid.length === 1 ? (valid[0] ?? null) : null;
 }
 
-/** Like `cookieIn`, for the cookie that counts in this context: the shared one, or else the host's own. */
+/** Like `cookieIn`, but prefers the cookie that subdomains share, and falls back to the host-only cookie. */
 export function sessionCookieIn<Opened>(
   header: string | undefined,
   { name, hostOnly }: CookieContext,
@@ -139,8 +144,8 @@ export function sessionCookieIn<Opened>(
 }
 
 /**
- * Undoes what backends and proxies do to a cookie that they pass on: percent-encoding, quotes, and a `+` that was decoded
- * to a space. None of these characters is in a cookie that `sealCookie` has made.
+ * Undoes the changes that backends and proxies make to a forwarded cookie: percent-encoding, quotes, and a `+` decoded
+ * to a space. `sealCookie` never produces `%`, quotes or spaces.
  */
 function plainText(value: string): string {
   if (!/[%" ]/.test(value)) return value;

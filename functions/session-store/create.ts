@@ -29,10 +29,10 @@ import { removeAfterReply } from "./revoke.ts";
 import { type LegacyOwner, storedTenantOf, visibleTenants } from "./tenants.ts";
 import { createdToken } from "./tokens.ts";
 
-/** Within this time every Worker has a new signing secret. */
+/** The time within which a deployment brings a new signing secret to every Worker. */
 const DEPLOYMENT_MS = 10 * 60_000;
 
-/** For so long a session that has been adopted leads to the one that has adopted it. */
+/** How long a repeated sign-in with an adopted session's cookie returns the session that adopted it. */
 const ADOPTED_AGAIN_MS = 10 * 60_000;
 
 export interface CreateSessionOptions extends SessionTimeouts {
@@ -40,16 +40,16 @@ export interface CreateSessionOptions extends SessionTimeouts {
   readonly userId: string;
   readonly data: Fields;
   readonly device: string | null;
-  /** Whether it is the session of a visitor who has not signed in. A later sign-in of anybody may adopt it. */
+  /** Whether the session belongs to a visitor who has not signed in. A later sign-in by any user may adopt it. */
   readonly isGuest?: boolean | undefined;
   /**
-   * Of the session to adopt: a guest's, or one of the same user. Null, or the cookie of a session that has ended: the new one
-   * begins without anything to adopt.
+   * The cookie of the session to adopt, which must belong to a guest or to the same user. If it is null or its session
+   * has ended, nothing is adopted.
    */
   readonly adopts?: SessionCookie | null | undefined;
-  /** The cookie that the new one replaces in the browser. Its session ends, whoever it belongs to. */
+  /** The cookie that the new one replaces in the browser. Its session ends, whichever user it belongs to. */
   readonly replaces?: SessionCookie | null | undefined;
-  /** A repeat with the same key gets the same session. With null every call creates another one. */
+  /** A retry with the same key returns the same session. With null, every call creates a new session. */
   readonly idempotencyKey: string | null;
 }
 
@@ -62,16 +62,16 @@ export type Created =
     })
   | { readonly kind: "too_many_sessions"; readonly isReplay: boolean }
   | { readonly kind: "too_large" | "too_many_fields"; readonly isReplay?: boolean }
-  /** The session to adopt is that of another user who has signed in. */
+  /** The session to adopt belongs to another signed-in user. */
   | { readonly kind: "other_user"; readonly isReplay: boolean }
   | { readonly kind: "idempotency_mismatch" }
-  /** The session that an earlier request with the same idempotency key began has ended. */
+  /** An earlier request with the same idempotency key created a session, which has since ended. */
   | { readonly kind: "session_ended" }
   | UnknownSecret;
 
 /**
- * Creates a session in one round trip, and returns its cookie. If the user then has more than `SESSIONS_MAX`, the session
- * that was used least lately ends.
+ * Creates a session in one round trip, and returns its cookie. If the user then has more than `SESSIONS_MAX`, the least
+ * recently used session ends.
  */
 export async function createSession(
   access: SessionAccess,
@@ -108,7 +108,7 @@ export async function createSession(
     }),
   );
   if (reply.kind === "session_ended" && adopted !== null) {
-    // The session that has adopted this one has ended too: nothing is left to adopt.
+    // The session that adopted this one has ended too, so there is nothing left to adopt.
     return await createSession(access, { ...options, adopts: null, replaces: null });
   }
   if (reply.kind !== "created") return reply;
@@ -129,7 +129,7 @@ export async function createSession(
   return { ...reply, cookie: sealed(access, cookie, { kid, secret }) };
 }
 
-/** By which a repeat is recognised. */
+/** Returns the idempotency key and scope that identify a retry. */
 function callerOf(
   { userId, idempotencyKey }: CreateSessionOptions,
   adopted: SessionCookie | null,
@@ -140,7 +140,10 @@ function callerOf(
   return idempotencyKey === null ? null : { idempotencyKey, scope: "sessions" };
 }
 
-/** Tells one request from another with the same idempotency key. Without a choice it is as it always was. */
+/**
+ * Distinguishes different requests that use the same idempotency key. The optional settings are left out when none is
+ * set, so that the fingerprint matches that of earlier versions.
+ */
 function fingerprint({ userId, device, data, ...options }: CreateSessionOptions): string {
   const { idleMs, absoluteMs, isGuest, adopts } = options;
   const choices = [idleMs ?? 0, absoluteMs ?? 0, isGuest ? 1 : 0, adopts === undefined ? 0 : 1];

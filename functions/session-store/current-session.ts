@@ -16,7 +16,7 @@ import { type Ended, endSession } from "./revoke.ts";
 import { ROTATION_REASONS, type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
 import { type Updated, type UpdateOptions, updateSession } from "./update.ts";
 
-/** Why changes of fields are not stored. */
+/** The reasons why field changes can fail to be stored. */
 export type Unsaved = "no_session" | "too_large" | "too_many_fields";
 
 /**
@@ -27,7 +27,7 @@ export type Unsaved = "no_session" | "too_large" | "too_many_fields";
 export class CurrentSession {
   readonly publicId: string;
   readonly userId: string;
-  /** Whether it is the session of a visitor who has not signed in. */
+  /** Whether the session belongs to a visitor who has not signed in. */
   readonly isGuest: boolean;
   readonly createdAtMs: number;
   readonly absoluteExpiresAtMs: number;
@@ -37,10 +37,10 @@ export class CurrentSession {
   #fields: Map<string, string>;
   readonly #changed = new Set<string>();
   #cookie: SessionCookie;
-  /** The cookie of the last rotation; null before one. */
+  /** The cookie from the latest rotation in this request, or null if there was none. */
   #next: string | null = null;
   #isEnded = false;
-  /** The cookie that a write has found to open nothing any more. */
+  /** The cookie that a write has found to be no longer valid. */
   #lost: SessionCookie | null = null;
 
   constructor(
@@ -85,7 +85,7 @@ export class CurrentSession {
     this.#changed.add(field);
   }
 
-  /** Removes a field, if it is there. */
+  /** Removes a field, if it exists. */
   unset(field: string): void {
     if (this.#fields.delete(field)) this.#changed.add(field);
   }
@@ -161,7 +161,7 @@ export class CurrentSession {
     return kind;
   }
 
-  /** The cookie that is valid for the session from now on. */
+  /** The session's current cookie, which reflects any rotation in this request. */
   get cookie(): SessionCookie {
     return this.#cookie;
   }
@@ -223,7 +223,7 @@ export class CurrentSession {
     this.#isEnded = false;
   }
 
-  /** The `Set-Cookie` header for what the route has done; null for none. */
+  /** Returns the `Set-Cookie` header for a sign-out or rotation by the route, or null if there was neither. */
   setCookie(context: CookieContext): string | null {
     if (this.#isEnded) return forgetCookie(context);
     return this.#next === null ? null : setCookie(context, this.#next, lifeMsOf(this));

@@ -13,14 +13,14 @@ import { touchIfDue } from "./redis/touch.ts";
 import type { LegacyOwner } from "./tenants.ts";
 
 export interface Device extends Omit<ListedSession, "expiresAtMs"> {
-  /** Whether it is the session of the caller. */
+  /** Whether this is the caller's own session. */
   readonly isCurrent: boolean;
 }
 
 export type Devices =
   | ({
       readonly kind: "sessions";
-      /** The oldest first. */
+      /** Oldest first. */
       readonly devices: readonly Device[];
     } & Successor)
   | NoSession;
@@ -47,7 +47,7 @@ export async function listSessions(
   return { kind: "sessions", devices, ...successorCookie(access, cookie, { kid, lifeMs }) };
 }
 
-/** The listed sessions that have not expired, the oldest first. */
+/** Returns the listed sessions that have not expired, oldest first. */
 export function openSessions({
   sessions,
   nowMs,

@@ -10,10 +10,9 @@ export type EncodedFields =
   | { readonly kind: "not_finite"; readonly field: string };
 
 /**
- * Encodes the values of fields as JSON texts. They are equal to what the caller sent as JSON values, not character
- * by character: white space is removed.
+ * Encodes field values as JSON. The result is the same JSON value that the caller sent, but without white space.
  *
- * @param values from `parseExactly`, which keeps numbers as they were written, or from an app
+ * @param values from `parseExactly`, which preserves numbers as they were written, or from an app
  */
 export function encodeFields(values: readonly (readonly [string, unknown])[]): EncodedFields {
   const fields: [string, string][] = [];
@@ -55,12 +54,12 @@ function jsonOf(field: string, value: unknown): string | undefined {
     const encoded = encodeFields([["value", value]]);
     return encoded.kind === "fields" ? encoded.fields[0]?.[1] : undefined;
   } catch (cause) {
-    // Such as a BigInt of a database, or an object that contains itself.
+    // For example, a BigInt from a database, or a circular reference.
     throw new TypeError(`the value of the field "${field}" must be JSON: ${cause}`, { cause });
   }
 }
 
-/** The fields as earlier versions stored them. Fingerprints are made of these, see `roundedJson`. */
+/** Returns the fields as earlier versions stored them. Fingerprints are computed from this form: see `roundedJson`. */
 export function roundedFields(fields: Fields): Fields {
   return fields.map(([field, json]) => [field, roundedJson(json)]);
 }

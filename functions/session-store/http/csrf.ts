@@ -1,7 +1,7 @@
 /**
  * @module
  * Protection against cross-site request forgery (OWASP, "Cross-Site Request Forgery Prevention"): browsers send the
- * cookie by themselves, whichever page makes the request. `SameSite=Lax` keeps out pages of other sites; this check
+ * cookie automatically, whichever page makes the request. `SameSite=Lax` keeps out pages of other sites; this check
  * also keeps out other origins of the same site.
  */
 import { isListed } from "../../../shared/config/origins.ts";
@@ -21,8 +21,8 @@ export function isSafe(method: string): boolean {
 
 /**
  * Whether the request only reads, or comes from the service's own origin or one of `origins`. For a form on a page with
- * `Referrer-Policy: no-referrer`, as Hono's `secureHeaders()` sets it, browsers send the origin `null`, and say in
- * `Sec-Fetch-Site` whether it is the same one.
+ * `Referrer-Policy: no-referrer`, as Hono's `secureHeaders()` sets it, browsers send the origin `null`, and report in
+ * `Sec-Fetch-Site` whether the request is same-origin.
  */
 export function isTrusted(
   { method, url, header }: RequestOrigin,

@@ -6,8 +6,8 @@
  *
  * 1. The shared cookie has a name of its own, and takes precedence over a host's cookie, which is older.
  * 2. A host's cookie is copied and not moved, so that a Worker without the setting still finds it during a deployment.
- * 3. Once the shared cookie has another value, the host's cookie is deleted. If that was of another session, the session
- *    ends: otherwise it would reappear after a sign-out.
+ * 3. Once the shared cookie has another value, the host's cookie is deleted. If it belonged to another session, that
+ *    session ends, because otherwise it would reappear after a sign-out.
  */
 import type { Config } from "../../../shared/config/config.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -21,7 +21,10 @@ import {
 } from "../cookie.ts";
 import { endSession } from "../revoke.ts";
 
-/** The cookie of a request to `url`. Browsers would reject the shared one on a host outside its domain. */
+/**
+ * Chooses the cookie for a request to `url`. A host outside the domain gets its own cookie, because browsers would
+ * reject the shared one.
+ */
 export function cookieContextFor(
   url: string,
   { allowsLanHttp, cookieDomain }: Pick<Config, "allowsLanHttp" | "cookieDomain">,
@@ -40,8 +43,8 @@ export function cookieContextFor(
 }
 
 /**
- * Returns the value with which the response must set the shared cookie, or null if the browser's cookies are in order.
- * Calls Redis only to end the session of a host's cookie that a sign-in on another subdomain has replaced.
+ * Returns the value with which the response must set the shared cookie, or null if the browser's cookies need no
+ * change. Calls Redis only to end the session of a host's cookie that a sign-in on another subdomain has replaced.
  */
 export async function migrateCookie(
   access: SessionAccess,
