@@ -67,7 +67,7 @@ interface MainProps {
   readonly children: preact.ComponentChildren;
 }
 
-/** Gets the focus when another page is shown, so that a screen reader begins there. */
+/** Takes the focus after navigation, so that a screen reader starts at the new content. */
 function Main({ of, children }: MainProps) {
   const main = useRef<HTMLElement>(null);
   const shown = useRef(of);
@@ -86,7 +86,8 @@ function Main({ of, children }: MainProps) {
   );
 }
 
-// Back from another page, the browser may show this one as it was left: its panel is closed, and has deleted its data.
+// Reload a page that is restored from the back/forward cache, because its panel has been closed and has deleted its
+// data.
 addEventListener("pageshow", ({ persisted }) => {
   if (persisted) location.reload();
 });

@@ -8,10 +8,10 @@ import { createClient } from "../../../shared/client/index.ts";
 
 const STORED_AS = "edge-kv-patterns.key";
 
-/** Null until somebody signs in. */
+/** The API key, or null until the user signs in. */
 export const key = signal(takeFromAddress() ?? sessionStorage.getItem(STORED_AS));
 
-/** Why the last key was refused. */
+/** Why the last key was rejected. */
 export const problem = signal<string | null>(null);
 
 effect(() => {
@@ -19,12 +19,15 @@ effect(() => {
   else sessionStorage.setItem(STORED_AS, key.value);
 });
 
-// The link opened in a tab that shows the console already.
+// Handles a sign-in link that is opened in a tab that already shows the console.
 addEventListener("hashchange", () => {
   key.value = takeFromAddress() ?? key.value;
 });
 
-/** A link that is opened in a new tab does not take `sessionStorage` with it. Only pages of this origin hear the channel. */
+/**
+ * Shares the key between tabs, because a new tab does not inherit `sessionStorage`. Only pages of this origin receive
+ * the messages.
+ */
 const tabs = new BroadcastChannel(STORED_AS);
 tabs.onmessage = ({ data }: MessageEvent<"ask" | "sign out" | { readonly key: string }>) => {
   if (data === "sign out") key.value = null;
@@ -33,19 +36,22 @@ tabs.onmessage = ({ data }: MessageEvent<"ask" | "sign out" | { readonly key: st
 };
 if (key.value === null) tabs.postMessage("ask");
 
-/** In all tabs: else the next one would sign this one in again. */
+/** Signs out in all tabs. Otherwise another tab would sign this one in again. */
 export function signOut(): void {
   key.value = null;
   tabs.postMessage("sign out");
 }
 
-/** Signs out, and says why, if the service refuses the key that came with a link or was good before. */
+/**
+ * Signs out and shows the reason if the service rejects the current key, which may come from a link or have been valid
+ * earlier.
+ */
 export async function checkKey(): Promise<void> {
   const given = key.value;
   if (given !== null && !(await isKnown(given)) && key.value === given) key.value = null;
 }
 
-/** Also true if the service does not answer: the line of the stores tells that. */
+/** Whether the service accepts the key. Also true if the service is unreachable, which the status bar reports. */
 export async function isKnown(given: string): Promise<boolean> {
   try {
     const { error } = await createClient({ url: location.origin, key: given }).request(
@@ -59,7 +65,10 @@ export async function isKnown(given: string): Promise<boolean> {
   return problem.value === null;
 }
 
-/** `#key=…` never reaches a server. It must not stay in the address either: people copy that, and browsers keep it. */
+/**
+ * Reads `#key=…` and removes it from the URL. A fragment never reaches a server, but people copy URLs and browsers
+ * store them in the history.
+ */
 function takeFromAddress(): string | null {
   const given = new URLSearchParams(location.hash.slice(1)).get("key");
   if (given !== null) history.replaceState(null, "", location.pathname);

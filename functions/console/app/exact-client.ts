@@ -8,7 +8,7 @@ export type AnyCall = (route: Route, input?: Input) => ReturnType<Client["reques
 interface ExactClientOptions {
   readonly url: string;
   readonly key: string;
-  /** Once it is aborted, requests may outlive the page. */
+  /** Once this signal is aborted, requests are sent with `keepalive` and may outlive the page. */
   readonly closed?: AbortSignal | undefined;
   readonly credentials?: RequestCredentials | undefined;
 }

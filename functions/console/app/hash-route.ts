@@ -12,12 +12,12 @@ addEventListener("hashchange", () => {
   place.value = read();
 });
 
-/** The address of a place. */
+/** Builds the link to a route. */
 export function linkTo(...parts: readonly string[]): string {
   return `#/${parts.map(encodeURIComponent).join("/")}`;
 }
 
-/** `#key=…` is no place. */
+/** Parses the URL fragment. Other fragments, such as `#key=…`, are not routes. */
 function read(): readonly string[] {
   if (!location.hash.startsWith("#/")) return [];
   return location.hash
@@ -27,7 +27,7 @@ function read(): readonly string[] {
     .map(decoded);
 }
 
-/** Half a percent sequence, as people cut it off, stays as it is. */
+/** A malformed percent sequence, as in a truncated link, is left unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);

@@ -20,7 +20,7 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
   const { traffic, refusal } = useTraffic(kv);
   return (
     <>
-      {/* A deployment has no database that may be killed, and pays for each write. */}
+      {/* Local stack only: a deployment has no database that may be killed, and pays for each write. */}
       {LOCAL_STACK && (
         <section class="first-act">
           <h1>Try to lose a write.</h1>
@@ -52,7 +52,7 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
   );
 }
 
-/** Without `below` they are no links: for visitors without a key. */
+/** The pattern cards. Without `below`, the cards are not links, which suits visitors without a key. */
 export function Cards({ below }: { readonly below?: (id: PatternId) => ComponentChildren }) {
   return (
     <ul class="cards">
@@ -88,7 +88,10 @@ function TrafficLine({ traffic }: { readonly traffic: Traffic | undefined }) {
   );
 }
 
-/** `traffic` is null until there are two readings. `refusal`: why this key may not see it. */
+/**
+ * Polls the metrics. `traffic` is null until there are two readings. `rejection` explains why this API key may not read
+ * them.
+ */
 function useTraffic(kv: Client) {
   const traffic = useSignal<ReadonlyMap<string, Traffic> | null>(null);
   const refusal = useSignal<string | null>(null);

@@ -12,7 +12,7 @@ import { TourBar } from "./tour.tsx";
 
 export interface PanelPageProps {
   readonly pattern: Pattern & { readonly id: PatternId };
-  /** What the address says behind the pattern. */
+  /** The route segments after the pattern's id. */
   readonly at: readonly string[];
   readonly kv: Client;
   readonly apiKey: string;
@@ -49,7 +49,7 @@ function StoredData({ id, ...props }: DataProps & { readonly id: PatternId }) {
 
 function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey: string }) {
   const module = useModule(loadDemo, id);
-  // Nobody wants to write into a deployment by looking at it.
+  // On a deployment, the demo starts only on request, so that opening a page never writes data.
   const isWanted = useSignal(LOCAL_STACK);
   if (module === null) return null;
   if (!isWanted.value) {
@@ -80,7 +80,7 @@ interface OnStageProps {
   readonly children: (open: OpenStage) => ComponentChildren;
 }
 
-/** Has a stage for as long as it is shown. */
+/** Creates a demo context, and closes it when the component unmounts or the user leaves the page. */
 export function OnStage({ apiKey, children }: OnStageProps) {
   const open = useMemo(() => openStage(apiKey), [apiKey]);
   useLayoutEffect(() => {

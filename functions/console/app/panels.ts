@@ -31,11 +31,11 @@ import type { PatternId } from "../../../shared/patterns.ts";
 import type { Stage } from "../demo-runtime/demo-context.ts";
 
 export interface CardProps {
-  /** Ids of the stores that do not work, such as `node-2`. */
+  /** The ids of the stores that are down, such as `node-2`. */
   readonly down: ReadonlySet<string>;
 }
 
-/** `card.tsx`: the small drawing on the first page, 160 by 90. */
+/** `card.tsx`: the small drawing on the home page, 160 by 90. */
 export interface CardModule {
   readonly Card: ComponentType<CardProps>;
 }
@@ -44,20 +44,23 @@ export interface DemoProps {
   readonly stage: Stage;
 }
 
-/** `demo.tsx`: shows the pattern at work, on data of its own. */
+/** `demo.tsx`: shows the pattern in action, using its own data. */
 export interface DemoModule {
   readonly Demo: ComponentType<DemoProps>;
-  /** What it does to a deployment, before somebody starts it there: "It writes six keys, 30 requests a second." */
+  /**
+   * Describes the demo's load, and is shown before the demo starts on a deployment. For example: "It writes six keys,
+   * 30 requests a second."
+   */
   readonly effort: string;
 }
 
 export interface DataProps {
   readonly kv: Client;
-  /** What the address says behind `#/<pattern>/data/`. */
+  /** The route segments after `#/<pattern>/data/`. */
   readonly at: readonly string[];
 }
 
-/** `data.tsx`: for operators, what the service stores, and what one can do about it. */
+/** `data.tsx`: lets operators browse and manage the stored data. */
 export interface DataModule {
   readonly Data: ComponentType<DataProps>;
 }
@@ -66,7 +69,10 @@ export const loadCard = (id: PatternId): Promise<CardModule> => import(`../panel
 export const loadDemo = (id: PatternId): Promise<DemoModule> => import(`../panels/${id}/demo.tsx`);
 export const loadData = (id: PatternId): Promise<DataModule> => import(`../panels/${id}/data.tsx`);
 
-/** Loads a module of a panel when it is first shown. Null until then. `id` must not change: give the component a `key`. */
+/**
+ * Loads a panel's module when it is first shown, and returns null until then. `id` must not change, so give the
+ * component a `key`.
+ */
 export function useModule<Module>(
   load: (id: PatternId) => Promise<Module>,
   id: PatternId,

@@ -1,14 +1,20 @@
-/** @module What `/metrics` tells about each pattern, as rates between two readings. */
+/**
+ * @module
+ * Computes each pattern's request rates from two readings of `/metrics`.
+ */
 import { PATTERNS } from "../../../shared/patterns.ts";
 
 export interface Traffic {
   readonly perSecond: number;
   readonly errorsPerSecond: number;
-  /** Upper bound of the bucket in which the 95th percentile lies; infinite for the last one. Null without requests. */
+  /**
+   * The upper bound of the bucket that contains the 95th percentile. Infinite for the last bucket, and null if there
+   * were no requests.
+   */
   readonly p95Ms: number | null;
 }
 
-/** The value of each series, by its name with its labels. */
+/** The value of each series, keyed by its name and labels. */
 export type Reading = ReadonlyMap<string, number>;
 
 const DURATION = "edge_kv_request_duration_seconds";
@@ -19,7 +25,7 @@ export function readMetrics(text: string): Reading {
   return new Map(samples.map(([, series = "", value]) => [series, Number(value)]));
 }
 
-/** @param seconds between the two readings */
+/** @param seconds the time between the two readings */
 export function trafficBetween(before: Reading, after: Reading, seconds: number) {
   const grown = [...after].map(([series, value]) => ({
     series,

@@ -1,4 +1,7 @@
-/** @module The page for visitors without a key: says what this is, and asks for one. */
+/**
+ * @module
+ * The page for visitors without an API key. It introduces the project and prompts for a key.
+ */
 
 import { isKnown, key, problem } from "./api-key.ts";
 import { Cards } from "./home.tsx";

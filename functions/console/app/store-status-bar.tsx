@@ -25,7 +25,7 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   const faults = LOCAL_STACK ? openFaults(apiKey) : null;
   const isAnswered = useRepeated(faults === null ? READY_EVERY_MS : LOCAL_EVERY_MS, async () => {
     if (faults !== null) return await faults.look();
-    // It answers 503 when a store is down, and says which one all the same.
+    // The endpoint responds with 503 when a store is down, but the body still names the store.
     readiness.value = await (await fetch("/health/ready")).json();
   });
   // A stack that was restarted may have another key.
@@ -46,10 +46,10 @@ export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   );
 }
 
-/** The button goes with the last fault. */
+/** Moves the focus to the page, because the repair button disappears with the last fault. */
 const keepFocus = () => document.querySelector("main")?.focus({ preventScroll: true });
 
-/** Empty: nothing. Null: it is not known yet. */
+/** Describes the injected faults. Returns an empty string if there are none, and null before the first poll. */
 function whatIsBroken({ broken }: Faults): string | null {
   return broken.value && [...broken.value].map(([store, what]) => `${store} is ${what}`).join(", ");
 }
@@ -69,7 +69,7 @@ function whatIsNotReady(): string | null {
   return said.join(". ") || "The service is not ready";
 }
 
-/** While somebody looks at the page. False if the last time has failed. */
+/** Runs `work` at an interval while the page is visible. Returns false if the latest run failed. */
 export function useRepeated(everyMs: number, work: () => Promise<unknown>): boolean {
   const isAnswered = useSignal(true);
   useEffect(() => {

@@ -17,7 +17,7 @@ import { key } from "./api-key.ts";
 import { linkTo } from "./hash-route.ts";
 import type { DemoProps } from "./panels.ts";
 
-/** What one does at each stop, in their order. */
+/** The action at each stop of the tour, in order. */
 const STOPS: Readonly<Record<PatternId, string>> = {
   "coordinator-ring": "kill a database",
   "distributed-lock": "freeze a lock holder",
@@ -66,7 +66,7 @@ export function TourBar({ at }: { readonly at: PatternId }) {
   );
 }
 
-/** Repairs the stores first: the next panel begins with all of them. */
+/** The button to the next stop. It repairs all stores first, so that the next demo starts with none down. */
 function NextStop({ after }: { readonly after: PatternId }) {
   const stops = Object.entries(STOPS);
   const [id, what] = stops[stops.findIndex(([id]) => id === after) + 1] ?? [];

@@ -12,7 +12,7 @@ type Failure = { readonly retryable: boolean };
 
 const KEPT_AS = "edge-kv-patterns.left.";
 
-/** Keeps the deletions of a panel. Other pages leave them alone until `closed` is aborted, or this page is gone. */
+/** Persists a panel's cleanup requests. Other pages do not send them until `closed` is aborted or this page is gone. */
 export function keepDeletions(prefix: string, closed: AbortSignal) {
   const name = KEPT_AS + prefix;
   const deletions: Deletion[] = [];
@@ -27,9 +27,9 @@ export function keepDeletions(prefix: string, closed: AbortSignal) {
   };
 }
 
-/** Sends the deletions of all panels that are open in no window. */
+/** Sends the cleanup requests of all panels that are no longer open in any window. */
 export async function deleteLeftovers(send: Send): Promise<void> {
-  // A page without HTTPS has no locks, and cannot tell which are open.
+  // Without HTTPS there are no Web Locks, so the page cannot detect which panels are open.
   if (navigator.locks === undefined) return;
   const names = Object.keys(localStorage).filter((name) => name.startsWith(KEPT_AS));
   const sent = names.map((name) =>

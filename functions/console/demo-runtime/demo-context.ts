@@ -14,29 +14,35 @@ import { paceWithin } from "./throttle.ts";
 import { Trace } from "./timeline-events.ts";
 
 export interface Stage {
-  /** The service. Requests wait for their turn: at most 6 are in flight, and 50 start in a second. */
+  /** The client of the service. Requests are throttled to 6 in flight and 50 per second. */
   readonly kv: Client;
-  /** The same, as from another browser: it neither sends nor stores cookies. */
+  /** A client that acts like another browser: it neither sends nor stores cookies. */
   readonly withoutCookies: Client;
-  /** Breaks the stores of the local stack. Null on a deployment. */
+  /** Injects faults into the stores of the local stack. Null on a deployment. */
   readonly faults: Faults | null;
-  /** Begins the names of what this panel stores, so that two tabs do not meet. */
+  /** The prefix for all names that this panel stores, so that two tabs do not collide. */
   readonly prefix: string;
   /** Aborted when the panel is closed. */
   readonly signal: AbortSignal;
-  /** Waits, and goes on only while somebody looks at the page. Rejects when the panel is closed: that ends `run`. */
+  /**
+   * Waits for `ms`, and then until the page is visible. Rejects when the panel is closed, which ends the work passed to
+   * `run`.
+   */
   pause(ms: number): Promise<void>;
-  /** Runs something until it ends or the panel is closed. An unexpected error is shown to the user. */
+  /** Runs `work` until it ends or the panel is closed. An unexpected error is shown to the user. */
   run(work: () => Promise<void>): void;
-  /** Runs `round` again and again, with a pause after each. It gets its number, from 1. */
+  /** Runs `round` in a loop, with a pause after each run. `count` starts at 1. */
   every(pauseMs: number, round: (count: number) => Promise<unknown>): void;
-  /** Sends a request until the service has answered it, or has refused it for good. */
+  /** Retries a request until it succeeds or fails with an error that is not retryable. */
   answered<Given extends Answer>(send: () => Promise<Given>): Promise<Given>;
-  /** Calls `send` for each number below `count`, a few at a time: the panel's other requests still get their turn. */
+  /** Calls `send` for each index below `count`, a few at a time, so that the panel's other requests are not starved. */
   crowd(count: number, send: (index: number) => Promise<unknown>): Promise<void>;
-  /** What the timeline shows. */
+  /** The events that the timeline shows. */
   readonly trace: Trace;
-  /** A request that deletes what the panel stores. It is sent when the panel is closed, or else by the next page. */
+  /**
+   * Registers a request that deletes the panel's data. It is sent when the panel is closed or, failing that, on the
+   * next page load.
+   */
   atEnd(...deletion: Deletion): void;
 }
 
@@ -45,35 +51,37 @@ type Answer = { readonly error?: { readonly retryable: boolean } | undefined };
 export interface OpenStage {
   readonly stage: Stage;
   readonly sent: Journal["sent"];
-  /** What went wrong in the panel itself, for the user. */
+  /** An unexpected error in the panel itself, to show to the user. */
   readonly trouble: ReadonlySignal<string | null>;
   close(): void;
 }
 
 const AGAIN_AFTER_MS = 300;
-/** One less than the page sends at once. */
+/** One less than the page's limit on requests in flight. */
 const CROWD_AT_ONCE = 5;
 const DELETING_MAX_MS = 1_000;
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 const now = () => performance.now();
 
-/** One for the whole page. */
+/** The throttle that all clients of the page share. */
 const paced = paceWithin({ inFlightMax: 6, perSecondMax: 50 }, { now, sleep });
 
-/** Ends when what closed panels have stored is deleted, or when that takes too long. */
+/** Resolves when the data of closed panels has been deleted, or after a timeout. */
 let deleted: Promise<unknown> = Promise.resolve();
 
 function deleting(work: Promise<void>): void {
-  // Nobody is left to read what goes wrong here.
+  // Errors are ignored, because the panel that would show them is closed.
   deleted = Promise.race([work.catch(() => undefined), sleep(DELETING_MAX_MS)]);
 }
 
 /**
- * A client whose requests keep to the bounds of the page. When `closed` is aborted, those under way end: a write that is sent
- * again would bring back what the panel deletes. Later ones are sent at once: the page may end.
+ * Creates a client that is subject to the page's throttle. When `closed` is aborted, requests in flight are cancelled,
+ * because a retried write would restore data that the panel is deleting. Later requests bypass the throttle, because
+ * the page may be about to unload.
  *
- * Without `closed` it is the page's own client. It first deletes what panels have left, so that no list shows it.
+ * Without `closed`, this is the page's own client. It first deletes the data that panels have left behind, so that no
+ * list shows it.
  */
 export function pacedClient(
   key: string,

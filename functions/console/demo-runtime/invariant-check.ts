@@ -12,19 +12,19 @@ export class InvariantCheck {
     if (!holds) this.wrong.value += 1;
   }
 
-  /** `how`, if a check has failed. */
+  /** Returns the message `how` if a check has failed, and false otherwise. */
   broken(how: string): string | false {
     return this.wrong.value > 0 && how;
   }
 
-  /** "late writes rejected: 2 of 2". */
+  /** Builds a figure such as "late writes rejected: 2 of 2". */
   share(label: string): Figure {
     const [checked, wrong] = [this.checked.value, this.wrong.value];
     if (checked === 0) return { label, value: "–" };
     return { label, value: `${checked - wrong} of ${checked}`, tone: wrong === 0 ? "good" : "bad" };
   }
 
-  /** "lost (83 reads checked): 0". Green only after a check. */
+  /** Builds a figure such as "lost (83 reads checked): 0". It turns green only after the first check. */
   figure(label: string, checks: string): Figure {
     const [checked, wrong] = [this.checked.value, this.wrong.value];
     if (checked === 0) return { label, value: "–" };

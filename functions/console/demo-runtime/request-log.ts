@@ -1,6 +1,6 @@
 /**
  * @module
- * The last requests of a panel, as a user would write them.
+ * Records a panel's recent requests, and formats them as curl commands and client code.
  */
 import { type ReadonlySignal, signal } from "@preact/signals";
 import type { Route, TypedCall } from "../../../shared/client/index.ts";
@@ -10,27 +10,27 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 export interface Sent {
   readonly route: Route;
   readonly input: Input;
-  /** HTTP status, or 0 without an answer. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number;
   readonly tookMs: number;
 }
 
 export interface Journal {
   readonly request: TypedCall;
-  /** The latest request first. */
+  /** The recorded requests, newest first. */
   readonly sent: ReadonlySignal<readonly Sent[]>;
 }
 
 const KEPT_MAX = 12;
-/** Of one route, so that a frequent request does not displace the others. */
+/** The limit per route, so that a frequent request does not displace the others. */
 const KEPT_OF_ROUTE_MAX = 4;
-/** Longer lists and texts of a batch are not shown whole. */
+/** Lists and strings in a batch are truncated above these lengths. */
 const ENTRIES_MAX = 10;
 const TEXT_MAX = 100;
-/** Divisible by 4, as base64 must be. */
+/** A multiple of 4, so that truncated base64 stays valid. */
 const TEXT_SHOWN = 40;
 
-/** A `request` that keeps a record of what is sent through it. */
+/** Wraps `request` to record everything that is sent through it. */
 export function journalOf(request: TypedCall, now: () => number): Journal {
   const sent = signal<readonly Sent[]>([]);
   const recorded = async (route: Route, input: Input = {}) => {
@@ -51,11 +51,11 @@ export function journalOf(request: TypedCall, now: () => number): Journal {
 
 export interface Shown {
   readonly input: Input;
-  /** How many entries the batch has, if it is not shown whole. */
+  /** The number of entries in the batch if it was truncated, otherwise null. */
   readonly entries: number | null;
 }
 
-/** A long batch with the beginning of its first entry alone, which can be sent, too. */
+/** Shortens a long batch to its first entry, with long values truncated. The result is still a valid request. */
 export function shortened(input: Input): Shown {
   const [name, list] =
     Object.entries(asRecord(input.body)).find(
@@ -77,7 +77,7 @@ function isLong(value: unknown): boolean {
     : typeof value === "string" && value.length > TEXT_MAX;
 }
 
-/** For a shell in which `URL` and `KEY` are set. */
+/** Formats a request as a curl command, for a shell in which `URL` and `KEY` are set. */
 export function asCurl({ route, input }: Pick<Sent, "route" | "input">): string {
   const request = requestOf({ url: "$URL", key: "$KEY" }, route, input);
   if (request === null) return "";
@@ -90,14 +90,14 @@ export function asCurl({ route, input }: Pick<Sent, "route" | "input">): string 
   return parts.join(" ");
 }
 
-/** For a program that has made a client. */
+/** Formats a request as a call on a client named `kv`. */
 export function asClientCode({ route, input }: Pick<Sent, "route" | "input">): string {
   const shown = Object.entries(input).filter(([, value]) => !(value instanceof AbortSignal));
   const text = shown.length === 0 ? "" : `, ${JSON.stringify(Object.fromEntries(shown))}`;
   return `await kv.request("${route}"${text});`;
 }
 
-/** In single quotes a shell changes nothing. */
+/** Quotes text for a shell, which expands nothing inside single quotes. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -4,13 +4,13 @@
  */
 
 export interface Bounds {
-  /** A browser opens as many connections to one host. */
+  /** Should match the number of connections that a browser opens to one host. */
   readonly inFlightMax: number;
   readonly perSecondMax: number;
 }
 
 export interface Time {
-  /** Milliseconds that never go back. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -31,7 +31,7 @@ export function paceWithin({ inFlightMax, perSecondMax }: Bounds, { now, sleep }
     const pauseMs = startMs - now();
     if (pauseMs > 0) await sleep(pauseMs);
   };
-  /** Whoever waits longest gets the place. */
+  /** Hands the free slot to the call that has waited longest. */
   const endTurn = () => {
     const next = waiting.shift();
     if (next === undefined) inFlight -= 1;

@@ -1,18 +1,21 @@
-/** @module What a demonstration has seen lately, for its timeline. All times are those of `performance.now()`. */
+/**
+ * @module
+ * A demo's recent events, for its timeline. All times come from `performance.now()`.
+ */
 import { signal } from "@preact/signals";
 
 export interface Tick {
   readonly atMs: number;
-  /** Makes it a bar from `atMs` to here. Infinity: it grows with the clock. */
+  /** If set, the tick is drawn as a bar from `atMs` to this time. With Infinity, the bar keeps growing. */
   readonly untilMs?: number;
   readonly colour: string;
 }
 
-/** A moment in all lanes, such as "node-2 killed". */
+/** An event that is marked across all lanes, such as "node-2 killed". */
 export interface Mark {
   readonly atMs: number;
   readonly label: string;
-  /** Green. All others are red. */
+  /** Whether the mark is green instead of red. */
   readonly isGood?: boolean;
 }
 
@@ -23,18 +26,21 @@ export class Trace {
   readonly marks = signal<readonly Mark[]>([]);
   readonly #lanes = new Map<string, Tick[]>();
 
-  /** Oldest first. No signal: the timeline reads them whenever its clock goes on. */
+  /**
+   * Returns a lane's ticks, oldest first. They are not a signal, because the timeline reads them again whenever its
+   * clock advances.
+   */
   ticksOf(lane: string): readonly Tick[] {
     return this.#lanes.get(lane) ?? [];
   }
 
-  /** Something happens now: a stroke, or a bar until `untilMs`. */
+  /** Records an event at the current time. It is drawn as a stroke, or as a bar if `untilMs` is given. */
   tick(lane: string, colour: string, untilMs?: number): void {
     const tick = { atMs: performance.now(), colour, ...(untilMs === undefined ? {} : { untilMs }) };
     this.#lanes.set(lane, [...this.ticksOf(lane), tick].slice(-TICKS_MAX));
   }
 
-  /** A bar grows in the lane while it has a colour, and ends with null. */
+  /** Starts or continues a growing bar of this colour in the lane. Null ends the bar. */
   bar(lane: string, colour: string | null): void {
     const last = this.ticksOf(lane).at(-1);
     const nowMs = performance.now();

@@ -1,6 +1,6 @@
 const READ_MS = 3_000;
 
-/** Fetches a stream of events that does not end by itself: its reply is what comes in the first seconds. */
+/** Fetches an endless event stream, and returns the events of the first few seconds as a complete response. */
 export async function firstSeconds(...request: Parameters<typeof fetch>): Promise<Response> {
   const [url, init] = request;
   const stop = new AbortController();

@@ -1,4 +1,7 @@
-/** @module The API reference at `/docs`: Swagger UI with the key of the console, where each example can be sent as it stands. */
+/**
+ * @module
+ * The API reference at `/docs`. It runs Swagger UI with the console's API key, and each example can be sent unchanged.
+ */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { key } from "../app/api-key.ts";
 import { withShortReplies } from "./compact-responses.ts";
@@ -12,7 +15,7 @@ interface SentRequest {
   userFetch?: typeof fetch;
 }
 
-/** Of an operation, as an Immutable.js map. */
+/** An operation as Swagger UI passes it: an Immutable.js map. */
 interface ListedOperation {
   getIn(path: readonly string[]): number;
 }
@@ -21,7 +24,7 @@ interface SwaggerUi {
   preauthorizeApiKey(scheme: string, key: string): void;
 }
 
-/** `swagger-ui-bundle.js` sets it. */
+/** A global that `swagger-ui-bundle.js` defines. */
 declare const SwaggerUIBundle: (options: object) => SwaggerUi;
 
 const ORDER = ["operation", "x-order"];
@@ -36,7 +39,7 @@ key.subscribe((given) => signIn?.toggleAttribute("hidden", given !== null));
 
 const replies = createEarlierReplies();
 const spec = withShortReplies(await (await fetch("/openapi.json")).json());
-/** Swagger UI asks for the part of the document at `path`. It has no references to resolve. */
+/** Replaces Swagger UI's resolver with a plain lookup of `path`, because the document has no references to resolve. */
 const resolveSubtree = async (document: unknown, path: readonly string[]) => ({
   spec: path.reduce<unknown>((part, name) => asRecord(part)[name], document),
   errors: [],

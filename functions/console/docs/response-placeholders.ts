@@ -8,16 +8,16 @@ import { asRecord } from "../../../shared/kernel/as-record.ts";
 const REPLIES_MAX = 50;
 
 export interface EarlierReplies {
-  /** @param reply its parsed JSON */
+  /** @param reply the parsed JSON body of a response */
   add(reply: unknown): void;
   inUrl(url: string): string;
-  /** @param body text of a JSON document */
+  /** @param body a request body as JSON text */
   inBody(body: string): string;
 }
 
 export function createEarlierReplies(): EarlierReplies {
   const replies: unknown[] = [];
-  /** Without such a reply the path itself: the service then says what is wrong with it. */
+  /** Falls back to the path itself if no response has the value. The service then reports it as invalid. */
   const find = (path: string): string => {
     const names = path.split(".");
     for (const reply of replies) {

@@ -1,4 +1,7 @@
-/** @module Memory above, and sorted tables below, each level larger than the one before. */
+/**
+ * @module
+ * Draws the memtable above two levels of sorted tables, each level larger than the one before.
+ */
 const ROWS = [
   { y: 36, widths: [22, 22, 22], colour: "var(--c2)" },
   { y: 62, widths: [34, 34, 34, 34], colour: "var(--c3)" },

@@ -1,4 +1,7 @@
-/** @module The stores with their keys, and for operators how a store is doing. */
+/**
+ * @module
+ * The data view of the sorted store: the stores, their keys and their health.
+ */
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
@@ -19,9 +22,9 @@ type Stats = NonNullable<AnswerOf<`GET ${typeof STORE}/stats`>["data"]>;
 type Verified = NonNullable<AnswerOf<`POST ${typeof STORE}/verify`>["data"]>;
 type Checked = Pick<Verified, "blocks" | "corrupt" | "cursor">;
 
-/** From this part of the limit of memory on, writes are slowed down. */
+/** The fraction of the memory limit above which writes are throttled. */
 const SCARCE = 0.8;
-/** Damage beyond it is not listed: the store is lost then. */
+/** The maximum number of corrupt blocks to list. A store with more is beyond repair. */
 const DAMAGE_MAX = 500;
 
 export function Data({ kv }: DataProps) {
@@ -50,7 +53,7 @@ export function Data({ kv }: DataProps) {
   );
 }
 
-/** The buttons are there also when nothing can be read. */
+/** The buttons are shown even if the statistics cannot be loaded. */
 function Health({ kv, store }: OfStore) {
   const path = { store };
   const compact = (dropDamage: boolean) =>
@@ -83,7 +86,9 @@ function Health({ kv, store }: OfStore) {
   );
 }
 
-/** Only what is known: a store that was just started has read nothing yet. */
+/**
+ * Renders the statistics. Ratios without data are omitted, since a store that has just started has read nothing yet.
+ */
 function numbers(stats: Stats) {
   const { damage, stalls, ledgerBytes, ledgerLimitBytes, levels, bloom, cache } = stats;
   const sum = (name: "tables" | "bytes") => levels.reduce((all, level) => all + level[name], 0);
