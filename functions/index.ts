@@ -4,7 +4,7 @@ import { pageOr } from "./http/static-assets.ts";
 import { consumers } from "./line-streams/consumers/index.ts";
 import { depsFor } from "./runtime/deps.ts";
 
-// By name: `wrangler types` does not follow `export *`.
+// Exported by name, because `wrangler types` does not follow `export *`.
 export {
   LimitCounter,
   LockServer,
@@ -15,7 +15,7 @@ export {
   SstableStore,
 } from "../durable-objects/index.ts";
 
-/** It has no handlers in the code, and sends messages to the addresses of WEBHOOKS. */
+/** The service has no consumer handlers in code. It only delivers messages to the URLs in WEBHOOKS. */
 const WithWebhooks: ReturnType<typeof consumers> = consumers({});
 export class StreamMonitor extends WithWebhooks {}
 

@@ -1,6 +1,6 @@
 /**
  * @module
- * What a handler returns: data or a problem, as a plain value. `respond.ts` makes the HTTP response of it.
+ * What a handler returns: data or a problem, as a plain value. `respond.ts` converts it to an HTTP response.
  */
 import type { Refusal } from "./problems/problem.ts";
 
@@ -18,13 +18,19 @@ export interface Head<Kind extends string, Status extends number = 200> {
 
 export interface JsonReply<Data = unknown, Status extends number = number>
   extends Head<"json", Status> {
-  /** For `JSON.stringify`. Values of callers in it may have numbers that `parseExactly` has kept as they were written. */
+  /**
+   * The data to pass to `JSON.stringify`. Callers' values in it may contain numbers that `parseExactly` has preserved
+   * verbatim.
+   */
   readonly data: Data;
-  /** What a method in this isolate gets instead of a copy of `data`. It must share no object with a cache. */
+  /**
+   * The value that an in-process caller receives instead of a copy of `data`. It must not share any object with a
+   * cache.
+   */
   readonly inProcess?: unknown;
-  /** What it is counted under, if it tells of a failure and is no problem. */
+  /** The error code for metrics, if this reply reports a failure without being a problem document. */
   readonly code?: string;
-  /** Of a call for many keys: how a call for one that has failed would have ended. */
+  /** For a multi-key call in which a key failed: the error that a single-key call would have returned. */
   readonly failedKey?: (Pick<Refusal, "status" | "code"> & { readonly error: unknown }) | undefined;
 }
 
@@ -36,7 +42,10 @@ export function json<const Data, const Status extends number>(
   return { kind: "json", status, data, headers };
 }
 
-/** For values in bytes, which a method in this isolate takes as they are. `encode` is called only for other callers. */
+/**
+ * A reply with binary values. An in-process caller receives the bytes directly, and `encode` runs only for HTTP
+ * callers.
+ */
 export function jsonOrBytes<Data>(inProcess: unknown, encode: () => Data): JsonReply<Data, 200> {
   return {
     kind: "json",
@@ -52,7 +61,7 @@ interface TextReply extends Head<"json_text"> {
   readonly text: string;
 }
 
-/** JSON that is text already, because it has values that are sent as they are stored. */
+/** A reply whose JSON is already serialized, because it embeds stored values verbatim. */
 export function jsonText(text: string, headers?: ReplyHeaders): TextReply {
   return { kind: "json_text", status: 200, text, headers };
 }
@@ -62,7 +71,7 @@ export interface ContentReply extends Head<"content"> {
   readonly contentType: string;
 }
 
-/** Bytes or text of any type. */
+/** A reply with bytes or text of any content type. */
 export function typed(
   content: ContentReply["content"],
   contentType: string,
@@ -78,7 +87,7 @@ export function empty(status: 204 | 304, headers?: ReplyHeaders): EmptyReply {
 }
 
 export interface EventsReply extends Head<"events"> {
-  /** Called when the reply begins. Its signal is aborted when the caller has gone. */
+  /** Called when the response starts. The signal is aborted when the caller disconnects. */
   readonly texts: (signal: AbortSignal) => AsyncGenerator<string>;
 }
 
@@ -88,13 +97,16 @@ export function eventStream(texts: EventsReply["texts"]): EventsReply {
 }
 
 export interface LateReply extends Head<"late"> {
-  /** The text of the reply. It may be asked for again when it is sent, and must not be longer then. */
+  /** Returns the response body. It may be called again just before sending, and must not return a longer text then. */
   readonly json: () => string;
-  /** Called if the caller has gone before any of the text was sent. */
+  /** Called if the caller disconnects before any of the body is sent. */
   readonly giveBack: () => void;
 }
 
-/** JSON for a caller who has waited and may have gone. The transport finds out which (`client-disconnect.ts`). */
+/**
+ * A JSON reply to a long poll whose caller may have disconnected. The transport checks before sending it
+ * (`client-disconnect.ts`).
+ */
 export function unlessGone({ json, giveBack }: Pick<LateReply, "json" | "giveBack">): LateReply {
   return { kind: "late", status: 200, json, giveBack };
 }

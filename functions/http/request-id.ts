@@ -1,6 +1,6 @@
 /**
- * Generates ids that identify a request in replies and log lines: a random part per isolate, and a counter. Unique in
- * practice without drawing randomness each time; they are names, not secrets.
+ * Creates a generator of request ids for responses and log lines: a random prefix per isolate, plus a counter. The ids
+ * are unique in practice and cheap to generate, but they are not secret.
  */
 export function requestIds(random: () => number): () => string {
   let prefix = "";

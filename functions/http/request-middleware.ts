@@ -18,7 +18,10 @@ import { badHeader, uriTooLong } from "./problems/common-problems.ts";
 import { DEADLINE, DEADLINE_MS_DEFAULT } from "./request/headers.ts";
 import { refused, respond } from "./respond.ts";
 
-/** Half of the platform's limit (Workers limits, "URL size"), so that this service answers and not the platform. */
+/**
+ * Half of the platform's limit (Workers limits, "URL size"), so that the error comes from this service rather than the
+ * platform.
+ */
 const URL_CHARACTERS_MAX = 8_192;
 
 export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {

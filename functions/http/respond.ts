@@ -1,6 +1,6 @@
 /**
  * @module
- * The one place that writes the HTTP response of a reply.
+ * Converts a handler's reply to an HTTP response.
  */
 import type { Context } from "hono";
 import type { AppEnv } from "./app-env.ts";
@@ -19,7 +19,7 @@ export function respond(c: Context<AppEnv>, performed: Performed): Response {
   return response;
 }
 
-/** A problem that HTTP itself has, before or after an endpoint. */
+/** Builds the result for a rejection that comes from the HTTP layer rather than from an endpoint. */
 export function refused(c: Context<AppEnv>, refusal: Refusal): Performed {
   const reply = completed(refusal, { deps: c.get("deps"), spec: c.get("endpoint") });
   const { status, code, headers = {} } = reply;
@@ -54,8 +54,8 @@ const EVENTS_TYPE = { "Content-Type": "text/event-stream" };
 const ENCODER = new TextEncoder();
 
 /**
- * Text is made only as fast as the client reads it, and no more once the client has gone: then the generator is ended where
- * it stands, and its `finally` blocks run.
+ * Generates events only as fast as the client reads them. When the client disconnects, the generator is closed and its
+ * `finally` blocks run.
  */
 function streamOf({ texts }: EventsReply, signal: AbortSignal): ReadableStream<Uint8Array> {
   const gone = new AbortController();

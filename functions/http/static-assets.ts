@@ -12,7 +12,10 @@ type Answer = Response | Promise<Response>;
 
 const PAGE = /^\/(?:console\/|llms\.txt$|(?:docs)?(?:\?|$))/;
 
-/** Answers with the page that a request asks for, else with `api`: also if ASSETS is the user's own and has no such page. */
+/**
+ * Serves the static page that the request is for. Falls back to `api` for any other path, and if ASSETS is the user's
+ * own binding and lacks the page.
+ */
 export function pageOr(api: () => Answer, request: Request, env: object): Answer {
   const { ASSETS }: { readonly ASSETS?: Partial<Assets> } = env;
   const { method, url } = request;

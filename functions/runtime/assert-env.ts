@@ -1,18 +1,19 @@
 /**
  * @module
- * Tells a Worker's `env` from what is passed for it by mistake. An `env` may be empty, because every setting has a default or
- * is optional. So a request context would pass for one, and the caller would read and write the data of another `INSTANCE`.
+ * Detects values that were passed as a Worker's `env` by mistake. An `env` may be empty, because every setting is
+ * optional or has a default. Without this check a request context would be accepted, and the caller would read and
+ * write the data of another `INSTANCE`.
  */
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { asRecord } from "../../shared/kernel/as-record.ts";
 
-/** Under these names, frameworks keep an object with `env`. */
+/** The properties under which frameworks store an object that contains `env`. */
 const HOLDERS = ["cloudflare", "platform", "runtime"];
-/** What they keep beside `env`. */
+/** The properties that frameworks store next to `env`. */
 const BESIDE_ENV = ["ctx", "context", "executionCtx", "cf", "caches", "request", "req"];
 const OPTIONS = ["tenant", "deadlineMs"];
 
-/** @param usage the call, for the message: `patterns(env)` */
+/** @param usage the call to name in the error message, such as `patterns(env)` */
 export function assertEnv(value: unknown, usage: string): asserts value is WorkerEnv {
   const mistake = mistakeOf(value);
   if (mistake === null) return;
@@ -30,12 +31,12 @@ function mistakeOf(value: unknown): string | null {
   if (typeof field("waitUntil") === "function") return "an execution context";
   const names = Object.keys(value);
   if (names.length > 0 && names.every((name) => OPTIONS.includes(name))) return "the options";
-  // A Request, a promise, a single binding. `env` is a plain object, or a proxy of one.
+  // Catches a Request, a promise or a single binding. `env` is a plain object, or a proxy of one.
   const className = value.constructor?.name ?? "Object";
   return className === "Object" ? null : `an instance of ${className || "a class"}`;
 }
 
-/** Goes by more than names, because a variable or a binding can have any of them. */
+/** Checks shapes as well as property names, because a variable or binding can have any name. */
 function isContext(value: object): boolean {
   const env = objectAt(value, "env");
   const isWrapper = Object.keys(value).length === 1 || BESIDE_ENV.some((name) => name in value);

@@ -3,8 +3,8 @@
  * Composition root: builds the dependencies of handlers from `env`. Only this file and the constructors of Durable
  * Objects read `env`.
  *
- * Clients, circuit breakers, verified keys, metrics and small caches live as long as the isolate (`isolate.ts`). The
- * deadline, the count of store calls and the ports belong to one request.
+ * Clients, circuit breakers, verified keys, metrics and small caches live as long as the isolate (`isolate-state.ts`).
+ * The deadline, the count of store calls and the ports belong to one request.
  */
 
 import type { Config } from "../../shared/config/config.ts";
@@ -27,17 +27,17 @@ import { newId } from "./new-id.ts";
 
 export type { Caches, Isolate } from "./isolate-state.ts";
 
-/** How long work after the reply may take; the platform ends it after 30 s. */
+/** The deadline of background work. The platform cancels it 30 s after the response. */
 const AFTER_REPLY_MS = 10_000;
 
-/** The stores for one piece of work, with its deadline and its count of calls. */
+/** The stores for one unit of work, with its deadline and its count of store calls. */
 export interface Stores {
   readonly redis: RedisPort;
   readonly attempts: Attempts;
   readonly traffic: StoreTraffic;
 }
 
-/** The stores with every Redis database that the deployment has. */
+/** `Stores` with access to every Redis database of the deployment. */
 export interface AllStores extends Stores {
   /** The database with this name (`redisDatabases`), such as `node/node-1`. */
   readonly redisNamed: (name: string) => RedisPort;
@@ -51,30 +51,32 @@ export interface Deps extends AllStores {
   readonly random: Random;
   /** A fresh id of 132 random bits, URL-safe. */
   readonly newId: () => string;
-  /** The id of this request in its reply and in log lines. */
+  /** The id of this request in its response and in log lines. */
   readonly requestId: string;
   readonly caches: Caches;
   readonly isolate: Isolate;
-  /** Keeps the Worker running until the work has ended, also after the reply. */
+  /** Keeps the Worker running until the work has finished, even after the response. */
   readonly waitUntil: (work: Promise<unknown>) => void;
   /**
-   * Runs work after the reply has left, with stores and a deadline of its own. Failures are counted and logged.
+   * Runs work after the response has been sent, with its own stores and deadline. Failures are counted and logged.
    *
-   * @param isIdle its count can wait until other counts go to the hub
+   * @param isIdle if true, the work's metrics do not trigger a flush, and are delivered with the next one
    */
   readonly afterReply: (work: (stores: AllStores) => Promise<unknown>, isIdle?: boolean) => void;
-  /** Adds the time that a call may wait to its deadline; stores taken after this have it. */
+  /** Extends the deadline by the time that a call may wait. Only ports obtained afterwards use the new deadline. */
   readonly extendDeadline: (waitMs: number) => void;
-  /** Stores with a deadline and a count of their own, for a reply that goes on after its headers. */
+  /**
+   * Returns stores with their own deadline and call count, for a streaming response that continues after its headers.
+   */
   readonly storesFor: (deadlineMs: number) => AllStores;
-  /** Counts an event of a pattern's own, such as a cache hit, in memory; it shows in `/metrics`. */
+  /** Counts a pattern-specific event, such as a cache hit, for `/metrics`. */
   readonly countEvent: (subject: string, event: string, times?: number) => void;
 }
 
 export interface RequestScope {
   readonly deadlineMs: number;
   readonly waitUntil: (work: Promise<unknown>) => void;
-  /** What the work is counted under, asked when it is done. Default `unmatched`. */
+  /** Returns the operation name for metrics. Called when the work has finished. Default: `unmatched`. */
   readonly operation?: () => string;
 }
 
@@ -83,10 +85,12 @@ export type DepsFor = (env: WorkerEnv, request: RequestScope) => Deps;
 const clock: Clock = () => Date.now();
 const stopwatch: Clock = () => performance.now();
 
-/** Of the whole isolate: all that runs in it with the same `env` shares connections, caches and circuit breakers. */
+/** The isolate-wide factory: all code that passes the same `env` shares connections, caches and circuit breakers. */
 export const depsFor: DepsFor = /* @__PURE__ */ createDepsFor();
 
-/** Another one, as of another isolate. Tests shorten the pauses before it delivers its counts. */
+/**
+ * Creates a factory with its own state, as if in another isolate. Tests pass `flushSleep` to deliver metrics sooner.
+ */
 export function createDepsFor(flushSleep: Sleep = sleep): DepsFor {
   const isolates = new WeakMap<WorkerEnv, Isolate>();
   return (env, request) => {
@@ -99,7 +103,7 @@ export function createDepsFor(flushSleep: Sleep = sleep): DepsFor {
   };
 }
 
-/** A class, because there is one for every request: getters and methods of a prototype cost nothing to make. */
+/** This is a class because every request creates one, and getters and methods on a prototype need no allocation. */
 class IsolateStores implements AllStores {
   readonly isolate: Isolate;
   attempts: Attempts;
@@ -188,7 +192,7 @@ async function runAfterReply(
   isolate.metrics.countBackground(operation(), outcome, stores.traffic.spent().requests);
 }
 
-/** Says why a store cannot be used. */
+/** Builds the error that explains why a store cannot be used. */
 export function missingStore({ faults }: Config, store: "redis" | "postgres"): NotConfigured {
   return new NotConfigured(faults.instance ?? faults[store] ?? `${store} is not configured.`);
 }

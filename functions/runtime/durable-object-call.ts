@@ -27,25 +27,25 @@ export interface ObjectCallScope {
   readonly traffic: StoreTraffic;
   readonly deadline: Deadline;
   readonly after: After;
-  /** Measures round trips. Default: the platform's. */
+  /** The clock for measuring round trips. Default: `Date.now`. */
   readonly clock?: Clock;
 }
 
 export interface ObjectCallOptions {
   /**
-   * The timeout if the object is nearby. One that is farther away gets longer. Leave it out for a call that may wait on purpose,
-   * such as a long poll: it can then take until the deadline, and its duration does not count as a round trip.
+   * The timeout for a nearby object. A distant object gets more time. Omit it for a call that waits on purpose, such as
+   * a long poll: that call can take until the deadline, and its duration is not recorded as a round trip.
    */
   readonly timeoutMs?: number;
   /** The longest wait, however far away the object is. The deadline always applies as well. */
   readonly timeoutMaxMs?: number;
-  /** The caller treats a timeout as permission (`store-link.ts`). */
+  /** Whether the caller allows its request if this call times out (`store-link.ts`). */
   readonly failsOpen?: boolean | undefined;
   /** The outcome of a call whose response is lost: `not_applied` for reads. */
   readonly outcome: Outcome;
 }
 
-/** A binding of Durable Objects in wrangler.toml, with the type of what its objects can be asked. */
+/** The name of a Durable Object binding in wrangler.toml, typed with the object's RPC methods. */
 export interface ObjectBinding<Stub> {
   readonly binding: string;
   /** Never set: it only carries the type. */
@@ -56,10 +56,10 @@ export function objectBinding<Stub>(binding: string): ObjectBinding<Stub> {
   return { binding };
 }
 
-/** Makes a fresh stub by the object's name: a stub that has thrown may stay broken. */
+/** Creates a fresh stub for the named object. Stubs are not reused, because one that has thrown may stay broken. */
 export type Stubs<Stub> = (name: string) => Stub;
 
-/** Finds the objects of a binding; null when the deployment does not have it. */
+/** Returns the stub factory of a binding, or null if the deployment does not have it. */
 export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => Stubs<Stub> | null;
 
 const NO_RPC =
@@ -74,10 +74,10 @@ export function objectsOf(env: object): ObjectLookup {
     const namespace = namespaces[binding] ?? exportedNamespace<DurableObjectNamespace>(binding);
     if (namespace === undefined) return null;
     return (name: string) => {
-      // An object never moves, so none is created in a place that was not meant.
+      // An object never moves, so a malformed location hint must not create one in the wrong place.
       if (hint.kind === "malformed") throw new NotConfigured(hint);
       const stub = namespace.getByName(name, options);
-      // With RPC, a stub has a method of every name.
+      // With RPC enabled, a stub has a method for every possible name.
       if (stub.id !== undefined && !Reflect.get(stub, "anyMethod")) throw new NotConfigured(NO_RPC);
       return stub as Stub;
     };
@@ -90,7 +90,11 @@ export interface NamedObject<Stub> {
   readonly name: string;
 }
 
-/** @throws UpstreamError when the object does not answer, NotConfigured without the binding */
+/**
+ * Calls a named Durable Object.
+ *
+ * @throws UpstreamError if the call fails, and NotConfigured if the binding is missing
+ */
 export async function askObject<Stub, Reply>(
   scope: ObjectCallScope,
   object: NamedObject<Stub>,
@@ -100,12 +104,15 @@ export async function askObject<Stub, Reply>(
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
   const link = options.timeoutMs === undefined ? newLink(scope.clock) : linkTo(object, scope.clock);
-  // Outside the call, whose failures count as an outage.
+  // Created outside `callObject`, so that a configuration error is not reported as an outage.
   const stub = stubs(object.name);
   return await callObject(scope, options, () => ask(stub), link);
 }
 
-/** Each object has its own, because the objects of one class can be in different places. */
+/**
+ * Each object has its own link with its own round-trip estimate, because objects of one class can be in different
+ * regions.
+ */
 const links = new WeakMap<ObjectLookup, BoundedCache<StoreLink>>();
 
 const LINKS = { entriesMax: 1_000, ttlMs: Number.POSITIVE_INFINITY };
@@ -130,8 +137,8 @@ export function notBound({ binding }: ObjectBinding<unknown>): NotConfigured {
 /**
  * Runs one call. A response that arrives too late is dropped.
  *
- * @param link without one, the object counts as never seen before, and gets the initial timeout
- * @throws UpstreamError of the dependency `durable-object`
+ * @param link the object's round-trip estimate. If omitted, the call gets the initial timeout
+ * @throws UpstreamError with the dependency `durable-object`
  */
 export function callObject<Reply>(
   { traffic, deadline, after, clock }: ObjectCallScope,
@@ -171,7 +178,7 @@ export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
       outcome,
     });
   }
-  // The error may have reset the object, and then also reaches other calls whose writes were saved.
+  // This error may have reset the object, in which case it also fails other calls whose writes were saved.
   if (isStorageFull(error)) return failure("refused", outcome, SQLITE_FULL);
   return isOverloaded(error) ? failure("refused", "not_applied") : failure("unreachable", outcome);
 }
@@ -179,14 +186,14 @@ export function toFailure(error: unknown, outcome: Outcome): UpstreamError {
 /** The `UpstreamError` of an object whose Redis token is wrong. At older compatibility dates only its message survives RPC. */
 const TOKEN_REJECTED = /\bredis: refused (WRONGPASS|NOAUTH|NOPERM)$/;
 
-/** An overloaded object refuses before it runs anything (Durable Objects docs, "Error handling"). */
+/** An overloaded object rejects a call before running any of it (Durable Objects docs, "Error handling"). */
 function isOverloaded(error: unknown): boolean {
   return error instanceof Error && "overloaded" in error && error.overloaded === true;
 }
 
 /**
- * The account has used up what the Free plan allows a day, such as requests or written rows. An object saves a change in one
- * transaction, which then fails as a whole.
+ * Whether the account has exhausted a daily quota of the Free plan, such as requests or written rows. An object saves
+ * each change in one transaction, so nothing was applied.
  */
 function isUsedUp(error: unknown): boolean {
   return error instanceof Error && USED_UP.test(error.message);

@@ -24,13 +24,13 @@ import { mainDatabase } from "./middleware-redis.ts";
 export interface Isolate {
   readonly config: Config;
   readonly keyring: Keyring | null;
-  /** The main Redis; null when it is not configured. */
+  /** The main Redis database, or null if it is not configured. */
   readonly redis: RedisDatabase | null;
   /** Every configured Redis database by its name (`databases.ts`), each with a breaker of its own. */
   readonly redisByName: ReadonlyMap<string, RedisDatabase>;
   readonly caches: Caches;
   readonly metrics: MetricsRegistry;
-  /** Null without the binding METRICS_HUB: counts then stay where they are. */
+  /** Null if METRICS_HUB is not bound, in which case counts stay in the isolate. */
   readonly flush: MetricsFlush | null;
   readonly metricsHub: (() => MetricsHubStub) | null;
   /** The Durable Objects of each binding. */
@@ -38,7 +38,7 @@ export interface Isolate {
   readonly nextRequestId: () => string;
 }
 
-/** Caches of an isolate by name, made on first use. */
+/** The isolate's named caches, each created on first use. */
 export interface Caches {
   named<Value>(
     name: string,
@@ -53,7 +53,7 @@ export interface IsolateParts {
   readonly newId: () => string;
 }
 
-/** Call it inside a request: outside of one the platform gives no random numbers. */
+/** Must be called during a request, because the platform provides no random numbers in global scope. */
 export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: IsolateParts): Isolate {
   const config = readConfig({ ...env });
   for (const warning of duplicateDatabaseWarnings(config)) warnOnce(warning);
@@ -94,7 +94,8 @@ function keyringOf({ apiKeys }: Config): Keyring | null {
         keyId: id,
         tenant,
         scopes: expandScopes(scopes, { isOnlyTenant }),
-        // Not by `admin`: tenants can have data and no key.
+        // `admin` is not enough even if all keys belong to one tenant, because other tenants can have data without
+        // having a key.
         isForAnyTenant: scopes.includes("operator"),
       },
     ]),

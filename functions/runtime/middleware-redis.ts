@@ -23,7 +23,7 @@ import { NotConfigured } from "../http/problems/not-configured.ts";
 export interface AppRedis {
   /** Prefix of every key. */
   readonly instance: string;
-  /** The store for one piece of work, whose time begins with this call. */
+  /** Returns the store for one unit of work. The deadline starts with this call. */
   readonly forWork: (deadlineMs: number) => {
     readonly redis: RedisPort;
     readonly attempts: Attempts;
@@ -31,10 +31,10 @@ export interface AppRedis {
   };
 }
 
-/** Under which the counts of an app are stored that names no tenant. */
+/** The tenant under which rate-limit counters are stored if the app names none. */
 export const APP_TENANT = "app";
 
-/** What the platform has, for code that takes it as arguments. */
+/** The real clock, random source and sleep, for code that takes them as arguments. */
 export const PLATFORM: { readonly clock: Clock; readonly random: Random; readonly sleep: Sleep } = {
   clock: () => Date.now(),
   random: Math.random,
@@ -44,9 +44,9 @@ export const PLATFORM: { readonly clock: Clock; readonly random: Random; readonl
 const known = new WeakMap<WorkerEnv, AppRedis>();
 
 /**
- * Made once for each isolate, where `env` is the same object in every request.
+ * Returns the main Redis. It is created once per isolate, because `env` is the same object in every request.
  *
- * @throws NotConfigured, after it has logged the reason
+ * @throws NotConfigured, after logging the reason
  */
 export function appRedis(env: WorkerEnv): AppRedis {
   const made = known.get(env) ?? connect(env);
@@ -75,14 +75,14 @@ function connect(env: WorkerEnv): AppRedis {
 
 const databases = new WeakMap<WorkerEnv, RedisDatabase>();
 
-/** Middlewares and endpoints with the same `env` share its client and its circuit breaker. */
+/** Middleware and endpoints with the same `env` share this database's client and circuit breaker. */
 export function mainDatabase(env: WorkerEnv, address: UpstashDatabase): RedisDatabase {
   const database = databases.get(env) ?? upstashDatabase(address, PLATFORM.clock);
   databases.set(env, database);
   return database;
 }
 
-/** The app that catches the error may not log it. */
+/** Logs the error and returns it, because the app that catches it may not log it. */
 export function logged(error: NotConfigured): NotConfigured {
   console.error(error.message);
   return error;

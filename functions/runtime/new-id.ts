@@ -1,7 +1,9 @@
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const ID_CHARACTERS = 22;
 
-/** Random bytes for many ids at once: asking for them costs more than all the rest. */
+/**
+ * Random bytes are fetched for this many ids at once, because `getRandomValues` costs more than the rest of `newId`.
+ */
 const POOL_IDS = 64;
 const pool = new Uint8Array(ID_CHARACTERS * POOL_IDS);
 let poolUsed = pool.length;

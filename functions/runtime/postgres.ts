@@ -9,7 +9,7 @@ import { PLATFORM } from "./middleware-redis.ts";
 
 const databases = new WeakMap<Isolate, PostgresDatabase>();
 
-/** Null when it is not configured. */
+/** Returns the isolate's Postgres database, or null if it is not configured. */
 export function postgresOf(isolate: Isolate): PostgresDatabase | null {
   const { faults, databaseUrl } = isolate.config;
   if (faults.instance !== null || databaseUrl === null) return null;
@@ -18,7 +18,11 @@ export function postgresOf(isolate: Isolate): PostgresDatabase | null {
   return database;
 }
 
-/** Postgres with the deadline and the count of these stores. @throws NotConfigured */
+/**
+ * Returns a Postgres port that shares the deadline and call count of these stores.
+ *
+ * @throws NotConfigured
+ */
 export function postgresPort(isolate: Isolate, { traffic, attempts }: Stores): PostgresPort {
   const database = postgresOf(isolate);
   if (database === null) throw missingStore(isolate.config, "postgres");

@@ -1,6 +1,7 @@
 /**
  * @module
- * Tells a wrong token in `REDIS_NODES` from an outage. The ring and the quorum only see that a node does not vote.
+ * Distinguishes a wrong token in `REDIS_NODES` from an outage. The ring and the quorum only see that a node does not
+ * vote.
  */
 import { storeNodes } from "../../shared/config/databases.ts";
 import type { Isolate } from "./isolate-state.ts";
@@ -11,7 +12,7 @@ const REJECTIONS_FATAL = 2;
 export interface RejectedTokens {
   /** The ids of the nodes whose latest response rejected the token. */
   readonly nodes: readonly string[];
-  /** No retry can help. */
+  /** Whether so many nodes reject their token that no retry can succeed. */
   readonly isFatal: boolean;
 }
 

@@ -1,14 +1,14 @@
 /**
  * @module
- * A read of a Durable Object that parallel calls all need, such as a map in a cold isolate.
+ * Deduplicates a Durable Object read that parallel calls all need, such as loading a map in a cold isolate.
  */
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { TimedOut, within } from "../../shared/kernel/time.ts";
 import { type ObjectCallScope, toFailure } from "./durable-object-call.ts";
 
 /**
- * Returns a function that runs one `read` for all callers in a tick that pass the same key: that of the caller with the latest
- * deadline. Each caller waits only until its own deadline.
+ * Returns a function that runs a single `read` for all callers that pass the same key in one tick. It uses the `read`
+ * of the caller with the latest deadline, and each caller waits only until its own deadline.
  */
 export function sharedObjectRead<Reply>(): (
   scope: Pick<ObjectCallScope, "deadline" | "after">,

@@ -2,7 +2,11 @@ import type { Config } from "../../shared/config/config.ts";
 import type { SessionSecret } from "../../shared/config/session-settings.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 
-/** What this deployment signs with, newest first. @throws NotConfigured when there is none that can be used */
+/**
+ * Returns the deployment's signing secrets, newest first.
+ *
+ * @throws NotConfigured if there is no valid secret
+ */
 export function signingSecretsOf({
   sessionSecrets,
   faults,

@@ -27,12 +27,15 @@ const STREAM_MONITOR = objectBinding<StreamMonitorStub>("STREAM_MONITOR");
 
 /** The timeout of a call that does not wait. */
 const PROMPT = { timeoutMs: 1_000 };
-/** How much longer than its wait a call may take. */
+/** Extra time for a long poll's response, on top of its wait. */
 const ANSWER_MS = 1_000;
-/** After a restart of the object, 1,000 waiters come back within 10 s, and a single one at once. */
+/**
+ * Spreads reconnects after a restart of the object: 1,000 waiters reconnect within 10 s, and a single waiter
+ * immediately.
+ */
 const RECONNECT_MS_PER_WAITER = 10;
 
-/** Without the binding, polls cannot wait, and everything else works. */
+/** If the binding is missing, polls cannot wait, but everything else works. */
 export function streamMonitor(
   objects: ObjectLookup,
   { instance, tenant }: Pick<KeySpace, "instance" | "tenant">,
@@ -65,7 +68,7 @@ export function streamMonitor(
         return connection && (await wakeOver(connection, scope, { waitMs, expiresInMs }));
       });
       if (wake !== null) return wake;
-      // An object of an earlier version takes no sockets.
+      // An older version of the object does not accept WebSockets, so fall back to RPC.
       return await ask(topic, longPoll, (stub) =>
         stub.next(group, waiter, Math.min(waitMs, expiresInMs), dueInMs),
       );
@@ -77,7 +80,7 @@ export function streamMonitor(
 
 interface Connection {
   readonly socket: WebSocket;
-  /** Calls that wait on the same object. */
+  /** The number of calls that are waiting on the same object. */
   readonly waiters: number;
 }
 
@@ -88,7 +91,10 @@ async function connect(stub: StreamMonitorStub, wait: SocketWait): Promise<Conne
   return { socket: reply.webSocket, waiters: Number(reply.headers.get(WAITERS_HEADER)) };
 }
 
-/** The object also answers when the time is over, so that a wake-up at that moment is not lost. */
+/**
+ * Waits for the object's wake-up message. A timeout is also confirmed by the object, so that a wake-up at that same
+ * moment is not lost.
+ */
 async function wakeOver(
   { socket, waiters }: Connection,
   { after }: ObjectCallScope,
@@ -113,7 +119,7 @@ async function wakeOver(
   try {
     const wake = await answer;
     if (wake !== null) return wake;
-    // A restart closes all sockets at once. The jitter keeps their waiters from coming back together.
+    // A restart closes all sockets at once. The jitter keeps their waiters from all reconnecting together.
     const jitterMs = Math.random() * (waiters - 1) * RECONNECT_MS_PER_WAITER;
     if (jitterMs > 0) await Promise.race([over, elapsed(jitterMs)]);
     return "unknown";

@@ -1,6 +1,6 @@
 import type { Deps } from "./deps.ts";
 
-/** The keys or names that one page of tenants may read. */
+/** The maximum number of keys or names to scan for one page of tenants. */
 export const TENANT_PAGE_KEYS = 5_000;
 
 /** Lists one page of the tenants that have data in a store. Returns null if the store is not configured. */

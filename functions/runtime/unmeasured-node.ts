@@ -1,15 +1,16 @@
 /**
  * @module
- * The timeout for one of several Redis nodes that has never responded to this isolate. By itself it would get the generous
- * initial timeout on every call. But if the others are nearby, it is more likely dead than distant, and there is an alternative.
+ * Caps the timeout for a Redis node that has never responded to this isolate. Otherwise it would get the generous
+ * initial timeout on every call. If the other nodes are nearby, it is more likely dead than distant, and another node
+ * can serve the call.
  */
 import type { RedisDatabase } from "../../shared/redis/upstash.ts";
 
 type Measured = Pick<RedisDatabase, "roundTrip">;
 
 /**
- * The `timeoutMaxMs` for a call to the database `name` with this `timeoutMs`. Infinity if that database has been measured, or
- * if no other one has.
+ * Returns the `timeoutMaxMs` for a call to the database `name`. It is infinite if that database's round trip has been
+ * measured, or if no other node's has.
  */
 export function timeoutMaxAmong(
   databases: ReadonlyMap<string, Measured>,

@@ -2,8 +2,9 @@
  * @module
  * The runtime's `waitUntil`, for calls that have `env` but no execution context.
  *
- * It comes from `cloudflare:workers`, which no bundler may see imported here. Frameworks bundle routes for Node: webpack and
- * Vite 7 then fail the build, and Turbopack replaces the import with an error. An app's tests in Node cannot load it either.
+ * It comes from `cloudflare:workers`, and that import must be hidden from bundlers. Frameworks bundle routes for Node,
+ * where webpack and Vite 7 would fail the build, and Turbopack would replace the import with an error. An app's tests
+ * in Node cannot load the module either.
  */
 import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { sleep } from "../../shared/kernel/time.ts";
@@ -22,7 +23,10 @@ interface NodeProcess {
 
 export const WORKERS_MODULE = "cloudflare:workers";
 
-/** Each import ends in a tick of its own, which would keep parallel calls from sharing a request. */
+/**
+ * Each dynamic import resolves in a separate tick, which would stop parallel calls from being batched. They therefore
+ * share one import.
+ */
 const sharedImport = /* @__PURE__ */ shareInTick<WorkersModule | undefined>();
 
 let found: WaitUntil | undefined;
@@ -40,7 +44,10 @@ export function keepAlive(work: Promise<unknown>): Promise<void> | undefined {
   return undefined;
 }
 
-/** The result applies to whichever request calls it. Outside a Worker it does nothing: work continues by itself there. */
+/**
+ * Returns a `waitUntil` that applies to whichever request calls it. Outside a Worker it is a no-op, because background
+ * work continues by itself.
+ */
 export async function findWaitUntil(): Promise<WaitUntil> {
   found ??= builtinModule(WORKERS_MODULE)?.waitUntil ?? (await importedWaitUntil());
   return found;

@@ -1,4 +1,7 @@
-/** @module Closes every way into the tooling mount other than an API key. */
+/**
+ * @module
+ * Makes an API key mandatory for everything in the tooling mount.
+ */
 import type { MiddlewareHandler } from "hono";
 import { hasScope } from "../../shared/config/scopes-and-tenants.ts";
 import type { AppEnv } from "../http/app-env.ts";
@@ -21,7 +24,7 @@ export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
     caller = callerByKey(c);
   } catch (error) {
     if (!(error instanceof NotConfigured)) throw error;
-    // A Worker may be deployed without keys on purpose. Strangers must not be able to raise its alert.
+    // A Worker may be deployed without keys on purpose, so anonymous callers must not be able to trigger its alert.
     const performed = refused(c, problemOf(error, c.get("deps")));
     return respond(c, { ...performed, error, judged: null });
   }
@@ -29,8 +32,9 @@ export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
 };
 
 /**
- * The endpoint as the mount serves it. A ticket no longer stands in for the key. A session cookie counts only with a key that has
- * the scope and the session's tenant: otherwise any key, even a public one, would let users edit their own session data.
+ * Adapts an endpoint for the tooling mount. A ticket is not accepted instead of an API key. A session cookie is
+ * accepted only together with a key that has the scope and belongs to the session's tenant. Otherwise any key, even a
+ * public one, would let users edit their own session data.
  */
 export function keyOnly(endpoint: Endpoint): Endpoint {
   return mapSpec(endpoint, keyOnlySpec);

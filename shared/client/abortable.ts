@@ -10,8 +10,8 @@ const BACKOFF_MS_FIRST = 100;
 const BACKOFF_MS_MAX = 10_000;
 
 /**
- * No cache may answer: Next.js would write what it has read into a built page. A Worker with an old compatibility date
- * throws on this option, so it is only given where a `Request` has it.
+ * Bypasses caches, because Next.js would otherwise bake the response into a prerendered page. A Worker with an old
+ * compatibility date throws on this option, so it is set only where `Request` supports it.
  */
 const UNCACHED: RequestInit = /* @__PURE__ */ uncached();
 
@@ -23,7 +23,7 @@ function uncached(): RequestInit {
   }
 }
 
-/** The pause after so many failures in a row. */
+/** Returns the backoff after this many consecutive failures. */
 export const backoffMs = (failures: number): number =>
   exponentialDelayMs(failures, { firstMs: BACKOFF_MS_FIRST, maxMs: BACKOFF_MS_MAX });
 
@@ -35,10 +35,10 @@ export interface Timeout {
 }
 
 /**
- * Sends one request and reads its answer. Never hangs, whatever `fetch` does: it rejects after `timeoutMs`, and with the
- * reason of `signal`.
+ * Sends one request and reads its response. It never hangs, whatever `fetch` does: it rejects after `timeoutMs`, or
+ * with the reason of `signal`.
  *
- * @param isStream the signal also ends what is read after the answer
+ * @param isStream whether `signal` also aborts the body, which is read after this function returns
  */
 export async function exchange<Result>(
   fetch: Fetch,
@@ -49,7 +49,7 @@ export async function exchange<Result>(
   isStream?: boolean,
 ): Promise<Result> {
   const request = new AbortController();
-  // `AbortSignal.timeout` would let a Node process end that waits for nothing else.
+  // `AbortSignal.timeout` would not keep a Node process alive.
   const timer = setTimeout(
     () => request.abort(new Error(`no response within ${wholeMs(timeoutMs)} ms`)),
     wholeMs(timeoutMs),
@@ -68,7 +68,7 @@ export async function exchange<Result>(
   }
 }
 
-/** Ends early, and without an error, when the signal is aborted. */
+/** Sleeps for `ms`. Resolves early, without an error, if the signal is aborted. */
 export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted) return;
   await new Promise<void>((resolve) => {
@@ -82,7 +82,10 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Calls `listener` once, at once if the signal is aborted already. Returns what removes the listener. */
+/**
+ * Calls `listener` once on abort, or immediately if the signal is already aborted. Returns a function that removes the
+ * listener.
+ */
 export function onAbort(signal: AbortSignal | undefined, listener: () => void): () => void {
   if (signal?.aborted) listener();
   else signal?.addEventListener("abort", listener, { once: true });

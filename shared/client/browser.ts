@@ -1,6 +1,7 @@
 /**
  * @module
- * The client as bundlers take it for browsers and Workers: without the thread of `heartbeat-thread.ts`, which these cannot have.
+ * The client's entry point for browsers and Workers. It omits the heartbeat thread (`heartbeat-thread.ts`), which they
+ * cannot run.
  */
 import { type Client, type ClientOptions, clientOf } from "./client.ts";
 

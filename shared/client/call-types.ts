@@ -7,7 +7,10 @@ import type { ClientCode, Problem } from "./problem.ts";
 import type { Route } from "./routes.ts";
 
 export interface CallOptions {
-  /** How long the call may take, including retries. Default: that of `patterns` or `createClient`, 10 s. At most 50 s. */
+  /**
+   * How long the call may take, including retries. Defaults to the `deadlineMs` of `patterns` or `createClient`, which
+   * defaults to 10 s. At most 50 s.
+   */
   readonly deadlineMs?: number | undefined;
   /** Aborts the call, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;

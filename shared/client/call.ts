@@ -1,15 +1,15 @@
 /**
  * @module
- * One call of an operation, retried where that is safe until it gets a response or reaches its deadline.
+ * Calls an operation, and retries it where that is safe until it gets a response or reaches its deadline.
  *
  * Invariants:
+ * 1. All attempts of a write carry the same idempotency key, so it takes effect at most once.
+ * 2. A write that may have taken effect is retried only if it has such a key, or if it is naturally idempotent.
+ * 3. Once an attempt may have taken effect, a later rejection does not mean `not_applied`, unless it has
+ *    `neverApplied`.
  *
- * 1. All copies of a write carry the same idempotency key. So it takes effect once or never.
- * 2. A write that may have taken effect is sent again only if it has such a key, or if a repeat changes nothing.
- * 3. Once a copy may have taken effect, a later refusal does not mean `not_applied`, unless it says `neverApplied`.
- *
- * Only `retryable` errors are retried, and never a write that is `applied`. The pause before a retry grows exponentially, and
- * is at least the service's `Retry-After`.
+ * Only `retryable` errors are retried, and never a write that is `applied`. The backoff grows exponentially, and is at
+ * least the service's `Retry-After`.
  */
 
 import { asRecord } from "../kernel/as-record.ts";
@@ -29,20 +29,20 @@ import { type Answer, noAnswer, readAnswer } from "./response.ts";
 import { isRead, isRepeatable, isStream, type Route } from "./routes.ts";
 
 export interface Service {
-  /** Without a slash at the end. */
+  /** The base URL, without a trailing slash. */
   readonly url: string;
   readonly key: string | undefined;
-  /** In the library, the settings that tell apart two Redis databases with the same `url` here. */
+  /** In the library: the settings that distinguish two Redis databases whose services have the same `url`. */
   readonly database?: readonly unknown[];
   readonly deadlineMs: number;
   readonly fetch: Fetch;
-  /** Milliseconds that never go back, like those of `performance`. */
+  /** A monotonic clock in milliseconds, like `performance.now`. */
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
   /** Whether a `retryable` error would only recur if this caller retried. */
   readonly isFinal?: (error: Problem) => boolean;
-  /** Answers without HTTP, within `serviceMs` beside the wait of the request. */
+  /** Serves a request in process, without HTTP. It may take `serviceMs` in addition to the request's own wait time. */
   readonly perform?: (
     request: ApiRequest,
     serviceMs: number,
@@ -77,13 +77,13 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const { error } = answer;
     if (!error) return answer;
     mayHaveActed ||= error.outcome === "unknown";
-    // Equal jitter (Brooker, "Exponential Backoff And Jitter"): callers do not all come back at the same moment.
+    // Equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same moment.
     const jitter = 0.5 + service.random() / 2;
     const pauseMs = Math.max(error.retryAfterMs ?? 0, backoffMs(attempt) * jitter);
-    // An attempt without time beside its wait would only say so, and not what is wrong.
+    // An attempt with no time left beyond its wait would only time out, and hide the real error.
     const neededMs = pauseMs + request.waitMs + backoffMs(0);
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
-    // The cache only saves its caller some work. So it is asked again only while another one is doing that work.
+    // The cache is only an optimization, so its calls are retried only while another caller is loading the value.
     const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
     const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
     const isStale = input.failsOnContention && error.code === "contended" && !mayHaveActed;
@@ -99,7 +99,10 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
   }
 }
 
-/** The deadline of one call may have been computed, and have passed. Any other one that is not positive is a mistake. */
+/**
+ * Builds the error for a deadline that is not positive. A per-call deadline may have been computed and have just run
+ * out. Any other such value is a mistake.
+ */
 function withoutTime({ route, input }: ApiRequest, deadlineMs: number): Problem {
   const hasPassed = deadlineMs === input.deadlineMs && deadlineMs <= 0;
   if (!hasPassed) {
@@ -115,9 +118,10 @@ function withoutTime({ route, input }: ApiRequest, deadlineMs: number): Problem 
 }
 
 /**
- * Sends it once.
+ * Sends one attempt of a request.
  *
- * @param travelMs how much of the timeout is kept from the service, so that its error still arrives
+ * @param travelMs the part of the timeout that is reserved for network transit, so that the service's own error arrives
+ * in time
  * @throws the reason of `timeout.signal`, and the errors of Next.js
  */
 export async function send(
@@ -144,13 +148,13 @@ export async function send(
     return await exchange(service.fetch, url, init, read, timeout, isStream(request.route));
   } catch (error) {
     timeout.signal?.throwIfAborted();
-    // Not about the request: by such an error Next.js learns that a page cannot be built beforehand.
+    // Next.js throws an error with a `digest` to signal that a page cannot be prerendered. It is not a request failure.
     if (asRecord(error)["digest"]) throw error;
     return noAnswer(request, error);
   }
 }
 
-/** The problem of the last attempt, with what is true of all of them together. */
+/** Returns the last attempt's problem, with an outcome that accounts for all attempts. */
 function finalProblem(
   error: Problem,
   { idempotencyKey, route, url }: ApiRequest,
@@ -168,7 +172,7 @@ function finalProblem(
   };
 }
 
-/** For input of which `requestOf` cannot make a URL. */
+/** Builds the error for path parameters that cannot form a URL. */
 export function badPath(route: Route, { path }: Input): Answer {
   const name = unusableParameter(route, path);
   const detail = `${name} must be a non-empty, well-formed string other than "." and "..".`;

@@ -87,7 +87,7 @@ export function invalidAddress({ url, key }: { url: string; key: string | undefi
 
 function isAddress(url: string): boolean {
   try {
-    // `URL.canParse` is too new for some browsers.
+    // `URL.canParse` is too new for some supported browsers.
     return /^https?:\/\/[^/?#]+[^?#]*$/.test(url) && Boolean(new URL(url));
   } catch {
     return false;

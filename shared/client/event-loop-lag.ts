@@ -1,6 +1,6 @@
 /**
  * @module
- * Notices that the event loop was blocked while something was held that must be extended in time.
+ * Detects that the event loop was blocked while a lock or message needed renewing.
  */
 import { pause } from "./abortable.ts";
 
@@ -12,9 +12,10 @@ export interface Holding {
 }
 
 /**
- * Pauses between two extensions. Returns how late it ended. The first time that this is dangerous, it warns.
+ * Sleeps between two renewals, and returns how late it woke up. Logs a warning the first time that the delay puts the
+ * lease at risk.
  *
- * @param heldMs for how long the thing is held if it is not extended
+ * @param heldMs how long the lease lasts without a renewal
  */
 export async function pauseHolding(
   ms: number,

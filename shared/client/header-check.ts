@@ -10,10 +10,12 @@ import type { Problem } from "./problem.ts";
 const NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 const PRINTABLE_ASCII = /^[\t -~]*$/;
 const NO_CONTROLS = /^[\t -~\x80-\uffff]*$/;
-/** `fetch` removes it. */
+/** `fetch` strips this whitespace from header values. */
 const OUTER_WHITESPACE = /^[\t\n\r ]+|[\t\n\r ]+$/g;
 
-/** The error that the service would return. It never repeats a value, which may be a secret. */
+/**
+ * Returns the error that the service would return for these headers. It never quotes a value, which may be a secret.
+ */
 export function headerProblem(headers: Readonly<Record<string, unknown>>): Problem | undefined {
   for (const [name, value] of Object.entries(headers)) {
     const message = faultOf(name, value);
@@ -29,7 +31,7 @@ export function badHeader(error: { readonly at: string; readonly message: string
 
 function faultOf(name: string, value: unknown): string | undefined {
   if (!NAME.test(name)) return "is not a valid header name";
-  // `requestOf` turns NaN and Infinity into null. As "null", all such idempotency keys would be the same one.
+  // `buildRequest` turns NaN and Infinity into null. Sent as "null", all such idempotency keys would collide.
   if (value === null) return "must be a string, not null, NaN or Infinity";
   if (`${value}`.length > HEADER_CHARACTERS_MAX) {
     return `must have at most ${HEADER_CHARACTERS_MAX} characters`;

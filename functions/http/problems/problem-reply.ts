@@ -1,13 +1,13 @@
 /**
  * @module
- * Problem details (RFC 9457) in this service's form, for any Hono app: middlewares that are used outside of this
- * service respond with them too. `problem.ts` adds what an endpoint of this service knows.
+ * Problem details (RFC 9457) in this service's format. Works in any Hono app, so the standalone middleware uses it too.
+ * `problem.ts` adds the information that only an endpoint has.
  */
 import type { Context } from "hono";
 import type { Outcome } from "../../../shared/kernel/errors.ts";
 
 export interface FieldError {
-  /** Where in the request: `body.scores.3.member`, `query.limit`, `header.If-Match`. */
+  /** The location in the request, such as `body.scores.3.member`, `query.limit` or `header.If-Match`. */
   readonly at: string;
   readonly message: string;
 }
@@ -33,19 +33,22 @@ export type ProblemStatus =
 
 export interface Problem {
   readonly status: ProblemStatus;
-  /** Stable, snake_case: what a program branches on. */
+  /** A stable snake_case code for programs to branch on. */
   readonly code: string;
   readonly title: string;
-  /** What to do about it. */
+  /** What went wrong and how to fix it. */
   readonly detail: string;
-  /** Whether the same request may succeed later. Default: by status. */
+  /** Whether the same request may succeed later. The default depends on the status. */
   readonly retryable?: boolean;
-  /** Of a failed write. */
+  /** For a failed write: whether it took effect. */
   readonly outcome?: Outcome | undefined;
   readonly errors?: readonly FieldError[];
-  /** What a program needs to know beside the code: further members of the body. */
+  /** Additional machine-readable members of the response body. */
   readonly members?: Readonly<Record<string, unknown>>;
-  /** On 423, 429 and 503: exact in the body, whole seconds in `Retry-After`. Default 1,000. */
+  /**
+   * When to retry, for 423, 429 and 503. The body has the exact value, and `Retry-After` rounds it up to seconds.
+   * Default: 1,000.
+   */
   readonly retryAfterMs?: number;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -58,7 +61,7 @@ export function problemReply(c: Context, problem: Problem): Response {
   return c.body(body, problem.status, headers);
 }
 
-/** The body and the headers of the reply. */
+/** Builds the body and headers of an error response. */
 export function problemParts(problem: Problem): {
   readonly body: string;
   readonly headers: Record<string, string>;

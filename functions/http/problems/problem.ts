@@ -1,7 +1,7 @@
 /**
  * @module
- * The errors of this service's endpoints. All are completed here, so that each has its `code`, each failed write has its
- * `outcome`, and none shows a stack, a command or a value.
+ * The errors of this service's endpoints. Every error passes through here, so that each has a `code`, each failed write
+ * has an `outcome`, and none exposes a stack, a command or a value.
  */
 import type { Outcome } from "../../../shared/kernel/errors.ts";
 import { isInstanceOf } from "../../../shared/kernel/isolate-wide.ts";
@@ -10,7 +10,7 @@ import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import type { Problem } from "./problem-reply.ts";
 import { USED_UP, WRONG_TOKEN } from "./store-limits.ts";
 
-/** The reply that is a problem. A class, so that `instanceof` tells it from any result. */
+/** An error reply. It is a class so that `instanceof` can distinguish it from any successful result. */
 export class Refusal {
   static readonly brand = "Refusal@1";
 
@@ -33,7 +33,7 @@ export class Refusal {
   }
 }
 
-/** What is known of the call that a problem answers. */
+/** The call that is being rejected. */
 interface Refused {
   readonly deps: Deps;
   readonly spec: { readonly mutates: boolean } | undefined;
@@ -41,8 +41,8 @@ interface Refused {
 }
 
 /**
- * Adds what only the call knows. Only a mutating call has an `outcome`: by default `not_applied` when it is refused, and
- * `unknown` when it fails.
+ * Adds call-specific details to a problem. Only a mutating call has an `outcome`, which defaults to `not_applied` for a
+ * conflict and `unknown` for a server error.
  */
 export function completed({ problem }: Refusal, call: Refused): Refusal {
   const outcome = call.spec?.mutates ? (problem.outcome ?? defaultOutcome(problem)) : undefined;
@@ -67,7 +67,10 @@ const NO_MAJORITY: ReadonlySet<string> = new Set([
   "too_few_nodes",
 ]);
 
-/** Patterns with several nodes see only that these do not answer. Here the caller learns why, if it is a token or the plan. */
+/**
+ * Patterns with several nodes can only report that the nodes did not respond. This adds the reason to a 503 if it is a
+ * wrong token or an exhausted quota.
+ */
 function reasonOf({ deps }: Refused, { status, code, detail }: Problem): Partial<Problem> {
   if (status !== 503 || detail === USED_UP.detail) return {};
   const { nodes, isFatal } = rejectedTokens(deps.isolate);
@@ -80,7 +83,7 @@ function reasonOf({ deps }: Refused, { status, code, detail }: Problem): Partial
   return { detail: `${detail} ${USED_UP.detail}` };
 }
 
-/** What a tenant has under names of its own. */
+/** The not-found codes of resources whose names are scoped to a tenant. */
 const OF_TENANT: ReadonlySet<string> = new Set([
   "no_such_board",
   "no_such_group",
@@ -89,7 +92,10 @@ const OF_TENANT: ReadonlySet<string> = new Set([
   "not_found",
 ]);
 
-/** Who misses something that another program has stored may look in the wrong place: here the caller learns which it is. */
+/**
+ * Adds the tenant and instance to a not-found error, because a caller that cannot find another program's data may be
+ * looking in the wrong place.
+ */
 function placeOf({ deps, principal }: Refused, { code, detail }: Problem): Partial<Problem> {
   if (principal === undefined || !OF_TENANT.has(code)) return {};
   const { instance } = deps.config;
@@ -97,22 +103,23 @@ function placeOf({ deps, principal }: Refused, { code, detail }: Problem): Parti
   return { detail: `${detail} This is the tenant "${tenant}" of INSTANCE "${instance}".` };
 }
 
-/** What a pattern's table says of one problem. Its key in the table is the problem's `code`. */
+/** One entry in a pattern's table of problems. Its key in the table is the problem's `code`. */
 export interface ProblemEntry
   extends Pick<Problem, "status" | "title" | "detail" | "errors" | "retryable" | "retryAfterMs"> {
-  /** Told only where the call would have changed something. */
+  /** Reported only for mutating calls. */
   readonly outcome?: Outcome;
 }
 
-/** What one reply adds to the entry of the table, or says instead of it. */
+/** Fields that extend or override a table entry for one response. */
 export type ProblemDetails = Partial<Omit<Problem, "code">>;
 
 /**
- * Makes the function that answers with the problems of a table.
+ * Creates a function that builds rejections from a table of problems.
  *
  * @example
- * const refuse = problemsOf({ board_full: { status: 409, title: "Board full", detail: "Remove some members first." } });
- * return refuse("board_full");
+ * const reject = defineProblems({ board_full: { status: 409, title: "Board full", detail: "Remove some members first."
+ * } });
+ * return reject("board_full");
  */
 export function problemsOf<Code extends string>(table: Readonly<Record<Code, ProblemEntry>>) {
   return function refuse(code: Code, details: ProblemDetails = {}): Refusal {

@@ -8,10 +8,10 @@ import type { Problem } from "./problem-reply.ts";
 
 type StoreLimit = Pick<Problem, "detail" | "retryable" | "retryAfterMs" | "members">;
 
-/** Somebody must do something first. */
+/** A failure that persists until an operator intervenes. */
 const closed = (detail: string): StoreLimit => ({ detail, retryable: false, retryAfterMs: 60_000 });
 
-/** Unlike a wrong secret, this ends by itself, so clients treat it as an outage. */
+/** Unlike a wrong secret, an exhausted quota resets by itself, so clients treat it as an outage. */
 const overQuota = (detail: string): StoreLimit => ({
   ...closed(detail),
   members: { overQuota: true },
@@ -29,7 +29,7 @@ export const WRONG_TOKEN: StoreLimit = /* @__PURE__ */ closed(
   "The Redis database rejected the token. Copy it from the Upstash console, and set the secret again.",
 );
 
-/** By the `storeCode` of an UpstreamError (`classify-error.ts` of each store). */
+/** Keyed by the `storeCode` of an `UpstreamError` (see each store's `classify-error.ts`). */
 export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   [
     "QUOTA",
@@ -107,7 +107,10 @@ export const STORE_LIMITS: ReadonlyMap<string | null, StoreLimit> = new Map([
   ],
 ]);
 
-/** Whether a problem or a `KvError` of this isolate reports the subrequest limit. Its code is that of any unavailable store. */
+/**
+ * Whether a problem or a `KvError` from this isolate reports the subrequest limit. It compares the detail, because the
+ * code is the same as for any unavailable store.
+ */
 export function isSubrequestProblem(problem: object): boolean {
   return "detail" in problem && problem.detail === STORE_LIMITS.get(SUBREQUESTS)?.detail;
 }

@@ -11,11 +11,16 @@ import type { BoundedCache } from "../../../shared/kernel/bounded-cache.ts";
 export interface Principal {
   /** The public name of the key. It may be logged. */
   readonly keyId: string;
-  /** The names that a caller uses belong to their tenant. */
+  /** The tenant whose namespace the caller's names belong to. */
   readonly tenant: string;
-  /** With all that they include. Check them with `hasScope`: they may be limited to patterns. */
+  /**
+   * The granted scopes, including implied ones. Check them with `hasScope`, because they may be limited to certain
+   * patterns.
+   */
   readonly scopes: ReadonlySet<KeyScope>;
-  /** An API key that lists `operator` itself: with `Kv-Tenant` it uses its other scopes in any tenant. */
+  /**
+   * Set for an API key that explicitly lists `operator`. With `Kv-Tenant`, it can use its other scopes in any tenant.
+   */
   readonly isForAnyTenant?: boolean;
 }
 
@@ -36,10 +41,10 @@ export type Authentication =
   | { readonly kind: "missing" }
   | { readonly kind: "malformed" }
   | { readonly kind: "unknown" }
-  /** The app around these routes does not know who calls (`mountable-routes.ts`). */
+  /** The host app has not authenticated the caller (`mountable-routes.ts`). */
   | { readonly kind: "stranger" };
 
-/** Reads an `Authorization` header. Two of them arrive joined by a comma, and are malformed. */
+/** Authenticates an `Authorization` header. Duplicate headers arrive joined by a comma, and count as malformed. */
 export function authenticate(
   keyring: Keyring,
   header: string | undefined,
@@ -71,7 +76,10 @@ const MISTAKES: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [/^[^ ]+$/, "The word Bearer is missing before the key."],
 ];
 
-/** What is wrong with an `Authorization` header that is malformed. Quotes nothing of it: it may have the key. */
+/**
+ * Explains what is wrong with a malformed `Authorization` header. It never quotes the header, which may contain the
+ * key.
+ */
 export function credentialFault(header: string): string {
   const found = MISTAKES.find(([pattern]) => pattern.test(header));
   return found?.[1] ?? "It must have one key and nothing else.";

@@ -14,22 +14,22 @@ export type ReadBody =
   | { readonly kind: "too_large" }
   | { readonly kind: "not_utf8"; readonly fault: string };
 
-/** Drops a byte-order mark in front. It has no state between calls, so all requests share it. */
+/** Strips a leading byte-order mark. The decoder keeps no state between calls, so all requests share it. */
 const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: false });
 
 /**
- * How much of a body that is too large is read and dropped. A client that writes the whole body before it reads gets the
- * answer then, and not a reset connection.
+ * How much of an oversized body is read and discarded. A client that sends its whole body before reading then gets the
+ * error response instead of a connection reset.
  */
 const DROPPED_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Tells whether the isolate has memory for a body of so many bytes. */
+/** Reserves memory for a body of the given size. Returns false if the isolate has too little left. */
 export type HasRoomFor = (bodyBytes: number) => boolean;
 
 /**
- * Null when there is more than the bound. Keeps nothing beyond it, whatever Content-Length says.
+ * Reads the body, or returns null if it exceeds `bytesMax`. The limit applies whatever Content-Length claims.
  *
- * @throws Overloaded when there is no room; if the length is announced, before anything is read
+ * @throws Overloaded if there is not enough memory. With a Content-Length, this happens before anything is read
  */
 export async function readBytes(
   request: Request,
@@ -60,7 +60,7 @@ export async function readText(
   }
 }
 
-/** Null when there is more than the bound. */
+/** Reads the body chunk by chunk, or returns null if it exceeds `bytesMax`. */
 async function readBounded(
   request: Request,
   bytesMax: number,
@@ -87,7 +87,9 @@ async function readBounded(
 
 const lenient = new TextDecoder();
 
-/** Why bytes are not text in UTF-8, to be read behind what they are: `The body is …`. Has no full stop at its end. */
+/**
+ * Explains why the bytes are not valid UTF-8. The result completes the sentence "The body …", without the final period.
+ */
 function utf8Fault(bytes: Uint8Array): string {
   const [first, second] = bytes;
   if (first === 0x1f && second === 0x8b) {

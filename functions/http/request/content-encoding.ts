@@ -1,6 +1,6 @@
 /**
  * @module
- * Decodes compressed request bodies (RFC 9110 section 8.4). The runtime hands them on as they were sent.
+ * Decodes compressed request bodies (RFC 9110 section 8.4). The runtime passes them through undecoded.
  */
 import { sleep } from "../../../shared/kernel/time.ts";
 
@@ -14,20 +14,20 @@ const FORMATS: Readonly<Record<string, Format>> = {
 
 export const ACCEPT_ENCODING = "gzip, deflate, identity";
 
-/** A shorter piece of decoded bytes is the last one that is ready. */
+/** The size of a full chunk from the decompressor. A shorter chunk means that no more output is ready. */
 const PIECE_BYTES = 4096;
 /**
- * Compressed bytes that are decoded at a time. They can become a thousand times as many. Less than a piece, so that data
- * that cannot be compressed comes in short pieces, too, and nobody waits for more.
+ * How many compressed bytes are decoded at a time. They can expand a thousandfold. This is less than `PIECE_BYTES`, so
+ * that incompressible data also ends in a short chunk, and the reader does not wait for more.
  */
 const SLICE_BYTES = 4000;
 
-/** Thrown while a body is read that is not what its `Content-Encoding` says, or was cut off. */
+/** Thrown while reading a body that is truncated or does not match its `Content-Encoding`. */
 export class BrokenEncoding extends Error {
   override readonly name = "BrokenEncoding";
 }
 
-/** The request with its body decoded, without `Content-Length`. Null when the encoding is not known. */
+/** Returns the request with its body decoded and without `Content-Length`, or null if the encoding is not supported. */
 export function decodedRequest(request: Request): Request | null {
   const given = request.headers.get("Content-Encoding");
   if (given === null) return request;
@@ -46,8 +46,8 @@ export function decodedRequest(request: Request): Request | null {
 }
 
 /**
- * Decodes a slice only when all that was decoded before has been read. workerd would decode the whole body ahead of its
- * reader, and a small body can become gigabytes.
+ * Decodes the next slice only after all earlier output has been read. Otherwise workerd would decode the whole body
+ * ahead of the reader, and a small body can expand to gigabytes.
  */
 function decoded(body: ReadableStream<Uint8Array>, format: Format): ReadableStream<Uint8Array> {
   const { writable, readable } = new DecompressionStream(format);
@@ -56,7 +56,7 @@ function decoded(body: ReadableStream<Uint8Array>, format: Format): ReadableStre
   let reading: ReturnType<typeof reader.read> | null = null;
   let isAllRead = true;
   let isEnded = false;
-  /** What fails here makes `reading` fail. */
+  /** Errors here surface as a rejection of `reading`. */
   const decodeNext = async () => {
     try {
       const { value, done } = await slices.next();

@@ -1,10 +1,12 @@
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { NAME_CHARACTERS } from "../../../shared/kernel/name-rule.ts";
 
-/** A request header with a meaning: how it is written, and what to say when it is not. */
+/** The declaration of a request header: its format, and the error message for an invalid value. */
 export interface RequestHeader {
   readonly name: string;
-  /** Two headers of one name arrive joined by a comma and a space, which only patterns of lists allow. */
+  /**
+   * Duplicate headers arrive joined by a comma and a space, so only the patterns of list-valued headers accept them.
+   */
   readonly pattern: RegExp;
   readonly rule: string;
   readonly description: string;
@@ -31,9 +33,9 @@ export const DEADLINE: RequestHeader = {
 
 /** Elements of a list may be empty (RFC 9110 section 5.6.1). */
 const GAP = "[ \\t,]*";
-/** A weak tag counts as the strong one: an edge that compresses a reply weakens its tag. */
+/** A weak tag is treated as strong, because an edge server that compresses a response weakens its tag. */
 const VERSION = '(?:W/)?"[!#-~]{1,128}"';
-/** Also tags of other servers (RFC 9110 section 8.8.3). */
+/** Also matches tags issued by other servers (RFC 9110 section 8.8.3). */
 const TAG = '(?:W/)?"[!#-~\\x80-\\uffff]*"';
 
 export const IF_MATCH: RequestHeader = {
@@ -52,7 +54,7 @@ export const IF_NONE_MATCH: RequestHeader = {
   description: "Returns 304 if the stored version is one of these. `*`: if anything is stored.",
 };
 
-/** The same header on a write. */
+/** `If-None-Match` on a write, where only `*` is allowed. */
 export const IF_NONE_MATCH_ANY: RequestHeader = {
   name: "If-None-Match",
   pattern: /^\*$/,

@@ -6,16 +6,16 @@ export interface WriteRequest {
   readonly method: "PUT" | "DELETE" | "POST";
   /** The caller's `Idempotency-Key`. */
   readonly idempotencyKey: string | undefined;
-  /** As it was sent, as text; empty for a deletion. */
+  /** The request body as text. Empty for a deletion. */
   readonly body: string;
-  /** As text. A refused write may be sent again with another condition. Default: none. */
+  /** The precondition as text. A rejected write may be retried with a different one. Default: none. */
   readonly condition?: string;
 }
 
 /**
- * The operation id of a write. An idempotency key counts for one tenant, method and path; the record belongs to one tenant
- * and path, so only the method is part of the id. Without an idempotency key the id is random, and shorter than any id made
- * from one.
+ * Builds the operation ID of a write. An idempotency key is scoped to one tenant, method and path. The record already
+ * belongs to one tenant and path, so only the method goes into the ID. Without an idempotency key the ID is random, and
+ * shorter than any derived ID.
  */
 export function opOf(
   { method, idempotencyKey, body, condition = "" }: WriteRequest,

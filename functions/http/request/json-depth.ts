@@ -1,6 +1,6 @@
 import { LIMITS } from "../../../shared/limits.ts";
 
-/** How deep arrays and objects of a body may be nested. */
+/** Maximum nesting depth of arrays and objects in a body. */
 export const JSON_DEPTH_MAX: number = LIMITS.jsonDepth;
 
 export function isTooDeep(text: string, value: unknown, depthMax = JSON_DEPTH_MAX): boolean {
@@ -8,7 +8,7 @@ export function isTooDeep(text: string, value: unknown, depthMax = JSON_DEPTH_MA
   return !isShort && exceeds(value, depthMax);
 }
 
-/** Recurses at most `levels` deep, whatever it is given. */
+/** Recurses at most `levels` deep, so that no input can overflow the stack. */
 function exceeds(value: unknown, levels: number): boolean {
   if (typeof value !== "object" || value === null) return false;
   if (levels === 0) return true;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Which `Content-Type` a JSON body may have. Never a type that an HTML form can send: a form on another site would then
- * reach the endpoints that take a session cookie.
+ * Validates the `Content-Type` of a JSON body. Types that an HTML form can send are never accepted, because a form on
+ * another site could then call the endpoints that take a session cookie.
  */
 
 const TOKEN = "[\\w!#$%&'*+.^`|~-]+";
@@ -14,7 +14,10 @@ const JSON_TYPE = new RegExp(
 const CHARSET = /;[ \t]*charset[ \t]*=[ \t]*"?([^"; \t]*)/i;
 const UTF_8 = /^(?:utf-?8|(?:us-)?ascii)$/i;
 
-/** Null when the type is JSON, else what to do. JSON has no parameters, so they mean nothing, except another charset. */
+/**
+ * Returns null if the content type is JSON, or else advice for the caller. Parameters are ignored, except for a charset
+ * other than UTF-8.
+ */
 export function jsonTypeFault(contentType: string): string | null {
   if (contentType === "application/json") return null;
   if (JSON_TYPE.test(contentType)) {

@@ -1,7 +1,7 @@
 /**
  * @module
- * What requests with large bodies or replies use of the isolate's memory. One that does not fit is rejected before its body
- * is kept.
+ * Accounts for the isolate memory that large requests and responses use. A request that does not fit is rejected before
+ * its body is buffered.
  */
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { MemoryBudget, type MemoryClaim } from "../../../shared/kernel/memory-budget.ts";
@@ -10,8 +10,9 @@ import type { Deps } from "../../runtime/deps.ts";
 const MIB = 1024 * 1024;
 
 /**
- * The platform gives 128 MB. The rest is for the program, small requests, and what is not collected yet. Measured: an isolate
- * with this limit of its heap lives with 27 MB of bodies at once and dies with 31 MB. Here large ones get 16 MB.
+ * The platform allows 128 MB. What this budget leaves is for code, small requests and uncollected garbage. In
+ * measurements, an isolate with that heap limit survived 27 MB of concurrent bodies and crashed at 31 MB. This budget
+ * admits 16 MB of large bodies.
  */
 const BUDGET = /* @__PURE__ */ isolateWide(
   "memory-budget@1",
@@ -24,15 +25,15 @@ const BUDGET = /* @__PURE__ */ isolateWide(
 );
 
 /**
- * How often a body is in memory while its request runs: as text, as parsed values, as arguments of a script, and as the bytes
- * of the call to the store.
+ * Copies of a body in memory during its request: the text, the parsed values, a script's arguments, and the bytes sent
+ * to the store.
  */
 const BODY_COPIES = 4;
 
-/** Requests that need less are not counted: a thousand of them at once fit beside the budget. */
+/** Smaller requests are not tracked, because a thousand of them fit outside the budget. */
 const COUNTED_BYTES_MIN = 40 * 1024;
 
-/** The memory of one request. */
+/** One request's share of the memory budget. */
 export class RequestMemory {
   readonly #deps: Deps;
   #claim: MemoryClaim | null = null;
@@ -42,7 +43,7 @@ export class RequestMemory {
     this.#deps = deps;
   }
 
-  /** Claims so many bytes in all. Returns false when there is no room. */
+  /** Sets the request's total claim to `bytes`. Returns false if that does not fit. */
   take(bytes: number): boolean {
     if (bytes < COUNTED_BYTES_MIN) return true;
     const nowMs = this.#deps.clock();
@@ -56,7 +57,7 @@ export class RequestMemory {
     return true;
   }
 
-  /** The same for a body of so many bytes. */
+  /** Like `take`, for all copies of a body of this size. */
   readonly hasRoomFor = (bodyBytes: number): boolean => this.take(BODY_COPIES * bodyBytes);
 
   release(): void {
@@ -66,7 +67,10 @@ export class RequestMemory {
     this.#end();
   }
 
-  /** The request runs to its end also when its client is gone. Otherwise it would stop without a word, and release nothing. */
+  /**
+   * Keeps the request running after a client disconnect. Otherwise it would be cancelled silently and never release its
+   * claim.
+   */
   #begin(claim: MemoryClaim): void {
     const ended = new Promise<void>((resolve) => {
       this.#end = resolve;

@@ -5,12 +5,12 @@ import { FOREIGN_ID_BYTES_MAX, FOREIGN_ID_RULE, isForeignId } from "./utf8-text.
 
 export const BAD_NAME = "isBadName";
 
-/** What the examples of the OpenAPI document make has this name, so that whoever tries them out changes nobody's data. */
+/** The name of everything that the OpenAPI examples create, so that trying them out never touches real data. */
 export const EXAMPLE = { examples: ["docs-example"] } as const;
 
 /**
- * A name a caller gives (board, member, id, …): 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`, and not
- * `.` or `..`, which URL parsers fold away.
+ * A caller-chosen name (board, member, id, …): 1 to 128 characters of `A-Z a-z 0-9 . _ ~ : @ -`, and not `.` or `..`,
+ * which URL parsers remove.
  */
 export const Name = z
   .string()
@@ -26,8 +26,8 @@ export const Name = z
   });
 
 /**
- * An id that another system gave (user, member, owner, consumer): `auth0|62c1`, `ann+shop@example.com`. 1 to 256 bytes of
- * UTF-8 without control characters, and not `.` or `..`, which URL parsers fold away.
+ * An id issued by another system (user, member, owner, consumer): `auth0|62c1`, `ann+shop@example.com`. 1 to 256 bytes
+ * of UTF-8 without control characters, and not `.` or `..`, which URL parsers remove.
  */
 export const ForeignId = z
   .string()
@@ -47,7 +47,7 @@ export const TimeZone = z.string().max(TIME_ZONE_LENGTH_MAX).refine(isTimeZone, 
   error: "must be a time zone of the IANA database, such as Europe/Berlin, or UTC",
 });
 
-/** Whether names are wrong and nothing else. */
+/** Whether all validation errors are about invalid names. */
 export function isBadName(error: z.ZodError): boolean {
   return error.issues.every((issue) => issue.code === "custom" && issue.params?.[BAD_NAME]);
 }
@@ -66,7 +66,7 @@ export function queryInteger({ min, max }: { readonly min: number; readonly max:
 
 const LOG_PAGE_MAX = 1_000;
 
-/** A page of a log, oldest entries first: those with a higher number than `after`. */
+/** The query for one page of a log: the entries numbered above `after`, oldest first. */
 export const LogPage = z.strictObject({
   after: queryInteger({ min: 0, max: Number.MAX_SAFE_INTEGER }).default(0),
   limit: queryInteger({ min: 1, max: LOG_PAGE_MAX }).default(100),
@@ -76,9 +76,9 @@ const NAMES_PAGE_MAX = 1_000;
 const NAME_START = new RegExp(`^(?:${NAME_CHARACTERS})?$`);
 
 /**
- * The query of a list of names, page by page.
+ * The query for one page of a list of names.
  *
- * @param isCursor whether a page may have ended with this cursor
+ * @param isCursor whether a text is a valid cursor for this list
  */
 export function namesPage(isCursor: (text: string) => boolean) {
   return z.strictObject({
@@ -92,7 +92,7 @@ export function namesPage(isCursor: (text: string) => boolean) {
   });
 }
 
-/** Empty for the first page. */
+/** The `cursor` query parameter, which is empty for the first page. */
 export function pageCursor(isCursor: (text: string) => boolean) {
   return z
     .string()
@@ -101,7 +101,7 @@ export function pageCursor(isCursor: (text: string) => boolean) {
     .meta({ description: "The `cursor` of the previous page" });
 }
 
-/** Where the next page of such a list begins. */
+/** The cursor of the next page, in a response. */
 export const NextNames = z
   .string()
   .nullable()

@@ -1,6 +1,6 @@
 import { BrandedError } from "../../../shared/kernel/isolate-wide.ts";
 
-/** Requests with large bodies or replies use all memory that they may have. Nothing of this one was done. */
+/** Thrown when large requests and responses have used up the memory budget. The rejected request had no effect. */
 export class Overloaded extends BrandedError {
   protected static override readonly brand = "Overloaded@1";
   override readonly name = "Overloaded";

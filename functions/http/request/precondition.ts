@@ -1,7 +1,10 @@
 import type { Fence, Precondition } from "../../../shared/protocols/records/write-types.ts";
 import type { Call } from "../endpoint.ts";
 
-/** The version in an entity tag. An edge that compresses a reply turns a strong tag into a weak one, so both count. */
+/**
+ * Returns the version in an entity tag. Weak tags are accepted, because an edge server that compresses a response
+ * weakens its tag.
+ */
 export function versionOfTag(tag: string): string {
   return versionsIn(tag)[0] ?? "";
 }
@@ -12,8 +15,8 @@ function versionsIn(tags: string): string[] {
 }
 
 /**
- * Whether a read answers 304, because `If-None-Match` has the stored version. The endpoint must declare the header, so that
- * its form has been checked.
+ * Whether `If-None-Match` matches the stored version, so that a read returns 304. The endpoint must declare the header,
+ * so that its format has been validated.
  */
 export function isUnchanged(call: Pick<Call, "header">, version: string): boolean {
   const known = call.header("If-None-Match");
@@ -21,8 +24,8 @@ export function isUnchanged(call: Pick<Call, "header">, version: string): boolea
 }
 
 /**
- * Reads `If-Match` and `If-None-Match` of a write. The endpoint must declare both headers, so that their form has been
- * checked. Null when both are there, or when `If-None-Match` names a version.
+ * Parses `If-Match` and `If-None-Match` of a write. The endpoint must declare both headers, so that their format has
+ * been validated. Returns null if both are present, or if `If-None-Match` is not `*`.
  */
 export function preconditionOf(call: Pick<Call, "header">): Precondition | null {
   const match = call.header("If-Match");
@@ -33,7 +36,7 @@ export function preconditionOf(call: Pick<Call, "header">): Precondition | null 
   return match === "*" ? { kind: "exists" } : { kind: "version", version: versionOfTag(match) };
 }
 
-/** Reads `Kv-Fence`, which the endpoint must declare too. */
+/** Parses `Kv-Fence`. The endpoint must declare the header, so that its format has been validated. */
 export function fenceOf(call: Pick<Call, "header">): Fence | null {
   const fence = call.header("Kv-Fence");
   if (fence === undefined) return null;

@@ -34,7 +34,10 @@ export interface MountOptions {
   readonly caller?: ((c: Context) => Caller | null | Promise<Caller | null>) | undefined;
 }
 
-/** @param caller what the app has returned. The compiler does not see what `c.get("user") && { tenant }` is for a stranger */
+/**
+ * @param caller the result of the app's `caller` option. Any falsy value means unauthenticated, because the compiler
+ * cannot check expressions such as `c.get("user") && { tenant }`
+ */
 export function authenticationOf(caller: Caller | null): Authentication {
   if (!caller) return { kind: "stranger" };
   if (typeof caller !== "object") {
@@ -43,11 +46,12 @@ export function authenticationOf(caller: Caller | null): Authentication {
   return { kind: "known", principal: principalOf(caller) };
 }
 
-/** @throws TypeError for a tenant or a scope that cannot be right */
+/** @throws TypeError if the tenant or a scope is invalid */
 export function principalOf(caller: Caller): Principal {
   const isOnlyTenant = !("tenant" in caller);
   const tenant = isOnlyTenant ? MAIN_TENANT : caller.tenant;
-  // Variables of an app often have the type `any`. Whoever has no tenant must not get the data of `main`, or of "undefined".
+  // App variables often have the type `any`. A caller without a tenant must not get the data of `main`, or of a tenant
+  // called "undefined".
   if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
     throw new TypeError(
       `the tenant must be a string of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -, not ${JSON.stringify(tenant)}`,

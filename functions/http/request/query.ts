@@ -6,7 +6,7 @@ export type Query =
 
 const NONE: Query = { kind: "parsed", values: Object.freeze({}) };
 
-/** The query of a URL (`application/x-www-form-urlencoded`), each parameter given at most once. */
+/** Parses the query string of a URL (`application/x-www-form-urlencoded`). Each parameter may appear only once. */
 export function parseQuery(url: string): Query {
   const start = url.indexOf("?");
   if (start === -1) return NONE;

@@ -1,11 +1,12 @@
 /**
  * @module
- * Lets only so many requests read large replies at once as the isolate has memory for. The others wait. Without this they
- * would also wait, for the stores, and take healthy stores for dead ones.
+ * Limits concurrent reads of large replies to what fits into the isolate's memory, and makes the others wait. Without
+ * this limit they would queue at the stores instead, time out, and mistake healthy stores for dead ones.
  *
- * Nobody knows the size of a reply before it is there. So each read claims what the recent replies of its operation needed.
- * While these are small, nothing is claimed and nobody waits. Until the first reply, each counts as large,
- * unless the store can be told to withhold a large one. Then many parallel reads fit in a cold isolate too.
+ * The size of a reply is unknown until it arrives, so each read claims as much memory as the recent replies of its
+ * operation needed. While those are small, nothing is claimed and no read waits. Before the first reply, every read is
+ * assumed to be large, unless the store can withhold a large value. In that case many parallel reads also fit in a cold
+ * isolate.
  */
 import { jitteredPause } from "../../../shared/kernel/batching/jittered-pause.ts";
 import { ValueTooLarge } from "../../../shared/protocols/records/write-types.ts";
@@ -14,34 +15,47 @@ import { VALUE_BYTES_MAX } from "./body.ts";
 import { RequestMemory } from "./memory-limit.ts";
 import { Overloaded } from "./overloaded.ts";
 
-/** A smaller reply leaves this part of what was expected. So a hundred small ones follow before a large one is forgotten. */
+/**
+ * The factor by which the expected size decays after a smaller reply. It takes about a hundred small replies to forget
+ * a large one.
+ */
 const REMEMBERED_PART = 0.95;
-/** How often a waiting request looks for room. On Workers it must not await a promise of another request. */
+/**
+ * How often a waiting request polls for free memory. It has to poll, because on Workers a request must not await
+ * another request's promise.
+ */
 const LOOK_MS = 10;
 
-/** Expected until the first reply: the longest value, in base64. One byte more, so that no real reply is taken for it. */
+/**
+ * The expected size before the first reply: the largest value in base64, plus one byte so that it differs from every
+ * real size.
+ */
 const UNKNOWN_BYTES = 4 * Math.ceil(VALUE_BYTES_MAX / 3) + 1;
 
-/** The limit of a first read that can be limited. A larger value costs a second round trip. */
+/** The size limit of a first read, if the store supports one. A larger value costs a second round trip. */
 const LIMITED_BYTES = 64 * 1024;
 
-/** By operation, of which there are as many as endpoints. */
+/** The expected reply size of each operation. Bounded by the number of endpoints. */
 const expectedBytes = new Map<string, number>();
 
-/** The size of a recent large reply to the same call; 0 for calls without `withReplyMemory`. */
+/** Returns the size of a recent large reply to this operation, or 0 if the operation does not use `withReplyMemory`. */
 export function expectedReplyBytes(call: Call): number {
   return expectedBytes.get(call.spec.operation) ?? 0;
 }
 
 export interface ReplySize<Reply> {
-  /** How often the reply is in memory while it is read and sent. */
+  /** How many copies of the reply are in memory while it is read and sent. */
   readonly copies: number;
   readonly sizeOf: (reply: Reply) => number;
-  /** `read` throws `ValueTooLarge` instead of receiving more than the `bytesMax` that it is given. */
+  /** Whether `read` throws `ValueTooLarge` rather than receive more than its `bytesMax` argument. */
   readonly canLimit?: boolean;
 }
 
-/** @throws Overloaded when half of the request's time has passed and there is no room yet */
+/**
+ * Runs `read` once there is enough memory for its reply.
+ *
+ * @throws Overloaded if there is still not enough memory after half of the request's remaining time
+ */
 export async function withReplyMemory<Reply>(
   call: Call,
   { copies, sizeOf, canLimit = false }: ReplySize<Reply>,

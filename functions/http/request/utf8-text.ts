@@ -2,13 +2,16 @@ import { LIMITS } from "../../../shared/limits.ts";
 
 const encoder = new TextEncoder();
 
-/** Has no UTF-8 form, so two texts that differ only in it would become one. Only JSON can contain it. */
+/**
+ * A lone surrogate cannot be encoded in UTF-8, so two different strings could become the same bytes. It can only arrive
+ * through JSON.
+ */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** Whether a text can be written in UTF-8, with at most so many bytes. */
+/** Whether a string can be encoded as UTF-8 in at most `bytesMax` bytes. */
 export function isUtf8Within(text: string, bytesMax: number): boolean {
   if (text.length > bytesMax || LONE_SURROGATE.test(text)) return false;
-  // No character takes more than three bytes for each unit of its length.
+  // A UTF-16 code unit never takes more than three bytes.
   return text.length * 3 <= bytesMax || encoder.encode(text).length <= bytesMax;
 }
 
@@ -18,7 +21,7 @@ export const FOREIGN_ID_RULE =
 
 const CONTROL = /\p{Cc}/u;
 
-/** The rule of `ForeignId`, for middleware that carries no schemas. */
+/** The same check as the `ForeignId` schema, for middleware that does not bundle zod. */
 export function isForeignId(id: string): boolean {
   const isPlain = id !== "" && id !== "." && id !== "..";
   return isPlain && isUtf8Within(id, FOREIGN_ID_BYTES_MAX) && !CONTROL.test(id);

@@ -16,8 +16,8 @@ const TYPES: Readonly<Record<string, string>> = {
 const UNITS: Readonly<Record<string, string>> = { string: "character", array: "item" };
 
 /**
- * What is wrong with a field, to be read behind its name: `body.score must be an integer`. For schemas that say nothing
- * themselves; null leaves it to zod.
+ * Builds the message that follows a field's name, as in `body.score must be an integer`. Used for schemas without a
+ * message of their own. Returning null selects zod's default.
  */
 export const validationMessage: z.core.$ZodErrorMap = (issue) => {
   if (issue.input === undefined && issue.code !== "unrecognized_keys") return "is missing";

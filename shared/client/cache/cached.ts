@@ -99,7 +99,7 @@ async function loadAndStore(
   load: () => Promise<Loaded>,
 ): Promise<Loaded> {
   const startedAtMs = clock();
-  /** With a `keptMs` of 0, only the callers that are already waiting get the body. */
+  /** With a TTL of 0, only the callers that are already waiting get the body. */
   const store = async (body: { value?: unknown; grant?: null }, keptMs: number) => {
     const put = (loadMs?: number) =>
       request("PUT /cache-aside/loaded/{id}", {
@@ -119,13 +119,13 @@ async function loadAndStore(
   try {
     loaded = await load().finally(stopHeartbeats);
   } catch (reason) {
-    // Tells the waiters (`lease.ts`). Even if that fails, this caller must get its loader's error.
+    // Notifies the waiters of the failure (`lease.ts`). Even if that fails, this caller must get its loader's error.
     await store({ grant: null }, 0).catch(() => undefined);
     throw reason;
   }
   const { json, keptMs } = loaded;
   const stored = await store(JSON.parse(json), keptMs);
-  // For example, the value is too large. Then others are told not to wait for it.
+  // The value cannot be stored, for example because it is too large, so notify the waiters to stop waiting.
   if (stored.error?.retryable === false) report((await store({ grant: null }, keptMs)).error);
   else report(stored.error);
   // A value that was invalidated during its load is known to be outdated.

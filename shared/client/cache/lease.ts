@@ -2,8 +2,8 @@
  * @module
  * Both sides of the lease on a cache load: callers wait for the loader, and the loader sends heartbeats.
  *
- * Both slow down as the load goes on. A load of five minutes, the longest that is cached, takes each of them fewer than 40
- * requests, of the 50 that a Worker may make on the Free plan.
+ * Both slow down as the load goes on. A load of five minutes, the longest that is cached, costs each side fewer than 40
+ * requests. A Worker on the Free plan may make 50.
  *
  * | the load has run for | heartbeat every | a dead loader's lease ends within | a waiter polls every |
  * |---|---|---|---|
@@ -14,8 +14,9 @@
  *
  * The first waiter to poll after the lease has ended takes over. The others keep waiting.
  *
- * A load that fails leaves a null grant, which only its waiters see. After the first, they start over and one of them loads.
- * After the second they all load, so that nobody waits for more than two failures however many callers there are.
+ * A failed load leaves a null grant, which only its waiters see. After the first failure they start over, and one of
+ * them loads. After the second they all load, so no caller waits for more than two failures, however many callers there
+ * are.
  */
 import { exponentialDelayMs } from "../../kernel/backoff.ts";
 import { pause } from "../abortable.ts";
@@ -40,7 +41,7 @@ const LONG_WAIT_MS = 3_000;
 
 const HEARTBEAT_MS_MIN = 1_000;
 const HEARTBEAT_MS_MAX = 15_000;
-/** How long a lease outlasts the next heartbeat: enough for that one to time out, and for its retry. */
+/** How long a lease lasts beyond the next heartbeat: long enough for that heartbeat to time out and be retried. */
 const LEASE_MARGIN_MS = 3_000;
 const HEARTBEAT_TIMEOUT_MS = 1_500;
 
@@ -74,7 +75,7 @@ export async function awaitValueOrGrant(
     const waitedMs = clock() - startedAtMs;
     if (result.error) {
       failures += 1;
-      // The lost response may have had the grant, for which all other callers now wait.
+      // The lost response may have contained the grant, which all other callers are now waiting on.
       const mayHaveGrant =
         result.error.code === "no_answer" && poll === 0 && waitedMs < QUICK_FAILURE_MS;
       const isWaiting = cursor !== undefined && failures < POLL_FAILURES_MAX;
@@ -117,7 +118,7 @@ export function holdLease(request: TypedCall, id: string, grant: string): () => 
     if (error && !isRetry) return await heartbeat(true);
     timer = schedule(startedAtMs + loadMs + intervalMs - clock());
   };
-  // If the lease is lost, another caller loads too. That is no reason to fail this one.
+  // Heartbeat errors are ignored. If the lease is lost, another caller loads too, but this load can still succeed.
   const schedule = (delayMs: number) =>
     setTimeout(() => heartbeat(false).catch(() => {}), Math.max(0, delayMs));
   let timer = schedule(HEARTBEAT_MS_MIN);

@@ -3,12 +3,11 @@
  * Copies of cached values in this isolate's memory, for reads with `maxStaleMs`.
  *
  * Invariants:
- *
- * 1. A copy's age counts from before the read that returned it was sent, and it ends with the value's TTL.
+ * 1. A copy's age is measured from just before its read was sent, and the copy expires with the value's TTL.
  * 2. Copies are JSON text, so callers share no object.
- * 3. A copy is valid only while its id has the generation that it had before that read. An eviction deletes the generation, so it
- *    also covers reads in flight. Generations go by id alone: whoever invalidates need not know through which client the id was
- *    read, and another tenant's copy of the same id is merely read again.
+ * 3. A copy is valid only while its id still has the generation that it had before the read. An eviction deletes the
+ *    generation, so it also covers reads in flight. Generations are keyed by id alone, so an invalidation works
+ *    whichever client read the id. Another tenant's copy of the same id is merely read again.
  */
 import { type BoundedCache, boundedCache } from "../../kernel/bounded-cache.ts";
 import { isolateWide } from "../../kernel/isolate-wide.ts";
@@ -35,7 +34,7 @@ const memory = /* @__PURE__ */ isolateWide<Memory>("local-copies@1", () => ({
 }));
 
 export interface LocalScope {
-  /** Tells apart the databases, instances, tenants and API keys of one isolate. */
+  /** Returns a name that distinguishes the databases, instances, tenants and API keys of one isolate. */
   readonly name: () => string;
   readonly clock: () => number;
 }
@@ -43,7 +42,7 @@ export interface LocalScope {
 export interface LocalRead {
   /** The copy, if it is recent enough. */
   readonly json: string | undefined;
-  /** Keeps what was read or loaded since this read began, unless the id was evicted in between. */
+  /** Stores a local copy of the value, unless the id has been evicted since this read began. */
   keep(json: string, ttlMs: number): void;
 }
 
@@ -82,7 +81,10 @@ export function readLocally(
   };
 }
 
-/** Runs an invalidation. Evicts the copies at once, and again afterwards: until then a read may still get the old value. */
+/**
+ * Runs an invalidation. Evicts the local copies both before and after it, because a read in between may still get the
+ * old value.
+ */
 export async function evicting<Result>(
   ids: readonly string[],
   invalidate: () => Promise<Result>,

@@ -9,18 +9,18 @@ import { asRecord } from "../../kernel/as-record.ts";
 import { isolateWide } from "../../kernel/isolate-wide.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 
-/** A loader that is nested this often in its own id is recursive. */
+/** A loader that is nested this deep under its own id is considered recursive. */
 const DEPTH_MAX = 8;
 
 interface Load {
   readonly id: string;
-  /** Tells apart the caches of one isolate. */
+  /** Distinguishes the caches of one isolate. */
   readonly cache: string | undefined;
   /** Work that a loader has started can outlive it. */
   isRunning: boolean;
 }
 
-/** The part of `AsyncLocalStorage` that carries the loads around a call. */
+/** The subset of `AsyncLocalStorage` that tracks the loads enclosing a call. */
 interface Context {
   run<Result>(loads: readonly Load[], work: () => Result): Result;
   getStore(): readonly Load[] | undefined;
@@ -35,7 +35,11 @@ export interface LoadScope {
   run<Value>(load: () => Value | PromiseLike<Value>): Promise<Value>;
 }
 
-/** Call it before the first `await`. @throws RangeError if the loader is recursive */
+/**
+ * Must be called before the first `await`.
+ *
+ * @throws RangeError if the loader is recursive
+ */
 export function loadScope(id: string, cacheName: (() => string) | undefined): LoadScope {
   const outer = shared.context?.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
   const depth = outer.filter((one) => one.id === id && one.cache === cacheName?.()).length;
@@ -58,7 +62,10 @@ export function loadScope(id: string, cacheName: (() => string) | undefined): Lo
   };
 }
 
-/** For a caller that has waited long. Any slow load causes that, so this omits the id, which may be a secret. */
+/**
+ * Warns after a long wait if nesting cannot be detected. Any slow load can trigger this, so the message omits the id,
+ * which may be a secret.
+ */
 export function warnIfMaybeNested(): void {
   if (!shared.context?.endsAtAwait) return;
   warnOnce(

@@ -10,8 +10,8 @@ const ID_BYTES_MAX = 256;
 const UNUSABLE = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
 
 /**
- * Returns the id unchanged if the service accepts it. Any other is escaped like a name, and padded with `=` to one byte more
- * than an unchanged id can have, so that two different ids never share a value.
+ * Returns the id unchanged if the service accepts it. Any other id is escaped like a name, and padded with `=` to one
+ * byte beyond the maximum length of an unchanged id, so that two different ids never collide.
  */
 export async function storedCacheId(id: string): Promise<string> {
   // In JavaScript, an id may be a number. The service rejects anything else that is not a string.

@@ -6,15 +6,15 @@
 import { Refused } from "../problem.ts";
 import { type ConsumerGroup, isOk, MessageLost } from "./held-messages.ts";
 
-/** Null when the message is acknowledged, else why it is not. */
+/** Resolves to null if the message was acknowledged, or else to the error. */
 export type Acknowledge = (receipt: string) => Promise<Error | null>;
 
-/** What becomes ready while a request is on its way goes together with the next one. */
+/** Receipts that become ready while a request is in flight are batched into the next request. */
 export function acknowledger({
   request,
   path,
 }: Pick<ConsumerGroup, "request" | "path">): Acknowledge {
-  /** Of the next request. */
+  /** The receipts for the next request. */
   const ready: string[] = [];
   const send = () =>
     request("POST /line-streams/topics/{topic}/groups/{group}/ack", {
@@ -24,7 +24,7 @@ export function acknowledger({
   let next: ReturnType<typeof send> | undefined;
   return async (receipt) => {
     ready.push(receipt);
-    // The first one plans the request, and the others go with it.
+    // The first receipt schedules the request, and later ones join it.
     if (ready.length === 1) next = Promise.resolve(next).then(send);
     const answer = await next;
     if (answer?.error) return new Refused(answer.error);

@@ -36,7 +36,7 @@ export function deadLetterNotice(
   return `${topic}.${group}: message ${id} became a dead letter. See its lastError with deadLetters() or in the console, then redrive or discard it.`;
 }
 
-/** At most `ERROR_CHARACTERS_MAX` characters of well-formed Unicode. */
+/** Truncates a text to `ERROR_CHARACTERS_MAX` characters, and replaces lone surrogates. */
 export function truncateError(text: string): string {
   const isLong = text.length > ERROR_CHARACTERS_MAX;
   const short = isLong ? `${text.slice(0, ERROR_CHARACTERS_MAX - 1)}…` : text;

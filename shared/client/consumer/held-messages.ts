@@ -13,12 +13,12 @@ import { newId } from "../new-id.ts";
 
 export interface ConsumerGroup {
   readonly request: TypedCall;
-  /** Milliseconds that never go back. */
+  /** A monotonic clock in milliseconds. */
   readonly clock: () => number;
   readonly path: { readonly topic: string; readonly group: string };
-  /** How long a message stays with its consumer if its time is not extended. */
+  /** The visibility timeout: how long a message stays with its consumer unless it is extended. */
   readonly visibilityMs: number;
-  /** Extends the time of messages while the work blocks this thread. */
+  /** Extends visibility timeouts while a handler blocks the event loop. */
   readonly heartbeatThread?: HeartbeatThread | undefined;
   /** `path` with the names as they are stored. `request` escapes names by itself, but the heartbeat thread does not. */
   readonly storedPath?: ConsumerGroup["path"] | undefined;
@@ -37,20 +37,23 @@ export class MessageLost extends BrandedError {
 }
 
 interface HeldMessage {
-  /** Aborted when somebody else may have the message. */
+  /** Aborted when another consumer may have received the message. */
   readonly lost: AbortController;
-  /** Until then nobody else gets it. */
+  /** When the message's visibility timeout expires. */
   untilMs: number;
 }
 
 const EXTEND = "POST /line-streams/topics/{topic}/groups/{group}/extend";
 
-/** By receipt. */
+/** The in-flight messages, keyed by receipt. */
 export class HeldMessages extends Map<string, HeldMessage> {
   readonly #group: ConsumerGroup;
-  /** For the stand-in. Consumers of two groups may have the same name. */
+  /**
+   * Identifies this consumer to the heartbeat thread. Its name is not enough, because consumers of two groups may share
+   * one.
+   */
   readonly #id = newId();
-  /** When this thread was last blocked for so long that messages may be lost which arrived meanwhile. */
+  /** When the event loop was last blocked for long enough that messages received in the meantime may have been lost. */
   blockedAtMs: number = -Infinity;
 
   constructor(group: ConsumerGroup) {
@@ -58,7 +61,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
     this.#group = group;
   }
 
-  /** Call it before the work on any of them begins, because that may block this thread. */
+  /** Must be called before any of these messages is handled, because a handler may block the event loop. */
   add(receipts: readonly string[]): void {
     const untilMs = this.#group.clock() + this.#group.visibilityMs;
     for (const receipt of receipts) {
@@ -67,10 +70,10 @@ export class HeldMessages extends Map<string, HeldMessage> {
     this.#notifyHeartbeatThread();
   }
 
-  /** Extends their time again and again. When `over` is aborted, nobody does any more. */
+  /** Keeps extending the visibility timeouts until `over` is aborted. */
   async keep(over: AbortSignal): Promise<void> {
     const { clock, visibilityMs } = this.#group;
-    // Now, so that its thread has started when the first message arrives.
+    // Start the heartbeat thread now, so that it is running when the first message arrives.
     this.#notifyHeartbeatThread();
     try {
       for (let sentAtMs = clock(); !over.aborted; ) {
@@ -89,7 +92,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
   }
 
   /**
-   * Extends their time once, and aborts the signals of those that are lost.
+   * Extends all visibility timeouts once, and aborts the signals of lost messages.
    *
    * @throws the reason of `signal`
    */
@@ -122,7 +125,7 @@ export class HeldMessages extends Map<string, HeldMessage> {
   }
 }
 
-/** Whether the call was done for this receipt. */
+/** Whether an `ack` or `extend` succeeded for this receipt. */
 export function isOk(
   data: Operations[typeof EXTEND]["data"] | undefined,
   receipt: string,

@@ -24,17 +24,23 @@ export interface ConsumerOptions {
   readonly parallel: number;
   readonly retryMs: number;
   readonly isOrdered: boolean;
-  /** Its polls return one message per partition of an ordered group, so none waits behind another. */
+  /**
+   * Whether polls return at most one message per partition of an ordered group, so that no message waits behind
+   * another.
+   */
   readonly isOnePerPartition?: boolean;
   /** The service runs elsewhere, so this program does not see its log. */
   readonly isRemote?: boolean;
   readonly work: Work;
-  /** Whether it is removed from the group at the end. */
+  /** Whether the consumer is removed from the group when it stops. */
   readonly leaves: boolean;
   readonly onError: (error: unknown, message?: Message) => void;
-  /** Called when a message is no longer held, whatever became of it. */
+  /** Called when a message is no longer held, whether it succeeded, failed or was lost. */
   readonly onReleased?: () => void;
-  /** Reports and returns a message whose `work` has thrown. Default: `onError`, and a `nack` with exponential backoff. */
+  /**
+   * Handles a message whose `work` has thrown. The default calls `onError`, and sends a `nack` with exponential
+   * backoff.
+   */
   readonly retry?: (message: Message, error: unknown) => Promise<void>;
 }
 
@@ -43,7 +49,10 @@ export function retryDelayMs(retryMs: number, deliveries: number): number {
   return Math.round(exponentialDelayMs(deliveries - 1, { firstMs: retryMs, maxMs: RETRY_MS_MAX }));
 }
 
-/** Retries while the service is unavailable. Null if `signal` is aborted before there is a response, which may end `ask`. */
+/**
+ * Retries `send` while the service is unavailable. Returns null if `signal` is aborted before there is a response, even
+ * if the abort makes `send` throw.
+ */
 export async function untilAnswered<Data>(
   ask: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
   onError: ConsumerOptions["onError"],
@@ -65,16 +74,16 @@ export async function untilAnswered<Data>(
 }
 
 export class Consumer {
-  /** False when the service may not know what became of a message. */
+  /** False if the service may have missed the `ack` or `nack` of a message. */
   #hasSettled = true;
   readonly #held: HeldMessages;
-  /** Messages that are worked on one after the other. */
+  /** The running lanes. Each lane processes its messages in sequence. */
   readonly #lanes = new Set<Promise<void>>();
-  /** What `onError` has thrown. */
+  /** Errors that stopped the consumer, such as those thrown by `onError`. */
   readonly #thrown: unknown[] = [];
-  /** Aborted when there shall be no further poll. */
+  /** Aborted to prevent further polls. */
   readonly #stop = new AbortController();
-  /** Aborted when the poll that is on its way shall not wait any longer. */
+  /** Aborted to cancel the poll that is in flight. */
   readonly #hangUp = new AbortController();
   readonly #acknowledge: Acknowledge;
   readonly #group: ConsumerGroup;
@@ -138,7 +147,7 @@ export class Consumer {
     const polled = await untilAnswered(ask, onError, this.#stop.signal);
     if (!polled) return;
     this.#held.add(polled.messages.map(({ receipt }) => receipt));
-    // Then somebody else may have them already.
+    // The event loop was blocked during the poll, so another consumer may already have these messages.
     if (this.#held.blockedAtMs >= sentAtMs) await this.#held.extend(signal);
     const lanes = new Map<unknown, Message[]>();
     for (const message of polled.messages) {
@@ -164,14 +173,15 @@ export class Consumer {
   async #workOn(messages: readonly Message[]): Promise<void> {
     let isInOrder = true;
     for (const message of messages) {
-      // The service takes back what is behind a returned message, so that it cannot overtake it.
+      // After a `nack`, the service also takes back the partition's later messages, so that they cannot overtake the
+      // failed one.
       if (isInOrder) isInOrder = await this.#finish(message);
       this.#held.delete(message.receipt);
       this.#options.onReleased?.();
     }
   }
 
-  /** False if the message will be delivered again. */
+  /** Handles and settles one message. Returns false if it will be redelivered. */
   async #finish(message: Message): Promise<boolean> {
     const { work, onError, retry } = this.#options;
     const signal = this.#held.get(message.receipt)?.lost.signal;
@@ -189,7 +199,7 @@ export class Consumer {
     return false;
   }
 
-  /** Has the message delivered again after a pause. */
+  /** Reports the failure, and sends a `nack` so that the message is redelivered after a delay. */
   async #return(message: Message, failure: unknown): Promise<void> {
     const { request, path } = this.#group;
     const { retryMs, onError, isRemote } = this.#options;

@@ -1,7 +1,8 @@
 /**
  * @module
- * Deals with handlers that hang. A message is extended for as long as its handler runs, so a hung handler would hold its slot
- * forever and in silence. With `timeoutMs` the call is aborted and fails. Without it, the log says when all calls are stuck.
+ * Handles hung message handlers. A message's visibility timeout is extended for as long as its handler runs, so a hung
+ * handler would silently hold its slot forever. With `timeoutMs`, the call is aborted and fails. Without it, a warning
+ * is logged when all running calls are stuck.
  */
 import { onAbort } from "../abortable.ts";
 
@@ -21,7 +22,7 @@ export interface WatchdogOptions {
   readonly topic: string;
   readonly group: string;
   readonly timeoutMs: number | undefined;
-  /** Without `timeoutMs`: how long every running call must have taken before that is logged. */
+  /** If there is no `timeoutMs`, a warning is logged once every running call has taken this long. */
   readonly stalledMs: number;
   readonly clock: () => number;
 }
@@ -45,7 +46,7 @@ export class Watchdog {
   }
 
   async #watch(call: Call, signal: AbortSignal): Promise<void> {
-    // One timer, for the youngest call: when it fires, all the others are older still.
+    // A single timer tracks the newest call. When it fires, all other calls have been running even longer.
     if (this.#stalled !== undefined) clearTimeout(this.#stalled);
     this.#stalled = setTimeout(() => this.#warn(), this.#options.stalledMs);
     this.#running += 1;
@@ -74,7 +75,7 @@ async function limit(call: Call, lost: AbortSignal, timeoutMs: number): Promise<
   const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
       const error = new HandlerTimeout(timeoutMs);
-      // First, so that a handler which returns on the abort is not acknowledged.
+      // Reject before aborting, so that a handler that returns on abort is not acknowledged.
       reject(error);
       controller.abort(error);
     }, timeoutMs);
