@@ -92,12 +92,17 @@ ${lines.join("\n")}
 `;
 }
 
-function codesOf({ responses }: Operation): string[] {
-  const codes = Object.values(responses).flatMap(({ content }) => {
+function codesOf(operation: Operation): string[] {
+  return [...new Set(problemsByStatus(operation).map(({ code }) => code))].sort();
+}
+
+/** Lists each error code that an operation can return, once for each of its statuses. */
+export function problemsByStatus({ responses }: Operation): { code: string; status: string }[] {
+  return Object.entries(responses).flatMap(([status, { content }]) => {
     const parts = content?.[PROBLEM]?.schema?.allOf ?? [];
-    return parts.flatMap(({ properties }) => properties?.["code"]?.enum ?? []);
+    const codes = parts.flatMap(({ properties }) => properties?.["code"]?.enum ?? []);
+    return codes.map((code) => ({ code: String(code), status }));
   });
-  return [...new Set(codes.map(String))].sort();
 }
 
 function inputType({ parameters = [], requestBody }: Operation): string {

@@ -1,8 +1,13 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "vitest";
 import { createApp } from "../../functions/app.ts";
 import { createDepsFor } from "../../functions/runtime/deps.ts";
+import { ROOT } from "../../local/command/install-location.ts";
+import { errorCodeTable } from "../../local/package/error-code-table.ts";
 import { type ApiDocument, clientTypes } from "../../local/package/generate-client-types.ts";
 import { llmsText } from "../../local/package/llms-text.ts";
+import { replaceBlocks } from "../testing/program-edits.ts";
 import { isRaw, isRead, isRepeatable, isStream, takesKey } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
@@ -43,6 +48,13 @@ describe("what the client knows of the service", () => {
     const text = llmsText();
     await expect(text, `llms.txt is outdated. Run: ${RENEW}`).toMatchFileSnapshot("../../llms.txt");
     expect(text.length).toBeLessThan(48_000);
+  });
+
+  it("has every error code in docs/errors.md", async ({ expect }) => {
+    const path = join(ROOT, "docs/errors.md");
+    const codes = errorCodeTable(await published());
+    const page = replaceBlocks(readFileSync(path, "utf8"), { codes });
+    await expect(page, `errors.md is outdated. Run: ${RENEW}`).toMatchFileSnapshot(path);
   });
 
   it("knows which writes take an Idempotency-Key", async ({ expect }) => {
