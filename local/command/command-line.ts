@@ -1,7 +1,7 @@
 /**
  * @module
- * Reads the arguments of every command of this project, with `parseArgs` of Node. It adds what that does not have:
- * types, defaults, `--help`, and errors that name the option that was probably meant.
+ * Parses the arguments of every command in this project. It builds on Node's `parseArgs`, and adds types, defaults,
+ * `--help` and suggestions for misspelled options.
  */
 import { parseArgs } from "node:util";
 import { VERSION } from "../../shared/version.ts";
@@ -10,7 +10,7 @@ import { withArguments } from "./suggest-command.ts";
 
 interface OptionBase {
   readonly help: string;
-  /** One letter. */
+  /** A single-letter alias. */
   readonly short?: string;
 }
 
@@ -22,28 +22,31 @@ export type OptionSpec = OptionBase &
         readonly value: string;
         readonly default?: string;
         readonly canBeEmpty?: true;
-        /** It may be given several times: the values are joined with commas. */
+        /** The option can be repeated. Its values are joined with commas. */
         readonly isList?: true;
-        /** Why a value cannot be used, as the rest of a sentence that begins with the option; null when it can. */
+        /**
+         * Validates a value. Returns an error message that is printed after the option's name, or null if the value is
+         * valid.
+         */
         readonly problem?: (value: string) => string | null;
       }
     | {
         readonly kind: "number";
         readonly value: string;
         readonly default?: number;
-        /** The smallest and the largest number that is allowed. */
+        /** The allowed range, inclusive. */
         readonly range?: readonly [min: number, max: number];
       }
   );
 
 export interface CommandSpec<Options extends Readonly<Record<string, OptionSpec>>> {
-  /** What the user types: `npm start`. */
+  /** The command as the user types it, such as `npm start`. */
   readonly usage: string;
   readonly summary: string;
   readonly options: Options;
-  /** The arguments that are not options; absent: none are allowed. */
+  /** Describes the positional arguments. If omitted, none are allowed. */
   readonly operands?: { readonly name: string; readonly help: string };
-  /** What the arguments after `--` are for; absent: none are allowed. */
+  /** Describes the arguments after `--`. If omitted, none are allowed. */
   readonly passedOn?: string;
   readonly more?: string;
 }
@@ -60,7 +63,7 @@ type ValueOf<Spec extends OptionSpec> = Spec["kind"] extends "flag"
 
 export interface Parsed<Options extends Readonly<Record<string, OptionSpec>>> {
   readonly options: { readonly [Name in keyof Options]: ValueOf<Options[Name]> };
-  /** The options that were typed, as opposed to those that have their default. */
+  /** The options that were given explicitly. */
   readonly given: ReadonlySet<string>;
   readonly operands: readonly string[];
   readonly passedOn: readonly string[];
@@ -71,16 +74,19 @@ export type ParseOutcome<Options extends Readonly<Record<string, OptionSpec>>> =
   | { readonly kind: "wrong"; readonly message: string }
   | ({ readonly kind: "run"; readonly notes: readonly string[] } & Parsed<Options>);
 
-/** Exit code of a command that was called with wrong arguments. */
+/** Exit code for invalid arguments. */
 const EXIT_USAGE = 2;
 
-/** Every command begins here. Returns the arguments of this process. After `--help` or `--version` (code 0) or a wrong argument (code 2) it prints a text and exits. */
+/**
+ * Parses this process's arguments. Every command calls this first. It prints a message and exits with code 0 for
+ * `--help` and `--version`, and with code 2 for an invalid argument.
+ */
 export function readCommandLine<const Options extends Readonly<Record<string, OptionSpec>>>(
   command: CommandSpec<Options>,
   argv: readonly string[] = process.argv.slice(2),
 ): Parsed<Options> {
   askLoopbackDirectly();
-  // `| head` closes the pipe early, which is no error.
+  // `| head` closes the pipe early, which is not an error.
   process.stdout.on("error", () => undefined);
   const outcome = parseCommandLine(command, argv);
   if (outcome.kind === "run") {
@@ -139,7 +145,7 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
     if (read.kind === "wrong") return read;
     const [spec, before] = [command.options[token.name], values[token.name]];
     const isMore = spec?.kind === "text" && spec.isList && given.has(token.name);
-    // Not an error: it is how a user overrides an option that a script in package.json sets.
+    // Repeating an option is allowed, so that users can override one that a script in package.json sets.
     if (given.has(token.name) && !isMore && before !== read.value)
       notes.push(`--${token.name} is given more than once. Only the last value is used.`);
     given.add(token.name);
@@ -216,7 +222,7 @@ export function nearest(name: string, names: readonly string[]): string | null {
   return best.distance <= Math.max(2, Math.floor(name.length / 2)) ? best.candidate : null;
 }
 
-/** How many characters must be added, removed or replaced to make one text the other. */
+/** The Levenshtein distance between two strings. */
 export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (let i = 1; i <= a.length; i += 1) {

@@ -13,7 +13,7 @@ export const CORS_OPTION = {
   problem: corsProblem,
 } as const satisfies OptionSpec;
 
-/** Why the value cannot be used, or null. */
+/** Returns an error message for an invalid value, or null. */
 export function corsProblem(value: string): string | null {
   const origins = parseOrigins(value);
   if (origins.length === 0) return `must be an origin, such as ${EXAMPLE}.`;

@@ -1,16 +1,16 @@
 /**
  * @module
- * The layout of a `.dev.vars` or `.env` file. Wrangler's parser, dotenv, silently skips what it cannot parse. This module
- * follows the same grammar to tell which lines those are.
+ * Scans the structure of a `.dev.vars` or `.env` file. Wrangler's parser, dotenv, silently skips lines that it cannot
+ * parse. This module follows the same grammar to find those lines.
  */
 
 export interface EnvEntry {
   readonly name: string;
-  /** Where the entry starts, counted from 1. */
+  /** The number of the entry's first line, starting at 1. */
   readonly line: number;
-  /** As written, with its quotes. A quoted value can span lines. */
+  /** The value as written, including its quotes. A quoted value can span lines. */
   readonly rawValue: string;
-  /** From the `#` to the end of the line, or empty. */
+  /** The trailing comment including its `#`, or an empty string. */
   readonly comment: string;
 }
 

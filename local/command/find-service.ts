@@ -1,7 +1,8 @@
 /**
  * @module
- * Decides whose data a command works on. In a project with its own Worker that is never the stack's service by default, because
- * the service is another instance and the command would appear to succeed. It imports no package.
+ * Decides which service a command operates on. In a project with its own Worker, the default is never the local stack's
+ * service: that is a separate instance, so the command would appear to succeed on the wrong data. This module has no
+ * third-party imports.
  */
 import { resolve } from "node:path";
 import { hasApp, readApp } from "../dev/app-file.ts";
@@ -9,7 +10,7 @@ import { appDataDir, findConfig } from "../project/locate.ts";
 import { readStack, type StackFile } from "../stack-file.ts";
 import { commandText, DATA_DIR } from "./install-location.ts";
 
-/** The API key, for those who do not want it in the list of processes. */
+/** The environment variable for the API key. Unlike `--key`, it keeps the key out of the process list. */
 export const KEY_VARIABLE = "KV_KEY";
 
 /** `--target` and `--key`, for every command that calls `findService`. */
@@ -33,9 +34,9 @@ export interface ServiceOptions {
 }
 
 export interface FoundService {
-  /** Not checked yet: pass it to `findTarget`. */
+  /** The URL, not yet validated. Pass it to `findTarget`. */
   readonly url: string;
-  /** Empty if there is none. */
+  /** The API key, or an empty string if none was found. */
   readonly key: string;
   /** The local stack, if `url` is its service. */
   readonly stack: StackFile | null;
@@ -46,7 +47,12 @@ export class ServiceNotFoundError extends Error {
   override readonly name = "ServiceNotFoundError";
 }
 
-/** For a local app or stack, its own key takes precedence over `KV_KEY`, which usually belongs to a deployment. @throws ServiceNotFoundError */
+/**
+ * Finds the service's URL and API key. The key of a local app or stack takes precedence over `KV_KEY`, which usually
+ * belongs to a deployment.
+ *
+ * @throws ServiceNotFoundError
+ */
 export function findService({ target, key, data }: ServiceOptions): FoundService {
   const app = readApp(appDataDir(data));
   const stack = readStack(resolve(data ?? DATA_DIR));

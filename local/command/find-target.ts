@@ -1,7 +1,7 @@
 /**
  * @module
- * Finds the API behind `--target`: the tooling mount of a user's Worker, or the full service. It imports no package, so that
- * the installed package runs it without installing anything.
+ * Finds the API behind `--target`: the tooling mount of a user's Worker, or the full service. This module has no
+ * third-party imports, so it runs before any dependencies are installed.
  */
 import { asRecord } from "../../shared/kernel/as-record.ts";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
@@ -19,11 +19,13 @@ export interface Target {
   readonly url: string;
   readonly key: string;
   readonly patterns: readonly PatternId[];
-  /** Null for the full service. */
+  /** The tooling mount's manifest, or null for the full service. */
   readonly mount: Manifest | null;
 }
 
-/** `blocked`: a certificate or Cloudflare Access keeps every request from the Worker. */
+/**
+ * `blocked` means that an untrusted certificate or Cloudflare Access stops all requests before they reach the Worker.
+ */
 type Reason = "bad_url" | "unreachable" | "blocked" | "no_mount" | "not_configured" | "bad_key";
 
 /** The message is written for the user, and never contains the key. */
@@ -41,7 +43,7 @@ export class TargetError extends Error {
 }
 
 const TIMEOUT_MS = 15_000;
-/** What sign-in checks and rate limits respond with. */
+/** The statuses that authentication and rate-limiting middleware respond with. */
 const REJECTED = [401, 403, 429];
 
 /**
@@ -140,7 +142,7 @@ export function unreachable(url: string, error: unknown): TargetError {
   );
 }
 
-/** Every version of the service has `/metrics`, and checks the key there before the scope. */
+/** Detects the full service. Every version has `/metrics`, and checks the key there before it checks the scope. */
 async function isService(url: string, key: string): Promise<boolean> {
   const reply = await get(`${url}/metrics`, key);
   if (!reply.isOurs || reply.status === 404) return false;

@@ -1,7 +1,8 @@
 /**
  * @module
- * Where this code runs from: a checkout, or the installed npm package, which holds it as JavaScript. The commands are the
- * same in both; their names and the default folder for data are not.
+ * Resolves paths and command names for the place this code runs from: a checkout, or the installed npm package, where
+ * it is compiled to JavaScript. Both have the same commands, but under different names and with different default data
+ * folders.
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, delimiter, extname, join, resolve, sep } from "node:path";
@@ -17,10 +18,10 @@ export const ROOT = join(import.meta.dirname, "..", "..");
 /** The name of the data folder in a user's project. */
 export const OF_PACKAGE = ".edge-kv-patterns";
 
-/** The data folder without `--data`. That of the package is in the folder where the user typed the command. */
+/** The default for `--data`. For the package, it is inside the user's working directory. */
 export const DATA_DIR = IS_PACKAGE ? resolve(OF_PACKAGE) : join(ROOT, ".local");
 
-/** Where the lab writes its results without `--out`. */
+/** The default for the lab's `--out`. */
 export const RESULTS_DIR = IS_PACKAGE
   ? join(DATA_DIR, "results")
   : join(ROOT, "loadtest", "results");
@@ -28,10 +29,10 @@ export const RESULTS_DIR = IS_PACKAGE
 /** The installed dependencies. */
 export const MODULES_DIR = join(ROOT, "node_modules");
 
-/** For programs that a command has to build. In the package's cache, all versions of it share them. */
+/** The folder for binaries that commands build. In the package's cache, it is shared by all versions. */
 export const TOOLS_DIR = IS_PACKAGE ? join(ROOT, "..", "..", "bin") : join(DATA_DIR, "bin");
 
-/** Modules that a command starts as a process. No import leads to them, so the build of the package takes them from here. */
+/** Modules that commands start as child processes. Nothing imports them, so the package build reads this list. */
 export const PROGRAMS = [
   "local/start",
   "local/supervisor/redis-gateway",
@@ -48,7 +49,7 @@ export function programPath(program: Program): string {
   return join(ROOT, `${program}${CODE_EXTENSION}`);
 }
 
-/** The commands of the package, as a user of a checkout types them. */
+/** How each of the package's commands is run in a checkout. */
 const IN_CHECKOUT = {
   start: "npm start",
   // `npm run dev` runs the service itself.
@@ -70,16 +71,17 @@ const IN_CHECKOUT = {
   "make-secret": "npx node local/make-secret.ts",
 } as const;
 
-/** What the user types: `npm run lab`, or `npx edge-kv-patterns lab`. */
+/** Returns a command as the user would type it, such as `npm run lab` or `npx edge-kv-patterns lab`. */
 export function commandText(name: keyof typeof IN_CHECKOUT): string {
   return IS_PACKAGE ? `${npxText()} ${name}` : IN_CHECKOUT[name];
 }
 
 /**
- * How the user starts this package again. Who ran it from a tarball or from git must do so again: outside a project that
- * has it, npx would download whatever has its name.
+ * Returns the npx command that runs this package again. If it was run from a tarball or from git, the command names the
+ * same source. Otherwise, outside a project that depends on the package, npx would download whichever package has that
+ * name.
  *
- * @param path `PATH`, where npx puts the folder into which it has installed the package
+ * @param path the value of `PATH`, to which npx adds the folder where it installed the package
  */
 export function npxText(path: string = process.env["PATH"] ?? ""): string {
   const folder = path.split(delimiter).find((one) => one.includes(`${sep}_npx${sep}`));
@@ -88,14 +90,15 @@ export function npxText(path: string = process.env["PATH"] ?? ""): string {
   return `npx ${quoted(source.kind === "path" ? `file:${source.path}` : source.address)}`;
 }
 
-/** Where the user finds a page of the project. */
+/** Returns the path of a documentation page, relative to the user's project. */
 export function pagePath(path: string): string {
   return IS_PACKAGE ? `node_modules/edge-kv-patterns/${path}` : path;
 }
 
 /**
- * Creates a folder for data if there is none. git ignores what is in it, because it holds secrets; but in a folder that has
- * files already, git may be meant to see them. Not in the package's own, where `redis` and `postgres` may have been first.
+ * Creates a data folder if necessary, with a `.gitignore` because it holds secrets. A non-empty folder gets no
+ * `.gitignore`, as its files may be meant for git. The exception is the package's default folder, which `redis` or
+ * `postgres` may already have written to.
  */
 export function makeDataDir(dataDir: string): void {
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });

@@ -1,6 +1,7 @@
 /**
  * @module
- * Shows progress: one line that is updated on a terminal, otherwise a new line at once and then every five seconds.
+ * Shows progress. On a terminal, it updates a single line. Otherwise it prints a line immediately and then every five
+ * seconds.
  */
 
 const PLAIN_INTERVAL_MS = 5_000;
@@ -8,7 +9,7 @@ const WIDTH = 70;
 
 export interface Progress {
   show(text: string): void;
-  /** Prints a line that stays. */
+  /** Prints a permanent line. */
   note(text: string): void;
   /** Clears the line. */
   end(): void;

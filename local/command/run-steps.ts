@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs several commands one after the other. Each runs even if one before it failed, so that one run shows all errors.
+ * Runs several commands in sequence. A failure does not stop the later commands, so one run shows all errors.
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ export interface Part {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Prints at the end which parts failed. Resolves with the exit code. */
+/** Runs the steps, lists the ones that failed, and resolves with the exit code. */
 export async function runSteps(parts: readonly Part[]): Promise<0 | 1> {
   const failed: string[] = [];
   for (const part of parts) {

@@ -1,13 +1,16 @@
-/** @module Keeps the environment of the developer's shell from changing what runs on this machine. */
+/**
+ * @module
+ * Isolates local processes from the environment variables of the developer's shell.
+ */
 import http from "node:http";
 
 /**
- * Time zone and language of every process in the cloud. `C` is English, and texts are compared by their bytes: Redis does so
- * in Lua and in `SORT … ALPHA`.
+ * The time zone and locale of processes in the cloud. The `C` locale compares strings bytewise, which affects Redis's
+ * Lua and `SORT … ALPHA`.
  */
 export const CLOUD_MACHINE = { TZ: "UTC", LC_ALL: "C" } as const;
 
-/** Environment in which wrangler asks nothing, reports nothing and looks nothing up. */
+/** Disables Wrangler's prompts, telemetry and network lookups. */
 export const QUIET_WRANGLER = {
   WRANGLER_SEND_METRICS: "false",
   WRANGLER_SEND_ERROR_REPORTS: "false",
@@ -26,15 +29,16 @@ export const QUIET_WRANGLER = {
 const LOOPBACK = "127.0.0.1,localhost,[::1]";
 
 /**
- * Node sends requests through HTTP_PROXY if NODE_USE_ENV_PROXY is set. Requests to this machine never need a proxy, and
- * most proxies refuse them.
+ * Exempts loopback addresses from HTTP_PROXY, which Node uses if NODE_USE_ENV_PROXY is set. Local requests never need a
+ * proxy, and most proxies reject them.
  */
 export function askLoopbackDirectly(environment: NodeJS.ProcessEnv = process.env): void {
   const { HTTP_PROXY, http_proxy = HTTP_PROXY, NO_PROXY, no_proxy = NO_PROXY } = environment;
   if (!http_proxy || no_proxy === "*" || no_proxy?.startsWith(LOOPBACK)) return;
   const direct = no_proxy ? `${LOOPBACK},${no_proxy}` : LOOPBACK;
   Object.assign(environment, { NO_PROXY: direct, no_proxy: direct });
-  // `fetch` looks at the variables each time; the agent of `http.request` has read them when Node started.
+  // `fetch` reads the variables on every call, but the default agent of `http.request` read them at start-up and must
+  // be replaced.
   if (environment === process.env)
     http.globalAgent = new http.Agent({ keepAlive: true, timeout: 5_000 });
 }

@@ -1,4 +1,7 @@
-/** @module Stops a program once, however many signals arrive: a program under npm gets two for one Ctrl-C. */
+/**
+ * @module
+ * Stops a program exactly once, however many signals arrive. Under npm, one Ctrl-C delivers two signals.
+ */
 
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -17,14 +20,14 @@ export function onStopSignal(stop: () => void): () => void {
   return stopOnce;
 }
 
-/** Returns a signal that aborts when this process is asked to stop. */
+/** Returns an `AbortSignal` that aborts when this process receives a stop signal. */
 export function stopSignal(): AbortSignal {
   const stop = new AbortController();
   onStopSignal(() => stop.abort());
   return stop.signal;
 }
 
-/** The run was stopped from outside. */
+/** The run was interrupted by a stop signal. */
 export class RunStoppedError extends Error {
   override readonly name = "RunStoppedError";
 

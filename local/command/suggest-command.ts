@@ -1,18 +1,21 @@
 /** @module Rebuilds the user's command line with different option values, to print as a suggestion. */
 
 export interface TypedCommand {
-  /** `npm start`. */
+  /** The command without arguments, such as `npm start`. */
   readonly usage: string;
   readonly argv: readonly string[];
 }
 
-/** `npm start -- --port 1`, but `npx edge-kv-patterns start --port 1`: npm passes options on only after `--`. */
+/**
+ * Appends arguments to a command. npm forwards options only after `--`, so the result is `npm start -- --port 1`, but
+ * `npx edge-kv-patterns start --port 1`.
+ */
 export function withArguments(usage: string, args: string): string {
   const needsDashes = usage.startsWith("npm ") && !usage.includes(" -- ");
   return `${usage}${needsDashes ? " --" : ""} ${args}`;
 }
 
-/** Keeps all other arguments. `changes`: option without dashes -> value. */
+/** Sets the options in `changes`, keyed by name without dashes, and preserves all other arguments. */
 export function suggestCommand(
   { usage, argv }: TypedCommand,
   changes: Readonly<Record<string, string | number>>,
@@ -29,7 +32,7 @@ export function suggestCommand(
   return withArguments(usage, [...kept, ...changed, ...argv.slice(end)].map(quoted).join(" "));
 }
 
-/** As one word of a shell. */
+/** Quotes an argument for the shell, if necessary. */
 export function quoted(argument: string): string {
   if (/^[\w@%+=:,./-]+$/.test(argument)) return argument;
   return `'${argument.replaceAll("'", "'\\''")}'`;

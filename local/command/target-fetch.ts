@@ -1,6 +1,10 @@
-/** @module How the commands call a Worker that may be behind Cloudflare Access. It imports no package. */
+/**
+ * @module
+ * Sends the commands' requests to a Worker that may be behind Cloudflare Access. This module has no third-party
+ * imports.
+ */
 
-/** The variables that Wrangler reads too. */
+/** Wrangler reads the same variables. */
 export const ACCESS_VARIABLES = "CLOUDFLARE_ACCESS_CLIENT_ID and CLOUDFLARE_ACCESS_CLIENT_SECRET";
 
 /** The headers of the service token, or null unless both of its variables are set. */
@@ -10,7 +14,10 @@ export function accessHeaders(): Readonly<Record<string, string>> | null {
   return { "CF-Access-Client-Id": id.trim(), "CF-Access-Client-Secret": secret.trim() };
 }
 
-/** With a service token it follows no redirect, because `fetch` would pass the token on to another origin. */
+/**
+ * `fetch` with the service token, if one is set. Redirects are then not followed, because `fetch` would forward the
+ * token to another origin.
+ */
 export function targetFetch(url: string, init: RequestInit): Promise<Response> {
   const token = accessHeaders();
   if (token === null) return fetch(url, init);
@@ -18,7 +25,7 @@ export function targetFetch(url: string, init: RequestInit): Promise<Response> {
   return fetch(url, { ...init, headers, redirect: "manual" });
 }
 
-/** Whether Access has turned the request away. */
+/** Whether Cloudflare Access rejected the request. */
 export function isFromAccess({ headers }: Response): boolean {
   const location = headers.get("Location") ?? "";
   return headers.has("CF-Access-Domain") || location.includes("/cdn-cgi/access/");

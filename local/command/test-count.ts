@@ -1,10 +1,13 @@
-/** @module Counts passed and failed tests. Whatever kept a test from running counts as a failure. */
+/**
+ * @module
+ * Counts passed and failed tests. Any error that prevents a test from running counts as a failure.
+ */
 
-/** The part of vitest's JSON report that counts. */
+/** The fields of vitest's JSON report that are used here. */
 export interface VitestReport {
   readonly numPassedTests: number;
   readonly numFailedTests: number;
-  /** One a file. */
+  /** One entry per test file. */
   readonly testResults: readonly {
     readonly status: string;
     readonly assertionResults: readonly { readonly status: string }[];
@@ -16,7 +19,7 @@ export interface TestCount {
   readonly failed: number;
 }
 
-/** `report` is `null` when vitest wrote none; `exitCode` is that of vitest. */
+/** `report` is `null` if vitest did not write one. `exitCode` is vitest's exit code. */
 export function countTests(report: VitestReport | null, exitCode: number): TestCount {
   if (report === null) return { passed: 0, failed: 1 };
   const brokenFiles = report.testResults.filter(

@@ -1,16 +1,16 @@
 /**
  * @module
- * Reads a text file as people save it: UTF-8 or UTF-16, with or without a byte-order mark. The mark is not content.
+ * Reads text files in UTF-8 or UTF-16, and strips the byte-order mark.
  */
 import { isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 
-/** Throws with a sentence for users when there is no such file, or when it is not text. */
+/** Throws an error with a user-facing message if the file does not exist or is not text. */
 export function readTextFile(path: string): string {
   return decodeText(readBytes(path), path);
 }
 
-/** `name` stands for the bytes in the message of the error. */
+/** Decodes bytes as text. `name` identifies their source in error messages. */
 export function decodeText(bytes: Uint8Array, name: string): string {
   const encoding = encodingOf(bytes);
   if (encoding === "utf-8" && !isUtf8(bytes)) {
@@ -23,7 +23,7 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   throw new Error(`${name} contains NUL bytes, so it may be UTF-16. Save it as UTF-8.`);
 }
 
-/** By its mark. PowerShell writes UTF-16 with one. */
+/** Detects the encoding from the byte-order mark. PowerShell writes UTF-16 with such a mark. */
 export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
@@ -42,7 +42,7 @@ function readBytes(path: string): Uint8Array {
   }
 }
 
-/** Says to users why a file could not be read. `error` is that of Node. */
+/** Converts a Node file system error into an error with a user-facing message. */
 export function unreadable(path: string, error: unknown): Error {
   const { code = "" } = error as NodeJS.ErrnoException;
   if (code === "ENOENT") return new Error(`The file ${path} does not exist. Check the path.`);

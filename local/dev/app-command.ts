@@ -12,7 +12,7 @@ export interface AppCommand {
 }
 
 /**
- * The whole command line, with the program.
+ * Returns the whole command line, including the program.
  *
  * @param typed the arguments after `--`: a command, options for the default command, or nothing
  */
@@ -25,9 +25,10 @@ export function commandWords(typed: readonly string[]): readonly string[] {
 }
 
 /**
- * Wrangler runs on this process's Node, which is new enough for it even if the user's is not.
+ * Builds the command to spawn. Wrangler runs on this process's Node binary, which is recent enough even if the user's
+ * default Node is not.
  *
- * @throws Error with a message for the user
+ * @throws Error with a user-facing message
  */
 export function appCommand(words: readonly string[], port: number | null): AppCommand {
   const [program = "", ...args] = words;
@@ -53,7 +54,10 @@ function wranglerScript(): string {
   }
 }
 
-/** Wrangler's "Ready on", the "Local:" of Vite, Next.js and Astro, and the usual wording of other servers. */
+/**
+ * Patterns for a server's start-up line: Wrangler's "Ready on", the "Local:" of Vite, Next.js and Astro, and the usual
+ * wording of other servers.
+ */
 const ANNOUNCEMENTS = [
   /\b(?:Ready on|Local:?)\s+(https?:\/\/[^\s/]+)/,
   /\b(?:ready|listening|running|serving|started)\b.*?(https?:\/\/(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1?\]):\d+)/i,

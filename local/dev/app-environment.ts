@@ -24,20 +24,23 @@ const REDIS_URL = "UPSTASH_REDIS_REST_URL";
 export interface EnvironmentOptions extends StoresOptions {
   readonly project: Project;
   readonly file: VariablesFile;
-  /** `--single-database` */
+  /** Set by `--single-database`. */
   readonly isSingleDatabase: boolean;
 }
 
 export interface AppEnvironment {
   /** The API key that has every scope. */
   readonly key: string;
-  /** What was added to the user's variables. */
+  /** The variables that were added to the user's own. */
   readonly variables: Variables;
   /** Removes the variables and stops the stores. */
   close(): Promise<void>;
 }
 
-/** Uses the stores of a stack that is already running on the data folder. Rejects with a message for the user. */
+/**
+ * Starts the stores, or reuses those of a stack that is already running on the data folder, and writes the app's
+ * variables. Rejects with a user-facing message.
+ */
 export async function openEnvironment(options: EnvironmentOptions): Promise<AppEnvironment> {
   const { dataDir, project, file, say } = options;
   const instance = await appInstance({ dataDir, projectDir: project.dir });
@@ -76,13 +79,13 @@ export async function openEnvironment(options: EnvironmentOptions): Promise<AppE
   return { key: source.key, variables, close };
 }
 
-/** What the app needs and the user does not provide, in the layout that its existing data has. */
+/** Selects the stores that the app needs and the user has not configured, matching the layout of any existing data. */
 function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   const { dataDir, project, file, say } = options;
   const needed = new Set(options.stores);
   const hasRedisData = (id: string) => existsSync(join(dataDir, "redis", id));
   if (needed.has("redis-nodes")) needed.add("redis");
-  // Locks and limits would use that Redis, whose token only the deployment has.
+  // Locks and rate limits would otherwise use the configured Redis, whose token only the deployment has.
   if (variable(project, REDIS_URL)) needed.add("redis");
   // `start` always provided Redis, so the rate limiter stored its policies there.
   if (isLegacy && hasRedisData("main") && !variable(project, "RATE_LIMIT_STORE"))
@@ -101,7 +104,10 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
   });
 }
 
-/** By default the rate limiter moves to Redis as soon as there is one, which would hide its policies and counts. */
+/**
+ * Pins the rate limiter to Durable Objects if it has local data there. By default it switches to Redis as soon as one
+ * is configured, which would hide its policies and counters.
+ */
 function limiterSetting({ project, file, say }: EnvironmentOptions): Variables {
   const isChosen = "RATE_LIMIT_STORE" in file.own || variable(project, "RATE_LIMIT_STORE");
   if (isChosen || !hasObjectsOf(project.dir, "LimitCounter")) return {};
@@ -113,7 +119,7 @@ function limiterSetting({ project, file, say }: EnvironmentOptions): Variables {
 
 interface StoreSource {
   readonly key: string;
-  /** Those of all stores, without `INSTANCE`. */
+  /** The variables of all stores, without `INSTANCE`. */
   readonly variables: Variables;
   stop(): Promise<void>;
 }
@@ -128,7 +134,8 @@ function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOpt
   const parsed = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
   const ofStack = Object.fromEntries(parsed.map(([name, value = ""]) => [name, value]));
   const { INSTANCE: _, ...variables } = ofStack;
-  // With `--dev-vars` the stack has lines in the same file. Ours replace them, so they are put back afterwards.
+  // A stack started with `--dev-vars` has its own lines in the same file. `dev` replaces those lines, and restores them
+  // when it stops.
   const { token } = running.redis.main;
   const hasStackLines =
     existsSync(file.path) &&

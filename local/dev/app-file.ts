@@ -1,7 +1,8 @@
 /**
  * @module
- * `<data>/app.json`: the app that `dev` is running, for the commands that work on its data. It has mode 0600, and
- * describes the app from the moment its URL is known until `dev` stops. After that it only shows that the folder belongs to an app.
+ * `<data>/app.json` describes the app that `dev` is running, for the commands that operate on its data. The file has
+ * mode 0600. It is valid from the moment the app's URL is known until `dev` stops, and afterwards only marks the folder
+ * as belonging to an app.
  */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +13,7 @@ import {
 } from "../supervisor/processes/process-identity.ts";
 
 export interface RunningApp {
-  /** The URL of its tooling mount, or of the place where the mount would be. */
+  /** The URL of the app's tooling mount, or the expected URL if it has no mount. */
   readonly url: string;
   readonly key: string;
 }
@@ -21,7 +22,7 @@ type Content = (RunningApp & ProcessIdentity) | { readonly pid: null };
 
 const pathIn = (dataDir: string) => join(dataDir, "app.json");
 
-/** Null if `dev` is not running on this folder, even if a killed one has left the file behind. */
+/** Returns null if `dev` is not running on this folder, even if a killed process left the file behind. */
 export function readApp(dataDir: string): RunningApp | null {
   try {
     const app = JSON.parse(readFileSync(pathIn(dataDir), "utf8")) as Content;
@@ -41,7 +42,7 @@ export function writeApp(dataDir: string, app: RunningApp): void {
 }
 
 export function clearApp(dataDir: string): void {
-  // The user may have deleted the folder to start empty.
+  // The user may have deleted the folder to reset the data.
   if (existsSync(dataDir)) write(dataDir, { pid: null });
 }
 

@@ -14,7 +14,7 @@ import { PATTERNS } from "../../shared/patterns.ts";
 export const LEGACY_INSTANCE = "dev";
 
 interface Folders {
-  /** Must exist. */
+  /** The data folder, which must exist. */
   readonly dataDir: string;
   readonly projectDir: string;
 }
@@ -39,7 +39,10 @@ export function hasObjectsOf(projectDir: string, className: string): boolean {
 
 const objectsDir = (projectDir: string) => join(projectDir, ".wrangler", "state", "v3", "do");
 
-/** The objects with fixed names: coordinators and the list of stores, the list of lock spaces, and rate limit policies. */
+/**
+ * The Durable Objects with fixed names: coordinators and the list of stores, the list of lock spaces, and rate limit
+ * policies.
+ */
 const LEGACY_OBJECTS = ["", "/main", "/main/policies"].map((rest) => LEGACY_INSTANCE + rest);
 
 function hasLegacyObjects(projectDir: string): boolean {
@@ -52,7 +55,7 @@ function hasLegacyObjects(projectDir: string): boolean {
   );
 }
 
-/** `idFromName` as workerd computes it. Stored data depends on that, so it cannot change. */
+/** Computes `idFromName` as workerd does. workerd cannot change the algorithm, because stored data depends on it. */
 function objectId({ namespace, name }: Readonly<Record<"namespace" | "name", string>>): string {
   const key = createHash("sha256").update(namespace).digest();
   const mac = (data: string | Buffer) =>
@@ -60,13 +63,13 @@ function objectId({ namespace, name }: Readonly<Record<"namespace" | "name", str
   return Buffer.concat([mac(name), mac(mac(name))]).toString("hex");
 }
 
-/** Only the start of a key: snapshots compress the rest. */
+/** Matches only the start of a key, because snapshots compress the rest. */
 const LEGACY_KEY = new RegExp(
   `(?<![A-Za-z_])${LEGACY_INSTANCE}:(?:${PATTERNS.map(({ id }) => id.slice(0, 4)).join("|")})`,
 );
 const OVERLAP_CHARS = 16;
 
-/** Searches the files of Redis, because the result is needed before any store starts. */
+/** Searches Redis's data files directly, because the result is needed before any store starts. */
 async function hasLegacyKeys(dataDir: string): Promise<boolean> {
   const redisDir = join(dataDir, "redis");
   const files = existsSync(redisDir)

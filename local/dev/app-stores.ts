@@ -1,6 +1,7 @@
 /**
  * @module
- * The stores of `dev`: the processes of `start`, on the same data, but only those that the app needs and without the service.
+ * Starts the stores for `dev`. These are the same processes and data as for `start`, but without the service, and
+ * limited to the stores that the app needs.
  */
 import { once } from "node:events";
 import { LOCALHOST } from "../../shared/config/origins.ts";
@@ -26,13 +27,13 @@ import { StackProcesses } from "../supervisor/stack-processes.ts";
 import { portUses } from "../supervisor/topology.ts";
 import { databaseUrl, type StackConfig, sqlUrl } from "../supervisor/worker/worker-bindings.ts";
 
-/** The same as for `start`, so that addresses copied from there keep working. */
+/** The same ports as for `start`, so that URLs copied from its output keep working. */
 const DEFAULT_BASES: PortBases = { port: 8787, redisPort: 7400 };
 
 export interface StoresOptions {
   readonly dataDir: string;
   readonly stores: readonly Store[];
-  /** Null: the default ports, or any free ones if those are in use. */
+  /** The first store port. Null selects the default ports, or any free ports if those are in use. */
   readonly redisPort: number | null;
   readonly typed: TypedCommand;
   readonly stopped: AbortSignal;
@@ -44,7 +45,7 @@ export interface StartedStores {
   stop(): Promise<void>;
 }
 
-/** Rejects with a message for the user, and then leaves nothing running. */
+/** On failure, stops everything that it started and rejects with a user-facing message. */
 export async function startStores(options: StoresOptions): Promise<StartedStores> {
   const { dataDir, stores, stopped, say } = options;
   const shape = {
@@ -98,7 +99,7 @@ async function chooseBases({ stores, redisPort, typed }: StoresOptions): Promise
 async function startProcesses(plan: StackPlan, options: StoresOptions): Promise<StackProcesses> {
   const { dataDir, stores, stopped, say } = options;
   const { stackConfig } = plan;
-  // Its packages are installed only for apps that need them.
+  // Imported lazily, because the Postgres packages are installed only for apps that need them.
   const postgres = stores.includes("postgres")
     ? (await import("../supervisor/postgres-plans.ts")).postgresPlans({ stackConfig, dataDir })
     : null;

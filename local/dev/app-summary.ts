@@ -9,7 +9,7 @@ export interface Summary {
   readonly consoleLink: string;
   /** Why the console cannot reach the app's data, or null. */
   readonly mountProblem: string | null;
-  /** What `dev` added to `variablesPath`. */
+  /** The variables that `dev` added to `variablesPath`. */
   readonly variables: Variables;
   readonly variablesPath: string;
   readonly dataDir: string;

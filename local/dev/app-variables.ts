@@ -1,7 +1,7 @@
 /**
  * @module
- * Decides which variables `dev` gives the Worker, and through which file. A file is the one way that reaches the Worker under
- * Wrangler, the Vite plugin and `getPlatformProxy` alike. No value of the user's is replaced or hidden.
+ * Decides which variables `dev` gives the Worker, and through which file. Only a file works equally under Wrangler, the
+ * Vite plugin and `getPlatformProxy`. The user's own values are never replaced or hidden.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
@@ -18,13 +18,18 @@ import { userVariables } from "../supervisor/worker/dev-vars.ts";
 export type Variables = Readonly<Record<string, string>>;
 
 export interface VariablesFile {
-  /** The file that gets our lines while `dev` runs. */
+  /** The file to which `dev` adds its lines while it runs. */
   readonly path: string;
-  /** What the app would get without `dev`, from files, options and the shell. Blank values count as not set. */
+  /**
+   * The variables that the app would get without `dev`, from files, options and the shell. Blank values count as unset.
+   */
   readonly own: Variables;
 }
 
-/** Follows Wrangler's rules. In particular, creating a `.dev.vars` would make it ignore `.env` files and the shell. */
+/**
+ * Chooses the variables file by Wrangler's rules. In particular, creating a `.dev.vars` would make Wrangler ignore
+ * `.env` files and the shell.
+ */
 export function variablesFile({ project, host, args, env }: Invocation): VariablesFile {
   const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
   const shell = shellVariables(project, env);
@@ -35,7 +40,7 @@ export function variablesFile({ project, host, args, env }: Invocation): Variabl
       ...read.map(userVariables),
       withoutBlanks((host === null ? env : ofShell) ?? {}),
     );
-    // A blank line in a later file would override ours.
+    // A blank value in a later file would override the value that `dev` adds.
     const hasBlank = (one: string) =>
       Object.values(userVariables(one)).some((value) => !asText(value));
     const later = read.slice(read.indexOf(path)).findLast(hasBlank);
@@ -60,14 +65,20 @@ export function variablesFile({ project, host, args, env }: Invocation): Variabl
     : using(join(project.dir, ".dev.vars"), [], null);
 }
 
-/** What Wrangler takes from the shell when there is no `.dev.vars`. Null if it ignores the shell. */
+/**
+ * Returns the variables that Wrangler takes from the shell when there is no `.dev.vars`, or null if it ignores the
+ * shell.
+ */
 function shellVariables(project: Project, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv | null {
   const declared = declaredNames(project);
   if (declared !== null) return Object.fromEntries(declared.map((name) => [name, env[name]]));
   return env["CLOUDFLARE_INCLUDE_PROCESS_ENV"] === "true" ? env : null;
 }
 
-/** With `secrets` in its configuration, Wrangler drops every variable that the configuration does not name. Null without. */
+/**
+ * Returns the variable names that the configuration declares, or null if it has no `secrets` section. With that
+ * section, Wrangler drops all undeclared variables.
+ */
 function declaredNames(project: Project): string[] | null {
   if (!isTable(setting(project, "secrets"))) return null;
   const required = asList(setting(project, "secrets", "required")).map(String);
@@ -83,9 +94,10 @@ function withoutBlanks(variables: NodeJS.Dict<string>): Variables {
 }
 
 /**
- * The environment of the app's command. What the shell sets stays, except for a stale copy of a local store's address.
+ * Builds the environment of the app's command. Shell variables take precedence, except for a stale copy of a local
+ * store's address.
  *
- * @param added the variables of `dev`
+ * @param added the variables that `dev` provides
  */
 export function commandEnvironment(
   { host, env }: Invocation,
@@ -96,7 +108,8 @@ export function commandEnvironment(
   const refreshed = Object.entries(added).filter(
     ([name]) => name in own && env[name] === own[name],
   );
-  // Another program reads no `.dev.vars` itself. Frameworks load `.env` files on their own, and expand their values.
+  // Programs other than Wrangler do not read `.dev.vars`. Frameworks do load `.env` files themselves, and expand their
+  // values.
   const isRead = host === "wrangler" || !basename(path).startsWith(".dev.vars");
   const devVars = isRead ? {} : parseEnv(readFileSync(path, "utf8"));
   return { ...process.env, ...added, ...devVars, ...shell, ...Object.fromEntries(refreshed) };
@@ -124,20 +137,22 @@ export function isExternal(store: Store, own: Variables, localSecrets: readonly 
 interface App {
   readonly project: Project;
   readonly own: Variables;
-  /** Those that run locally. */
+  /** The stores that run locally. */
   readonly stores: readonly Store[];
 }
 
 /**
- * Picks from the variables of a stack. A list that the user has set, such as `API_KEYS`, is continued in `API_KEYS_2`. The local
- * stores take precedence over the `vars` of the Wrangler configuration, which name the databases of a deployment.
+ * Selects which of a stack's variables the app gets. If the user has set a list such as `API_KEYS`, the stack's entries
+ * go into `API_KEYS_2`. The local stores take precedence over the `vars` of the Wrangler configuration, which refer to
+ * a deployment's databases.
  */
 export function appVariables(ofStack: Variables, { project, own, stores }: App): Variables {
   const isSet = (name: string) => name in own || variable(project, name) !== undefined;
   const entries = Object.entries(ofStack).flatMap(([name, value]): [string, string][] => {
     const store = Object.entries(STORE_VARIABLES).find(([, names]) => names.includes(name))?.[0];
     if (store !== undefined) return stores.some((one) => one === store) ? [[name, value]] : [];
-    // It is only there to keep earlier data reachable, which was stored regardless of the configuration.
+    // `INSTANCE` overrides the configuration, because it only serves to keep earlier data reachable, and that data was
+    // stored regardless of the configuration.
     if (name === "INSTANCE") return name in own ? [] : [[name, value]];
     if (!isSet(name)) return [[name, value]];
     const next = SPLITTABLE_LISTS.includes(name)
@@ -161,7 +176,7 @@ function keysNotIn(own: Variables, apiKeys: string): string | null {
   return keys.length === 0 ? null : JSON.stringify(keys);
 }
 
-/** Tells the user which of the variables the Worker will not get. */
+/** Returns a notice that lists the variables that Wrangler will drop, or null if there are none. */
 export function undeclaredNotice(project: Project, variables: Variables): string | null {
   const declared = declaredNames(project);
   const names = Object.keys(variables).filter((name) => declared?.includes(name) === false);

@@ -6,13 +6,13 @@ import type { RunningApp } from "./app-file.ts";
 
 /** Some servers announce their URL before they listen, or compile on the first request. */
 const RETRY_FOR_MS = 15_000;
-/** The pause doubles, because an app that fails every request also logs every one. */
+/** The pause doubles after each attempt, because a failing app logs an error for every request. */
 const FIRST_PAUSE_MS = 250;
 const PAUSE_MAX_MS = 2000;
 
 export interface MountSearch {
   readonly origin: string;
-  /** Most likely first. */
+  /** The candidate paths, most likely first. */
   readonly paths: readonly string[];
   readonly key: string;
   /** The file that `dev` has added the key to. */
@@ -21,7 +21,7 @@ export interface MountSearch {
 }
 
 export interface FoundMount {
-  /** Without a mount, it has the most likely URL: the user can add one while `dev` runs. */
+  /** If no mount was found, this has the most likely URL, because the user can add a mount while `dev` runs. */
   readonly app: RunningApp;
   /** A message for the user, or null if the mount works. */
   readonly problem: string | null;

@@ -132,7 +132,7 @@ async function dev(): Promise<number> {
     if (command.isWrangler) await expectFreePort(command, project);
     const sources = projectSources(project);
     const requested = STORES.filter((store) => options.with?.split(",").includes(store));
-    // A file that a killed run has left behind would hide the user's .env files and shell.
+    // A file left behind by a killed run would hide the user's .env files and shell variables.
     if (readStack(dataDir) === null) removeDevVars(join(project.dir, ".dev.vars"), null);
     const file = variablesFile(invocation);
     const environment = await openEnvironment({
@@ -160,7 +160,7 @@ async function dev(): Promise<number> {
   }
 }
 
-/** Without a fixed port, Wrangler picks a free one itself. */
+/** Throws if the configured port is in use. Without a fixed port, Wrangler picks a free one itself. */
 async function expectFreePort({ args }: AppCommand, project: Project): Promise<void> {
   const port = Number(optionOf(args, "--port") ?? setting(project, "dev", "port") ?? 0);
   if (!port || !(await isTaken(port))) return;
@@ -176,9 +176,9 @@ async function expectFreePort({ args }: AppCommand, project: Project): Promise<v
 
 interface AppRun {
   readonly environment: AppEnvironment;
-  /** Of the command. */
+  /** The command's environment. */
   readonly env: NodeJS.ProcessEnv;
-  /** Where the tooling mount may be. */
+  /** Candidate paths of the tooling mount. */
   readonly paths: readonly string[];
   readonly variablesPath: string;
 }
@@ -227,7 +227,7 @@ async function runApp(
   const exitCode = await runCommand({
     ...command,
     env: {
-      // Its output passes through this process, so it does not see the terminal.
+      // The command's output is piped through this process, so it cannot detect the terminal's color support.
       ...(process.stdout.isTTY && process.stdout.hasColors() ? { FORCE_COLOR: "1" } : {}),
       ...env,
       // As in a package script, so that the project's own `vite` or `cf` is found.

@@ -1,7 +1,8 @@
 /**
  * @module
- * `npm run dev` in a checkout: the service in `wrangler dev`, which reloads it after every change. It uses the stores of the stack
- * that runs on the data folder; if none runs, it starts the stores and stops them with itself.
+ * `npm run dev` in a checkout: runs the service in `wrangler dev`, which reloads it after every change. It uses the
+ * stores of the stack that is running on the data folder. If there is none, it starts the stores and stops them on
+ * exit.
  */
 import { resolve } from "node:path";
 import { parseOrigins } from "../../shared/config/origins.ts";

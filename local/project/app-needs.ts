@@ -14,7 +14,10 @@ export type Store = (typeof STORES)[number];
 
 const call = (names: string) => new RegExp(String.raw`\.(?:${names})\s*[(<]`);
 
-/** A bare `.items` is too common, so a property counts only on the library, or before one of its methods. */
+/**
+ * Matches the use of a property. A bare `.items` is too common, so it counts only on the library object or when
+ * followed by one of its methods.
+ */
 const property = (name: string) =>
   new RegExp(
     [
@@ -24,11 +27,11 @@ const property = (name: string) =>
     ].join("|"),
   );
 
-/** Other libraries have methods with these names too. */
+/** Matches a call only on the library object, because other libraries have methods with these names too. */
 const ownCall = (name: string) =>
   new RegExp(String.raw`\b(?:kv|patterns\([^\n]*?\))\s*\.${name}\s*[(<]`);
 
-/** How code that has all ten patterns uses each of them. */
+/** Detects the use of each pattern in code that imports all ten through `patterns`. */
 const USES: Readonly<Record<PatternId, RegExp>> = {
   "bloom-sstable": ownCall("store"),
   "cache-aside": new RegExp(`${call("cached|forget").source}|${property("items").source}`),
@@ -59,7 +62,7 @@ export const OBJECTS: Readonly<Partial<Record<PatternId, string>>> = {
   "sharding-replica": "ShardDirectory",
 };
 
-/** The patterns that run in Redis or in Durable Objects, and the variable that decides. */
+/** The patterns that can run in either Redis or Durable Objects, and the variable that selects the store. */
 export const STORE_SETTINGS = {
   "rate-limiting": "RATE_LIMIT_STORE",
   "distributed-lock": "LOCK_STORE",
@@ -67,20 +70,22 @@ export const STORE_SETTINGS = {
 
 const IMPORT =
   /\b(?:import|export)\s+([^;"']*?)\s*from\s*["']edge-kv-patterns(?:\/([\w-]+))?["']|\b(?:import|require)\(\s*["']edge-kv-patterns(?:\/([\w-]+))?["']/g;
-/** Types, and the adapter for better-auth, which uses whatever store it is given. */
+/** Imports that need no store: types, and the better-auth adapter, which uses whichever store it is given. */
 const NEEDS_NOTHING =
   /^type\s[\s\S]*|\btype\s+\w+(?:\s+as\s+\w+)?|\bsecondaryStorage\b(?:\s+as\s+\w+)?/g;
 
-/** What an app uses of the package. */
+/** The parts of the package that an app uses. */
 export interface Usage {
   readonly patterns: readonly PatternId[];
-  /** The Durable Object classes that it exports under their own names. */
+  /** The Durable Object classes that the app exports under their original names. */
   readonly exportedObjects: readonly string[];
-  /** Whether it uses Redis whatever its settings are. Rate limits and locks depend on those. */
+  /**
+   * Whether the app needs Redis regardless of its settings. Rate limits and locks need it only with certain settings.
+   */
   readonly needsRedis: boolean;
-  /** Whether it calls Redis without this package. */
+  /** Whether the app calls Redis directly, without this package. */
   readonly callsRedis: boolean;
-  /** Whether it uses `kv.items`, which needs Postgres. */
+  /** Whether the app uses `kv.items`, which needs Postgres. */
   readonly hasItems: boolean;
   readonly hasMount: boolean;
 }
@@ -123,7 +128,7 @@ export function needsRedis(id: PatternId): boolean {
   return !["rate-limiting", "distributed-lock", "bloom-sstable"].includes(id);
 }
 
-/** Whether the Worker cannot work without the secrets of a Redis. */
+/** Whether the Worker needs Redis credentials, given its settings. */
 function requiresRedis(usage: Usage, project: Project): boolean {
   return (
     usage.needsRedis ||
@@ -143,7 +148,7 @@ export function requiredSecrets(usage: Usage, project: Project): string[] {
   ];
 }
 
-/** Includes the stores that the app calls without this package. */
+/** Returns the stores that the app needs, including those that it calls without this package. */
 export function neededStores(sources: readonly string[], project: Project): Store[] {
   const mentions = (pattern: RegExp) => sources.some((text) => pattern.test(text));
   const usage = usageOf(sources);
@@ -171,7 +176,10 @@ const MOUNT = new RegExp(
 /** The name of the Hono app that has the mount. */
 const OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
 
-/** Where the mount may be, most likely first. A `basePath` may belong to another app, so each path is also tried without it. */
+/**
+ * Returns the candidate paths of the tooling mount, most likely first. A `basePath` may belong to another app, so each
+ * path is also tried without it.
+ */
 export function mountPaths(sources: readonly string[]): string[] {
   const pathsOf = (call: string) =>
     sources.flatMap((text) => [...text.matchAll(new RegExp(call, "g"))].map(([, path]) => path));
@@ -189,7 +197,7 @@ export function mountPaths(sources: readonly string[]): string[] {
   return [...new Set([...named, TOOLING_PATH])];
 }
 
-/** Those of the patterns that can run in either store. */
+/** Filters `ids` to the patterns that can run in either Redis or Durable Objects. */
 export function movablePatterns(ids: readonly PatternId[]): (keyof typeof STORE_SETTINGS)[] {
   return (["rate-limiting", "distributed-lock"] as const).filter((id) => ids.includes(id));
 }

@@ -1,9 +1,13 @@
-/** @module Translates between Wrangler's settings and a `cloudflare.config.ts`, which is a program and is never run or edited. */
+/**
+ * @module
+ * Translates between Wrangler's settings and a `cloudflare.config.ts`. That file is code, and is never run or edited
+ * here.
+ */
 import type { ConfigEdit } from "./config-edit.ts";
 import { valueAt } from "./config-file.ts";
 import { withoutComments } from "./sources.ts";
 
-/** Finds only the settings that are written as literals. A computed variable has its own name as its value. */
+/** Extracts the settings that are written as literals. A computed variable gets its own name as a placeholder value. */
 export function searchCfConfig(text: string): unknown {
   const code = withoutComments(text);
   const literal = (name: string) =>
@@ -31,7 +35,7 @@ export function searchCfConfig(text: string): unknown {
   };
 }
 
-/** The lines that make these edits, under the names of the places where they go. */
+/** Formats edits as lines for the user to paste, grouped by the section that they belong in. */
 export function cfLines(edits: readonly ConfigEdit[], config: unknown): string[] {
   const places = new Map<string, string[]>();
   for (const edit of edits) {

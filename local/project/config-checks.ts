@@ -1,7 +1,7 @@
 /**
  * @module
- * What a Worker's configuration needs for the patterns that it uses. `init` makes the fixes, and `doctor` prints them. Each
- * check looks at the project's selected environment.
+ * Checks a Worker's configuration against the patterns that it uses. `init` applies the fixes, and `doctor` prints
+ * them. Each check examines the project's selected environment.
  */
 import { STORE_SETTINGS } from "./app-needs.ts";
 import type { ConfigEdit } from "./config-edit.ts";
@@ -21,12 +21,15 @@ import {
 export interface Needs {
   /** The Durable Object classes to declare. */
   readonly objects: readonly string[];
-  /** The patterns that could run in either store, and whether they are in Redis as long as no variable decides. */
+  /**
+   * The patterns that can run in either Redis or Durable Objects, and whether each would use Redis if its store
+   * variable is unset.
+   */
   readonly movable: readonly {
     readonly id: keyof typeof STORE_SETTINGS;
     readonly isInRedis: boolean;
   }[];
-  /** Whether it has data in Redis or Postgres, which other Workers can reach too. */
+  /** Whether the Worker has data in Redis or Postgres, which other Workers can reach too. */
   readonly sharesStores: boolean;
   /** Paths whose requests must reach the Worker, as rules for `run_worker_first`. */
   readonly paths: readonly string[];
@@ -37,17 +40,17 @@ export interface Gap {
   /** True if calls fail or data is lost without the fix. */
   readonly isError: boolean;
   readonly problem: string;
-  /** The fix: edits to the configuration, or else an instruction. */
+  /** Edits to the configuration, or an instruction if the fix cannot be automated. */
   readonly fix: readonly ConfigEdit[] | string;
 }
 
 type Check = (project: Project, needs: Needs) => Gap | null;
 
-/** Durable Objects have had RPC since then. */
+/** The first compatibility date with Durable Object RPC. */
 const DATE_MIN = "2024-04-03";
-/** Before it, a Worker does not find a Durable Object without a binding. */
+/** The first compatibility date at which a Worker can reach its Durable Objects without bindings. */
 const DATE_WITHOUT_BINDINGS = "2025-11-17";
-/** The first versions of Wrangler that know these settings. */
+/** The first versions of Wrangler that support these settings. */
 const WRANGLER_SINCE = { exports: "4.107", updateStrategy: "4.141" } as const;
 
 const dateOf = (project: Project) => asText(setting(project, "compatibility_date"));
@@ -77,7 +80,7 @@ const declarations: Check = (project, { objects }) => {
     };
   if (missing.length === 0) return null;
   const migrations = asList(setting(project, "migrations"));
-  // Wrangler rejects `exports` beside `migrations`.
+  // Wrangler does not allow both `exports` and `migrations`.
   const usesMigrations =
     migrations.length > 0 ||
     (!usesCf(project) && hasWranglerBefore(project, WRANGLER_SINCE.exports));
@@ -96,7 +99,7 @@ const declarations: Check = (project, { objects }) => {
   };
 };
 
-/** False if the binding leads to a renamed class, or into another Worker. */
+/** Returns false if the binding points to a renamed class or to another Worker. */
 function isOwnBinding(project: Project, className: string): boolean {
   const binding = bindingOf(project, className);
   return valueAt(binding, "class_name") === className && !valueAt(binding, "script_name");
@@ -232,7 +235,7 @@ const logs: Check = (project) => {
   const problem = "Workers Logs are off, so errors leave no trace.";
   if (isEnabled === false) return { isError: false, problem, fix: "Enable logs in observability." };
   const path = settingPath(project, "observability");
-  // An entry for every invocation costs more than most calls do.
+  // Logging every invocation would cost more than most calls do.
   const fix = [
     { path: [...path, "enabled"], value: true },
     { path: [...path, "logs", "invocation_logs"], value: false },
@@ -253,7 +256,7 @@ const declaredSecrets: Check = (project, { secrets }) => {
   };
 };
 
-/** By subject. A later check sees the fixes of the earlier ones when `init` runs them. */
+/** The checks, by subject. When `init` runs them, each check sees the fixes of the earlier ones. */
 export const CONFIG_CHECKS: Readonly<Record<string, Check>> = {
   "compatibility date": compatibilityDate,
   "Durable Objects": declarations,

@@ -38,26 +38,26 @@ export function editConfig(file: TextFile, edits: readonly ConfigEdit[]): string
   }
 }
 
-/** The same edit, on the parsed file. */
+/** Applies an edit to the parsed value instead of the text. */
 export function withEdit(root: unknown, { path: [key, ...rest], ...edit }: ConfigEdit): unknown {
   if (key === undefined) return edit.isItem ? [...asList(root), edit.value] : edit.value;
   return { ...Object(root), [key]: withEdit(valueAt(root, key), { ...edit, path: rest }) };
 }
 
-/** Inserted lines end in `\n`. This gives them `\r\n` if all lines of the original have it. */
+/** Converts the inserted `\n` line endings to `\r\n` if the original uses `\r\n` throughout. */
 export function matchLineEndings(original: string, edited: string): string {
   const isCrlf = original.includes("\r\n") && !/(?<!\r)\n/.test(original);
   return isCrlf ? edited.replace(/(?<!\r)\n/g, "\r\n") : edited;
 }
 
-/** The changed lines, marked with `+` and `-`, and one line around them. */
+/** Returns the changed lines, marked with `+` and `-`, with one line of context. */
 export function diffLines({ before, after }: Record<"before" | "after", string>): string[] {
   const lines = (text: string) => `${text.replaceAll("\r\n", "\n").trimEnd()}\n`;
   const patch = structuredPatch("", "", lines(before), lines(after), "", "", { context: 1 });
   return patch.hunks.flatMap((hunk) => [`@@ line ${hunk.oldStart}`, ...hunk.lines]);
 }
 
-/** For an edit that cannot be shown as a diff. */
+/** Describes an edit in words, for when it cannot be shown as a diff. */
 export function describeEdit({ path, value, isItem }: ConfigEdit): string {
   const [key, json] = [path.join("."), JSON.stringify(value)];
   return isItem ? `add ${json} to the list ${key}` : `set ${key} to ${json}`;
@@ -79,15 +79,15 @@ const indentUnit = (text: string) => /^[ \t]+(?=["\w{])/m.exec(text)?.[0] ?? "  
 const REST_OF_LINE = /^(?:[ \t,]|\/\*.*?\*\/|(?:\/\/|#).*)*/;
 
 interface Brackets {
-  /** Includes the brackets. */
+  /** The range of the array or object, including its brackets. */
   readonly range: Range;
   readonly last: Range | undefined;
 }
 
 /**
- * Adds an item to an array or object in any of the formats, on its own line if the last item has one.
+ * Appends an item to a TOML or JSON array or object. The item gets its own line if the previous item has one.
  *
- * @param render gets the indentation of that line, or null for an item that shares its line
+ * @param render receives the indentation of that line, or null if the item shares a line
  */
 function appendItem(
   text: string,
@@ -131,7 +131,7 @@ function editJson(text: string, edit: ConfigEdit): string {
   );
 }
 
-/** Objects get a line for each key, and arrays a line for each object in them. */
+/** Formats JSON with one line per key of an object, and one line per item of an array that contains objects. */
 function jsonBlock(value: unknown, at: { indent: string | null; unit: string }): string {
   const inner = `${at.indent}${at.unit}`;
   const block = ([open, close]: string, lines: readonly string[]) =>
@@ -170,7 +170,7 @@ const dotted = (path: readonly string[]) =>
 const keysOf = ({ key }: AST.TOMLKeyValue) =>
   key.keys.map((one) => (one.type === "TOMLBare" ? one.name : one.value));
 
-/** Every key with its full path, also those in inline tables, each after the one that contains it. */
+/** Lists every key with its full path, including keys in inline tables. Parents come before their children. */
 function pairsIn(
   body: readonly AST.TOMLKeyValue[],
   parent: Keys,
@@ -219,7 +219,7 @@ function editToml(text: string, edit: ConfigEdit): string {
           after[1] + (REST_OF_LINE.exec(text.slice(after[1]))?.[0].length ?? 0),
           `\n${lines}`,
         );
-  /** After the last table with the same prefix, or else at the end of the file. */
+  /** Adds a table after the last table with the same prefix, or else at the end of the file. */
   const addTable = (lines: readonly string[]) => {
     const prefixes = path.map((_, at) => path.slice(0, path.length - at));
     const sibling = prefixes
@@ -232,7 +232,7 @@ function editToml(text: string, edit: ConfigEdit): string {
     .filter(({ resolvedKey }) => startsWith(path.slice(0, -1), resolvedKey))
     .sort((a, b) => b.resolvedKey.length - a.resolvedKey.length);
   const depth = home.resolvedKey.length;
-  // A table that dotted keys have defined cannot get a header.
+  // TOML does not allow a header for a table that was defined with dotted keys.
   const dottedSibling = home.body.findLast((one) => keysOf(one)[0] === path[depth]);
   if (dottedSibling !== undefined) return addLines(dottedSibling.range, entry(depth));
   if (isTable(value)) {

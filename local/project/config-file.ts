@@ -14,7 +14,7 @@ export interface TextFile {
 
 export const isToml = (path: string): boolean => path.endsWith(".toml");
 
-/** A space takes the place of a byte-order mark, so that positions stay the same. */
+/** Replaces a byte-order mark with a space, so that offsets stay the same. */
 export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, " ");
 
 export function tomlTree(text: string): AST.TOMLProgram {

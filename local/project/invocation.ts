@@ -13,11 +13,11 @@ import { withoutComments } from "./sources.ts";
 
 export interface Invocation {
   readonly project: Project;
-  /** What hosts the Worker. Null for any other program, which may read the process's environment itself. */
+  /** The tool that hosts the Worker. Null for any other program, which may read `process.env` directly. */
   readonly host: "wrangler" | "vite" | "cf" | null;
   /** The arguments of that program. */
   readonly args: readonly string[];
-  /** The environment variables that it gets, with those that the script sets. */
+  /** The program's environment variables, including those that the script sets. */
   readonly env: NodeJS.ProcessEnv;
 }
 
@@ -37,7 +37,7 @@ const VITE_CONFIGS = ["vite", "astro"].flatMap((name) =>
   ["js", "mjs", "ts", "mts"].map((extension) => `${name}.config.${extension}`),
 );
 
-/** @throws like `readProject` */
+/** @throws the same errors as `readProject` */
 export function readInvocation(
   words: readonly string[],
   { cwd, env }: Omit<Step, "words"> = { cwd: process.cwd(), env: process.env },
@@ -58,7 +58,7 @@ function hostedBy(step: Step): Invocation | null {
   const args = words.slice(at + 1);
   if (programs[at] === "wrangler") {
     const folder = resolve(cwd, optionOf(args, "--cwd") ?? ".");
-    // Of several configurations, the first is the Worker that gets the requests.
+    // With several configurations, the first one is the Worker that receives requests.
     const [config] = optionValues(args, "--config", "-c");
     const environment = optionOf(args, "--env", "-e") ?? env["CLOUDFLARE_ENV"];
     const project = projectAt({ cwd: folder, env: { CLOUDFLARE_ENV: environment } }, config);
@@ -156,8 +156,8 @@ export function optionOf(args: readonly string[], ...names: readonly string[]): 
 }
 
 /**
- * The command that serves a project which plain `wrangler dev` cannot run, because it is built by Vite or configured for `cf`.
- * Null for any other project.
+ * Returns the dev command of a project that plain `wrangler dev` cannot run, because it is built by Vite or configured
+ * for `cf`. Returns null for any other project.
  */
 export function ownDevCommand({ dir, file, manifest }: Project): string[] | null {
   const isCf = file?.path.endsWith(CF_CONFIG) === true;

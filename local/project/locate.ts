@@ -1,19 +1,28 @@
-/** @module Finds the user's own Worker project and its data folder, without reading any file. It imports no package. */
+/**
+ * @module
+ * Finds the user's Worker project and its data folder, without reading any file. This module has no third-party
+ * imports.
+ */
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { OF_PACKAGE, ROOT } from "../command/install-location.ts";
 
-/** The configuration of the `cf` command. It is a program, so it can be searched but neither parsed nor edited. */
+/**
+ * The configuration file of the `cf` command. It is code, so it is only searched as text, and never parsed or edited.
+ */
 export const CF_CONFIG = "cloudflare.config.ts";
 
-/** Wrangler's own come first, in the order in which it looks for them. */
+/** Wrangler's files come first, in Wrangler's order of precedence. */
 const CONFIGS = ["wrangler.json", "wrangler.jsonc", "wrangler.toml", CF_CONFIG];
 
 export function configIn(folder: string): string | null {
   return CONFIGS.map((name) => join(folder, name)).find((path) => existsSync(path)) ?? null;
 }
 
-/** Searches upwards, as far as the nearest `package.json`. Null if there is no Worker, or if it is this package's own service. */
+/**
+ * Searches upwards for a Worker configuration, as far as the nearest `package.json`. Returns null if there is none, or
+ * if it belongs to this package's own service.
+ */
 export function findConfig(from: string = process.cwd()): string | null {
   const path = configIn(from);
   if (path !== null) return from === ROOT ? null : path;

@@ -1,4 +1,7 @@
-/** @module Reads a project's `package.json`. It imports no package. */
+/**
+ * @module
+ * Reads a project's `package.json`. This module has no third-party imports.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 

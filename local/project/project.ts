@@ -10,7 +10,7 @@ import { readSources } from "./sources.ts";
 export interface Project {
   /** The folder of the configuration. Wrangler reads `.dev.vars` and stores its state there. */
   readonly dir: string;
-  /** Null if the Worker is configured in a way that is not known here. */
+  /** The configuration file, or null if the project has none in a supported format. */
   readonly file: TextFile | null;
   /** The whole configuration, in Wrangler's format. */
   readonly config: unknown;
@@ -19,10 +19,14 @@ export interface Project {
   readonly manifest: Manifest | null;
 }
 
-/** What a named environment does not inherit from the top level. */
+/** The settings that a named environment does not inherit from the top level. */
 const NOT_INHERITED = ["vars", "secrets", "durable_objects"];
 
-/** The project in the current folder or above it. @throws like `readProject` */
+/**
+ * Finds the project in the current folder or a parent folder.
+ *
+ * @throws the same errors as `readProject`
+ */
 export function findProject(environment = process.env["CLOUDFLARE_ENV"]): Project | null {
   const path = findConfig();
   return path === null ? null : readProject(path, environment || undefined);
@@ -63,13 +67,13 @@ export function setting(project: Project, name: string, ...keys: readonly string
   return valueAt(project.config, ...settingPath(project, name), ...keys);
 }
 
-/** The value of one of the `vars`. Like the library, it treats a blank one as not set. */
+/** Returns the value of one of the `vars`. As in the library, a blank value counts as unset. */
 export function variable(project: Project, name: string): string | undefined {
   const value = setting(project, "vars", name);
   return value === undefined || typeof value === "string" ? asText(value) : JSON.stringify(value);
 }
 
-/** A configuration may be in a folder of its own, beside the code. */
+/** Reads the project's source files. The configuration may be in a separate folder next to the code. */
 export function projectSources(project: Project): string[] {
   const isBeside = asText(setting(project, "main"))?.startsWith("../") === true;
   return readSources(isBeside ? packageDir(project.dir) : project.dir);
@@ -84,7 +88,10 @@ export function workerNames(project: Project): string[] {
   return [name, ...named].filter((one) => one !== undefined);
 }
 
-/** How a Durable Object class is declared, through `exports` or `migrations`. Undefined if it is not. */
+/**
+ * Returns the storage type that `exports` or `migrations` declares for a Durable Object class, or undefined if the
+ * class is not declared.
+ */
 export function storageOf(project: Project, className: string): "sqlite" | "other" | undefined {
   const exported = setting(project, "exports", className);
   if (exported !== undefined) return valueAt(exported, "storage") === "sqlite" ? "sqlite" : "other";
@@ -100,12 +107,15 @@ export function storageOf(project: Project, className: string): "sqlite" | "othe
   return storage;
 }
 
-/** `LOCK_SERVER` for `LockServer`. */
+/** Converts a class name to its binding name, such as `LockServer` to `LOCK_SERVER`. */
 export function bindingName(className: string): string {
   return className.replace(/(?<=.)(?=[A-Z])/g, "_").toUpperCase();
 }
 
-/** The binding through which the library finds this class, which may have another name or be in another Worker. */
+/**
+ * Returns the binding through which the library reaches this class. It may point to a renamed class or to another
+ * Worker.
+ */
 export function bindingOf(project: Project, className: string): unknown {
   return asList(setting(project, "durable_objects", "bindings")).find(
     (binding) => valueAt(binding, "name") === bindingName(className),
@@ -116,7 +126,10 @@ export function hasObject(project: Project, className: string): boolean {
   return (storageOf(project, className) ?? bindingOf(project, className)) !== undefined;
 }
 
-/** Whether the project's Wrangler is older than `version`. False if it has none yet, because it will get the latest. */
+/**
+ * Whether the project's Wrangler is older than `version`. False if Wrangler is not installed yet, because the latest
+ * version will be.
+ */
 export function hasWranglerBefore({ dir, manifest }: Project, version: string): boolean {
   const pinned = /^[\d~].*|^\^3\..*/.exec(manifest?.devDependencies?.["wrangler"] ?? "")?.[0];
   const found = installedWrangler(dir) ?? pinned?.replace(/^\D|\.x$/g, "");

@@ -1,4 +1,7 @@
-/** @module Reads a project's source files, so that the commands can tell what the app uses without building it. */
+/**
+ * @module
+ * Reads a project's source files, so that the commands can detect what the app uses without building it.
+ */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
@@ -7,10 +10,13 @@ const NOT_APP = /\.(?:d|test|spec)\.\w+$/;
 /** Dependencies, build output and tests. */
 const SKIPPED_FOLDERS = ["node_modules", "dist", "build", "out", "coverage", "test", "tests"];
 const FILES_MAX = 20_000;
-/** A larger file is generated. */
+/** Larger files are assumed to be generated. */
 const FILE_MAX_BYTES = 512 * 1024;
 
-/** Blanks the comments that start a line, so that positions stay the same. One that follows code could be part of a string. */
+/**
+ * Replaces comments that start a line with spaces, so that offsets stay the same. Trailing comments are left alone,
+ * because they could be part of a string.
+ */
 export function withoutComments(code: string): string {
   return code.replace(/^[ \t]*(?:\/\/.*|\/\*[\s\S]*?\*\/)/gm, (comment) =>
     comment.replace(/[^\r\n]/g, " "),
@@ -40,13 +46,15 @@ export function readSources(projectDir: string, skippedDir?: string): string[] {
   return sources;
 }
 
-/** Further down, `build` or `test` may be a route. `.server` holds server code in React Router. */
+/**
+ * Below the top level, a folder named `build` or `test` may be a route. `.server` holds server code in React Router.
+ */
 function isSkipped(name: string, isTopLevel: boolean): boolean {
   if (name.startsWith(".")) return name !== ".server";
   return isTopLevel ? SKIPPED_FOLDERS.includes(name) : name === "node_modules";
 }
 
-/** A folder that cannot be read, such as a container's volume, has no sources. */
+/** Lists a folder. An unreadable folder, such as a container's volume, is treated as empty. */
 function entriesOf(folder: string) {
   try {
     return readdirSync(folder, { withFileTypes: true });

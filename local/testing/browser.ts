@@ -1,4 +1,7 @@
-/** @module The browser of the tests: the system's Chromium, without a window. */
+/**
+ * @module
+ * Launches the system's Chromium in headless mode for tests.
+ */
 import { existsSync } from "node:fs";
 import { type Browser, chromium } from "playwright-core";
 
@@ -8,12 +11,12 @@ const CHROMIUM = process.env["CHROMIUM_PATH"] || "/usr/bin/chromium";
 export const RUNS_BROWSER_TESTS = Boolean(process.env["REQUIRE_BROWSER"]) || existsSync(CHROMIUM);
 
 const DISABLED = [
-  // Chromium draws the suggestions of an address bar that nobody sees: a second of CPU time for each page.
+  // Even when headless, Chromium renders the address bar's suggestions, at a second of CPU time per page.
   "WebUIOmniboxPopup",
   "WebUIOmniboxAimPopup",
-  // It would start a process for a next page that seldom comes.
+  // A spare renderer process would rarely be used.
   "SpareRendererForSitePerProcess",
-  // This list replaces that of Playwright, which has these.
+  // This list replaces Playwright's default list, which contains these features.
   "DestroyProfileOnBrowserClose",
   "MediaRouter",
   "NetworkTimeServiceQuerying",
@@ -22,14 +25,14 @@ const DISABLED = [
   "PreconnectToSearch",
 ];
 
-/** It reaches this machine only. */
+/** Launches a browser that can reach only localhost. */
 export function launchBrowser(): Promise<Browser> {
   return chromium.launch({
     executablePath: CHROMIUM,
     args: [
       "--no-sandbox",
       "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
-      // Pictures are drawn without an emulated graphics card, and two processes fewer pass messages.
+      // Render without an emulated GPU, and save two helper processes.
       "--disable-gpu",
       "--disable-software-rasterizer",
       "--in-process-gpu",

@@ -1,6 +1,6 @@
 /**
  * @module
- * Measures how many seeds of a simulation find a bug that was planted on purpose.
+ * Measures how many seeds of a simulation detect a deliberately planted bug.
  */
 
 const { SEEDS } = process.env;
@@ -8,21 +8,21 @@ const { SEEDS } = process.env;
 /** How many seeds a simulation of the correct code tries. Set `SEEDS` in the environment for more. */
 export const RUNS = Number(SEEDS ?? 100);
 
-/** How many are tried to find a planted bug. */
+/** The maximum number of seeds that are tried to detect a planted bug. */
 export const SEEDS_MAX = Number(SEEDS ?? 300);
 
-// A simulation throws many errors whose stacks nobody reads. Recording them would take a sixth of the time.
+// Simulations throw many errors whose stack traces are never used. Capturing them would take a sixth of the run time.
 if (SEEDS !== undefined) Error.stackTraceLimit = 0;
 
 export interface FindingSeeds {
-  /** Null when none of them finds it. */
+  /** The first seed that detects the bug, or null if none does. */
   readonly first: number | null;
   readonly count: number;
 }
 
 /**
- * Runs a simulation with a planted bug until a seed finds it, beginning with one that is known to. When `SEEDS` is set, all
- * seeds run, and a line says how many of them find it.
+ * Runs a simulation with a planted bug until a seed detects it, starting with the `known` seed. If `SEEDS` is set, runs
+ * all seeds and prints how many detect the bug.
  */
 export async function findingSeeds(
   name: string,

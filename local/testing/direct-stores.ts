@@ -1,7 +1,7 @@
 /**
  * @module
- * The ports of Redis and Postgres without HTTP, faults, circuit breakers and deadlines: for tests that make a hundred
- * thousand calls and cause the failures themselves.
+ * Implements `RedisPort` and `PostgresPort` over direct connections, without HTTP, fault injection, circuit breakers or
+ * deadlines. For tests that make a hundred thousand calls and simulate failures themselves.
  */
 import { Redis, ReplyError } from "ioredis";
 import { Client } from "pg";
@@ -16,10 +16,10 @@ export interface DirectRedis extends RedisPort {
   close(): void;
 }
 
-/** What ioredis says of a command whose connection was closed before its reply came. */
+/** The ioredis error message for a command whose connection closed before the reply arrived. */
 const CLOSED = "Connection is closed.";
 
-/** Upstash's flag is unknown to a plain Redis, which needs no substitute for it. */
+/** Removes Upstash's `allow-key-locking` flag, which plain Redis neither supports nor needs. */
 function forPlainRedis(source: string): string {
   return source
     .replace(/^#!lua flags=allow-key-locking,/, "#!lua flags=")
@@ -51,7 +51,7 @@ export function directRedis(port: number, password?: string): DirectRedis {
       throw new UpstreamError({ dependency: "redis", fault: "refused", outcome, storeCode });
     }
   };
-  /** By their text, which a test may have changed: their hashes in this Redis. */
+  /** Hashes of the loaded scripts, keyed by source, because a test may have modified a script. */
   const loaded = new Map<string, string>();
   return {
     command([name, ...args]) {
@@ -68,7 +68,7 @@ export function directRedis(port: number, password?: string): DirectRedis {
   };
 }
 
-/** The same store, and the names of the plain commands that it was sent: what is no script, a replica may answer. */
+/** Wraps a port to record the names of its plain commands. Unlike scripts, those may be served by a replica. */
 export function notingCommands(redis: RedisPort) {
   const commands: string[] = [];
   const port: RedisPort = {
@@ -85,16 +85,18 @@ export interface DirectPostgres extends PostgresPort {
   close(): Promise<void>;
 }
 
-/** Every value as the text of Postgres. */
+/** Returns every value in Postgres's text format. */
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 
-/** One connection to a Postgres that is empty at first and gone at close. */
+/** Connects to a new, empty Postgres, which is deleted on `close`. */
 export async function directPostgres(): Promise<DirectPostgres> {
   const { connectionString, dispose } = await temporaryPostgres();
   const names = { user: "local", database: "local" };
   const client = new Client({ connectionString: connectionString(names), types: AS_TEXT });
   await client.connect();
-  /** Names of prepared statements by their text: reading and planning one takes longer than running it. */
+  /**
+   * Names of prepared statements, keyed by their text. Parsing and planning a statement takes longer than running it.
+   */
   const prepared = new Map<string, string>();
   return {
     async query(text, parameters) {

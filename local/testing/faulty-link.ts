@@ -1,11 +1,11 @@
 /**
  * @module
- * The way from a pattern to a real store, with faults and without waiting. Callers see what the adapters make of each fault
- * (`shared/redis/upstash.redis.test.ts` holds them to that).
+ * A simulated link between a pattern and a real store, with fault injection and virtual time. Each fault surfaces
+ * exactly as it does in the real adapters, which `shared/redis/upstash.redis.test.ts` verifies.
  *
- * Faults hit only during `run`. The Worker's clock then stands still while a request is under way, and jumps to the next
- * timer when none is. So a timeout takes no time, and a busy machine does not change what arrives first. The store keeps
- * its real clock.
+ * Faults are injected only during `run`. The Worker's clock is then frozen while a request is in flight, and jumps to
+ * the next timer when none is. Timeouts therefore take no real time, and machine load cannot change the order of
+ * events. The store keeps its real clock.
  */
 import { setImmediate as turn } from "node:timers/promises";
 import type { Attempts } from "../../shared/kernel/attempts.ts";
@@ -17,7 +17,7 @@ import type { PostgresPort } from "../../shared/postgres/port.ts";
 import type { RedisPort } from "../../shared/redis/port.ts";
 import { FaultEngine, type FaultPlan } from "../faults/engine.ts";
 
-/** Of a request whose sender names none. */
+/** The default timeout of a request. */
 export const TIMEOUT_MS = 500;
 
 interface Timer {
@@ -27,18 +27,18 @@ interface Timer {
 
 interface RequestOptions {
   readonly timeoutMs?: number | undefined;
-  /** A script that only reads: no fault hits it. */
+  /** Marks a read-only script, which is exempt from faults. */
   readonly isRead?: boolean;
 }
 
 export class FaultyLink {
-  /** Their target is `*`. */
+  /** Add faults with the target `*`. */
   readonly faults = new FaultEngine();
-  /** Of the last `run`. Requests that are under way together are one round trip. */
+  /** The cost of the last `run`. Concurrent requests count as one round trip. */
   spent = { roundTrips: 0, requests: 0 };
-  /** Of the last `run`, by the Worker's clock. */
+  /** The duration of the last `run`, by the Worker's clock. */
   tookMs = 0;
-  /** Null outside of `run`. */
+  /** The virtual time, or null outside of `run`. */
   #nowMs: number | null = null;
   #endedAtMs = 0;
   #roundTripsDone = 0;
@@ -79,7 +79,7 @@ export class FaultyLink {
     };
   }
 
-  /** Takes one request to the store. Each call of `send` is one copy that arrives there. */
+  /** Sends one request across the link. `send` is called once for each copy that reaches the store. */
   async carry<Reply>(
     dependency: Dependency,
     send: () => Promise<Reply>,
@@ -100,7 +100,7 @@ export class FaultyLink {
     return reply;
   }
 
-  /** Runs one call under the faults. Copies that have not arrived at its end wait for `deliverLate`. */
+  /** Runs one call with faults enabled. Copies that are still delayed when it ends are held until `deliverLate`. */
   async run<Result>(call: () => Promise<Result>): Promise<Result> {
     const startedAtMs = Date.now();
     this.#nowMs = startedAtMs;
@@ -121,18 +121,21 @@ export class FaultyLink {
     this.#late.push(...this.#timers);
     this.#timers.clear();
     this.tookMs = this.#nowMs - startedAtMs;
-    // The store's clock has gone on while requests were under way, and a caller may have corrected an expiry by it.
+    // The store's clock advanced while requests were in flight, and the caller may have adjusted an expiry to match it.
     this.#endedAtMs = Date.now() + this.tookMs;
     this.#nowMs = null;
     return await result;
   }
 
-  /** Lets the late copies arrive now. The store's clock may still be before their expiry. */
+  /** Delivers the delayed copies now. By the store's clock, they may not have expired yet. */
   async deliverLate(): Promise<void> {
     await this.#deliver(this.#late.splice(0));
   }
 
-  /** Takes the late copies aside. The result lets them arrive when the last call has ended by the store's clock too. */
+  /**
+   * Sets the delayed copies aside. The returned function delivers them once the last call has also ended by the store's
+   * clock.
+   */
   holdLate(): () => Promise<void> {
     const [held, endedAtMs] = [this.#late.splice(0), this.#endedAtMs];
     return async () => {
@@ -171,7 +174,7 @@ export class FaultyLink {
     return request;
   }
 
-  /** Waits until no request is under way, and everybody has acted on the replies. */
+  /** Waits until no request is in flight and all callers have processed their replies. */
   async #quiet(): Promise<void> {
     for (await turn(); this.#underWay.size > 0; await turn()) {
       await Promise.allSettled(this.#underWay);

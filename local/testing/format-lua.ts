@@ -31,7 +31,7 @@ function formatted(source: string): string {
   return formatCode(source, config, undefined, OutputVerification.Full);
 }
 
-/** StyLua wraps no comments, and treats the width of code as a goal only. */
+/** Finds the lines that are too wide. StyLua does not wrap comments, and treats the width of code as a soft limit. */
 function wideLines(source: string): readonly number[] {
   return source.split("\n").flatMap((line, index) => (line.length > COLUMNS_MAX ? index + 1 : []));
 }

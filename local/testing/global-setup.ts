@@ -1,7 +1,7 @@
 /**
  * @module
- * Starts the stores that all test files share, once for each run. Nobody empties them, so each test must use names of its
- * own.
+ * Starts the stores that all test files share, once per run. They are never cleared, so each test must use unique
+ * names.
  */
 import { createHash } from "node:crypto";
 import type { TestProject } from "vitest/node";
@@ -11,16 +11,19 @@ import { startTestPostgres, startTestRedis } from "./stores.ts";
 /** The key that the Worker under test accepts, with every scope, for the tenant `test`. */
 const API_KEY = "test-key";
 
-/** Empty counts as not set. Without these the Worker under test would read the values of a running stack from `.dev.vars`. */
+/**
+ * Empty values count as unset. Without them, the Worker under test would read a running stack's values from
+ * `.dev.vars`.
+ */
 const UNSET = Object.fromEntries(SPLITTABLE_LISTS.flatMap(partNames).map((name) => [name, ""]));
 
 /** The secrets that the Worker under test signs session cookies with, newest first. */
 const SESSION_SECRETS = { new: "n".repeat(32), old: "o".repeat(32) };
 
-/** vitest runs the function it finds under the name `setup`, and what it returns at the end. */
+/** vitest calls this before the run, and calls the returned function afterwards. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
   const starting = [startTestRedis(), startTestPostgres()] as const;
-  /** Also what runs alone because the other one did not start. */
+  /** Also stops one store if the other failed to start. */
   const stop = async () => {
     await Promise.allSettled(starting.map(async (store) => (await store).stop()));
   };

@@ -1,6 +1,6 @@
 /**
  * @module
- * Rules that the files of this repository must keep, each with its reason. Each rule is also tested on files that break
+ * Runs repository-wide rules as tests. Each rule has a reason, and is also tested against example files that violate
  * it.
  */
 import { execFileSync } from "node:child_process";
@@ -15,13 +15,13 @@ export interface SourceFile {
 export interface Rule {
   readonly name: string;
   readonly reason: string;
-  /** Paths (with a detail) that break the rule. */
+  /** Returns the paths that violate the rule, each with a detail. */
   readonly broken: (files: readonly SourceFile[]) => readonly string[];
-  /** Files that break it. */
+  /** Example files that violate the rule. */
   readonly example: readonly SourceFile[];
 }
 
-/** For a rule that looks at one file at a time. */
+/** Builds the check for a rule that examines one file at a time. */
 export const perFile =
   (applies: (path: string) => boolean, complaint: (file: SourceFile) => string | null) =>
   (files: readonly SourceFile[]) =>
@@ -48,7 +48,7 @@ export function describeRules(name: string, rules: readonly Rule[]): void {
   });
 }
 
-/** Stored runs: data. */
+/** Stored load test results, which are data and are not checked. */
 const RESULTS = /^loadtest\/results\//;
 
 function repositoryFiles(): SourceFile[] {

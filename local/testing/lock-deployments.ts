@@ -1,7 +1,7 @@
 /**
  * @module
- * The deployed Worker, whose objects can be given Redis or not. In front of them are always a Worker with Redis and one without,
- * as in the minutes after a deployment that adds or removes it.
+ * Runs the Worker's Durable Objects with or without Redis. Two isolates always serve requests, one with Redis and one
+ * without, as in the minutes after a deploy that adds or removes Redis.
  */
 import { createHash } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -19,7 +19,7 @@ interface Deployment {
   readonly lockStore?: string;
 }
 
-/** Begins without Redis. */
+/** Starts the Durable Objects without Redis. */
 export async function startDeployments(redis: RedisAddress) {
   const dir = await mkdtemp(join(tmpdir(), "lock-deployments-"));
   const bundleDir = await copyBundle(dir);
@@ -44,11 +44,11 @@ export async function startDeployments(redis: RedisAddress) {
   };
   let worker = await host({ hasRedis: false });
   return {
-    /** Of the Worker without Redis, and of that with it. */
+    /** The URLs of the isolate without Redis and the isolate with Redis. */
     urls: [`http://127.0.0.1:${ports.without}`, `http://127.0.0.1:${ports.with}`] as const,
-    /** Kills the runtime with SIGKILL. It comes back by itself. */
+    /** Kills the runtime with SIGKILL. It restarts automatically. */
     kill: () => worker.kill(),
-    /** Starts the objects again, with the rows that they have. */
+    /** Restarts the Durable Objects with new settings and their existing storage. */
     async deploy(deployment: Deployment) {
       await worker.stop();
       worker = await host(deployment);

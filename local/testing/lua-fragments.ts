@@ -32,7 +32,7 @@ function listed(text: string, label: string) {
   );
 }
 
-/** Returns one line for each name about which a header and the code disagree. */
+/** Returns one message for each name on which a header and the code disagree. */
 export function fragmentProblems(scripts: readonly SourceFile[]): readonly string[] {
   const defined = scripts.flatMap(({ path, text }) =>
     listed(text, "Defines").map(({ name }) => `${basename(path)} ${name}`),

@@ -2,7 +2,7 @@ import { DatabaseSync, type StatementSync } from "node:sqlite";
 
 type SqlValue = string | number | null;
 
-/** The part of a Durable Object's `storage.sql` that tests need. Its data outlives the object. */
+/** The subset of a Durable Object's `storage.sql` that tests need. Its data outlives the object. */
 export interface MemorySql {
   exec<Row>(query: string, ...bindings: readonly SqlValue[]): { toArray(): Row[] };
 }

@@ -2,7 +2,7 @@ import { DatabaseSync, type StatementSync } from "node:sqlite";
 
 type SqlValue = string | number | Uint8Array<ArrayBuffer>;
 
-/** As much of SQLite as a store of tables needs. */
+/** The subset of SQLite that the sorted store's tables need. */
 export interface NodeSql {
   run(statement: string, ...bindings: readonly SqlValue[]): void;
   all<Row>(query: string, ...bindings: readonly SqlValue[]): Row[];
@@ -10,7 +10,10 @@ export interface NodeSql {
   sizeBytes(): number;
 }
 
-/** Like the storage of a Durable Object. `beforeRun` may throw, to simulate that the process dies there. */
+/**
+ * Creates an in-memory database that behaves like a Durable Object's storage. `beforeRun` can throw to simulate a crash
+ * before a statement.
+ */
 export function nodeSql(beforeRun: (statement: string) => void = () => {}): NodeSql {
   const database = new DatabaseSync(":memory:");
   const statements = new Map<string, StatementSync>();

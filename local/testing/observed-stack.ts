@@ -1,7 +1,7 @@
 /**
  * @module
- * A Worker on stores of its own, for tests that count what it does when time passes. The time that its Lua scripts read can
- * be put forward, like that of the Worker.
+ * Runs a Worker with dedicated stores, for tests that count its store calls as time passes. The clock of its Lua
+ * scripts can be advanced, like the Worker's own clock.
  */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -15,8 +15,8 @@ import { startTestPostgres, startTestRedis } from "./stores.ts";
 const ROOT = resolve(import.meta.dirname, "../..");
 
 /**
- * The seconds by which the scripts' clock is ahead are the name of a channel with a subscriber: scripts may not read any
- * key for it.
+ * The scripts' clock offset, in seconds, is encoded in the name of a subscribed channel with this prefix, because
+ * scripts may not read undeclared keys.
  */
 const AHEAD = "ahead:";
 const SHIFTED_TIME = `(function()
@@ -34,7 +34,10 @@ const shiftedScripts: Plugin = {
   },
 };
 
-/** Commands of the tests themselves. `COMMAND` is what the local endpoint asks before a script may call `PUBSUB`. */
+/**
+ * Commands that the tests send themselves. The Redis emulator also sends `COMMAND` before it lets a script call
+ * `PUBSUB`.
+ */
 const NOT_COUNTED = new Set([
   "info",
   "pubsub",
@@ -46,14 +49,14 @@ const NOT_COUNTED = new Set([
   "ping",
 ]);
 
-/** How often each Redis command ran, those inside scripts included, and how many SQL statements did. */
+/** Call counts for each Redis command, including those inside scripts, and for SQL statements. */
 export type StoreCosts = Readonly<Record<string, number>>;
 
 export interface ObservedStack {
   readonly url: string;
-  /** Puts the scripts' clock forward. */
+  /** Advances the scripts' clock. */
   pass(ms: number): Promise<void>;
-  /** What the stores have done since the stack was started. */
+  /** Returns the call counts since the stack started. */
   costs(): Promise<StoreCosts>;
   stop(): Promise<void>;
 }
@@ -62,7 +65,7 @@ export interface ObservedStackOptions {
   /** A module that exports `observedWorker` and the classes of the Durable Objects. */
   readonly entry: URL;
   readonly bindings: Readonly<Record<string, string>>;
-  /** Durable Objects that it exports: binding to class. */
+  /** The module's Durable Object class names, keyed by binding. */
   readonly objects: Readonly<Record<string, string>>;
 }
 
@@ -132,7 +135,7 @@ function startWorker(
   return new Miniflare(convertV4MiniflareOptions(options));
 }
 
-/** The Worker in one module, resolved as wrangler does it. */
+/** Bundles the Worker into one module, resolving imports as Wrangler does. */
 async function bundle(entry: URL): Promise<string> {
   const path = JSON.stringify(fileURLToPath(entry));
   const { outputFiles } = await build({

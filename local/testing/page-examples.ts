@@ -19,12 +19,12 @@ export interface Example {
   readonly given: readonly string[];
   readonly visits: readonly Visit[];
   readonly isRun: boolean;
-  /** The file that it is an excerpt of. */
+  /** The file from which the example is excerpted. */
   readonly source: string | null;
 }
 
 export interface Visit {
-  /** The comment, to name a failure. */
+  /** The directive's text, used to label a failure. */
   readonly label: string;
   readonly method: string;
   readonly path: string;
@@ -69,7 +69,7 @@ function visitsOf(label: string): Visit[] {
   return Array.from({ length: Number(times) }, () => visit);
 }
 
-/** What the examples say they print, in order. */
+/** Returns the expected console output of the examples, in order. */
 export function outputOf(examples: readonly Example[]): string[] {
   return examples
     .filter(({ isRun, source }) => isRun && source === null)
@@ -78,7 +78,8 @@ export function outputOf(examples: readonly Example[]): string[] {
 }
 
 /**
- * The files for a page, by name. `<name>.ts` exports `run`, which takes the `PageScope` of `manual/worker.ts`.
+ * Generates a page's modules, keyed by file name. `<name>.ts` exports `run`, which takes the `PageScope` of
+ * `manual/worker.ts`.
  */
 export function modulesOf(name: string, examples: readonly Example[]): Map<string, string> {
   const files = new Map<string, string>();
@@ -114,7 +115,7 @@ ${"}".repeat(depth)}}`;
   return files.set(`${name}.ts`, `${[...new Set(imports)].join("\n")}\n${run}\n`);
 }
 
-/** So that two snippets can import the same name. */
+/** Splits an import into one statement per name, so that duplicates between snippets can be removed. */
 function oneImportPerName(statement: string): string[] {
   const [, kind = "", names, from] = /^import (type )?\{(.*)\} (from .*;)/s.exec(statement) ?? [];
   if (names === undefined) return [statement.trim()];

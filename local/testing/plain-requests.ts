@@ -1,24 +1,25 @@
 /**
  * @module
- * The operations of the patterns as plain HTTP requests, for the programs that measure and must see each answer as it is: the
- * lab, the bench, the torture and the count of costs. Each is written once, and checked against the declaration of its endpoint.
+ * Builds the patterns' operations as plain HTTP requests, for tools that need the raw responses: the load lab, the
+ * benchmarks, the torture tests and the cost report. Each request is defined once, and type-checked against its
+ * endpoint's declaration.
  *
- * k6 runs this file too: it imports only types.
+ * k6 also runs this file, so it must import only types.
  */
 import type { Operations } from "../../shared/client/api.ts";
 
-/** A request. `Data` is the type of its answer. */
+/** A request. `Data` is the type of its response body. */
 export interface Call<Data = unknown> {
   readonly method: string;
-  /** With the query. */
+  /** The path, including the query string. */
   readonly path: string;
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly idempotencyKey?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** `name=value`. The call is then sent as by a browser, with this cookie instead of the API key. */
+  /** A cookie as `name=value`, which is sent instead of the API key, as a browser would. */
   readonly cookie?: string;
-  /** Never set. */
+  /** Carries the response type only, and is never set. */
   readonly data?: Data;
 }
 
@@ -29,12 +30,12 @@ type Part<Of extends Route, Name extends string> = Operations[Of]["input"][Name 
 type PathOf<Of extends Route> = "path" extends keyof Operations[Of]["input"]
   ? Part<Of, "path">
   : object;
-/** A route with a body takes it first. */
+/** A route with a body takes the body as its first argument. */
 type Arguments<Of extends Route> = "body" extends keyof Operations[Of]["input"]
   ? [body: Part<Of, "body">, query?: Part<Of, "query">]
   : [query?: Part<Of, "query">];
 
-/** Returns the function that makes the requests of `route` with these parameters of its path. */
+/** Returns a request builder for `route` with the given path parameters. */
 function at<Of extends Route>(route: Of, parameters: PathOf<Of>) {
   return (...given: Arguments<Of>): Call<Operations[Of]["data"]> => {
     const [method = "", template = ""] = route.split(" ");
@@ -49,7 +50,7 @@ function at<Of extends Route>(route: Of, parameters: PathOf<Of>) {
   };
 }
 
-/** What all patterns that store values by name have. */
+/** The calls that all key-value patterns share. */
 export interface ValueCalls {
   get(): Call;
   put(value: unknown): Call;
@@ -82,7 +83,7 @@ export const itemCalls = (id: string): ValueCalls => ({
   delete: at("DELETE /cache-aside/items/{id}", { id }),
 });
 
-/** The operations on several names at once. */
+/** The operations on several keys at once. */
 export const batchCalls = {
   invalidate: at("POST /cache-aside/invalidate", {}),
   mget: at("POST /sharding-replica/mget", {}),
@@ -116,7 +117,7 @@ export const upstashCheck = (key: string): Call => ({
   path: `/rate-limiting/upstash?key=${encodeURIComponent(key)}`,
 });
 
-/** All but `begin` need the `cookie`. */
+/** Every call except `begin` needs a `cookie`. */
 export const sessionCalls = {
   begin: at("POST /session-store/sessions", {}),
   read: at("GET /session-store/session", {}),

@@ -1,6 +1,6 @@
 /**
  * @module
- * The slow part of a stack's first start, made once for all tests: the Worker's bundle and an empty database.
+ * Prepares the slow parts of a stack's first start once for all tests: the Worker's bundle and an empty database.
  */
 import { existsSync } from "node:fs";
 import { cp, mkdir } from "node:fs/promises";
@@ -14,7 +14,10 @@ const ROOT = resolve(import.meta.dirname, "../..");
 const SHARED = join(ROOT, ".local", "test-bundle");
 const BUNDLE_TIMEOUT_MS = 120_000;
 
-/** Copies the bundle of the present sources to where `bundleWorker` looks for it. Returns its folder. `entry`: as there. */
+/**
+ * Copies a bundle of the current sources into the cache of `bundleWorker`, and returns its folder. `entry` is passed to
+ * `bundleWorker`.
+ */
 export async function copyBundle(dataDir: string, entry?: string): Promise<string> {
   const shared = entry === undefined ? SHARED : `${SHARED}-${basename(dirname(entry))}`;
   await mkdir(shared, { recursive: true });
@@ -29,7 +32,7 @@ export async function copyBundle(dataDir: string, entry?: string): Promise<strin
   }
 }
 
-/** Fills a new data folder, so that the next start on it is as fast as a second one. */
+/** Pre-populates a new data folder, so that its first start is as fast as a restart. */
 export async function prepareDataDir(dataDir: string, entry?: string): Promise<void> {
   if (existsSync(join(dataDir, "postgres"))) return;
   await mkdir(dataDir, { recursive: true });

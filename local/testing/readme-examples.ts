@@ -1,7 +1,8 @@
 /**
  * @module
- * Runs the curl examples of a Markdown page or a `curl-examples.sh`. In a page, each stands alone in a `sh` block, and a `json`
- * block after it gives the output. In a script, a `# prints:` line does. `…` matches any value and `[…]` any list.
+ * Runs the curl examples of a Markdown page or a `curl-examples.sh`. In a page, each example has its own `sh` block,
+ * and a following `json` block gives the expected output. In a script, a `# prints:` line gives it. `…` matches any
+ * value, and `[…]` matches any list.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -11,7 +12,7 @@ import { promisify } from "node:util";
 import type { ExpectStatic } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-/** Ends a line that asks again and again, which would outlive its test. */
+/** Stops an example that polls in a loop, which would otherwise outlive its test. */
 const LINE_TIMEOUT_MS = 50_000;
 
 const IN_PAGE = /^```sh\n(.*curl .+)\n```(?:\n\n```json\n(.+)\n```)?$/gm;
@@ -20,32 +21,32 @@ const IN_SCRIPT = /^(?!#)(.*curl .+)(?:\n# prints: (.+))?$/gm;
 const run = promisify(execFile);
 
 export interface PageRun {
-  /** Of the Worker. */
+  /** The Worker's URL. */
   readonly url: string;
   readonly key: string;
-  /** Of the stack's faults and processes, where one runs. */
+  /** The URL of the stack's control endpoint, if a stack is running. */
   readonly control?: string;
-  /** How often all lines run, one time after the other. */
+  /** How many times the whole sequence of examples runs. */
   readonly times: number;
-  /** Lines that contain it are skipped. */
+  /** Examples that contain this text are skipped. */
   readonly except?: string;
 }
 
-/** Runs the lines of a page in their order. Each must print what the page says. */
+/** Runs a page's examples in order, and asserts that each prints the documented output. */
 export async function expectLinesWork(
   expect: ExpectStatic,
   page: string,
   { url, key, control, times, except }: PageRun,
 ): Promise<void> {
   const lines = (await linesOf(page)).filter(({ command }) => !except || !command.includes(except));
-  // For the files that a page keeps in /tmp: another test may run the same page at this moment.
+  // Replaces /tmp in the examples, because another test may run the same page concurrently.
   const cwd = await mkdtemp(join(tmpdir(), "page-"));
   const env = { ...process.env, URL: url, KEY: key, CONTROL: control };
   try {
     for (let time = 1; time <= times; time += 1) {
       for (const { command, printed } of lines) {
         const own = command.replaceAll(" /tmp/", " ./");
-        // With a socket as its input, as here, bash may otherwise run the user's ~/.bashrc for every line.
+        // Without --norc, bash may run the user's ~/.bashrc for every example, because its input is a socket.
         const args = ["--norc", "-c", own];
         const { stdout } = await run("bash", args, { cwd, env, timeout: LINE_TIMEOUT_MS });
         expect(stdout.trim(), `${page}, time ${time}: ${command}`).toMatch(printed);
@@ -73,7 +74,7 @@ export async function linesOf(page: string): Promise<readonly PageLine[]> {
   });
 }
 
-/** How often a page calls curl, wherever that stands. */
+/** Counts the curl commands anywhere in a page. */
 export async function curlsIn(page: string): Promise<number> {
   const text = await readFile(join(ROOT, page), "utf8");
   return [...text.matchAll(/\bcurl (?=-|"|http)/g)].length;

@@ -1,20 +1,23 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import type { RedisPort, RedisReply } from "../../shared/redis/port.ts";
 
-/** Stands between a pattern and its store: a test can send a script again, or keep it from arriving. */
+/** Intercepts a pattern's scripts, so that a test can replay them or keep them from reaching the store. */
 export interface Tap {
   wrap(port: RedisPort): RedisPort;
-  /** Scripts sent so far. */
+  /** The number of scripts sent so far. */
   readonly sent: number;
   /** Sends an exact copy of the last script, or of the one that was sent `back` scripts earlier. */
   again(back?: number): Promise<RedisReply>;
-  /** The scripts of `work` never reach the store. `work` sees a timeout, and may fail with it. */
+  /** Runs `work` without letting its scripts reach the store. `work` sees a timeout, and may fail with it. */
   holding(work: () => Promise<unknown>): Promise<void>;
-  /** Runs once, before the next script is sent. */
+  /** Runs `interfere` once, before the next script is sent. */
   beforeNext(interfere: () => Promise<unknown>): void;
 }
 
-/** @param direct a port for the copies, with its own deadline: that of the first request may be over */
+/**
+ * @param direct returns a port for replays, with a fresh deadline, because the original request's deadline may have
+ * passed
+ */
 export function createTap(direct: () => RedisPort): Tap {
   const copies: (() => Promise<RedisReply>)[] = [];
   let interfere: (() => Promise<unknown>) | null = null;

@@ -1,6 +1,6 @@
 /**
  * @module
- * A real redis-server for tests: its own port, its own folder, nothing on disk afterwards.
+ * Starts a real redis-server for tests, with its own port and a temporary folder.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,20 +14,20 @@ import { reservePort } from "../supervisor/reserved-ports.ts";
 export interface RedisServer {
   readonly port: number;
   readonly pid: number;
-  /** Ends it as a crash would (SIGKILL), and waits for that; its folder stays. */
+  /** Kills the server with SIGKILL to simulate a crash, and waits for it to exit. Its folder is not removed. */
   kill(): Promise<void>;
-  /** Ends it and removes its folder. May be called twice, and after `kill`. */
+  /** Stops the server and removes its folder. Safe to call twice, or after `kill`. */
   stop(): Promise<void>;
 }
 
 export interface RedisServerOptions {
-  /** Default: one that no other test gets. Give the port of one that was killed to start it again. */
+  /** Defaults to a port that is reserved for this test. Pass the port of a killed server to restart it. */
   readonly port?: number;
-  /** More lines of configuration, as on its command line: `["--requirepass", "x"]`. */
+  /** Additional command-line arguments, such as `["--requirepass", "x"]`. */
   readonly args?: readonly string[];
 }
 
-/** Returns once it answers. Rejects when redis-server is not installed or does not come up. */
+/** Resolves once the server accepts connections. Rejects if redis-server is not installed or fails to start. */
 export async function startRedisServer(options: RedisServerOptions = {}): Promise<RedisServer> {
   const { port = await reservePort(), args = [] } = options;
   const dir = await mkdtemp(join(tmpdir(), "redis-server-"));
@@ -57,7 +57,7 @@ export async function startRedisServer(options: RedisServerOptions = {}): Promis
   return { port, pid: child.pid ?? 0, kill: () => end("SIGKILL"), stop };
 }
 
-/** By its own word: what answers on its port may be another server. */
+/** Waits for the server's ready message. Probing the port could reach a different server. */
 function untilReady(child: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
     let log = "";

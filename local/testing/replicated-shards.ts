@@ -13,9 +13,9 @@ import { startRedisServer } from "./redis-server.ts";
 
 export interface ReplicatedShards {
   readonly shards: readonly StoreShard[];
-  /** `<shard>/primary` or `<shard>/replica`. */
+  /** Returns the database named `<shard>/primary` or `<shard>/replica`. */
   readonly redisNamed: (name: string) => RedisPort;
-  /** From now on the replica is this far behind. */
+  /** Sets the replication lag from now on. */
   lag(ms: number): void;
   /** Waits until the replicas have everything that the primaries have now. */
   caughtUp(): Promise<void>;
@@ -58,7 +58,7 @@ export async function startReplicatedShards(ids: readonly string[]): Promise<Rep
 }
 
 async function startPair(id: string, delayMs: () => number) {
-  // After a snapshot without a file, the first write would reach the replica up to a second late.
+  // After a diskless sync, the first write would reach the replica up to a second late.
   const primary = await startRedisServer({ args: ["--repl-diskless-sync", "no"] });
   const host = "127.0.0.1";
   const relay = await startReplicationRelay({

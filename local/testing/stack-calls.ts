@@ -1,4 +1,7 @@
-/** @module How tests call the parts of a running stack: as a client with nothing but `stack.json`. */
+/**
+ * @module
+ * Helpers that call the parts of a running stack as an outside client, using only `stack.json`.
+ */
 import { readStack, type StackFile, type StackRedis } from "../stack-file.ts";
 
 const WORKER_TIMEOUT_MS = 1000;
@@ -8,14 +11,14 @@ export interface ControlAnswer {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** As `stack.json` says now. Throws when no stack runs on the folder. */
+/** Reads the current `stack.json`. Throws if no stack is running on the folder. */
 export function stackOf(dataDir: string): StackFile {
   const told = readStack(dataDir);
   if (told === null) throw new Error("no stack runs");
   return told;
 }
 
-/** The result of one command, or `error: …` with Redis's text. */
+/** Returns the result of one command, or `error: …` with Redis's error message. */
 export async function callRedis(
   { url, token }: Pick<StackRedis, "url" | "token">,
   ...command: string[]
@@ -29,7 +32,7 @@ export async function callRedis(
   return error === undefined ? result : `error: ${error}`;
 }
 
-/** A string is sent as it is, anything else as JSON. */
+/** Calls the control endpoint. A string body is sent unchanged, and any other body as JSON. */
 export async function callControl(
   { faults, key }: StackFile,
   method: string,
@@ -44,7 +47,7 @@ export async function callControl(
   return { status: response.status, body: (await response.json()) as ControlAnswer["body"] };
 }
 
-/** The rows as Postgres's own text. */
+/** Runs a query, and returns its rows in Postgres's text format. */
 export async function callSql({ postgres }: StackFile, query: string): Promise<unknown> {
   const response = await fetch(postgres.sqlUrl, {
     method: "POST",
@@ -58,7 +61,7 @@ export async function callSql({ postgres }: StackFile, query: string): Promise<u
   return ((await response.json()) as { rows?: unknown }).rows;
 }
 
-/** The status of the Worker, or `null` when it does not answer. */
+/** Returns the HTTP status of the Worker's liveness check, or `null` if it does not respond. */
 export async function workerStatusOf({ url }: StackFile): Promise<number | null> {
   try {
     const signal = AbortSignal.timeout(WORKER_TIMEOUT_MS);

@@ -1,4 +1,7 @@
-/** @module Runs `npm start` for a test, on ports and a data folder of its own. */
+/**
+ * @module
+ * Runs `npm start` for a test, with dedicated ports and data folder.
+ */
 import type { StackFile } from "../stack-file.ts";
 import type { PortBases } from "../supervisor/ports.ts";
 import { reserveStackPorts } from "../supervisor/reserved-ports.ts";
@@ -9,14 +12,17 @@ export interface StartedStack extends SpawnedStack {
   readonly stack: StackFile;
 }
 
-/** Resolves once it serves; rejects with what it printed. A new data folder is prepared, so that the start costs little. */
+/**
+ * Resolves once the stack serves requests, or rejects with its output. A new data folder is pre-populated to speed up
+ * the start.
+ */
 export async function startStack(given: StartArguments): Promise<StartedStack> {
   await prepareDataDir(given.dataDir);
   const spawned = spawnStack(given);
   return { ...spawned, stack: await spawned.ready() };
 }
 
-/** Ports that no other test gets, in this run or another, until this process ends. */
+/** Reserves ports until this process exits, so that no other test or test run can get them. */
 export async function freeBases(): Promise<PortBases> {
   return (await reserveStackPorts()).bases;
 }

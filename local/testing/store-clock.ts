@@ -8,7 +8,10 @@ import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import type { RedisPort, Script } from "../../shared/redis/port.ts";
 import { replaceClockReads } from "../../shared/testing/program-edits.ts";
 
-/** @param aheadMs whole seconds, few different ones: each value makes new scripts for the store to load */
+/**
+ * @param aheadMs returns the offset, a multiple of 1,000. Use few distinct values, because each makes the store load
+ * new scripts.
+ */
 export function withStoreClock(port: RedisPort, aheadMs: () => number): RedisPort {
   return {
     async command(args, options) {
@@ -21,7 +24,7 @@ export function withStoreClock(port: RedisPort, aheadMs: () => number): RedisPor
   };
 }
 
-/** The store's clock stands still: everything happens within one millisecond. */
+/** Freezes the clock that scripts read, so that everything happens within one millisecond. */
 export function withStoppedClock(port: RedisPort): RedisPort {
   const time = `{ '${Math.floor(Date.now() / 1_000)}', '0' }`;
   return {

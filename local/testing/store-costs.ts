@@ -5,7 +5,7 @@
 import type { Redis } from "ioredis";
 import type { TestRedis } from "./stores.ts";
 
-/** Requests that have arrived at the HTTP endpoint of the store. */
+/** Counts the requests that reach the store's HTTP endpoint during `work`. */
 export async function tripsOf(redis: TestRedis, work: () => Promise<unknown>): Promise<number> {
   const count = () =>
     Object.values(redis.http.counters()).reduce((sum, { requests }) => sum + requests, 0);
@@ -14,10 +14,13 @@ export async function tripsOf(redis: TestRedis, work: () => Promise<unknown>): P
   return count() - before;
 }
 
-/** Asked by this module, and by redis-http to see which keys a command of a script takes and how many entries are pending. */
+/**
+ * Commands that only this module and the emulator send. The emulator uses them to find a command's keys and to count
+ * pending entries.
+ */
 const NOT_BILLED = ["info", "command|getkeys", "xinfo|consumers"];
 
-/** Commands that Redis has run since it started, those inside scripts included. */
+/** Counts the commands that Redis has run since it started, including those inside scripts. */
 export async function commandsSoFar(direct: Redis): Promise<number> {
   const stats = await direct.info("commandstats");
   const lines = [...stats.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)];
@@ -27,7 +30,7 @@ export async function commandsSoFar(direct: Redis): Promise<number> {
   );
 }
 
-/** Commands that Redis ran for this work. */
+/** Counts the commands that Redis runs during `work`. */
 export async function commandsOf(direct: Redis, work: () => Promise<unknown>): Promise<number> {
   const before = await commandsSoFar(direct);
   await work();

@@ -17,7 +17,7 @@ export interface TestRedis {
   readonly port: number;
   readonly server: RedisServer;
   readonly http: RedisHttp;
-  /** Faults of the target `main`. */
+  /** Injects faults, with the target `main`. */
   readonly faults: FaultEngine;
   stop(): Promise<void>;
 }
@@ -40,9 +40,9 @@ export async function startTestRedis(): Promise<TestRedis> {
 }
 
 export interface TestNodes {
-  /** By node, as the SDK wants them. */
+  /** The SDK's connection options, keyed by node ID. */
   readonly databases: ReadonlyMap<string, { readonly url: string; readonly token: string }>;
-  /** A node's id is its target. */
+  /** Injects faults, with a node's ID as the target. */
   readonly faults: FaultEngine;
   stop(): Promise<void>;
 }
@@ -74,12 +74,12 @@ export async function startTestNodes(ids: readonly string[]): Promise<TestNodes>
 export interface TestPostgres {
   readonly databaseUrl: string;
   readonly http: NeonHttp;
-  /** Faults of the target `postgres`. */
+  /** Injects faults, with the target `postgres`. */
   readonly faults: FaultEngine;
   stop(): Promise<void>;
 }
 
-/** Postgres on a folder of its own behind neon-http. */
+/** Starts Postgres in a temporary folder, behind neon-http. */
 export async function startTestPostgres(): Promise<TestPostgres> {
   const { dispose, ...postgres } = await temporaryPostgres();
   const faults = new FaultEngine();

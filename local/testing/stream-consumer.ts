@@ -1,15 +1,15 @@
 /**
  * @module
- * A consumer of line-streams as a separate process, which a test can kill at any moment. It polls and acknowledges
- * messages, and writes one line for each event of the history, before it does what follows from the event.
+ * A line-streams consumer in a separate process, which a test can kill at any moment. It polls and acknowledges
+ * messages, and logs each event of the history as one line before acting on it.
  *
- * It never acknowledges messages whose payload ends with `!`: it returns them until they are dead letters.
+ * It nacks messages whose payload ends with `!`, until they are dead-lettered.
  */
 import { writeSync } from "node:fs";
 
-/** What the parent puts into `STREAM_CONSUMER`. */
+/** The configuration that the parent process passes in `STREAM_CONSUMER`. */
 export interface ConsumerConfig {
-  /** Of the group. */
+  /** The URL of the consumer group. */
   readonly url: string;
   readonly key: string;
   readonly consumer: string;
@@ -53,7 +53,7 @@ async function settle(what: "ack" | "nack", messages: readonly Message[]): Promi
   if (messages.length === 0) return;
   const startMs = Date.now();
   const about = ({ payload, receipt }: Message) => ({ kind: "settled", what, payload, receipt });
-  // If the process dies before the answer, the call may have taken effect.
+  // Log an unknown outcome first, because the call may take effect even if the process dies before the response.
   for (const message of messages) say({ ...about(message), status: null, startMs, endMs: startMs });
   const receipts = messages.map(({ receipt }) => receipt);
   const { status, body } = await post<{ results?: { status: string }[] }>(what, { receipts });

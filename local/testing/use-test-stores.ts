@@ -1,7 +1,7 @@
 /**
  * @module
- * Stores for the tests of one file. They are started before its first test and stopped after its last, and their faults
- * are removed after each test. Name them at the top of the file, but use them inside tests and hooks only.
+ * Stores for one test file. They start before its first test and stop after its last, and their faults are cleared
+ * after each test. Declare them at the top of the file, but use them only inside tests and hooks.
  */
 import { Redis } from "ioredis";
 import { afterAll, afterEach, beforeAll, inject } from "vitest";
@@ -20,14 +20,14 @@ import {
 
 export interface TestStores {
   readonly redis: TestRedis;
-  /** A connection to that Redis which no fault hits and no counter of requests sees. */
+  /** A connection to the same Redis that bypasses faults and request counters. */
   readonly direct: Redis;
   readonly postgres: TestPostgres;
 }
 
 /**
- * Starts only the stores that are named: Postgres takes about a second. A file that neither counts requests nor injects
- * faults needs none of its own: it takes `inject("redis")` or `useDirectRedis()`.
+ * Starts only the named stores, because Postgres takes about a second. A file that neither counts requests nor injects
+ * faults can use the shared Redis instead, through `inject("redis")` or `useDirectRedis()`.
  */
 export function useTestStores(redis: "redis"): Omit<TestStores, "postgres">;
 export function useTestStores(postgres: "postgres"): Pick<TestStores, "postgres">;
@@ -39,12 +39,12 @@ export function useTestStores(...names: readonly ("redis" | "postgres")[]): Part
   };
 }
 
-/** Several Redis databases, each the target of faults under its id. */
+/** Starts several Redis databases. Each is a fault target under its ID. */
 export function useTestNodes(ids: readonly string[]): TestNodes {
   return useStore(() => startTestNodes(ids));
 }
 
-/** A port without HTTP: to this Redis, or else to the one that all files share. */
+/** Connects directly, without HTTP, to the given Redis or by default to the shared one. */
 export function useDirectRedis(own?: Pick<RedisServer, "port">): DirectRedis {
   return useStarted(
     () => directRedis((own ?? inject("redis")).port),
@@ -78,7 +78,10 @@ function useStore<Store extends { readonly faults: FaultEngine; stop(): Promise<
   return store;
 }
 
-/** Stands for what `start` will return, so that a file can keep it in a constant. Ends in the reverse order of the starts. */
+/**
+ * Returns a proxy for the result of `start`, which runs in `beforeAll`, so that a test file can hold it in a constant.
+ * Resources are stopped in reverse order.
+ */
 export function useStarted<Started extends object>(
   start: () => Started | Promise<Started>,
   stop: (started: Started) => unknown,

@@ -1,13 +1,16 @@
-/** @module Holds code to a deadline without measuring how fast the machine is. */
+/**
+ * @module
+ * Asserts that code meets a deadline, independently of the machine's speed.
+ */
 
 const TICK_MS = 20;
 
-/** What a store call waits at least after a stall (`store-timer.ts`). */
+/** The minimum time that a store call waits after a stall (see `store-timer.ts`). */
 const AFTER_STALL_MS = 100;
 
 /**
- * Rejects unless `work` ends within `ms`. Like the timeouts of store calls, it does not count the time in which the process
- * was held up.
+ * Rejects unless `work` settles within `ms`. As with the timeouts of store calls, time during which the process was
+ * stalled does not count.
  */
 export function inTime<Result>(ms: number, work: Promise<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {

@@ -11,15 +11,15 @@ import { copyBundle } from "./prepared-data.ts";
 const ROOT = resolve(import.meta.dirname, "../..");
 
 export interface WorkerProcess {
-  /** Of its clock before the machine's. Default 0. */
+  /** How far this process's clock is ahead of the machine's. Default: 0. */
   readonly aheadMs?: number;
-  /** Beside the bindings that all have. */
+  /** Bindings in addition to the shared ones. */
   readonly bindings?: Readonly<Record<string, string>>;
 }
 
 export interface WorkerProcesses {
   readonly urls: readonly string[];
-  /** Kills the runtime of one of them with SIGKILL; it comes back by itself at the same address. */
+  /** Kills one process's runtime with SIGKILL. It restarts automatically at the same address. */
   kill(which: number): void;
   stop(): Promise<void>;
 }

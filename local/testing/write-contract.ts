@@ -1,7 +1,8 @@
 /**
  * @module
- * What every pattern promises of a write, as tests. A pattern runs them with a driver that makes its most frequent write
- * (`functions/<pattern>/test/writes.redis.test.ts`). The stores are real; `faulty-link.ts` stands before them.
+ * Contract tests for the write guarantees that all patterns share. Each pattern runs them with a driver for its most
+ * frequent write (`functions/<pattern>/test/writes.redis.test.ts`). The stores are real, and are reached through
+ * `faulty-link.ts`.
  */
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { Outcome } from "../../shared/kernel/errors.ts";
@@ -14,29 +15,32 @@ export interface WriteDriver {
   open(link: FaultyLink, redis: RedisPort): Promise<Writes>;
   /** What a write costs without faults. */
   readonly cost: { readonly roundTrips: number; readonly requests: number };
-  /** How many of the requests come before the first one that can make the write take effect. Default: 0. */
+  /** The number of requests before the first one that can apply the write. Default: 0. */
   readonly preparingRequests?: number;
-  /** Why a write may be without effect although the store has taken it, if all its responses are lost. */
+  /** If set, explains why a write may have no effect when all responses are lost, even though the store accepted it. */
   readonly needsResponse?: string;
 }
 
 export interface Writes {
   /** Prepares a write of something that no other write touches. */
   next(): Promise<Write>;
-  /** Default: Redis has no memory left. */
+  /** Makes the store full or frees it again. By default, this sets Redis's memory limit. */
   setFull?(isFull: boolean): Promise<unknown>;
 }
 
 export interface Write {
-  /** Checks that the answer is that of a first write. A failure is returned, or thrown with its `outcome`. */
+  /**
+   * Sends the write, and asserts that the result is that of a first write. A failure is returned, or thrown with its
+   * `outcome`.
+   */
   send(deadlineMs: number): Promise<Outcome>;
   timesApplied(): Promise<number>;
 }
 
-/** The first attempt of a write has 500 ms. */
+/** Longer than the 500 ms timeout of a write's first attempt. */
 const LATE_MS = 700;
 const PATIENT_MS = 10_000;
-/** A deadline that a test really waits for. */
+/** A short deadline, for tests that wait for it in real time. */
 const SHORT_MS = 400;
 
 export const FAULTS = {
@@ -51,7 +55,7 @@ export const FAULTS = {
 
 type Fault = (typeof FAULTS)[keyof typeof FAULTS] & { readonly skip?: number };
 
-/** Runs a call, one request of which meets the fault. */
+/** Runs a call, and injects the fault into one of its requests. */
 export async function withFault<Result>(
   link: FaultyLink,
   fault: Fault,
@@ -73,7 +77,7 @@ export function describeWrites(name: string, driver: WriteDriver): void {
       const link = new FaultyLink();
       const { next, setFull = fillRedis } = await driver.open(link, redis.port);
       present = { link, next, setFull };
-      // Fills the caches of the isolate.
+      // Warm up the isolate's caches.
       expect(await (await next()).send(PATIENT_MS)).toBe("applied");
     });
     itCosts(bench, driver);
@@ -84,7 +88,7 @@ export function describeWrites(name: string, driver: WriteDriver): void {
   });
 }
 
-/** What one test works with. */
+/** The fixture of one test. */
 interface Bench extends Required<Writes> {
   readonly link: FaultyLink;
 }
@@ -185,14 +189,14 @@ function outcomeOf({ link }: Bench, write: Write, deadlineMs: number): Promise<O
 }
 
 /**
- * The write of a new key, for patterns that keep versions. Applied a second time, it would be answered as an update, or leave
- * another version than the one that was answered.
+ * Builds a write to a new key, for patterns with versions. A duplicate application is detectable: it would be reported
+ * as an update, or leave a different version than the one returned.
  */
 export function firstWrite(record: {
   put(
     deadlineMs: number,
   ): Promise<{ readonly kind: string; readonly version?: string | null } | Outcome>;
-  /** Null when the key does not exist. */
+  /** Returns the stored version, or null if the key does not exist. */
   version(): Promise<string | null>;
 }): Write {
   let answered: string | null = null;
