@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { type Part, runSteps } from "./command/run-steps.ts";
+import { runSteps, type Step } from "./command/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const BIN = join(ROOT, "node_modules", ".bin");
@@ -12,7 +12,7 @@ const BIN = join(ROOT, "node_modules", ".bin");
 /** attw and publint both pack the package. This keeps them from building it again. */
 const AS_BUILT = { npm_config_ignore_scripts: "true" };
 
-const PARTS: readonly Part[] = [
+const PARTS: readonly Step[] = [
   { name: "format and lint", command: [join(BIN, "biome"), "check", "."] },
   { name: "format of Lua", command: ["npm", "run", "--silent", "format:lua", "--", "--check"] },
   { name: "types", command: [join(BIN, "tsc"), "-b"] },
@@ -34,7 +34,7 @@ const PARTS: readonly Part[] = [
   },
   { name: "package manifest", command: [join(BIN, "publint"), "--strict"], env: AS_BUILT },
 ];
-const TESTS: Part = { name: "tests", command: [process.execPath, join(ROOT, "local", "test.ts")] };
+const TESTS: Step = { name: "tests", command: [process.execPath, join(ROOT, "local", "test.ts")] };
 
 const { options } = readCommandLine({
   usage: "npm run check",

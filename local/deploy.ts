@@ -37,7 +37,7 @@ import {
 import { readSecretsFile } from "./deploy/secrets-file.ts";
 import { unknownNames } from "./deploy/unknown-settings.ts";
 import { listSecrets, readWorkerConfig, upload } from "./deploy/wrangler.ts";
-import { optionOf, optionValues } from "./project/invocation.ts";
+import { getOption, optionValues } from "./project/invocation.ts";
 import { findProject } from "./project/project.ts";
 import { readSchema } from "./supervisor/schema.ts";
 
@@ -193,7 +193,7 @@ async function loadDeployment(
     return null;
   }
   const own = env === null ? topLevel : await readWorkerConfig(ROOT, env);
-  const name = optionOf(passedOn, "--name") ?? options.name ?? own.name;
+  const name = getOption(passedOn, "--name") ?? options.name ?? own.name;
   say(
     `${isDryRun ? "Checking" : "Deploying"} the edge-kv-patterns HTTP service, as the Worker ${name}.`,
   );

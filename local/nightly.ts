@@ -6,7 +6,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { readCommandLine } from "./command/command-line.ts";
-import { type Part, runSteps } from "./command/run-steps.ts";
+import { runSteps, type Step } from "./command/run-steps.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const VITEST = join(ROOT, "node_modules", "vitest", "vitest.mjs");
@@ -43,7 +43,7 @@ const tests = (
   name: string,
   files: readonly string[],
   env: Readonly<Record<string, string>>,
-): Part => ({
+): Step => ({
   name,
   command: [
     process.execPath,
@@ -70,7 +70,7 @@ const simulations = testsWith(["SEEDS", "bug-detection-rate"]).filter(
 );
 const longRuns = testsWith(Object.keys(LONG_RUNS).map((name) => `"${name}"`));
 
-const torture = (pattern: string): Part => ({
+const torture = (pattern: string): Step => ({
   name: `${pattern} under faults`,
   command: [
     process.execPath,

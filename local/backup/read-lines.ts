@@ -6,7 +6,7 @@
 import { isUtf8 } from "node:buffer";
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { encodingOf, unreadable } from "../command/text-file.ts";
+import { detectBomEncoding, toReadError } from "../command/text-file.ts";
 import { describeEncoding } from "./legacy-encodings.ts";
 
 /** Throws an error with a user-facing message if the file does not exist or is not text. */
@@ -54,11 +54,11 @@ function detectEncoding(path: string) {
       closeSync(file);
     }
   } catch (error) {
-    throw unreadable(path, error);
+    throw toReadError(path, error);
   }
   const kind = BINARY.find(([mark]) => mark.test(Buffer.from(start).toString("hex")))?.[1];
   if (kind !== undefined) throw new Error(`${path} is ${kind}`);
-  return encodingOf(start);
+  return detectBomEncoding(start);
 }
 
 /** Unsupported file types, recognized by their first bytes. */

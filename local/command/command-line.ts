@@ -5,7 +5,7 @@
  */
 import { parseArgs } from "node:util";
 import { VERSION } from "../../shared/version.ts";
-import { askLoopbackDirectly } from "./shell-environment.ts";
+import { bypassProxyForLoopback } from "./shell-environment.ts";
 import { withArguments } from "./suggest-command.ts";
 
 interface OptionBase {
@@ -85,7 +85,7 @@ export function readCommandLine<const Options extends Readonly<Record<string, Op
   command: CommandSpec<Options>,
   argv: readonly string[] = process.argv.slice(2),
 ): Parsed<Options> {
-  askLoopbackDirectly();
+  bypassProxyForLoopback();
   // `| head` closes the pipe early, which is not an error.
   process.stdout.on("error", () => undefined);
   const outcome = parseCommandLine(command, argv);
@@ -144,12 +144,12 @@ export function parseCommandLine<const Options extends Readonly<Record<string, O
     );
     if (read.kind === "wrong") return read;
     const [spec, before] = [command.options[token.name], values[token.name]];
-    const isMore = spec?.kind === "text" && spec.isList && given.has(token.name);
+    const isAppended = spec?.kind === "text" && spec.isList && given.has(token.name);
     // Repeating an option is allowed, so that users can override one that a script in package.json sets.
-    if (given.has(token.name) && !isMore && before !== read.value)
+    if (given.has(token.name) && !isAppended && before !== read.value)
       notes.push(`--${token.name} is given more than once. Only the last value is used.`);
     given.add(token.name);
-    values[token.name] = isMore ? `${before},${read.value}` : read.value;
+    values[token.name] = isAppended ? `${before},${read.value}` : read.value;
   }
   const [operand] = operands;
   if (operand !== undefined && command.operands === undefined) {

@@ -21,10 +21,10 @@ export function corsProblem(value: string): string | null {
   if (wrong === undefined) return null;
   if (wrong === "*")
     return `must list each origin, such as ${EXAMPLE}: * is not allowed with session cookies.`;
-  return `must be a list of origins. Write ${meant(wrong)} instead of ${wrong}.`;
+  return `must be a list of origins. Write ${suggestOrigin(wrong)} instead of ${wrong}.`;
 }
 
-function meant(text: string): string {
+function suggestOrigin(text: string): string {
   const address = /^\d+$/.test(text) ? `localhost:${text}` : text;
   const url = address.includes("://") ? address : `http://${address}`;
   const origin = URL.canParse(url) ? new URL(url).origin : "null";

@@ -56,7 +56,7 @@ export async function findTarget(
   { url, key }: Address,
   pathAdvice = "include that path in --target",
 ): Promise<Target> {
-  const base = baseUrlOf(url);
+  const base = parseBaseUrl(url);
   if (!/^[!-~]+$/.test(key)) {
     const problem = key === "" ? "is missing" : "must not contain spaces or line breaks";
     throw new TargetError("bad_key", `The API key ${problem}. Pass it with --key, or set KV_KEY.`);
@@ -64,16 +64,16 @@ export async function findTarget(
   // The default path goes first, so that the app's own routes normally see no request.
   const isOrigin = new URL(base).pathname === "/";
   const candidates = isOrigin ? [base + TOOLING_PATH, base] : [base, base + TOOLING_PATH];
-  const responses: Reply[] = [];
+  const responses: ProbeResponse[] = [];
   for (const candidate of candidates) {
-    const reply = await get(candidate + MANIFEST_PATH, key);
-    responses.push(reply);
-    if (!reply.isOurs) continue;
-    if (Array.isArray(reply.body.patterns)) {
-      const mount = reply.body as Manifest;
+    const probe = await get(candidate + MANIFEST_PATH, key);
+    responses.push(probe);
+    if (!probe.isOurs) continue;
+    if (Array.isArray(probe.body.patterns)) {
+      const mount = probe.body as Manifest;
       return { url: candidate, key, patterns: mount.patterns, mount };
     }
-    assertAccepted(reply, candidate);
+    assertAccepted(probe, candidate);
     if (await isService(candidate, key)) {
       return { url: candidate, key, patterns: PATTERNS.map(({ id }) => id), mount: null };
     }
@@ -82,7 +82,7 @@ export async function findTarget(
 }
 
 /** @throws TargetError */
-function baseUrlOf(url: string): string {
+function parseBaseUrl(url: string): string {
   const parsed = /^https?:\/\/[^?#]+$/i.test(url) && URL.canParse(url) ? new URL(url) : null;
   if (parsed === null || parsed.username !== "" || parsed.password !== "") {
     throw new TargetError(
@@ -93,7 +93,7 @@ function baseUrlOf(url: string): string {
   return parsed.href.replace(/\/+$/, "");
 }
 
-interface Reply {
+interface ProbeResponse {
   readonly status: number;
   /** Whether this package wrote the response, rather than the user's app or a proxy. */
   readonly isOurs: boolean;
@@ -103,7 +103,7 @@ interface Reply {
   readonly body: Partial<Manifest> & { readonly code?: string; readonly detail?: string };
 }
 
-async function get(url: string, key: string | null): Promise<Reply> {
+async function get(url: string, key: string | null): Promise<ProbeResponse> {
   try {
     const response = await targetFetch(url, {
       headers: key === null ? {} : { Authorization: `Bearer ${key}` },
@@ -144,11 +144,11 @@ export function unreachable(url: string, error: unknown): TargetError {
 
 /** Detects the full service. Every version has `/metrics`, and checks the key there before it checks the scope. */
 async function isService(url: string, key: string): Promise<boolean> {
-  const reply = await get(`${url}/metrics`, key);
-  if (!reply.isOurs || reply.status === 404) return false;
+  const probe = await get(`${url}/metrics`, key);
+  if (!probe.isOurs || probe.status === 404) return false;
   // A service without its metrics object also responds with `not_configured`, and can still be used.
-  const isUsable = reply.body.code === "not_configured" && (await checksKeys(url));
-  if (!isUsable) assertAccepted(reply, url);
+  const isUsable = probe.body.code === "not_configured" && (await checksKeys(url));
+  if (!isUsable) assertAccepted(probe, url);
   return true;
 }
 
@@ -157,7 +157,7 @@ async function checksKeys(url: string): Promise<boolean> {
   return (await get(`${url}/metrics`, null)).status === 401;
 }
 
-function assertAccepted({ status, body }: Reply, url: string): void {
+function assertAccepted({ status, body }: ProbeResponse, url: string): void {
   if (status === 401) {
     throw new TargetError(
       "bad_key",
@@ -170,7 +170,11 @@ function assertAccepted({ status, body }: Reply, url: string): void {
   }
 }
 
-function noMount(url: string, responses: readonly Reply[], pathAdvice: string): TargetError {
+function noMount(
+  url: string,
+  responses: readonly ProbeResponse[],
+  pathAdvice: string,
+): TargetError {
   const [first] = responses;
   if (first?.isFromAccess) {
     const advice =

@@ -16,10 +16,10 @@ export const IS_PACKAGE = CODE_EXTENSION === ".js";
 export const ROOT = join(import.meta.dirname, "..", "..");
 
 /** The name of the data folder in a user's project. */
-export const OF_PACKAGE = ".edge-kv-patterns";
+export const DATA_DIR_NAME = ".edge-kv-patterns";
 
 /** The default for `--data`. For the package, it is inside the user's working directory. */
-export const DATA_DIR = IS_PACKAGE ? resolve(OF_PACKAGE) : join(ROOT, ".local");
+export const DATA_DIR = IS_PACKAGE ? resolve(DATA_DIR_NAME) : join(ROOT, ".local");
 
 /** The default for the lab's `--out`. */
 export const RESULTS_DIR = IS_PACKAGE
@@ -103,6 +103,6 @@ export function pagePath(path: string): string {
 export function makeDataDir(dataDir: string): void {
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   const names = readdirSync(dataDir);
-  const isOurs = names.length === 0 || basename(dataDir) === OF_PACKAGE;
+  const isOurs = names.length === 0 || basename(dataDir) === DATA_DIR_NAME;
   if (isOurs && !names.includes(".gitignore")) writeFileSync(join(dataDir, ".gitignore"), "*\n");
 }

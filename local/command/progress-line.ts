@@ -20,7 +20,7 @@ export function progressLine(
   out: NodeJS.WriteStream = process.stderr,
   now: () => number = Date.now,
 ): Progress {
-  let saidMs = Number.NEGATIVE_INFINITY;
+  let printedAtMs = Number.NEGATIVE_INFINITY;
   const clear = () => {
     if (out.isTTY) out.write(`\r${" ".repeat(WIDTH)}\r`);
   };
@@ -29,8 +29,8 @@ export function progressLine(
       const line = `  ${label}: ${text}`;
       if (out.isTTY) {
         out.write(`\r${line.slice(0, WIDTH).padEnd(WIDTH)}`);
-      } else if (now() - saidMs >= PLAIN_INTERVAL_MS) {
-        saidMs = now();
+      } else if (now() - printedAtMs >= PLAIN_INTERVAL_MS) {
+        printedAtMs = now();
         out.write(`${line}\n`);
       }
     },

@@ -8,24 +8,24 @@ import { QUIET_WRANGLER } from "./shell-environment.ts";
 
 const ROOT = join(import.meta.dirname, "..", "..");
 
-export interface Part {
+export interface Step {
   readonly name: string;
   readonly command: readonly [string, ...string[]];
   readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Runs the steps, lists the ones that failed, and resolves with the exit code. */
-export async function runSteps(parts: readonly Part[]): Promise<0 | 1> {
+export async function runSteps(steps: readonly Step[]): Promise<0 | 1> {
   const failed: string[] = [];
-  for (const part of parts) {
-    process.stdout.write(`\n── ${part.name}\n`);
-    if (!(await succeeds(part))) failed.push(part.name);
+  for (const step of steps) {
+    process.stdout.write(`\n── ${step.name}\n`);
+    if (!(await succeeds(step))) failed.push(step.name);
   }
   if (failed.length > 0) process.stderr.write(`\nFailed: ${failed.join(", ")}\n`);
   return failed.length === 0 ? 0 : 1;
 }
 
-function succeeds({ command: [program, ...args], env = {} }: Part): Promise<boolean> {
+function succeeds({ command: [program, ...args], env = {} }: Step): Promise<boolean> {
   return new Promise((resolve) => {
     const child = spawn(program, args, {
       cwd: ROOT,

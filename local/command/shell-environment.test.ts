@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, onTestFinished } from "vitest";
-import { askLoopbackDirectly } from "./shell-environment.ts";
+import { bypassProxyForLoopback } from "./shell-environment.ts";
 
 async function serve(said: string): Promise<string> {
   const server = createServer((_, response) => response.end(said)).listen(0, "127.0.0.1");
@@ -30,11 +30,11 @@ describe("a proxy of the shell", () => {
 
   it("keeps its other exceptions, and is not mentioned where there is none", ({ expect }) => {
     const environment = { HTTP_PROXY: "http://proxy.example", NO_PROXY: ".example" };
-    askLoopbackDirectly(environment);
-    askLoopbackDirectly(environment);
+    bypassProxyForLoopback(environment);
+    bypassProxyForLoopback(environment);
     expect(environment.NO_PROXY).toBe("127.0.0.1,localhost,[::1],.example");
     const none = {};
-    askLoopbackDirectly(none);
+    bypassProxyForLoopback(none);
     expect(none).toEqual({});
   });
 });

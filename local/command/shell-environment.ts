@@ -32,7 +32,7 @@ const LOOPBACK = "127.0.0.1,localhost,[::1]";
  * Exempts loopback addresses from HTTP_PROXY, which Node uses if NODE_USE_ENV_PROXY is set. Local requests never need a
  * proxy, and most proxies reject them.
  */
-export function askLoopbackDirectly(environment: NodeJS.ProcessEnv = process.env): void {
+export function bypassProxyForLoopback(environment: NodeJS.ProcessEnv = process.env): void {
   const { HTTP_PROXY, http_proxy = HTTP_PROXY, NO_PROXY, no_proxy = NO_PROXY } = environment;
   if (!http_proxy || no_proxy === "*" || no_proxy?.startsWith(LOOPBACK)) return;
   const direct = no_proxy ? `${LOOPBACK},${no_proxy}` : LOOPBACK;

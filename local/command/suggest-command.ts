@@ -21,15 +21,15 @@ export function suggestCommand(
   changes: Readonly<Record<string, string | number>>,
 ): string {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
-  const kept: string[] = [];
+  const unchanged: string[] = [];
   for (let index = 0; index < end; index += 1) {
     const argument = argv[index] ?? "";
     const [name = ""] = argument.replace(/^--/, "").split("=");
-    if (!argument.startsWith("--") || !Object.hasOwn(changes, name)) kept.push(argument);
+    if (!argument.startsWith("--") || !Object.hasOwn(changes, name)) unchanged.push(argument);
     else if (!argument.includes("=")) index += 1;
   }
   const changed = Object.entries(changes).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  return withArguments(usage, [...kept, ...changed, ...argv.slice(end)].map(quoted).join(" "));
+  return withArguments(usage, [...unchanged, ...changed, ...argv.slice(end)].map(quoted).join(" "));
 }
 
 /** Quotes an argument for the shell, if necessary. */

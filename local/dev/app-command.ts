@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { optionOf, ownDevCommand } from "../project/invocation.ts";
+import { getOption, ownDevCommand } from "../project/invocation.ts";
 import { findProject, usesCf } from "../project/project.ts";
 
 export interface AppCommand {
@@ -18,7 +18,7 @@ export interface AppCommand {
  */
 export function commandWords(typed: readonly string[]): readonly string[] {
   if (typed[0]?.startsWith("-") === false) return typed;
-  const project = optionOf(typed, "--config", "-c", "--cwd") === undefined ? findProject() : null;
+  const project = getOption(typed, "--config", "-c", "--cwd") === undefined ? findProject() : null;
   if (project !== null && usesCf(project) && typed.length > 0) return ["cf", "dev", ...typed];
   const own = project !== null && typed.length === 0 ? ownDevCommand(project) : null;
   return own ?? ["wrangler", "dev", ...typed];
@@ -33,7 +33,7 @@ export function commandWords(typed: readonly string[]): readonly string[] {
 export function appCommand(words: readonly string[], port: number | null): AppCommand {
   const [program = "", ...args] = words;
   if (program !== "wrangler") return { program, args, isWrangler: false };
-  const addsPort = port !== null && optionOf(args, "--port") === undefined;
+  const addsPort = port !== null && getOption(args, "--port") === undefined;
   return {
     program: process.execPath,
     args: [wranglerScript(), ...args, ...(addsPort ? ["--port", String(port)] : [])],

@@ -9,7 +9,7 @@ import { readStack, type StackFile } from "../stack-file.ts";
 import { loadSecrets } from "../supervisor/secrets.ts";
 import { addDevVars, removeDevVars } from "../supervisor/worker/dev-vars.ts";
 import { devVarsFile, workerBindings } from "../supervisor/worker/worker-bindings.ts";
-import { appInstance, hasObjectsOf, LEGACY_INSTANCE } from "./app-instance.ts";
+import { appInstance, hasStoredObjects, LEGACY_INSTANCE } from "./app-instance.ts";
 import { type StoresOptions, startStores } from "./app-stores.ts";
 import {
   appVariables,
@@ -110,7 +110,7 @@ function localStores(options: EnvironmentOptions, isLegacy: boolean): Store[] {
  */
 function limiterSetting({ project, file, say }: EnvironmentOptions): Variables {
   const isChosen = "RATE_LIMIT_STORE" in file.own || variable(project, "RATE_LIMIT_STORE");
-  if (isChosen || !hasObjectsOf(project.dir, "LimitCounter")) return {};
+  if (isChosen || !hasStoredObjects(project.dir, "LimitCounter")) return {};
   say(
     'The rate limiter keeps using its local data in Durable Objects. For the same in a deployment, set RATE_LIMIT_STORE to "durable-objects" in the vars of your Wrangler configuration.',
   );
@@ -132,8 +132,8 @@ async function ownStores(options: StoresOptions): Promise<StoreSource> {
 function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOptions): StoreSource {
   say(`Using the running stack's stores (pid ${running.pid}).`);
   const parsed = Object.entries(parseEnv(readFileSync(devVarsFile(dataDir), "utf8")));
-  const ofStack = Object.fromEntries(parsed.map(([name, value = ""]) => [name, value]));
-  const { INSTANCE: _, ...variables } = ofStack;
+  const stackVariables = Object.fromEntries(parsed.map(([name, value = ""]) => [name, value]));
+  const { INSTANCE: _, ...variables } = stackVariables;
   // A stack started with `--dev-vars` has its own lines in the same file. `dev` replaces those lines, and restores them
   // when it stops.
   const { token } = running.redis.main;
@@ -142,7 +142,8 @@ function sharedStores(running: StackFile, { dataDir, file, say }: EnvironmentOpt
     readFileSync(file.path, "utf8").includes(token) &&
     file.own["UPSTASH_REDIS_REST_TOKEN"] !== token;
   const stop = async () => {
-    if (hasStackLines && readStack(dataDir)?.pid === running.pid) addDevVars(file.path, ofStack);
+    if (hasStackLines && readStack(dataDir)?.pid === running.pid)
+      addDevVars(file.path, stackVariables);
   };
   return { key: running.key, variables, stop };
 }

@@ -29,11 +29,13 @@ export async function appInstance({ dataDir, projectDir }: Folders): Promise<str
 }
 
 /** Whether `wrangler dev` has stored an object of this class in the project. */
-export function hasObjectsOf(projectDir: string, className: string): boolean {
-  return namesIn(objectsDir(projectDir)).some(
+export function hasStoredObjects(projectDir: string, className: string): boolean {
+  return listFolder(objectsDir(projectDir)).some(
     (namespace) =>
       namespace.endsWith(`-${className}`) &&
-      namesIn(join(objectsDir(projectDir), namespace)).some((file) => /^[0-9a-f]{64}\./.test(file)),
+      listFolder(join(objectsDir(projectDir), namespace)).some((file) =>
+        /^[0-9a-f]{64}\./.test(file),
+      ),
   );
 }
 
@@ -46,7 +48,7 @@ const objectsDir = (projectDir: string) => join(projectDir, ".wrangler", "state"
 const LEGACY_OBJECTS = ["", "/main", "/main/policies"].map((rest) => LEGACY_INSTANCE + rest);
 
 function hasLegacyObjects(projectDir: string): boolean {
-  return namesIn(objectsDir(projectDir)).some((namespace) =>
+  return listFolder(objectsDir(projectDir)).some((namespace) =>
     LEGACY_OBJECTS.some((name) =>
       existsSync(
         join(objectsDir(projectDir), namespace, `${objectId({ namespace, name })}.sqlite`),
@@ -85,6 +87,6 @@ async function hasLegacyKeys(dataDir: string): Promise<boolean> {
   return false;
 }
 
-function namesIn(folder: string): string[] {
+function listFolder(folder: string): string[] {
   return existsSync(folder) ? readdirSync(folder) : [];
 }

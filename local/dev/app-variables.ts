@@ -33,12 +33,12 @@ export interface VariablesFile {
 export function variablesFile({ project, host, args, env }: Invocation): VariablesFile {
   const inProject = (names: readonly string[]) => names.map((name) => resolve(project.dir, name));
   const shell = shellVariables(project, env);
-  const ofOptions = optionValues(args, "--var").map((pair) => pair.split(/:(.*)/s));
-  const using = (path: string, read: readonly string[], ofShell: NodeJS.ProcessEnv | null) => {
+  const optionVariables = optionValues(args, "--var").map((pair) => pair.split(/:(.*)/s));
+  const using = (path: string, read: readonly string[], fromShell: NodeJS.ProcessEnv | null) => {
     const all = Object.assign(
-      Object.fromEntries(ofOptions),
+      Object.fromEntries(optionVariables),
       ...read.map(userVariables),
-      withoutBlanks((host === null ? env : ofShell) ?? {}),
+      withoutBlanks((host === null ? env : fromShell) ?? {}),
     );
     // A blank value in a later file would override the value that `dev` adds.
     const hasBlank = (one: string) =>
@@ -146,9 +146,9 @@ interface App {
  * go into `API_KEYS_2`. The local stores take precedence over the `vars` of the Wrangler configuration, which refer to
  * a deployment's databases.
  */
-export function appVariables(ofStack: Variables, { project, own, stores }: App): Variables {
+export function appVariables(stackVariables: Variables, { project, own, stores }: App): Variables {
   const isSet = (name: string) => name in own || variable(project, name) !== undefined;
-  const entries = Object.entries(ofStack).flatMap(([name, value]): [string, string][] => {
+  const entries = Object.entries(stackVariables).flatMap(([name, value]): [string, string][] => {
     const store = Object.entries(STORE_VARIABLES).find(([, names]) => names.includes(name))?.[0];
     if (store !== undefined) return stores.some((one) => one === store) ? [[name, value]] : [];
     // `INSTANCE` overrides the configuration, because it only serves to keep earlier data reachable, and that data was

@@ -5,13 +5,13 @@
  */
 import { delimiter, join, relative } from "node:path";
 import { readCommandLine } from "../command/command-line.ts";
-import { commandText, makeDataDir, OF_PACKAGE } from "../command/install-location.ts";
+import { commandText, DATA_DIR_NAME, makeDataDir } from "../command/install-location.ts";
 import { STOP_SIGNALS, throwIfStopped } from "../command/stop-signals.ts";
 import { suggestCommand, withArguments } from "../command/suggest-command.ts";
 import { startConsole } from "../console/server.ts";
 import { runCommand } from "../exec/run-command.ts";
 import { mountPaths, neededStores, STORES } from "../project/app-needs.ts";
-import { optionOf, readInvocation } from "../project/invocation.ts";
+import { getOption, readInvocation } from "../project/invocation.ts";
 import { appDataDir, packageDir } from "../project/locate.ts";
 import { type Project, projectSources, setting } from "../project/project.ts";
 import { readStack } from "../stack-file.ts";
@@ -72,7 +72,7 @@ const { options, passedOn } = readCommandLine(
       data: {
         kind: "text",
         value: "DIR",
-        help: `folder for the stores' data and keys (default ${OF_PACKAGE})`,
+        help: `folder for the stores' data and keys (default ${DATA_DIR_NAME})`,
       },
     },
     passedOn: `form the command to run, or are options for wrangler dev: ${withArguments(USAGE, "-- vite")}`,
@@ -89,7 +89,7 @@ Exit code: 0 after a signal, otherwise the command's.`,
 const typed = { usage: USAGE, argv };
 const dataDir = appDataDir(options.data);
 const say = (line: string) => void process.stdout.write(`${line}\n`);
-const complain = (error: unknown) =>
+const printError = (error: unknown) =>
   void process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
 // Writing to a closed terminal fails, and everything must still stop.
 process.stderr.on("error", () => undefined);
@@ -102,7 +102,7 @@ try {
   process.exitCode = await dev();
 } catch (error) {
   if (!stopped.aborted) {
-    complain(error);
+    printError(error);
     process.exitCode = 1;
   }
 }
@@ -162,7 +162,7 @@ async function dev(): Promise<number> {
 
 /** Throws if the configured port is in use. Without a fixed port, Wrangler picks a free one itself. */
 async function expectFreePort({ args }: AppCommand, project: Project): Promise<void> {
-  const port = Number(optionOf(args, "--port") ?? setting(project, "dev", "port") ?? 0);
+  const port = Number(getOption(args, "--port") ?? setting(project, "dev", "port") ?? 0);
   if (!port || !(await isTaken(port))) return;
   let free = port + 1;
   while (free < port + FREE_PORT_TRIES && (await isTaken(free))) free += 1;
@@ -214,7 +214,7 @@ async function runApp(
       }),
     );
   };
-  const watch = urlWatcher((origin) => void announce(origin).catch(complain));
+  const watch = urlWatcher((origin) => void announce(origin).catch(printError));
   const hint = setTimeout(
     () =>
       say(
@@ -235,7 +235,7 @@ async function runApp(
       ...(port === null ? {} : { PORT: String(port) }),
     },
     stopped,
-    say: complain,
+    say: printError,
     onOutput: (text) => {
       process.stdout.write(text);
       watch(text);
@@ -245,7 +245,7 @@ async function runApp(
   clearTimeout(hint);
   if (stopped.aborted) return 0;
   if (exitCode !== 0)
-    complain(
+    printError(
       `The app's command exited with code ${exitCode}, so everything was stopped. Your data is kept.`,
     );
   return exitCode;

@@ -5,17 +5,17 @@ import { commandText } from "../command/install-location.ts";
 import { readSecretsFile } from "../deploy/secrets-file.ts";
 import { listSecrets } from "../deploy/wrangler.ts";
 import {
+  detectUsage,
   mountPaths,
   movablePatterns,
   OBJECTS,
   requiredSecrets,
   type Usage,
-  usageOf,
 } from "../project/app-needs.ts";
 import { cfLines } from "../project/cf-config.ts";
 import { CONFIG_CHECKS, type Gap, type Needs } from "../project/config-checks.ts";
 import { describeEdit, diffLines, editConfig } from "../project/config-edit.ts";
-import { optionOf } from "../project/invocation.ts";
+import { getOption } from "../project/invocation.ts";
 import { hasObject, type Project, projectSources, usesCf, variable } from "../project/project.ts";
 import type { Finding } from "./checks.ts";
 
@@ -32,7 +32,7 @@ export async function examineProject(
   deployArgs: readonly string[] | null,
 ): Promise<Finding[]> {
   const sources = projectSources(project);
-  const usage = usageOf(sources);
+  const usage = detectUsage(sources);
   const secrets = requiredSecrets(usage, project);
   const hasRedis = secrets.includes("UPSTASH_REDIS_REST_URL");
   const needs: Needs = {
@@ -122,7 +122,7 @@ async function secretsGap(
   { needed, deployArgs }: SecretsCheck,
 ): Promise<Gap | null> {
   const args = deployArgs ?? [];
-  const file = optionOf(args, "--secrets-file");
+  const file = getOption(args, "--secrets-file");
   const uploaded = file === undefined ? {} : (await readSecretsFile(file)).values;
   const unresolved = needed.filter((name) => !variable(project, name) && !uploaded[name]);
   const isRequired = (names: readonly string[]) => names.some((name) => name !== "API_KEYS");
@@ -141,7 +141,7 @@ async function secretsGap(
   const config = project.file?.path ?? null;
   const target = {
     env: project.environment ?? null,
-    name: optionOf(args, "--name") ?? null,
+    name: getOption(args, "--name") ?? null,
     config,
   };
   const listed = args.includes("--temporary") ? null : await listSecrets(project.dir, target);

@@ -90,9 +90,9 @@ export interface Usage {
   readonly hasMount: boolean;
 }
 
-export function usageOf(sources: readonly string[]): Usage {
+export function detectUsage(sources: readonly string[]): Usage {
   const mentions = (pattern: RegExp) => sources.some((text) => pattern.test(text));
-  const imports = sources.flatMap(importsOf);
+  const imports = sources.flatMap(findImports);
   const isImported = (entry: string) => imports.some((one) => one.entry === entry);
   const isService = isImported("worker");
   const hasAllTen = imports.some(
@@ -151,7 +151,7 @@ export function requiredSecrets(usage: Usage, project: Project): string[] {
 /** Returns the stores that the app needs, including those that it calls without this package. */
 export function neededStores(sources: readonly string[], project: Project): Store[] {
   const mentions = (pattern: RegExp) => sources.some((text) => pattern.test(text));
-  const usage = usageOf(sources);
+  const usage = detectUsage(sources);
   const isNeeded: Readonly<Record<Store, boolean>> = {
     redis: requiresRedis(usage, project) || usage.callsRedis,
     "redis-nodes": usage.patterns.some((id) => ON_NODES.includes(id)),
@@ -160,7 +160,7 @@ export function neededStores(sources: readonly string[], project: Project): Stor
   return STORES.filter((store) => isNeeded[store]);
 }
 
-function importsOf(source: string): { readonly entry: string; readonly names: string }[] {
+function findImports(source: string): { readonly entry: string; readonly names: string }[] {
   return [...source.matchAll(IMPORT)]
     .map(([, names = "*", entry, dynamicEntry]) => ({
       entry: entry ?? dynamicEntry ?? "",
@@ -181,7 +181,7 @@ const OWNER = /\b(\w+)\s*\.route\([^,]+,\s*tooling\(/;
  * path is also tried without it.
  */
 export function mountPaths(sources: readonly string[]): string[] {
-  const pathsOf = (call: string) =>
+  const findPaths = (call: string) =>
     sources.flatMap((text) => [...text.matchAll(new RegExp(call, "g"))].map(([, path]) => path));
   const named = sources
     .filter((text) => text.includes("edge-kv-patterns/tooling"))
@@ -189,8 +189,8 @@ export function mountPaths(sources: readonly string[]): string[] {
       const path = MOUNT.exec(text)?.slice(1).find(Boolean);
       if (path === undefined) return [];
       const owner = OWNER.exec(text)?.[1];
-      const parents = owner ? pathsOf(String.raw`\.route\(\s*${PATH},\s*${owner}\s*\)`) : [];
-      return [...pathsOf(String.raw`\.basePath\(\s*${PATH}`), ""].flatMap((base) =>
+      const parents = owner ? findPaths(String.raw`\.route\(\s*${PATH},\s*${owner}\s*\)`) : [];
+      return [...findPaths(String.raw`\.basePath\(\s*${PATH}`), ""].flatMap((base) =>
         [...parents, ""].map((parent) => `${base}${parent}${path}`.replace(/\/+/g, "/")),
       );
     });

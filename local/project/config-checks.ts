@@ -8,12 +8,12 @@ import type { ConfigEdit } from "./config-edit.ts";
 import { asList, asText, isTable, valueAt } from "./config-file.ts";
 import {
   bindingName,
-  bindingOf,
+  findBinding,
+  getStorageType,
   hasWranglerBefore,
   type Project,
   setting,
   settingPath,
-  storageOf,
   usesCf,
   variable,
 } from "./project.ts";
@@ -53,10 +53,10 @@ const DATE_WITHOUT_BINDINGS = "2025-11-17";
 /** The first versions of Wrangler that support these settings. */
 const WRANGLER_SINCE = { exports: "4.107", updateStrategy: "4.141" } as const;
 
-const dateOf = (project: Project) => asText(setting(project, "compatibility_date"));
+const getCompatibilityDate = (project: Project) => asText(setting(project, "compatibility_date"));
 
 const compatibilityDate: Check = (project) => {
-  const date = dateOf(project);
+  const date = getCompatibilityDate(project);
   if (date !== undefined && date >= DATE_MIN) return null;
   if (date === undefined && usesCf(project)) return null;
   return {
@@ -68,10 +68,10 @@ const compatibilityDate: Check = (project) => {
 
 const declarations: Check = (project, { objects }) => {
   const own = objects.filter(
-    (name) => bindingOf(project, name) === undefined || isOwnBinding(project, name),
+    (name) => findBinding(project, name) === undefined || isOwnBinding(project, name),
   );
-  const missing = own.filter((name) => storageOf(project, name) === undefined);
-  const misdeclared = own.filter((name) => storageOf(project, name) === "other");
+  const missing = own.filter((name) => getStorageType(project, name) === undefined);
+  const misdeclared = own.filter((name) => getStorageType(project, name) === "other");
   if (missing.length === 0 && misdeclared.length > 0)
     return {
       isError: true,
@@ -101,14 +101,14 @@ const declarations: Check = (project, { objects }) => {
 
 /** Returns false if the binding points to a renamed class or to another Worker. */
 function isOwnBinding(project: Project, className: string): boolean {
-  const binding = bindingOf(project, className);
+  const binding = findBinding(project, className);
   return valueAt(binding, "class_name") === className && !valueAt(binding, "script_name");
 }
 
 /** Edits that add the missing bindings to the `durable_objects` at `path`. */
 function missingBindings(project: Project, { objects }: Needs, path: readonly string[]) {
   const isFoundWithout =
-    (dateOf(project) ?? DATE_WITHOUT_BINDINGS) >= DATE_WITHOUT_BINDINGS ||
+    (getCompatibilityDate(project) ?? DATE_WITHOUT_BINDINGS) >= DATE_WITHOUT_BINDINGS ||
     asList(setting(project, "compatibility_flags")).includes("enable_ctx_exports");
   const bound = asList(valueAt(project.config, ...path, "bindings")).map((one) =>
     valueAt(one, "name"),
@@ -179,16 +179,16 @@ const storeVariables: Check = (project, { movable }) => {
 /** A Preview inherits neither variables nor bindings, and has its own Durable Objects. */
 const previews: Check = (project, needs) => {
   const path = settingPath(project, "previews");
-  const ofPreviews = (name: string) => asText(setting(project, "previews", "vars", name));
+  const previewVariable = (name: string) => asText(setting(project, "previews", "vars", name));
   const instance = variable(project, "INSTANCE");
   const isShared =
-    needs.sharesStores && (ofPreviews("INSTANCE") ?? "main") === (instance ?? "main");
+    needs.sharesStores && (previewVariable("INSTANCE") ?? "main") === (instance ?? "main");
   const hasPreviews = setting(project, "previews") !== undefined;
   if (!isShared && !hasPreviews) return null;
   const values = [
     ...(isShared ? [["INSTANCE", instance ? `${instance}-preview` : "preview"] as const] : []),
     ...Object.values(STORE_SETTINGS)
-      .filter((name) => variable(project, name) && !ofPreviews(name))
+      .filter((name) => variable(project, name) && !previewVariable(name))
       .map((name) => [name, variable(project, name)] as const),
   ];
   const fix = [

@@ -117,9 +117,9 @@ function editJson(text: string, edit: ConfigEdit): string {
   const depth = nodes.findLastIndex((one) => one !== undefined);
   const node = nodes[depth];
   if (node === undefined) return text;
-  const rangeOf = ({ offset, length }: typeof node): Range => [offset, offset + length];
+  const getRange = ({ offset, length }: typeof node): Range => [offset, offset + length];
   const lastChild = node.children?.at(-1);
-  const brackets = { range: rangeOf(node), last: lastChild && rangeOf(lastChild) };
+  const brackets = { range: getRange(node), last: lastChild && getRange(lastChild) };
   const [key, ...rest] = path.slice(depth);
   if (key === undefined)
     return isItem
@@ -148,12 +148,12 @@ function jsonBlock(value: unknown, at: { indent: string | null; unit: string }):
   );
 }
 
-type Entry = (key: string, value: string) => string;
+type PairFormatter = (key: string, value: string) => string;
 
-const jsonEntry: Entry = (key, value) => `${JSON.stringify(key)}: ${value}`;
-const tomlEntry: Entry = (key, value) => `${key} = ${value}`;
+const jsonEntry: PairFormatter = (key, value) => `${JSON.stringify(key)}: ${value}`;
+const tomlEntry: PairFormatter = (key, value) => `${key} = ${value}`;
 
-function inline(value: unknown, entry: Entry): string {
+function inline(value: unknown, entry: PairFormatter): string {
   if (Array.isArray(value)) return `[${value.map((one) => inline(one, entry)).join(", ")}]`;
   if (!isTable(value)) return JSON.stringify(value);
   const entries = Object.entries(value).map(([key, one]) => entry(key, inline(one, entry)));
@@ -167,19 +167,19 @@ const startsWith = (path: Keys, prefix: Keys) => prefix.every((key, at) => path[
 const dotted = (path: readonly string[]) =>
   path.map((key) => (/^[\w-]+$/.test(key) ? key : JSON.stringify(key))).join(".");
 
-const keysOf = ({ key }: AST.TOMLKeyValue) =>
+const getKeys = ({ key }: AST.TOMLKeyValue) =>
   key.keys.map((one) => (one.type === "TOMLBare" ? one.name : one.value));
 
 /** Lists every key with its full path, including keys in inline tables. Parents come before their children. */
-function pairsIn(
+function listPairs(
   body: readonly AST.TOMLKeyValue[],
   parent: Keys,
 ): { readonly path: Keys; readonly value: AST.TOMLContentNode }[] {
   return body.flatMap((pair) => {
-    const [path, { value }] = [[...parent, ...keysOf(pair)], pair];
+    const [path, { value }] = [[...parent, ...getKeys(pair)], pair];
     return [
       { path, value },
-      ...(value.type === "TOMLInlineTable" ? pairsIn(value.body, path) : []),
+      ...(value.type === "TOMLInlineTable" ? listPairs(value.body, path) : []),
     ];
   });
 }
@@ -198,7 +198,7 @@ function editToml(text: string, edit: ConfigEdit): string {
     tomlEntry(dotted(path.slice(depth)), inline(isItem ? [value] : value, tomlEntry));
 
   const pair = tables
-    .flatMap((table) => pairsIn(table.body, table.resolvedKey))
+    .flatMap((table) => listPairs(table.body, table.resolvedKey))
     .findLast((one) => startsWith(path, one.path));
   if (pair !== undefined) {
     const { value: node } = pair;
@@ -233,7 +233,7 @@ function editToml(text: string, edit: ConfigEdit): string {
     .sort((a, b) => b.resolvedKey.length - a.resolvedKey.length);
   const depth = home.resolvedKey.length;
   // TOML does not allow a header for a table that was defined with dotted keys.
-  const dottedSibling = home.body.findLast((one) => keysOf(one)[0] === path[depth]);
+  const dottedSibling = home.body.findLast((one) => getKeys(one)[0] === path[depth]);
   if (dottedSibling !== undefined) return addLines(dottedSibling.range, entry(depth));
   if (isTable(value)) {
     const lines = Object.entries(value).map(([key, one]) => tomlEntry(key, inline(one, tomlEntry)));

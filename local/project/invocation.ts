@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { userVariables } from "../supervisor/worker/dev-vars.ts";
 import { CF_CONFIG, findConfig, packageDir } from "./locate.ts";
-import { dependencyOf, readManifest } from "./manifest.ts";
+import { getDependency, readManifest } from "./manifest.ts";
 import { type Project, readProject, unconfiguredProject } from "./project.ts";
 import { withoutComments } from "./sources.ts";
 
@@ -57,25 +57,25 @@ function hostedBy(step: Step): Invocation | null {
   if (at === -1) return null;
   const args = words.slice(at + 1);
   if (programs[at] === "wrangler") {
-    const folder = resolve(cwd, optionOf(args, "--cwd") ?? ".");
+    const folder = resolve(cwd, getOption(args, "--cwd") ?? ".");
     // With several configurations, the first one is the Worker that receives requests.
     const [config] = optionValues(args, "--config", "-c");
-    const environment = optionOf(args, "--env", "-e") ?? env["CLOUDFLARE_ENV"];
+    const environment = getOption(args, "--env", "-e") ?? env["CLOUDFLARE_ENV"];
     const project = projectAt({ cwd: folder, env: { CLOUDFLARE_ENV: environment } }, config);
     return { project, host: "wrangler", args, env };
   }
   if (programs[at] === "cf") return { project: projectAt(step, CF_CONFIG), host: "cf", args, env };
   const manifest = readManifest(packageDir(cwd));
-  const code = viteConfig(cwd, optionOf(args, "--config", "-c"));
-  if (!VITE_PLUGINS.some((name) => dependencyOf(manifest, name) || code.includes(name)))
+  const code = viteConfig(cwd, getOption(args, "--config", "-c"));
+  if (!VITE_PLUGINS.some((name) => getDependency(manifest, name) || code.includes(name)))
     return null;
-  const mode = optionOf(args, "--mode", "-m") ?? "development";
+  const mode = getOption(args, "--mode", "-m") ?? "development";
   const files = [".env", ".env.local", `.env.${mode}`, `.env.${mode}.local`];
-  const ofFiles = Object.assign({}, ...files.map((name) => userVariables(join(cwd, name))));
+  const fileVariables = Object.assign({}, ...files.map((name) => userVariables(join(cwd, name))));
   const CLOUDFLARE_ENV =
     /\bCLOUDFLARE_ENV["'\]]*\s*[?|]*=\s*["']([^"']+)/.exec(code)?.[1] ??
     env["CLOUDFLARE_ENV"] ??
-    ofFiles.CLOUDFLARE_ENV;
+    fileVariables.CLOUDFLARE_ENV;
   const entryWorker = code.replace(/\bauxiliaryWorkers:\s*\[[^\]]*\]/, "");
   const config = /\bconfigPath:\s*["']([^"']+)/.exec(entryWorker)?.[1];
   return { project: projectAt({ cwd, env: { CLOUDFLARE_ENV } }, config), host: "vite", args, env };
@@ -109,7 +109,7 @@ function expand({ words, cwd, env }: Step, depth: number): Step[] {
   if (at === -1 || depth === SCRIPT_DEPTH_MAX) return [step];
   const args = words.slice(at + 1);
   const own = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
-  const folder = packageDir(resolve(cwd, optionOf(own, ...FOLDER_OPTIONS) ?? "."));
+  const folder = packageDir(resolve(cwd, getOption(own, ...FOLDER_OPTIONS) ?? "."));
   const nameAt = args.findIndex(
     (word, index) =>
       !/^-|^run(?:-script)?$/.test(word) && !FOLDER_OPTIONS.includes(args[index - 1] ?? ""),
@@ -151,7 +151,10 @@ export function optionValues(args: readonly string[], ...names: readonly string[
 }
 
 /** The last value of an option. */
-export function optionOf(args: readonly string[], ...names: readonly string[]): string | undefined {
+export function getOption(
+  args: readonly string[],
+  ...names: readonly string[]
+): string | undefined {
   return optionValues(args, ...names).at(-1);
 }
 

@@ -5,7 +5,7 @@
  */
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { OF_PACKAGE, ROOT } from "../command/install-location.ts";
+import { DATA_DIR_NAME, ROOT } from "../command/install-location.ts";
 
 /**
  * The configuration file of the `cf` command. It is code, so it is only searched as text, and never parsed or edited.
@@ -41,5 +41,5 @@ export function packageDir(from: string): string {
 /** The data folder of `dev`. `data` is the value of `--data`. */
 export function appDataDir(data: string | null): string {
   const config = findConfig();
-  return resolve(data ?? join(config === null ? "." : dirname(config), OF_PACKAGE));
+  return resolve(data ?? join(config === null ? "." : dirname(config), DATA_DIR_NAME));
 }

@@ -24,6 +24,6 @@ export function readManifest(folder: string): Manifest | null {
   }
 }
 
-export function dependencyOf(manifest: Manifest | null, name: string): string | undefined {
+export function getDependency(manifest: Manifest | null, name: string): string | undefined {
   return manifest?.dependencies?.[name] ?? manifest?.devDependencies?.[name];
 }

@@ -92,7 +92,10 @@ export function workerNames(project: Project): string[] {
  * Returns the storage type that `exports` or `migrations` declares for a Durable Object class, or undefined if the
  * class is not declared.
  */
-export function storageOf(project: Project, className: string): "sqlite" | "other" | undefined {
+export function getStorageType(
+  project: Project,
+  className: string,
+): "sqlite" | "other" | undefined {
   const exported = setting(project, "exports", className);
   if (exported !== undefined) return valueAt(exported, "storage") === "sqlite" ? "sqlite" : "other";
   let storage: "sqlite" | "other" | undefined;
@@ -116,14 +119,14 @@ export function bindingName(className: string): string {
  * Returns the binding through which the library reaches this class. It may point to a renamed class or to another
  * Worker.
  */
-export function bindingOf(project: Project, className: string): unknown {
+export function findBinding(project: Project, className: string): unknown {
   return asList(setting(project, "durable_objects", "bindings")).find(
     (binding) => valueAt(binding, "name") === bindingName(className),
   );
 }
 
 export function hasObject(project: Project, className: string): boolean {
-  return (storageOf(project, className) ?? bindingOf(project, className)) !== undefined;
+  return (getStorageType(project, className) ?? findBinding(project, className)) !== undefined;
 }
 
 /**

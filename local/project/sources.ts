@@ -32,7 +32,7 @@ export function readSources(projectDir: string, skippedDir?: string): string[] {
   const sources: string[] = [];
   const folders = [projectDir];
   for (const folder of folders) {
-    for (const entry of entriesOf(folder)) {
+    for (const entry of listEntries(folder)) {
       const { name } = entry;
       const path = join(folder, name);
       if (path === skippedDir) continue;
@@ -55,7 +55,7 @@ function isSkipped(name: string, isTopLevel: boolean): boolean {
 }
 
 /** Lists a folder. An unreadable folder, such as a container's volume, is treated as empty. */
-function entriesOf(folder: string) {
+function listEntries(folder: string) {
   try {
     return readdirSync(folder, { withFileTypes: true });
   } catch {

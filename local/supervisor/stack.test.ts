@@ -19,8 +19,8 @@ import {
   callControl,
   callRedis,
   callSql,
-  stackOf,
-  workerStatusOf,
+  fetchWorkerStatus,
+  requireStack,
 } from "../testing/stack-calls.ts";
 import { freeBases, type StartedStack, startStack } from "../testing/started-stack.ts";
 import type { PortBases } from "./ports.ts";
@@ -51,12 +51,12 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true, force: true });
 });
 
-const stack = () => stackOf(dataDir);
+const stack = () => requireStack(dataDir);
 const redis = callRedis;
 const control = (method: string, path: string, body?: unknown) =>
   callControl(stack(), method, path, body);
 const sql = (query: string) => callSql(stack(), query);
-const workerStatus = () => workerStatusOf(stack());
+const workerStatus = () => fetchWorkerStatus(stack());
 
 function everyRedis(): readonly StackRedis[] {
   const { main, nodes, shards } = stack().redis;

@@ -14,7 +14,7 @@ export const SEEDS_MAX = Number(SEEDS ?? 300);
 // Simulations throw many errors whose stack traces are never used. Capturing them would take a sixth of the run time.
 if (SEEDS !== undefined) Error.stackTraceLimit = 0;
 
-export interface FindingSeeds {
+export interface DetectingSeeds {
   /** The first seed that detects the bug, or null if none does. */
   readonly first: number | null;
   readonly count: number;
@@ -24,17 +24,17 @@ export interface FindingSeeds {
  * Runs a simulation with a planted bug until a seed detects it, starting with the `known` seed. If `SEEDS` is set, runs
  * all seeds and prints how many detect the bug.
  */
-export async function findingSeeds(
+export async function findDetectingSeeds(
   name: string,
-  shows: (seed: number) => Promise<boolean>,
+  detectsBug: (seed: number) => Promise<boolean>,
   known = 1,
-): Promise<FindingSeeds> {
+): Promise<DetectingSeeds> {
   const isCounted = SEEDS !== undefined;
   const [from, to] = isCounted ? [1, SEEDS_MAX] : [known, Math.max(known, SEEDS_MAX)];
   let first: number | null = null;
   let count = 0;
   for (let seed = from; seed <= to && (isCounted || first === null); seed += 1) {
-    if (!(await shows(seed))) continue;
+    if (!(await detectsBug(seed))) continue;
     first ??= seed;
     count += 1;
   }

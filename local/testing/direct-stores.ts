@@ -69,7 +69,7 @@ export function directRedis(port: number, password?: string): DirectRedis {
 }
 
 /** Wraps a port to record the names of its plain commands. Unlike scripts, those may be served by a replica. */
-export function notingCommands(redis: RedisPort) {
+export function recordCommands(redis: RedisPort) {
   const commands: string[] = [];
   const port: RedisPort = {
     command: (args, options) => {

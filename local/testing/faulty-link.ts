@@ -43,7 +43,7 @@ export class FaultyLink {
   #endedAtMs = 0;
   #roundTripsDone = 0;
   readonly #timers = new Set<Timer>();
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   readonly #late: Timer[] = [];
 
   readonly clock: Clock = () => this.#nowMs ?? Date.now();
@@ -93,8 +93,9 @@ export class FaultyLink {
       new UpstreamError({ dependency, fault, outcome: "unknown" });
     const reply = await new Promise<Reply>((resolve, reject) => {
       const timer = this.after(timeoutMs, () => reject(lost("timeout")));
-      const answered = plan === null ? this.#tracked(send()) : this.#harmed(plan, send, lost);
-      answered.then(resolve, reject).finally(timer.cancel);
+      const delivery =
+        plan === null ? this.#tracked(send()) : this.#sendWithFault(plan, send, lost);
+      delivery.then(resolve, reject).finally(timer.cancel);
     });
     this.#roundTripsDone = Math.max(this.#roundTripsDone, roundTrip);
     return reply;
@@ -111,7 +112,7 @@ export class FaultyLink {
       isOver = true;
     });
     result.catch(() => {});
-    for (await this.#quiet(); !isOver; await this.#quiet()) {
+    for (await this.#waitUntilIdle(); !isOver; await this.#waitUntilIdle()) {
       const [next] = [...this.#timers].sort((a, b) => a.dueAtMs - b.dueAtMs);
       if (next === undefined) continue;
       this.#timers.delete(next);
@@ -146,10 +147,10 @@ export class FaultyLink {
 
   async #deliver(timers: readonly Timer[]): Promise<void> {
     for (const { work } of timers) work();
-    await this.#quiet();
+    await this.#waitUntilIdle();
   }
 
-  async #harmed<Reply>(
+  async #sendWithFault<Reply>(
     plan: FaultPlan,
     send: () => Promise<Reply>,
     lost: (fault: UpstreamFault) => UpstreamError,
@@ -168,16 +169,16 @@ export class FaultyLink {
   }
 
   #tracked<Reply>(request: Promise<Reply>): Promise<Reply> {
-    this.#underWay.add(request);
-    const done = () => this.#underWay.delete(request);
+    this.#inFlight.add(request);
+    const done = () => this.#inFlight.delete(request);
     request.then(done, done);
     return request;
   }
 
   /** Waits until no request is in flight and all callers have processed their replies. */
-  async #quiet(): Promise<void> {
-    for (await turn(); this.#underWay.size > 0; await turn()) {
-      await Promise.allSettled(this.#underWay);
+  async #waitUntilIdle(): Promise<void> {
+    for (await turn(); this.#inFlight.size > 0; await turn()) {
+      await Promise.allSettled(this.#inFlight);
     }
   }
 }

@@ -23,11 +23,11 @@ export interface Rule {
 
 /** Builds the check for a rule that examines one file at a time. */
 export const perFile =
-  (applies: (path: string) => boolean, complaint: (file: SourceFile) => string | null) =>
+  (applies: (path: string) => boolean, findProblem: (file: SourceFile) => string | null) =>
   (files: readonly SourceFile[]) =>
     files.flatMap((file) => {
-      const said = applies(file.path) ? complaint(file) : null;
-      return said === null ? [] : [`${file.path}: ${said}`];
+      const problem = applies(file.path) ? findProblem(file) : null;
+      return problem === null ? [] : [`${file.path}: ${problem}`];
     });
 
 export const matches = (pattern: RegExp) => (file: SourceFile) =>

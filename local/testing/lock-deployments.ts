@@ -28,18 +28,18 @@ export async function startDeployments(redis: RedisAddress) {
     INSTANCE: `locks-${crypto.randomUUID()}`,
     API_KEYS: JSON.stringify([{ id: "k", sha256, tenant: "t", scopes: ["read", "write"] }]),
   };
-  const settingsOf = (hasRedis: boolean) => ({
+  const buildSettings = (hasRedis: boolean) => ({
     UPSTASH_REDIS_REST_URL: hasRedis ? redis.url : "",
     UPSTASH_REDIS_REST_TOKEN: hasRedis ? redis.token : "",
     LOCK_STORE: "",
   });
   const ports = { without: await reservePort(), with: await reservePort() };
   const isolates = [
-    { port: ports.without, aheadMs: 0, bindings: settingsOf(false) },
-    { port: ports.with, aheadMs: 0, bindings: settingsOf(true) },
+    { port: ports.without, aheadMs: 0, bindings: buildSettings(false) },
+    { port: ports.with, aheadMs: 0, bindings: buildSettings(true) },
   ];
   const host = ({ hasRedis, lockStore = "" }: Deployment): Promise<HostedWorker> => {
-    const bindings = { ...common, ...(hasRedis ? settingsOf(true) : {}), LOCK_STORE: lockStore };
+    const bindings = { ...common, ...(hasRedis ? buildSettings(true) : {}), LOCK_STORE: lockStore };
     return hostWorker({ bundleDir, persistDir: join(dir, "state"), bindings, isolates });
   };
   let worker = await host({ hasRedis: false });

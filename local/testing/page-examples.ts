@@ -40,24 +40,24 @@ const VISIT =
   /^(?:(\d+)x )?([A-Z]+)(?: (\/\S*))?((?: [A-Z][\w-]*:\S+)*)(?: (.+?))? => (\d{3})(?: (.+))?$/;
 const IMPORT = /^import .*?;\n/gms;
 
-export function examplesOf(page: string): Example[] {
+export function parseExamples(page: string): Example[] {
   return [...page.matchAll(EXAMPLE)].map(([, code = "", below = ""]) => {
     const comments = [...below.matchAll(/<!-- ([\w ]+): (.*) -->/g)];
     const unknown = comments.find(([, name = ""]) => !DIRECTIVES.includes(name));
     if (unknown) throw new Error(`${unknown[0]} is none of: ${DIRECTIVES.join(", ")}`);
-    const all = (wanted: string) =>
-      comments.flatMap(([, name, value = ""]) => (name === wanted ? [value] : []));
+    const all = (directive: string) =>
+      comments.flatMap(([, name, value = ""]) => (name === directive ? [value] : []));
     return {
       code,
       given: all("given"),
-      visits: all("expect").flatMap(visitsOf),
+      visits: all("expect").flatMap(parseVisits),
       isRun: all("not run").length === 0,
       source: all("from")[0] ?? null,
     };
   });
 }
 
-function visitsOf(label: string): Visit[] {
+function parseVisits(label: string): Visit[] {
   const match = VISIT.exec(label);
   if (match === null) throw new Error(`"${label}" is not of the form GET /path => 200`);
   const [, times = "1", method = "", path = "/", fields = "", body = null, status, text = ""] =
@@ -70,7 +70,7 @@ function visitsOf(label: string): Visit[] {
 }
 
 /** Returns the expected console output of the examples, in order. */
-export function outputOf(examples: readonly Example[]): string[] {
+export function getExpectedOutput(examples: readonly Example[]): string[] {
   return examples
     .filter(({ isRun, source }) => isRun && source === null)
     .flatMap(({ code }) => [...code.matchAll(/console\.log\(.*\)[;,]? \/\/ (.*)$/gm)])
@@ -81,7 +81,7 @@ export function outputOf(examples: readonly Example[]): string[] {
  * Generates a page's modules, keyed by file name. `<name>.ts` exports `run`, which takes the `PageScope` of
  * `manual/worker.ts`.
  */
-export function modulesOf(name: string, examples: readonly Example[]): Map<string, string> {
+export function buildModules(name: string, examples: readonly Example[]): Map<string, string> {
   const files = new Map<string, string>();
   const imports = ['import type { PageScope } from "./worker.ts";'];
   const steps: string[] = [];

@@ -36,7 +36,7 @@ type Arguments<Of extends Route> = "body" extends keyof Operations[Of]["input"]
   : [query?: Part<Of, "query">];
 
 /** Returns a request builder for `route` with the given path parameters. */
-function at<Of extends Route>(route: Of, parameters: PathOf<Of>) {
+function bindRoute<Of extends Route>(route: Of, parameters: PathOf<Of>) {
   return (...given: Arguments<Of>): Call<Operations[Of]["data"]> => {
     const [method = "", template = ""] = route.split(" ");
     const [body, query] = method === "GET" || method === "DELETE" ? [undefined, given[0]] : given;
@@ -60,55 +60,61 @@ export interface ValueCalls {
 export type KeyPattern = "coordinator-ring" | "quorum-consistency" | "sharding-replica";
 
 export const keyCalls = (pattern: KeyPattern, key: string): ValueCalls => ({
-  get: at(`GET /${pattern}/keys/{key}`, { key }),
-  put: at(`PUT /${pattern}/keys/{key}`, { key }) as ValueCalls["put"],
-  delete: at(`DELETE /${pattern}/keys/{key}`, { key }),
+  get: bindRoute(`GET /${pattern}/keys/{key}`, { key }),
+  put: bindRoute(`PUT /${pattern}/keys/{key}`, { key }) as ValueCalls["put"],
+  delete: bindRoute(`DELETE /${pattern}/keys/{key}`, { key }),
 });
 
 export const storeKeyCalls = (store: string, key: string): ValueCalls => ({
-  get: at("GET /bloom-sstable/stores/{store}/keys/{key}", { store, key }),
-  put: at("PUT /bloom-sstable/stores/{store}/keys/{key}", { store, key }) as ValueCalls["put"],
-  delete: at("DELETE /bloom-sstable/stores/{store}/keys/{key}", { store, key }),
+  get: bindRoute("GET /bloom-sstable/stores/{store}/keys/{key}", { store, key }),
+  put: bindRoute("PUT /bloom-sstable/stores/{store}/keys/{key}", {
+    store,
+    key,
+  }) as ValueCalls["put"],
+  delete: bindRoute("DELETE /bloom-sstable/stores/{store}/keys/{key}", { store, key }),
 });
 
 export const storeCalls = (store: string) => ({
-  list: at("GET /bloom-sstable/stores/{store}/keys", { store }),
-  batch: at("POST /bloom-sstable/stores/{store}/batch", { store }),
-  stats: at("GET /bloom-sstable/stores/{store}/stats", { store }),
+  list: bindRoute("GET /bloom-sstable/stores/{store}/keys", { store }),
+  batch: bindRoute("POST /bloom-sstable/stores/{store}/batch", { store }),
+  stats: bindRoute("GET /bloom-sstable/stores/{store}/stats", { store }),
 });
 
 export const itemCalls = (id: string): ValueCalls => ({
-  get: at("GET /cache-aside/items/{id}", { id }),
-  put: at("PUT /cache-aside/items/{id}", { id }),
-  delete: at("DELETE /cache-aside/items/{id}", { id }),
+  get: bindRoute("GET /cache-aside/items/{id}", { id }),
+  put: bindRoute("PUT /cache-aside/items/{id}", { id }),
+  delete: bindRoute("DELETE /cache-aside/items/{id}", { id }),
 });
 
 /** The operations on several keys at once. */
 export const batchCalls = {
-  invalidate: at("POST /cache-aside/invalidate", {}),
-  mget: at("POST /sharding-replica/mget", {}),
-  mset: at("POST /sharding-replica/mset", {}),
-  check: at("POST /rate-limiting/check", {}),
+  invalidate: bindRoute("POST /cache-aside/invalidate", {}),
+  mget: bindRoute("POST /sharding-replica/mget", {}),
+  mset: bindRoute("POST /sharding-replica/mset", {}),
+  check: bindRoute("POST /rate-limiting/check", {}),
 };
 
 export const lockCalls = (space: string, name: string) => ({
-  acquire: at("POST /distributed-lock/{space}/locks/{name}/acquire", { space, name }),
-  acquireAll: at("POST /distributed-lock/{space}/acquire", { space }),
-  heartbeat: at("POST /distributed-lock/{space}/locks/{name}/heartbeat", { space, name }),
-  release: at("POST /distributed-lock/{space}/locks/{name}/release", { space, name }),
-  check: at("POST /distributed-lock/{space}/fences/{resource}/check", { space, resource: name }),
-  state: at("GET /distributed-lock/{space}/locks/{name}", { space, name }),
-  force: at("DELETE /distributed-lock/{space}/locks/{name}", { space, name }),
+  acquire: bindRoute("POST /distributed-lock/{space}/locks/{name}/acquire", { space, name }),
+  acquireAll: bindRoute("POST /distributed-lock/{space}/acquire", { space }),
+  heartbeat: bindRoute("POST /distributed-lock/{space}/locks/{name}/heartbeat", { space, name }),
+  release: bindRoute("POST /distributed-lock/{space}/locks/{name}/release", { space, name }),
+  check: bindRoute("POST /distributed-lock/{space}/fences/{resource}/check", {
+    space,
+    resource: name,
+  }),
+  state: bindRoute("GET /distributed-lock/{space}/locks/{name}", { space, name }),
+  force: bindRoute("DELETE /distributed-lock/{space}/locks/{name}", { space, name }),
 });
 
 export const policyCalls = (policy: string, key = "") => ({
-  create: at("PUT /rate-limiting/policies/{policy}", { policy }),
-  delete: at("DELETE /rate-limiting/policies/{policy}", { policy }),
-  check: at("POST /rate-limiting/policies/{policy}/check", { policy }),
-  reserve: at("POST /rate-limiting/policies/{policy}/reserve", { policy }),
-  settle: at("POST /rate-limiting/policies/{policy}/settle", { policy }),
-  usage: at("GET /rate-limiting/policies/{policy}/keys/{key}", { policy, key }),
-  reset: at("DELETE /rate-limiting/policies/{policy}/keys/{key}", { policy, key }),
+  create: bindRoute("PUT /rate-limiting/policies/{policy}", { policy }),
+  delete: bindRoute("DELETE /rate-limiting/policies/{policy}", { policy }),
+  check: bindRoute("POST /rate-limiting/policies/{policy}/check", { policy }),
+  reserve: bindRoute("POST /rate-limiting/policies/{policy}/reserve", { policy }),
+  settle: bindRoute("POST /rate-limiting/policies/{policy}/settle", { policy }),
+  usage: bindRoute("GET /rate-limiting/policies/{policy}/keys/{key}", { policy, key }),
+  reset: bindRoute("DELETE /rate-limiting/policies/{policy}/keys/{key}", { policy, key }),
 });
 
 /** The route behind `@upstash/ratelimit`. */
@@ -119,42 +125,42 @@ export const upstashCheck = (key: string): Call => ({
 
 /** Every call except `begin` needs a `cookie`. */
 export const sessionCalls = {
-  begin: at("POST /session-store/sessions", {}),
-  read: at("GET /session-store/session", {}),
-  edit: at("PATCH /session-store/session", {}),
-  end: at("DELETE /session-store/session", {}),
+  begin: bindRoute("POST /session-store/sessions", {}),
+  read: bindRoute("GET /session-store/session", {}),
+  edit: bindRoute("PATCH /session-store/session", {}),
+  end: bindRoute("DELETE /session-store/session", {}),
 };
 
 export const cartCalls = (sku: string) => ({
-  put: at("PUT /session-store/session/cart/{sku}", { sku }),
-  add: at("POST /session-store/session/cart/{sku}/add", { sku }),
+  put: bindRoute("PUT /session-store/session/cart/{sku}", { sku }),
+  add: bindRoute("POST /session-store/session/cart/{sku}/add", { sku }),
 });
 
 export const boardCalls = (board: string, member = "") => ({
-  create: at("PUT /leaderboard/boards/{board}", { board }),
-  delete: at("DELETE /leaderboard/boards/{board}", { board }),
-  submit: at("POST /leaderboard/boards/{board}/scores", { board }),
-  submitAll: at("POST /leaderboard/boards/{board}/scores/batch", { board }),
-  top: at("GET /leaderboard/boards/{board}/top", { board }),
-  range: at("GET /leaderboard/boards/{board}/range", { board }),
-  ranks: at("POST /leaderboard/boards/{board}/members/ranks", { board }),
-  rank: at("GET /leaderboard/boards/{board}/members/{member}", { board, member }),
-  around: at("GET /leaderboard/boards/{board}/members/{member}/around", { board, member }),
+  create: bindRoute("PUT /leaderboard/boards/{board}", { board }),
+  delete: bindRoute("DELETE /leaderboard/boards/{board}", { board }),
+  submit: bindRoute("POST /leaderboard/boards/{board}/scores", { board }),
+  submitAll: bindRoute("POST /leaderboard/boards/{board}/scores/batch", { board }),
+  top: bindRoute("GET /leaderboard/boards/{board}/top", { board }),
+  range: bindRoute("GET /leaderboard/boards/{board}/range", { board }),
+  ranks: bindRoute("POST /leaderboard/boards/{board}/members/ranks", { board }),
+  rank: bindRoute("GET /leaderboard/boards/{board}/members/{member}", { board, member }),
+  around: bindRoute("GET /leaderboard/boards/{board}/members/{member}/around", { board, member }),
 });
 
 export const topicCalls = (topic: string) => ({
-  create: at("PUT /line-streams/topics/{topic}", { topic }),
-  delete: at("DELETE /line-streams/topics/{topic}", { topic }),
-  send: at("POST /line-streams/topics/{topic}/messages", { topic }),
-  stats: at("GET /line-streams/topics/{topic}/stats", { topic }),
+  create: bindRoute("PUT /line-streams/topics/{topic}", { topic }),
+  delete: bindRoute("DELETE /line-streams/topics/{topic}", { topic }),
+  send: bindRoute("POST /line-streams/topics/{topic}/messages", { topic }),
+  stats: bindRoute("GET /line-streams/topics/{topic}/stats", { topic }),
 });
 
 export const groupCalls = (topic: string, group: string, consumer = "") => ({
-  create: at("PUT /line-streams/topics/{topic}/groups/{group}", { topic, group }),
-  poll: at("POST /line-streams/topics/{topic}/groups/{group}/poll", { topic, group }),
-  ack: at("POST /line-streams/topics/{topic}/groups/{group}/ack", { topic, group }),
-  nack: at("POST /line-streams/topics/{topic}/groups/{group}/nack", { topic, group }),
-  leave: at("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
+  create: bindRoute("PUT /line-streams/topics/{topic}/groups/{group}", { topic, group }),
+  poll: bindRoute("POST /line-streams/topics/{topic}/groups/{group}/poll", { topic, group }),
+  ack: bindRoute("POST /line-streams/topics/{topic}/groups/{group}/ack", { topic, group }),
+  nack: bindRoute("POST /line-streams/topics/{topic}/groups/{group}/nack", { topic, group }),
+  leave: bindRoute("DELETE /line-streams/topics/{topic}/groups/{group}/consumers/{consumer}", {
     topic,
     group,
     consumer,

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { prepareDataDir } from "./prepared-data.ts";
-import { curlsIn, expectLinesWork, linesOf } from "./readme-examples.ts";
+import { countCurlCommands, expectLinesWork, readCurlExamples } from "./readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
@@ -39,7 +39,10 @@ afterAll(async () => {
 describe.concurrent("the curl examples", () => {
   it("are all lines that can be run", async ({ expect }) => {
     for (const page of PAGES) {
-      expect([page, (await linesOf(page)).length]).toEqual([page, await curlsIn(page)]);
+      expect([page, (await readCurlExamples(page)).length]).toEqual([
+        page,
+        await countCurlCommands(page),
+      ]);
     }
   });
 

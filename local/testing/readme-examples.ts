@@ -38,7 +38,9 @@ export async function expectLinesWork(
   page: string,
   { url, key, control, times, except }: PageRun,
 ): Promise<void> {
-  const lines = (await linesOf(page)).filter(({ command }) => !except || !command.includes(except));
+  const lines = (await readCurlExamples(page)).filter(
+    ({ command }) => !except || !command.includes(except),
+  );
   // Replaces /tmp in the examples, because another test may run the same page concurrently.
   const cwd = await mkdtemp(join(tmpdir(), "page-"));
   const env = { ...process.env, URL: url, KEY: key, CONTROL: control };
@@ -62,7 +64,7 @@ export interface PageLine {
   readonly printed: RegExp;
 }
 
-export async function linesOf(page: string): Promise<readonly PageLine[]> {
+export async function readCurlExamples(page: string): Promise<readonly PageLine[]> {
   const text = await readFile(join(ROOT, page), "utf8");
   const blocks = text.matchAll(page.endsWith(".sh") ? IN_SCRIPT : IN_PAGE);
   return [...blocks].map(([, command = "", printed = ""]) => {
@@ -75,13 +77,13 @@ export async function linesOf(page: string): Promise<readonly PageLine[]> {
 }
 
 /** Counts the curl commands anywhere in a page. */
-export async function curlsIn(page: string): Promise<number> {
+export async function countCurlCommands(page: string): Promise<number> {
   const text = await readFile(join(ROOT, page), "utf8");
   return [...text.matchAll(/\bcurl (?=-|"|http)/g)].length;
 }
 
 /** The TypeScript blocks of a page. */
-export async function programsOf(page: string): Promise<readonly string[]> {
+export async function readCodeBlocks(page: string): Promise<readonly string[]> {
   const text = await readFile(join(ROOT, page), "utf8");
   return [...text.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = ""]) => code);
 }

@@ -70,7 +70,7 @@ async function startPair(id: string, delayMs: () => number) {
   const replica = await startRedisServer({ args });
   const [one, other] = [directRedis(primary.port), directRedis(replica.port)];
   let isKilled = false;
-  const whileItLives =
+  const unlessKilled =
     <Given extends unknown[], Reply>(call: (...given: Given) => Reply) =>
     (...given: Given) => {
       if (isKilled)
@@ -78,7 +78,7 @@ async function startPair(id: string, delayMs: () => number) {
       return call(...given);
     };
   const databases: [string, RedisPort][] = [
-    [`${id}/primary`, { command: whileItLives(one.command), script: whileItLives(one.script) }],
+    [`${id}/primary`, { command: unlessKilled(one.command), script: unlessKilled(one.script) }],
     [`${id}/replica`, other],
   ];
   const stop = async () => {

@@ -6,16 +6,16 @@ import { readStack, type StackFile, type StackRedis } from "../stack-file.ts";
 
 const WORKER_TIMEOUT_MS = 1000;
 
-export interface ControlAnswer {
+export interface ControlResponse {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
 }
 
 /** Reads the current `stack.json`. Throws if no stack is running on the folder. */
-export function stackOf(dataDir: string): StackFile {
-  const told = readStack(dataDir);
-  if (told === null) throw new Error("no stack runs");
-  return told;
+export function requireStack(dataDir: string): StackFile {
+  const stackFile = readStack(dataDir);
+  if (stackFile === null) throw new Error("no stack runs");
+  return stackFile;
 }
 
 /** Returns the result of one command, or `error: …` with Redis's error message. */
@@ -38,13 +38,13 @@ export async function callControl(
   method: string,
   path: string,
   body?: unknown,
-): Promise<ControlAnswer> {
+): Promise<ControlResponse> {
   const response = await fetch(`${faults.url}${path}`, {
     method,
     headers: { authorization: `Bearer ${key}` },
     ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
   });
-  return { status: response.status, body: (await response.json()) as ControlAnswer["body"] };
+  return { status: response.status, body: (await response.json()) as ControlResponse["body"] };
 }
 
 /** Runs a query, and returns its rows in Postgres's text format. */
@@ -62,7 +62,7 @@ export async function callSql({ postgres }: StackFile, query: string): Promise<u
 }
 
 /** Returns the HTTP status of the Worker's liveness check, or `null` if it does not respond. */
-export async function workerStatusOf({ url }: StackFile): Promise<number | null> {
+export async function fetchWorkerStatus({ url }: StackFile): Promise<number | null> {
   try {
     const signal = AbortSignal.timeout(WORKER_TIMEOUT_MS);
     return (await fetch(`${url}/health/live`, { signal })).status;

@@ -6,7 +6,10 @@ import type { Redis } from "ioredis";
 import type { TestRedis } from "./stores.ts";
 
 /** Counts the requests that reach the store's HTTP endpoint during `work`. */
-export async function tripsOf(redis: TestRedis, work: () => Promise<unknown>): Promise<number> {
+export async function countRoundTrips(
+  redis: TestRedis,
+  work: () => Promise<unknown>,
+): Promise<number> {
   const count = () =>
     Object.values(redis.http.counters()).reduce((sum, { requests }) => sum + requests, 0);
   const before = count();
@@ -31,7 +34,7 @@ export async function commandsSoFar(direct: Redis): Promise<number> {
 }
 
 /** Counts the commands that Redis runs during `work`. */
-export async function commandsOf(direct: Redis, work: () => Promise<unknown>): Promise<number> {
+export async function countCommands(direct: Redis, work: () => Promise<unknown>): Promise<number> {
   const before = await commandsSoFar(direct);
   await work();
   return (await commandsSoFar(direct)) - before;

@@ -40,7 +40,14 @@ async function turn(): Promise<void> {
   }
   const { messages } = polled.body;
   if (messages.length === 0) return;
-  say({ kind: "delivered", consumer, hasWaited: false, messages, startMs, endMs: Date.now() + 1 });
+  logEvent({
+    kind: "delivered",
+    consumer,
+    hasWaited: false,
+    messages,
+    startMs,
+    endMs: Date.now() + 1,
+  });
   const poisoned = messages.filter(({ payload }) => payload.endsWith("!"));
   await settle(
     "ack",
@@ -54,25 +61,26 @@ async function settle(what: "ack" | "nack", messages: readonly Message[]): Promi
   const startMs = Date.now();
   const about = ({ payload, receipt }: Message) => ({ kind: "settled", what, payload, receipt });
   // Log an unknown outcome first, because the call may take effect even if the process dies before the response.
-  for (const message of messages) say({ ...about(message), status: null, startMs, endMs: startMs });
+  for (const message of messages)
+    logEvent({ ...about(message), status: null, startMs, endMs: startMs });
   const receipts = messages.map(({ receipt }) => receipt);
   const { status, body } = await post<{ results?: { status: string }[] }>(what, { receipts });
   const span = { startMs, endMs: Date.now() + 1 };
-  for (const [which, message] of messages.entries()) {
-    const settled = status === 409 ? "stale" : (body.results?.[which]?.status ?? null);
-    say({ ...about(message), status: settled, ...span });
+  for (const [index, message] of messages.entries()) {
+    const settled = status === 409 ? "stale" : (body.results?.[index]?.status ?? null);
+    logEvent({ ...about(message), status: settled, ...span });
   }
 }
 
-function say(event: object): void {
+function logEvent(event: object): void {
   writeSync(STDOUT, `${JSON.stringify(event)}\n`);
 }
 
 async function post<Body>(call: string, body: object): Promise<{ status: number; body: Body }> {
-  const reply = await fetch(`${url}/${call}`, {
+  const response = await fetch(`${url}/${call}`, {
     method: "POST",
     headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
     body: JSON.stringify(body),
   });
-  return { status: reply.status, body: (await reply.json()) as Body };
+  return { status: response.status, body: (await response.json()) as Body };
 }

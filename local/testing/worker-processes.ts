@@ -20,7 +20,7 @@ export interface WorkerProcess {
 export interface WorkerProcesses {
   readonly urls: readonly string[];
   /** Kills one process's runtime with SIGKILL. It restarts automatically at the same address. */
-  kill(which: number): void;
+  kill(index: number): void;
   stop(): Promise<void>;
 }
 
@@ -37,14 +37,14 @@ export async function startWorkerProcesses(
   };
   try {
     const bundle = await copyBundle(dir);
-    for (const [which, { aheadMs = 0, bindings: own = {} }] of processes.entries()) {
-      const bundleDir = join(dir, `bundle-${which}`);
+    for (const [index, { aheadMs = 0, bindings: own = {} }] of processes.entries()) {
+      const bundleDir = join(dir, `bundle-${index}`);
       await cp(bundle, bundleDir, { recursive: true });
       if (aheadMs !== 0) await shiftClock(join(bundleDir, "index.js"), aheadMs);
-      const persistDir = join(dir, `state-${which}`);
+      const persistDir = join(dir, `state-${index}`);
       hosted.push(await hostWorker({ bundleDir, persistDir, bindings: { ...bindings, ...own } }));
     }
-    const kill = (which: number) => hosted[which]?.kill();
+    const kill = (index: number) => hosted[index]?.kill();
     return { urls: hosted.map(({ url }) => url), kill, stop };
   } catch (error) {
     await stop();

@@ -39,7 +39,7 @@ export interface Write {
 
 /** Longer than the 500 ms timeout of a write's first attempt. */
 const LATE_MS = 700;
-const PATIENT_MS = 10_000;
+const LONG_MS = 10_000;
 /** A short deadline, for tests that wait for it in real time. */
 const SHORT_MS = 400;
 
@@ -49,8 +49,8 @@ export const FAULTS = {
   "is answered with garbage": { kind: "garbage" },
   "is answered with an error": { kind: "error" },
   "is delivered twice": { kind: "duplicate", delayMs: 0 },
-  "is answered too late": { kind: "delay-response", delayMs: PATIENT_MS },
-  "arrives after the second attempt": { kind: "delay", delayMs: PATIENT_MS },
+  "is answered too late": { kind: "delay-response", delayMs: LONG_MS },
+  "arrives after the second attempt": { kind: "delay", delayMs: LONG_MS },
 } as const;
 
 type Fault = (typeof FAULTS)[keyof typeof FAULTS] & { readonly skip?: number };
@@ -71,65 +71,65 @@ export function describeWrites(name: string, driver: WriteDriver): void {
   describe(name, () => {
     const redis = useBareRedis();
     const fillRedis = (isFull: boolean) => redis.direct.config("SET", "maxmemory", Number(isFull));
-    let present: Bench;
-    const bench = () => present;
+    let current: Fixture;
+    const fixture = () => current;
     beforeEach(async () => {
       const link = new FaultyLink();
       const { next, setFull = fillRedis } = await driver.open(link, redis.port);
-      present = { link, next, setFull };
+      current = { link, next, setFull };
       // Warm up the isolate's caches.
-      expect(await (await next()).send(PATIENT_MS)).toBe("applied");
+      expect(await (await next()).send(LONG_MS)).toBe("applied");
     });
-    itCosts(bench, driver);
-    itSurvivesOneFault(bench, driver);
-    itEndsUnknown(bench, driver);
-    itTellsTrueOutcomes(bench, driver);
-    itMeetsAFullStore(bench);
+    itCosts(fixture, driver);
+    itSurvivesOneFault(fixture, driver);
+    itEndsUnknown(fixture, driver);
+    itReportsTrueOutcomes(fixture, driver);
+    itHandlesFullStore(fixture);
   });
 }
 
 /** The fixture of one test. */
-interface Bench extends Required<Writes> {
+interface Fixture extends Required<Writes> {
   readonly link: FaultyLink;
 }
 
-function itCosts(bench: () => Bench, { cost }: WriteDriver): void {
+function itCosts(fixture: () => Fixture, { cost }: WriteDriver): void {
   it(`costs what it should (round trips: ${cost.roundTrips}, requests: ${cost.requests})`, async () => {
-    expect(await outcomeOf(bench(), await bench().next(), PATIENT_MS)).toBe("applied");
-    expect(bench().link.spent).toEqual(cost);
+    expect(await runWrite(fixture(), await fixture().next(), LONG_MS)).toBe("applied");
+    expect(fixture().link.spent).toEqual(cost);
   });
 }
 
-function itSurvivesOneFault(bench: () => Bench, { cost }: WriteDriver): void {
+function itSurvivesOneFault(fixture: () => Fixture, { cost }: WriteDriver): void {
   for (const [what, fault] of Object.entries(FAULTS)) {
     it(`counts once when any of its requests ${what}`, async () => {
       for (let skip = 0; skip < cost.requests; skip += 1) {
-        const write = await bench().next();
-        const outcome = await withFault(bench().link, { ...fault, skip }, () =>
-          write.send(PATIENT_MS),
+        const write = await fixture().next();
+        const outcome = await withFault(fixture().link, { ...fault, skip }, () =>
+          write.send(LONG_MS),
         );
-        await bench().link.deliverLate();
+        await fixture().link.deliverLate();
         expect([outcome, await write.timesApplied()], `request ${skip}`).toEqual(["applied", 1]);
       }
     });
   }
 }
 
-function itEndsUnknown(bench: () => Bench, driver: WriteDriver): void {
+function itEndsUnknown(fixture: () => Fixture, driver: WriteDriver): void {
   const { preparingRequests: skip = 0, needsResponse } = driver;
   const counts = needsResponse === undefined ? "once" : `at most once (${needsResponse})`;
   it(`is reported as unknown when every response is lost, and counts ${counts}`, async () => {
-    const write = await bench().next();
-    bench().link.faults.add({ target: "*", kind: "drop-response", skip });
-    expect(await outcomeOf(bench(), write, PATIENT_MS)).toBe("unknown");
+    const write = await fixture().next();
+    fixture().link.faults.add({ target: "*", kind: "drop-response", skip });
+    expect(await runWrite(fixture(), write, LONG_MS)).toBe("unknown");
     expect(needsResponse === undefined ? [1] : [0, 1]).toContain(await write.timesApplied());
   });
 
   it("is reported as unknown by its deadline when every copy is late, and never takes effect then", async () => {
-    const { link } = bench();
-    const write = await bench().next();
-    link.faults.add({ target: "*", kind: "delay", delayMs: PATIENT_MS, skip });
-    expect(await outcomeOf(bench(), write, SHORT_MS)).toBe("unknown");
+    const { link } = fixture();
+    const write = await fixture().next();
+    link.faults.add({ target: "*", kind: "delay", delayMs: LONG_MS, skip });
+    expect(await runWrite(fixture(), write, SHORT_MS)).toBe("unknown");
     expect(link.tookMs).toBeLessThanOrEqual(SHORT_MS + TIMEOUT_MS);
     await link.holdLate()();
     expect(await write.timesApplied()).toBe(0);
@@ -138,9 +138,9 @@ function itEndsUnknown(bench: () => Bench, driver: WriteDriver): void {
 
 const POSSIBLE = { applied: [1], not_applied: [0], unknown: [0, 1] } as const;
 
-function itTellsTrueOutcomes(bench: () => Bench, { cost }: WriteDriver): void {
+function itReportsTrueOutcomes(fixture: () => Fixture, { cost }: WriteDriver): void {
   it("reports a true outcome each of 300 times, under all faults at once", async () => {
-    const { link } = bench();
+    const { link } = fixture();
     const probability = 0.2 / cost.roundTrips;
     const kinds = ["drop-request", "drop-response", "garbage", "error", "delay", "delay-response"];
     for (const [seed, kind] of kinds.entries()) {
@@ -148,38 +148,38 @@ function itTellsTrueOutcomes(bench: () => Bench, { cost }: WriteDriver): void {
       link.faults.add({ target: "*", kind, probability, seed, ...delayed });
     }
     link.faults.add({ target: "*", kind: "duplicate", delayMs: 30, probability: 0.3 });
-    const told: { readonly write: Write; readonly outcome: Outcome }[] = [];
+    const results: { readonly write: Write; readonly outcome: Outcome }[] = [];
     const held: (() => Promise<void>)[] = [];
-    while (told.length < 300) {
-      const write = await bench().next();
-      const outcome = await outcomeOf(bench(), write, 900);
-      told.push({ write, outcome });
+    while (results.length < 300) {
+      const write = await fixture().next();
+      const outcome = await runWrite(fixture(), write, 900);
+      results.push({ write, outcome });
       if (outcome === "applied") await link.deliverLate();
       else held.push(link.holdLate());
     }
     for (const deliver of held) await deliver();
-    for (const [at, { write, outcome }] of told.entries()) {
+    for (const [at, { write, outcome }] of results.entries()) {
       expect(POSSIBLE[outcome], `write ${at}: ${outcome}`).toContain(await write.timesApplied());
     }
-    expect(told.filter(({ outcome }) => outcome === "applied").length).toBeGreaterThan(100);
-    expect(told.filter(({ outcome }) => outcome === "unknown").length).toBeGreaterThan(0);
+    expect(results.filter(({ outcome }) => outcome === "applied").length).toBeGreaterThan(100);
+    expect(results.filter(({ outcome }) => outcome === "unknown").length).toBeGreaterThan(0);
   });
 }
 
-function itMeetsAFullStore(bench: () => Bench): void {
+function itHandlesFullStore(fixture: () => Fixture): void {
   it("is not applied by a full store, says so, and counts once when there is space again", async () => {
-    const write = await bench().next();
-    onTestFinished(async () => void (await bench().setFull(false)));
-    await bench().setFull(true);
-    expect(await outcomeOf(bench(), write, PATIENT_MS)).toBe("not_applied");
-    await bench().setFull(false);
+    const write = await fixture().next();
+    onTestFinished(async () => void (await fixture().setFull(false)));
+    await fixture().setFull(true);
+    expect(await runWrite(fixture(), write, LONG_MS)).toBe("not_applied");
+    await fixture().setFull(false);
     expect(await write.timesApplied()).toBe(0);
-    expect(await write.send(PATIENT_MS)).toBe("applied");
+    expect(await write.send(LONG_MS)).toBe("applied");
     expect(await write.timesApplied()).toBe(1);
   });
 }
 
-function outcomeOf({ link }: Bench, write: Write, deadlineMs: number): Promise<Outcome> {
+function runWrite({ link }: Fixture, write: Write, deadlineMs: number): Promise<Outcome> {
   return link.run(() =>
     write.send(deadlineMs).catch((error: unknown) => {
       if (error instanceof Error && "outcome" in error) return error.outcome as Outcome;
@@ -199,19 +199,19 @@ export function firstWrite(record: {
   /** Returns the stored version, or null if the key does not exist. */
   version(): Promise<string | null>;
 }): Write {
-  let answered: string | null = null;
+  let returnedVersion: string | null = null;
   return {
     async send(deadlineMs) {
       const written = await record.put(deadlineMs);
       if (typeof written === "string") return written;
       expect(written).toMatchObject({ kind: "written", isCreated: true, isReplayed: false });
-      answered = written.version ?? null;
+      returnedVersion = written.version ?? null;
       return "applied";
     },
     async timesApplied() {
       const stored = await record.version();
       if (stored === null) return 0;
-      return answered === null || answered === stored ? 1 : 2;
+      return returnedVersion === null || returnedVersion === stored ? 1 : 2;
     },
   };
 }

@@ -6,7 +6,7 @@
  *     SEEDS=10000 npx vitest run durable-objects/coordinator-ring/test/chaos.test.ts
  */
 import { describe, it } from "vitest";
-import { findingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeeds, RUNS } from "../../../local/testing/bug-detection-rate.ts";
 import { outlived, withExpiries } from "../../../shared/histories/expiry.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { registerModel } from "../../../shared/histories/register-model.ts";
@@ -118,7 +118,7 @@ describe("a simulated ring with many failures", () => {
       const ran = await runChaos(storm, setImmediate, FORGETS_REJECTIONS, { hasRepeats: true });
       return ran.contradictions.length > 0;
     };
-    const found = await findingSeeds(
+    const found = await findDetectingSeeds(
       "a refusal that only its leader remembers",
       shows,
       REJECTED_AGAIN,
@@ -137,7 +137,7 @@ describe("a simulated ring with many failures", () => {
           const { verdict: result, late } = await judged(storm, planted, options);
           return result.kind === "violation" || late !== null;
         };
-        expect((await findingSeeds(name, shows, seed)).first).not.toBeNull();
+        expect((await findDetectingSeeds(name, shows, seed)).first).not.toBeNull();
       });
     }
   }

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { commandsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands } from "../../../local/testing/store-costs.ts";
 import { useBareRedis } from "../../../local/testing/use-test-stores.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
 import { runStepsOnRedis } from "../redis-node.ts";
@@ -28,7 +28,7 @@ async function usedSpace() {
     for (const { direct } of nodes) {
       const inner = counted;
       counted = async () => {
-        const spent = await commandsOf(direct, inner);
+        const spent = await countCommands(direct, inner);
         commands += spent;
       };
     }

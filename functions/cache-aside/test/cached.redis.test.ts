@@ -4,7 +4,7 @@
  * them share those copies.
  */
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { type PatternsOptions, patternsOf } from "../../direct/patterns-of.ts";
 import { cacheAside } from "../index.ts";
@@ -23,8 +23,8 @@ const cold = (settings: object = {}, options?: PatternsOptions) =>
 
 async function costOf(work: () => Promise<unknown>) {
   let requests = 0;
-  const commands = await commandsOf(direct, async () => {
-    requests = await tripsOf(redis, work);
+  const commands = await countCommands(direct, async () => {
+    requests = await countRoundTrips(redis, work);
   });
   return { requests, commands };
 }
@@ -59,9 +59,9 @@ describe("kv.cached", () => {
   it("takes two requests for twenty misses", async ({ expect }) => {
     const kv = cold();
     const ids = Array.from({ length: 20 }, (_, n) => `${id}-${n}`);
-    expect(await tripsOf(redis, () => Promise.all(ids.map((one) => kv.cached(one, () => 1))))).toBe(
-      2,
-    );
+    expect(
+      await countRoundTrips(redis, () => Promise.all(ids.map((one) => kv.cached(one, () => 1)))),
+    ).toBe(2);
   });
 
   it("serves hits to a cold isolate from a full database", async ({ expect, onTestFinished }) => {
@@ -110,7 +110,7 @@ describe("kv.cached", () => {
       });
       const { code, status, errors } = { ...error };
       const load = vi.fn();
-      const requests = await tripsOf(redis, () =>
+      const requests = await countRoundTrips(redis, () =>
         expect(cold().cached(id, load, { ttlMs })).rejects.toMatchObject({
           name: "Refused",
           message: "bad_query: ttlMs must be an integer between 0 and 31622400000.",
@@ -254,7 +254,7 @@ describe("maxStaleMs", () => {
     const large = "x".repeat(250_000);
     for (let n = 0; n < 17; n += 1) await cold().cached(`${id}-${n}`, () => large, STALE);
     const requestsFor = (n: number) =>
-      tripsOf(redis, () => cold().cached(`${id}-${n}`, () => "", STALE));
+      countRoundTrips(redis, () => cold().cached(`${id}-${n}`, () => "", STALE));
     expect([await requestsFor(1), await requestsFor(0)]).toEqual([0, 1]);
   });
 

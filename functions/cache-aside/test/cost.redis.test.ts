@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { createFixture } from "./fixture.ts";
 
@@ -22,8 +22,8 @@ describe("the number of commands that Redis runs", () => {
     };
     for (const [name, work] of Object.entries(works)) {
       let requests = 0;
-      const commands = await commandsOf(direct, async () => {
-        requests = await tripsOf(stores.redis, () => work().then(() => service.settled()));
+      const commands = await countCommands(direct, async () => {
+        requests = await countRoundTrips(stores.redis, () => work().then(() => service.settled()));
       });
       spent[name] = [requests, commands];
     }
@@ -40,8 +40,8 @@ describe("the number of commands that Redis runs", () => {
     for (let time = 0; time < 2; time += 1) {
       let requests = 0;
       const queriesBefore = stores.postgres.http.counters().requests;
-      const commands = await commandsOf(direct, async () => {
-        requests = await tripsOf(stores.redis, () =>
+      const commands = await countCommands(direct, async () => {
+        requests = await countRoundTrips(stores.redis, () =>
           service.readMany(items).then(() => service.settled()),
         );
       });

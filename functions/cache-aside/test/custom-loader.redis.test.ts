@@ -1,5 +1,5 @@
 import { beforeAll, describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { dataKey } from "../redis/keys.ts";
 import { createWholeWorker, READER } from "./whole-worker.ts";
@@ -22,12 +22,12 @@ describe("a value that callers load", () => {
     const text = '{"value": {"n": 12345678901234567890, "price": 1.10}}';
     // The first call of a script sends its source.
     await put("first", `grant=${await grantOf("first")}`, "{}");
-    const miss = await commandsOf(direct, async () => {
+    const miss = await countCommands(direct, async () => {
       expect((await put("a", `grant=${await grantOf("a")}`, text)).text).toBe('{"stored":true}');
     });
     let requests = 0;
-    const hit = await commandsOf(direct, async () => {
-      requests = await tripsOf(redis, async () => {
+    const hit = await countCommands(direct, async () => {
+      requests = await countRoundTrips(redis, async () => {
         expect(await get("a")).toMatchObject({ status: 200, text });
       });
     });
@@ -67,7 +67,7 @@ describe("a value that callers load", () => {
     const earlier = await grantOf("g");
     await call("POST", "invalidate", '{"ids":["g"]}');
     let grant = "";
-    const requests = await tripsOf(redis, async () => {
+    const requests = await countRoundTrips(redis, async () => {
       grant = await grantOf("g");
     });
     expect(requests).toBe(1);

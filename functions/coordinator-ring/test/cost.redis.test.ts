@@ -1,7 +1,7 @@
 import { beforeAll, describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { commandsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands } from "../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { RingFixture, type RingWorker } from "./fixture.ts";
 
@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 /** Round trips, requests, and commands, including those inside scripts. */
 async function costOf(call: () => Promise<unknown>): Promise<readonly number[]> {
-  const commands = await commandsOf(counter, async () => {
+  const commands = await countCommands(counter, async () => {
     await call();
     // The copy for the slowest node may still be in flight. This connection handles it first.
     await redis.command(["PING"]);

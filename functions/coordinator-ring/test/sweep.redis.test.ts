@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { RingRows } from "../../../durable-objects/coordinator-ring/ring-rows.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { commandsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands } from "../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { placeOf, RingFixture } from "./fixture.ts";
 
@@ -36,7 +36,7 @@ async function ringOf(total: number) {
       if (row !== undefined) fixture.rows.savePartition({ ...row, sweepsAtMs: [0] });
       // Records are removable after 21 s, and nodes accept a call for 8 s after the coordinator's time.
       fixture.aheadMs = 90_000;
-      return await commandsOf(counter, async () => {
+      return await countCommands(counter, async () => {
         const isDue = () => fixture.rows.partitions[PARTITION]?.sweepsAtMs[0] === 0;
         for (let round = 0; round < 40 && isDue(); round += 1) await fixture.coordinator.round();
       });

@@ -4,7 +4,7 @@
  * isolate.
  */
 import { beforeAll, beforeEach, describe, it, vi } from "vitest";
-import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type {
   Leaderboard,
@@ -23,7 +23,7 @@ const cold = () =>
 
 async function counted<Result>(work: () => PromiseLike<Result>) {
   let result: Result | undefined;
-  const requests = await tripsOf(redis, async () => {
+  const requests = await countRoundTrips(redis, async () => {
     result = await work();
   });
   return { result, requests };

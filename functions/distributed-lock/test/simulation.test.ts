@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { LockRows } from "../../../durable-objects/distributed-lock/lock-rows.ts";
-import { findingSeeds } from "../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeeds } from "../../../local/testing/bug-detection-rate.ts";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { simulatedRun } from "./simulated-run.ts";
@@ -186,7 +186,7 @@ const PLANTED: readonly (readonly [
 describe.for(FORMS)("%s, the simulation finds", (form) => {
   for (const [name, says, options] of PLANTED) {
     it(name, { timeout: LONG_MS }, async ({ expect }) => {
-      const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
+      const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
         const { violations } = await simulatedRun(seed, { sql: memorySql(), form, ...options });
         return violations.some((wrong) => wrong.startsWith(says));
       });
@@ -252,7 +252,7 @@ describe.for(FORMS)("%s, simulated locks with several holders", (form) => {
 
   for (const [name, says, options] of PLANTED_IN_SHARED) {
     it(`reveal ${name}`, { timeout: LONG_MS }, async ({ expect }) => {
-      const found = await findingSeeds(`${name}, ${form}`, async (seed) => {
+      const found = await findDetectingSeeds(`${name}, ${form}`, async (seed) => {
         const { violations } = await simulatedRun(seed, {
           sql: memorySql(),
           form,

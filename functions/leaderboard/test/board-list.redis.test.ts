@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { createBoard, deleteBoard } from "../board-lifecycle.ts";
@@ -39,7 +39,7 @@ describe("the list of boards", () => {
     expect(await pages(fixture, { limit: 2 })).toEqual([["a", "a:1"], ["b", "c"], ["level@7"]]);
     expect(await pages(fixture, { limit: 5 })).toEqual([["a", "a:1", "b", "c", "level@7"]]);
     expect(await pages(fixture, { prefix: "a:" })).toEqual([["a:1"]]);
-    expect(await tripsOf(redis, () => pages(fixture))).toBe(1);
+    expect(await countRoundTrips(redis, () => pages(fixture))).toBe(1);
   });
 
   it("omits deleted boards and those of other deployments", async ({ expect }) => {

@@ -1,5 +1,5 @@
 import { beforeAll, describe, type ExpectStatic, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { TIES } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
@@ -24,8 +24,8 @@ beforeAll(async () => {
 
 const calls = () => createCalls(fixture);
 
-const trips = (work: () => Promise<unknown>) => tripsOf(redis, work);
-const commands = (work: () => Promise<unknown>) => commandsOf(direct, work);
+const trips = (work: () => Promise<unknown>) => countRoundTrips(redis, work);
+const commands = (work: () => Promise<unknown>) => countCommands(direct, work);
 
 describe("with a cached board, one round trip is enough for:", () => {
   const around = { member: "ann", radius: 2 };

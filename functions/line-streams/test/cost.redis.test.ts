@@ -1,6 +1,6 @@
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../local/testing/faulty-link.ts";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { discardAll, discardIds, readLetters, redriveIds } from "../dead-letters.ts";
 import { resume } from "../http/subscribe.ts";
@@ -24,9 +24,9 @@ beforeEach(() => {
 
 const OF = { group: "group" };
 
-const roundTrips = (work: () => Promise<unknown>) => tripsOf(redis, work);
+const roundTrips = (work: () => Promise<unknown>) => countRoundTrips(redis, work);
 
-const commands = (work: () => Promise<unknown>) => commandsOf(direct, work);
+const commands = (work: () => Promise<unknown>) => countCommands(direct, work);
 
 async function topicOf(partitions: number, messages = 3): Promise<string> {
   const topic = await calls.newTopic({ partitions });

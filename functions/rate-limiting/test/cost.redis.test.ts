@@ -1,5 +1,5 @@
 import { beforeAll, describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
 import { deletePolicy, knownPolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
@@ -28,7 +28,7 @@ async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly 
   if (policy === null) throw new Error("there is a policy");
   const spent: number[] = [];
   for (const call of [check, check, check, () => readUsage(fixture.request(), [policy], "ann")]) {
-    spent.push(await commandsOf(direct, () => call(name)));
+    spent.push(await countCommands(direct, () => call(name)));
   }
   return spent;
 }
@@ -38,7 +38,7 @@ async function settled(algorithm: (typeof ALGORITHMS)[number]): Promise<number> 
   const { newPolicy, check, settle } = createCalls(fixture);
   const name = await newPolicy({ algorithm, limit: 10, windowMs: 86_400_000 });
   await check(name, "ann", 5);
-  return await commandsOf(direct, () => settle(name, -2));
+  return await countCommands(direct, () => settle(name, -2));
 }
 
 /** Commands for what is done with policies, in this order. */
@@ -62,7 +62,7 @@ async function managed(): Promise<Record<string, number>> {
     deletion: () => deletePolicy(fixture.request(), name),
   };
   const spent: Record<string, number> = {};
-  for (const [call, work] of Object.entries(calls)) spent[call] = await commandsOf(direct, work);
+  for (const [call, work] of Object.entries(calls)) spent[call] = await countCommands(direct, work);
   return spent;
 }
 
@@ -111,8 +111,8 @@ describe("a check", () => {
     const name = await createCalls(fixture).newPolicy();
     const check = (of: Fixture, policy: string) => () =>
       checkNamed(of.request(), [{ policy, key: "ann", cost: 1 }]);
-    expect(await tripsOf(redis, check(fixture, name))).toBe(1);
-    expect(await tripsOf(redis, check(fixture.another(), name))).toBe(2);
-    expect(await tripsOf(redis, check(fixture, "none"))).toBe(2);
+    expect(await countRoundTrips(redis, check(fixture, name))).toBe(1);
+    expect(await countRoundTrips(redis, check(fixture.another(), name))).toBe(2);
+    expect(await countRoundTrips(redis, check(fixture, "none"))).toBe(2);
   });
 });

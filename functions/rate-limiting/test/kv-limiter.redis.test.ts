@@ -5,7 +5,7 @@
  */
 import { type Context, Hono } from "hono";
 import { describe, it, vi } from "vitest";
-import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { Limiter, LimiterPolicy } from "../../../shared/client/patterns/rate-limiting.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -66,7 +66,7 @@ function deployment(store: Store, clock?: () => number) {
     env,
     isolate: (options?: PatternsOptions) => patterns({ ...env }, options),
     async roundTrips(work: () => Promise<unknown>) {
-      if (store === "redis") return await tripsOf(redis, work);
+      if (store === "redis") return await countRoundTrips(redis, work);
       const before = objects.spent.calls;
       await work();
       return objects.spent.calls - before;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
 import { judgeGcra } from "../gcra.ts";
@@ -209,10 +209,10 @@ describe("a quota", () => {
     await calls.check(policy, "warm");
     const spent: number[] = [];
     for (let n = 0; n < 3; n += 1) {
-      spent.push(await commandsOf(direct, () => calls.check(policy)));
+      spent.push(await countCommands(direct, () => calls.check(policy)));
     }
     expect(spent).toEqual([4, 4, 3]);
-    expect(await tripsOf(redis, () => calls.check(policy, "bob"))).toBe(1);
+    expect(await countRoundTrips(redis, () => calls.check(policy, "bob"))).toBe(1);
   });
 });
 

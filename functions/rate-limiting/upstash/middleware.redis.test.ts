@@ -2,7 +2,7 @@ import { IpDenyList } from "@upstash/ratelimit";
 import { Redis } from "@upstash/redis";
 import { Hono } from "hono";
 import { describe, it, onTestFinished, vi } from "vitest";
-import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import type { AnyEnv } from "../../http/hono/any-env.ts";
 import { Ratelimit, type UpstashRateLimitOptions, upstashRateLimit } from "./index.ts";
@@ -52,7 +52,7 @@ describe("upstashRateLimit", () => {
     expect(await rejected.json()).toMatchObject({ code: "rate_limited" });
     const endsInS = 36_500 * 86_400 - Date.now() / 1_000;
     expect(Number(rejected.headers.get("Retry-After"))).toBeCloseTo(endsInS, -2);
-    expect(await tripsOf(database, get)).toBe(0);
+    expect(await countRoundTrips(database, get)).toBe(0);
     expect((await get({ "X-User": "bob" })).status).toBe(200);
   });
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, it } from "vitest";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { SESSION_POLICY, SESSIONS_MAX } from "../lifetime-policy.ts";
 import { createCalls, nextCookie } from "./calls.ts";
@@ -20,8 +20,8 @@ beforeAll(async () => {
 
 const calls = () => createCalls(fixture);
 
-const trips = (work: () => Promise<unknown>) => tripsOf(redis, work);
-const commands = (work: () => Promise<unknown>) => commandsOf(direct, work);
+const trips = (work: () => Promise<unknown>) => countRoundTrips(redis, work);
+const commands = (work: () => Promise<unknown>) => countCommands(direct, work);
 
 const cart = { changes: [{ kind: "add", name: "c:pen", value: 1 }], needsCart: true } as const;
 const minus = { changes: [{ kind: "add", name: "c:pen", value: -1 }], needsCart: true } as const;

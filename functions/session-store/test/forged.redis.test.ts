@@ -1,5 +1,5 @@
 import { beforeAll, describe, it } from "vitest";
-import { tripsOf } from "../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { openCookie, type SessionCookie, sealCookie } from "../cookie.ts";
 import { openBrowser, openSignedIn, type Service } from "./browser.ts";
@@ -32,7 +32,9 @@ async function tried(count: number, cookieOf: (which: number) => string) {
       told[said] = (told[said] ?? 0) + 1;
     }
   };
-  const trips = await tripsOf(redis, () => Promise.all(Array.from({ length: LANES }, lane)));
+  const trips = await countRoundTrips(redis, () =>
+    Promise.all(Array.from({ length: LANES }, lane)),
+  );
   return { trips, told };
 }
 

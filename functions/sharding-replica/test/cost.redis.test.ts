@@ -1,6 +1,6 @@
 import { beforeAll, describe, it } from "vitest";
 import { memorySql } from "../../../local/testing/memory-sql.ts";
-import { commandsOf, tripsOf } from "../../../local/testing/store-costs.ts";
+import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../shared/kernel/store-calls/store-call-counter.ts";
@@ -36,25 +36,25 @@ const writeMany = () => {
 describe("what a warm call costs", () => {
   it("is one round trip, and for many keys one request to each database", async ({ expect }) => {
     const session = newSession();
-    expect(await tripsOf(redis, () => worker.put(session, "key", "2"))).toBe(1);
-    expect(await tripsOf(redis, () => worker.get(session, "key"))).toBe(1);
-    expect(await tripsOf(redis, () => worker.delete(session, "key"))).toBe(1);
+    expect(await countRoundTrips(redis, () => worker.put(session, "key", "2"))).toBe(1);
+    expect(await countRoundTrips(redis, () => worker.get(session, "key"))).toBe(1);
+    expect(await countRoundTrips(redis, () => worker.delete(session, "key"))).toBe(1);
     // The three shards of this test are in one database.
-    expect(await tripsOf(redis, writeMany)).toBe(1);
+    expect(await countRoundTrips(redis, writeMany)).toBe(1);
     const read = () => readAll(worker.request(), newSession(), MEMBERS, "replica");
-    expect(await tripsOf(redis, read)).toBe(1);
+    expect(await countRoundTrips(redis, read)).toBe(1);
     const pageRequest = { prefix: "test:", from: "replica", limit: 100, place: BEGIN } as const;
     const list = () => findPage(worker.request(), newSession(), pageRequest);
     await list();
     // The first slots have too few keys for a page, so each shard is queried a second time.
-    expect(await tripsOf(redis, list)).toBe(2);
+    expect(await countRoundTrips(redis, list)).toBe(2);
     // One for each slot, and for each stripe and call.
-    expect(await commandsOf(direct, list)).toBe(1_298);
+    expect(await countCommands(direct, list)).toBe(1_298);
   });
 
   it("is the number of Redis commands that docs/costs.md lists", async ({ expect }) => {
     const session = newSession();
-    const counted = async (call: () => Promise<unknown>) => await commandsOf(direct, call);
+    const counted = async (call: () => Promise<unknown>) => await countCommands(direct, call);
     const created = await counted(() => worker.put(session, "counted", "1"));
     const replaced = await counted(() => worker.put(session, "counted", "2"));
     const read = await counted(() => worker.get(session, "counted"));
@@ -79,8 +79,8 @@ describe("what a warm call costs", () => {
     await put();
     // One in sixteen of these writes also scans the index for old entries.
     const writes: number[] = [];
-    while (writes.length < 6) writes.push(await commandsOf(direct, put));
+    while (writes.length < 6) writes.push(await countCommands(direct, put));
     expect([Math.min(...writes), Math.max(...writes) <= 13]).toEqual([10, true]);
-    expect(await commandsOf(direct, () => worker.get(newSession(), "expiring"))).toBe(4);
+    expect(await countCommands(direct, () => worker.get(newSession(), "expiring"))).toBe(4);
   });
 });

@@ -7,8 +7,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { SPLITTABLE_LISTS, partNames } from "../../../shared/config/split-variables.ts";
-import { OF_PACKAGE } from "../../command/install-location.ts";
+import { partNames, SPLITTABLE_LISTS } from "../../../shared/config/split-variables.ts";
+import { DATA_DIR_NAME } from "../../command/install-location.ts";
 import { pickStoreVariables, RUN_STORES } from "../../project/store-variables.ts";
 import { keyHash, readSavedSecrets } from "../../supervisor/secrets.ts";
 
@@ -46,7 +46,7 @@ export function testVariables({ key, tenant }: Record<"key" | "tenant", string>)
  */
 export function assertNoOtherStores(env: object, projectDir: string): void {
   const { tokens = {}, postgresPassword = [] } = readSavedSecrets(
-    join(projectDir, OF_PACKAGE, "secrets.json"),
+    join(projectDir, DATA_DIR_NAME, "secrets.json"),
   );
   const devSecrets = Object.values(tokens).concat(postgresPassword);
   // `exec` may reuse the servers of a running stack.

@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { quoted, withArguments } from "../../command/suggest-command.ts";
-import { optionOf, readInvocation, viteConfig } from "../../project/invocation.ts";
-import { dependencyOf } from "../../project/manifest.ts";
+import { getOption, readInvocation, viteConfig } from "../../project/invocation.ts";
+import { getDependency } from "../../project/manifest.ts";
 import { setting } from "../../project/project.ts";
 import {
   appCommandOf,
@@ -69,9 +69,9 @@ function devCommand(setup: Setup, hasScripts: boolean): { command: string; port:
     : [`npx ${dev}`, ...(words === null ? [] : ["--", ...words.map(quoted)])].join(" ");
   const { host, args } = readInvocation(words ?? [], { cwd: project.dir, env: {} });
   const ofVite = /\bport:\s*(\d+)/.exec(viteConfig(project.dir))?.[1];
-  const isAstro = dependencyOf(project.manifest, "astro") !== undefined;
+  const isAstro = getDependency(project.manifest, "astro") !== undefined;
   const port =
-    optionOf(args, "--port") ??
+    getOption(args, "--port") ??
     (host === "vite" || (host === "cf" && viteConfig(project.dir) !== "")
       ? (ofVite ?? DEFAULT_PORTS[isAstro ? "astro" : "vite"])
       : (setting(project, "dev", "port") ?? (words === null ? undefined : DEFAULT_PORTS.wrangler)));
@@ -80,7 +80,7 @@ function devCommand(setup: Setup, hasScripts: boolean): { command: string; port:
 }
 
 function buildCommand({ project }: Setup): string {
-  const isOpenNext = dependencyOf(project.manifest, "next") !== undefined;
+  const isOpenNext = getDependency(project.manifest, "next") !== undefined;
   return isOpenNext ? "npx opennextjs-cloudflare build" : "npm run build";
 }
 

@@ -2,7 +2,7 @@
 import type { PatternId } from "../../../shared/patterns.ts";
 import { type ConfigEdit, editConfig } from "../../project/config-edit.ts";
 import { ownDevCommand, readInvocation } from "../../project/invocation.ts";
-import { dependencyOf } from "../../project/manifest.ts";
+import { getDependency } from "../../project/manifest.ts";
 import { type Project, usesCf } from "../../project/project.ts";
 import type { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
@@ -48,7 +48,9 @@ export function planManifest(plan: Plan, setup: Setup): void {
 export function missingDependencies({ project, source, needsNode, hasNewTest }: Setup) {
   const missing = (wanted: Readonly<Record<string, string>>) =>
     Object.fromEntries(
-      Object.entries(wanted).filter(([name]) => dependencyOf(project.manifest, name) === undefined),
+      Object.entries(wanted).filter(
+        ([name]) => getDependency(project.manifest, name) === undefined,
+      ),
     );
   return {
     dependencies: missing({ "edge-kv-patterns": source, hono: files.HONO_RANGE }),

@@ -4,7 +4,7 @@
  * must depend on the same tarball, folder or git address.
  */
 import { resolve, sep } from "node:path";
-import { dependencyOf, readManifest } from "../../project/manifest.ts";
+import { getDependency, readManifest } from "../../project/manifest.ts";
 
 export type Source =
   /** A tarball or a folder on this machine. */
@@ -22,7 +22,7 @@ export function sourceOf(packageDir: string): Source | null {
   // Installed as a link to a checkout.
   if (at === -1) return { kind: "path", path: packageDir };
   const project = packageDir.slice(0, at);
-  const address = dependencyOf(readManifest(project), "edge-kv-patterns");
+  const address = getDependency(readManifest(project), "edge-kv-patterns");
   if (address === undefined) return null;
   if (!address.startsWith("file:")) return { kind: "address", address };
   return { kind: "path", path: resolve(project, address.slice("file:".length)) };

@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
-import { mountPaths, OBJECTS, type Usage, usageOf } from "../../project/app-needs.ts";
+import { detectUsage, mountPaths, OBJECTS, type Usage } from "../../project/app-needs.ts";
 import { asText } from "../../project/config-file.ts";
-import { dependencyOf } from "../../project/manifest.ts";
+import { getDependency } from "../../project/manifest.ts";
 import { type Project, setting, usesCf } from "../../project/project.ts";
 import { readSources } from "../../project/sources.ts";
 import * as code from "./code-edits.ts";
@@ -64,7 +64,7 @@ export function planCode(
   const from = importPath(entry, dir);
   const isImported = isScaffolded || code.importsFrom(text, `${from}/routes`);
   const sources = readSources(plan.folder, isImported ? undefined : join(plan.folder, dir));
-  const usage = usageOf(sources);
+  const usage = detectUsage(sources);
 
   const getsExample = (id: PatternId) => {
     if (isNew || plan.read(`${dir}/${id}.ts`) !== undefined) return true;
@@ -123,7 +123,7 @@ function findEntry(
   plan: Plan,
   project: Project,
 ): Pick<WorkerCode, "entry" | "buildOutput" | "isConnected"> {
-  const isAstro = dependencyOf(project.manifest, "@astrojs/cloudflare") !== undefined;
+  const isAstro = getDependency(project.manifest, "@astrojs/cloudflare") !== undefined;
   const configured = asText(setting(project, "main")) ?? (isAstro ? ASTRO_ENTRY : undefined);
   const main = posix.normalize(configured ?? NEW_ENTRY);
   const hasOnlyAssets =
@@ -204,8 +204,8 @@ interface Mount {
 
 function extendMount(plan: Plan, { path, ids, sources }: Mount): void {
   const text = plan.read(path) ?? "";
-  const isHere = usageOf([text]).hasMount;
-  const mounts = isHere ? [text] : sources.filter((one) => usageOf([one]).hasMount);
+  const isHere = detectUsage([text]).hasMount;
+  const mounts = isHere ? [text] : sources.filter((one) => detectUsage([one]).hasMount);
   const missing = ids.filter(
     (id) => !mounts.some((one) => code.importsFrom(one, `edge-kv-patterns/${id}`)),
   );

@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "vitest";
-import { readProject, setting, storageOf, variable } from "../../project/project.ts";
+import { getStorageType, readProject, setting, variable } from "../../project/project.ts";
 import { type Files, projectFolder } from "../../project/test/project-folder.ts";
 import { type InitOptions, writeProject } from "./write-project.ts";
 
@@ -177,7 +177,10 @@ describe("a Worker from 2024", () => {
     expect(apply().isComplete).toBe(true);
     const qa = config("wrangler.toml", "qa");
     expect(setting(qa, "compatibility_date")).toBe("2024-09-23");
-    expect([setting(qa, "exports"), storageOf(qa, "LockServer")]).toEqual([undefined, "sqlite"]);
+    expect([setting(qa, "exports"), getStorageType(qa, "LockServer")]).toEqual([
+      undefined,
+      "sqlite",
+    ]);
     expect(variable(qa, "LOCK_STORE")).toBe("durable-objects");
     const binding = { name: "LOCK_SERVER", class_name: "LockServer" };
     for (const objects of [

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, relative, resolve } from "node:path";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { configIn } from "../../project/locate.ts";
-import { dependencyOf, readManifest } from "../../project/manifest.ts";
+import { getDependency, readManifest } from "../../project/manifest.ts";
 import { readProject, setting, unconfiguredProject, usesCf } from "../../project/project.ts";
 import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
@@ -48,10 +48,10 @@ export function writeProject(options: InitOptions): InitOutcome {
       "This is a Pages project, which cannot export Durable Objects. Migrate it to Workers with static assets first. Nothing was written.",
     );
   const plan = new Plan(folder);
-  const source = dependencyOf(manifest, "edge-kv-patterns") ?? addSource(plan, options);
+  const source = getDependency(manifest, "edge-kv-patterns") ?? addSource(plan, options);
   const needsNode =
     options.nodeVersion.localeCompare(files.WRANGLER.node, "en", { numeric: true }) < 0 &&
-    dependencyOf(manifest, "node") === undefined;
+    getDependency(manifest, "node") === undefined;
 
   const worker = planCode(plan, project, options.patterns);
   const { ids } = worker;

@@ -16,7 +16,7 @@ import { copyPostgresTemplate } from "../../neon-http/test/temporary-postgres.ts
 import { derivePageKey } from "../../supervisor/secrets.ts";
 import { launchBrowser, RUNS_BROWSER_TESTS } from "../../testing/browser.ts";
 import { copyBundle, prepareDataDir } from "../../testing/prepared-data.ts";
-import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
+import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
 import { freeBases, type StartedStack, startStack } from "../../testing/started-stack.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
@@ -171,7 +171,7 @@ describe("the programs of the pages, with the installed package", () => {
   };
 
   it("do work under a lock", async ({ expect }) => {
-    const [client = ""] = await programsOf("docs/service.md");
+    const [client = ""] = await readCodeBlocks("docs/service.md");
     const { url, key } = running.stack;
     expect(await node(client, { URL: url, KEY: key })).toBe("Only one at a time");
   });

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
-import { OF_PACKAGE } from "../../command/install-location.ts";
+import { DATA_DIR_NAME } from "../../command/install-location.ts";
 import { pickStoreVariables, RUN_STORES } from "../../project/store-variables.ts";
 import { loadSecrets } from "../../supervisor/secrets.ts";
 import { createTestApp, type TestApp, type TestAppOptions } from "../harness/index.ts";
@@ -30,7 +30,7 @@ function appForThisTest(...args: Parameters<typeof newApp>): TestApp {
 
 beforeAll(async () => {
   installed = await installPackage(join(import.meta.dirname, "harness-app"));
-  const dataDir = join(installed.folder, OF_PACKAGE);
+  const dataDir = join(installed.folder, DATA_DIR_NAME);
   await mkdir(dataDir);
   devToken = loadSecrets(dataDir, ["main"]).tokens["main"] ?? expect.unreachable();
   const devVars = [

@@ -7,7 +7,7 @@ import { formatWithOptions } from "node:util";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { ROOT } from "../../command/install-location.ts";
-import { examplesOf, modulesOf, outputOf } from "../../testing/page-examples.ts";
+import { buildModules, getExpectedOutput, parseExamples } from "../../testing/page-examples.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const OBJECTS = [
@@ -26,7 +26,7 @@ const PAGES = (process.env["PAGES"] ?? listed())
   .split(/\s+/)
   .map((path) => {
     const name = path.replace(/\W+/g, "-").replace(/^-/, "").toLowerCase();
-    return { path, name, examples: examplesOf(read(path)) };
+    return { path, name, examples: parseExamples(read(path)) };
   })
   .filter(({ examples }) => examples.length > 0);
 
@@ -40,7 +40,8 @@ beforeAll(async () => {
     await symlink(join(ROOT, "node_modules", name), join(folder, "node_modules", name));
   }
   for (const { name, examples } of PAGES) {
-    for (const [file, code] of modulesOf(name, examples)) await writeFile(join(folder, file), code);
+    for (const [file, code] of buildModules(name, examples))
+      await writeFile(join(folder, file), code);
   }
   const index = `import { consumers } from "edge-kv-patterns/consumers";
     import { runner } from "./worker.ts";
@@ -95,7 +96,7 @@ describe("the examples in the pages", () => {
       if (source !== null) expect(read(source)).toContain(code);
     expect(await get(name)).toEqual([]);
     await expect
-      .poll(async () => missing(outputOf(examples), await printed()), { timeout: 10_000 })
+      .poll(async () => missing(getExpectedOutput(examples), await printed()), { timeout: 10_000 })
       .toBeNull();
   });
 });

@@ -7,7 +7,7 @@ import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it } from "vitest";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { replaceOrThrow } from "../../../shared/testing/program-edits.ts";
-import { expectLinesWork, programsOf } from "../../testing/readme-examples.ts";
+import { expectLinesWork, readCodeBlocks } from "../../testing/readme-examples.ts";
 import { startTestRedis, type TestRedis } from "../../testing/stores.ts";
 import { PROJECT_PARSERS } from "../on-demand-dependencies.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
@@ -325,7 +325,7 @@ describe("limiters with one name and other numbers", () => {
 
 describe("the README's example", () => {
   it("runs without Redis", async ({ expect }) => {
-    const [code = ""] = await programsOf("README.md");
+    const [code = ""] = await readCodeBlocks("README.md");
     await writeFile(join(installed.folder, "readme.ts"), code);
     const origin = await start("readme.ts", {}, ["LimitCounter", "LockServer"]);
     const reply = await fetch(`${origin}/invoices`, { method: "POST" });
@@ -336,7 +336,7 @@ describe("the README's example", () => {
 
 /** The example of docs/recipes.md that contains `text`. */
 async function recipeWith(text: string): Promise<string> {
-  const recipes = await programsOf("docs/recipes.md");
+  const recipes = await readCodeBlocks("docs/recipes.md");
   return recipes.find((code) => code.includes(text)) ?? "";
 }
 

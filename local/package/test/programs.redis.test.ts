@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, inject, it, onTestFinished } from "vitest";
-import { programsOf } from "../../testing/readme-examples.ts";
+import { readCodeBlocks } from "../../testing/readme-examples.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -58,7 +58,7 @@ async function stopped(child: ChildProcess): Promise<void> {
 describe("the Worker with mounted routes and the Node program of docs/service.md", () => {
   it("meet: what the Worker sends, the Node program receives", async ({ expect }) => {
     const { API_KEYS, key } = await newKey();
-    const examples = await programsOf("docs/service.md");
+    const examples = await readCodeBlocks("docs/service.md");
     const [worker = "", consumer = ""] = examples.filter((code) => code.includes("purchases"));
     const url = await startWorker(worker, API_KEYS);
     const child = spawn(process.execPath, ["--input-type=module", "--eval", consumer], {

@@ -1,7 +1,7 @@
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { commandsOf } from "../../../../local/testing/store-costs.ts";
+import { countCommands } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 
 const { redis, direct } = useTestStores("redis");
@@ -64,10 +64,10 @@ describe("a message to consumers() on a topic with a retention", () => {
     await windDown(topic);
     // The first send to a partition in a minute also checks, with 3 commands, whether there is something to trim.
     const counts = new Set<number>();
-    for (let n = 0; n < 12; n += 1) counts.add(await commandsOf(direct, () => deliver(topic)));
+    for (let n = 0; n < 12; n += 1) counts.add(await countCommands(direct, () => deliver(topic)));
     counts.delete(delivery + 3);
     expect([...counts]).toEqual([delivery]);
-    expect(await commandsOf(direct, () => windDown(topic))).toBe(11);
-    expect([delivery, delivery + 3]).toContain(await commandsOf(direct, () => deliver(topic)));
+    expect(await countCommands(direct, () => windDown(topic))).toBe(11);
+    expect([delivery, delivery + 3]).toContain(await countCommands(direct, () => deliver(topic)));
   });
 });

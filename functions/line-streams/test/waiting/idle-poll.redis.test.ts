@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { FaultyLink } from "../../../../local/testing/faulty-link.ts";
-import { commandsOf } from "../../../../local/testing/store-costs.ts";
+import { countCommands } from "../../../../local/testing/store-costs.ts";
 import { useDirectRedis, useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { consume } from "../../consume.ts";
 import { removeGroup } from "../../delete.ts";
@@ -49,7 +49,7 @@ const onLink = (name: string, test: () => Promise<void>) => it(name, () => link.
 
 async function spentOn<Result>(work: () => Promise<Result>) {
   const [startedAtMs, { requests }] = [link.clock(), link.spent];
-  const commands = await commandsOf(direct, work);
+  const commands = await countCommands(direct, work);
   return { commands, requests: link.spent.requests - requests, ms: link.clock() - startedAtMs };
 }
 

@@ -2,7 +2,7 @@
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, afterEach, beforeAll, describe, expect, inject, it, vi } from "vitest";
 import { bundleSource } from "../../../../local/testing/bundle-source.ts";
-import { tripsOf } from "../../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { toClassName } from "../../../../shared/config/exported-objects.ts";
 import { tracer } from "../../../../shared/kernel/trace-hook.ts";
@@ -95,7 +95,7 @@ const spansOf = async (path: string, cookie?: string) => (await visit(path, cook
 describe("a library call", () => {
   it("has a span from the first request on, with the round trips that it really took", async () => {
     let spans: unknown;
-    const requests = await tripsOf(redis, async () => {
+    const requests = await countRoundTrips(redis, async () => {
       spans = await spansOf("/submit");
     });
     // The definition travels with the score, and Redis has seen neither script yet.
@@ -118,7 +118,7 @@ describe("a library call", () => {
   it("still shares its requests with calls that are made together", async () => {
     await visit("/together");
     let spans: unknown;
-    const requests = await tripsOf(redis, async () => {
+    const requests = await countRoundTrips(redis, async () => {
       spans = await spansOf("/together");
     });
     expect(requests).toBe(2);

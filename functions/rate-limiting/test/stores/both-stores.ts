@@ -10,7 +10,7 @@ import {
 import { STEPS } from "../../../../durable-objects/rate-limiting/operations.ts";
 import { createRows, Rows } from "../../../../durable-objects/rate-limiting/rows.ts";
 import { type MemorySql, memorySql } from "../../../../local/testing/memory-sql.ts";
-import { tripsOf } from "../../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
 import type { TestRedis } from "../../../../local/testing/stores.ts";
 import { type ObjectLookup, objectsOf } from "../../../runtime/durable-object-call.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
@@ -31,7 +31,7 @@ export function itOnBoth(name: string, test: (context: TestContext) => Promise<v
 /** Requests that have reached the store of the present test. */
 export async function roundTrips(redis: TestRedis, work: () => Promise<unknown>): Promise<number> {
   const spent = present.objects?.spent;
-  if (spent === undefined) return await tripsOf(redis, work);
+  if (spent === undefined) return await countRoundTrips(redis, work);
   const before = spent.calls;
   await work();
   return spent.calls - before;

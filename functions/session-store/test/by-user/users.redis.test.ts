@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { withStoreClock } from "../../../../local/testing/store-clock.ts";
-import { tripsOf } from "../../../../local/testing/store-costs.ts";
+import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { createSession } from "../../create.ts";
 import { type ListedUser, listUsers, type UsersCursor } from "../../user-sessions.ts";
@@ -73,6 +73,6 @@ describe("the list of users", () => {
     expect(new Set(users.map(({ userId }) => userId)).size).toBe(90);
     const firstPage = () =>
       listUsers(fixture.request({ deadlineMs: 50_000 }), ["test"], { which: 0, from: "0" });
-    expect(await tripsOf(redis, firstPage)).toBeLessThanOrEqual(30);
+    expect(await countRoundTrips(redis, firstPage)).toBeLessThanOrEqual(30);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { notingCommands } from "../../../../local/testing/direct-stores.ts";
+import { recordCommands } from "../../../../local/testing/direct-stores.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { nodeKeys } from "../redis/node-keys.ts";
 import { redisMaintenance } from "../redis/redis-maintenance.ts";
@@ -13,7 +13,7 @@ describe("a node in Redis", () => {
   it("serves all calls for elections and copies from its primary, never from a replica", async ({
     expect,
   }) => {
-    const { port, commands } = notingCommands(redis);
+    const { port, commands } = recordCommands(redis);
     const node = redisMaintenance({ keysOf: nodeKeys(`plain-${Date.now()}`), redisOf: () => port });
     const at = { partition: 0, epoch: 1 };
     await node.identity(NODE);

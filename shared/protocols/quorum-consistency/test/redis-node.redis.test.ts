@@ -1,5 +1,5 @@
 import { describe, type ExpectStatic, it } from "vitest";
-import { notingCommands } from "../../../../local/testing/direct-stores.ts";
+import { recordCommands } from "../../../../local/testing/direct-stores.ts";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../kernel/seeded-random.ts";
 import { FENCES_KEPT_MS, parseOps } from "../../records/write-conditions.ts";
@@ -165,7 +165,7 @@ describe("a node in Redis", () => {
   });
 
   it("uses scripts, which no read replica serves, for votes and recoveries", async ({ expect }) => {
-    const { port, commands } = notingCommands(redis);
+    const { port, commands } = recordCommands(redis);
     const node = new RedisNode({ id: "a", keys: keysOfNew(), members: MEMBERS }, port);
     await admitted(node, ballotOf(1));
     await node.read("k");

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { findingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
+import { findDetectingSeeds, RUNS } from "../../../../local/testing/bug-detection-rate.ts";
 import { chaosRun } from "./chaos-run.ts";
 import { WRONG } from "./injected-bugs.ts";
 
@@ -20,7 +20,7 @@ describe("the register", () => {
 describe("the simulation finds", () => {
   for (const [name, subject] of Object.entries(WRONG)) {
     it(name, { timeout: LONG_RUN_MS }, async ({ expect }) => {
-      const found = await findingSeeds(name, async (seed) => {
+      const found = await findDetectingSeeds(name, async (seed) => {
         return (await chaosRun(seed, setImmediate, subject)).kind === "violation";
       });
       expect(found.first).not.toBeNull();
