@@ -53,14 +53,14 @@ async function soakPattern(
     for (const reason of reasons) say(`    ${reason}`);
   }
   const summary = summarizeSoakRuns(results);
-  const { pace, growthMib, growthWorstMib, isPaceKept, isSizeKept } = summary;
+  const { pace, growthMib, growthWorstMib, isPaceStable, isMemoryStable } = summary;
   say(
-    `${pattern}: ${isPaceKept ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of early throughput (median; at least ${PACE_MIN})`,
+    `${pattern}: ${isPaceStable ? "speed ok" : "GETS SLOWER"}: late throughput is ${pace.toFixed(3)} of early throughput (median; at least ${PACE_MIN})`,
   );
   say(
-    `${pattern}: ${isSizeKept ? "memory ok" : "MEMORY GROWS"}: the Worker grew by ${growthMib.toFixed(1)} MiB (median; at most ${GROWTH_MAX_MIB}; highest ${growthWorstMib.toFixed(1)})`,
+    `${pattern}: ${isMemoryStable ? "memory ok" : "MEMORY GROWS"}: the Worker grew by ${growthMib.toFixed(1)} MiB (median; at most ${GROWTH_MAX_MIB}; highest ${growthWorstMib.toFixed(1)})`,
   );
-  return isValid && isPaceKept && isSizeKept;
+  return isValid && isPaceStable && isMemoryStable;
 }
 
 const formatRun = ({ pace, growthMib }: SoakRun): string =>

@@ -56,15 +56,15 @@ describe("steadiness", () => {
   it("does not pass a Worker whose memory was not sampled", ({ expect }) => {
     const run = measureSoakRun({ ...even, resources: null });
     expect(run.growthMib).toBeNaN();
-    expect(summarizeSoakRuns([run]).isSizeKept).toBe(false);
+    expect(summarizeSoakRuns([run]).isMemoryStable).toBe(false);
   });
 
   it("is judged by the median of the runs", ({ expect }) => {
     const run = (pace: number, growthMib: number) => ({ pace, growthMib });
     const kept = summarizeSoakRuns([run(0.5, 500), run(PACE_MIN, GROWTH_MAX_MIB), run(1, 0)]);
-    expect(kept).toMatchObject({ isPaceKept: true, isSizeKept: true, growthWorstMib: 500 });
+    expect(kept).toMatchObject({ isPaceStable: true, isMemoryStable: true, growthWorstMib: 500 });
     const lost = summarizeSoakRuns([run(0.8, 49), run(0.85, 60), run(1, 0)]);
-    expect(lost).toMatchObject({ isPaceKept: false, isSizeKept: false });
+    expect(lost).toMatchObject({ isPaceStable: false, isMemoryStable: false });
   });
 });
 

@@ -64,8 +64,8 @@ export interface SoakSummary {
   readonly pace: number;
   readonly growthMib: number;
   readonly growthWorstMib: number;
-  readonly isPaceKept: boolean;
-  readonly isSizeKept: boolean;
+  readonly isPaceStable: boolean;
+  readonly isMemoryStable: boolean;
 }
 
 export function summarizeSoakRuns(runs: readonly SoakRun[]): SoakSummary {
@@ -75,7 +75,7 @@ export function summarizeSoakRuns(runs: readonly SoakRun[]): SoakSummary {
     pace,
     growthMib,
     growthWorstMib: Math.max(...runs.map((run) => run.growthMib)),
-    isPaceKept: pace >= PACE_MIN,
-    isSizeKept: growthMib <= GROWTH_MAX_MIB,
+    isPaceStable: pace >= PACE_MIN,
+    isMemoryStable: growthMib <= GROWTH_MAX_MIB,
   };
 }

@@ -42,7 +42,7 @@ export interface TortureReport {
 
 export function buildReport(run: TortureRun): TortureReport {
   const { settings, tally, faults, durationMs } = run;
-  const { keysJudged, callsJudged, keysUndecided, keysReadBack, keysUnread } = tally;
+  const { keysChecked, callsJudged, keysUndecided, keysReadBack, keysUnread } = tally;
   const { gapMs, waitMs } = faults.longest;
   return {
     pattern: settings.pattern,
@@ -53,7 +53,7 @@ export function buildReport(run: TortureRun): TortureReport {
     durationMs,
     calls: Object.fromEntries([...tally.calls].sort()),
     keys: {
-      judged: keysJudged,
+      judged: keysChecked,
       callsJudged,
       undecided: keysUndecided,
       readBack: keysReadBack,

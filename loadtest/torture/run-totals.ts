@@ -26,7 +26,7 @@ export class Tally {
   readonly lost: KeyViolation[] = [];
   breachCount = 0;
   callCount = 0;
-  keysJudged = 0;
+  keysChecked = 0;
   callsJudged = 0;
   keysUndecided = 0;
   keysReadBack = 0;
@@ -60,7 +60,7 @@ export class Tally {
   }
 
   judged(result: KeyCheckResult, calls: number): void {
-    this.keysJudged += 1;
+    this.keysChecked += 1;
     this.callsJudged += calls;
     if (result.kind === "undecided") this.keysUndecided += 1;
     if (result.kind === "violation") this.violations.push(result);

@@ -203,7 +203,8 @@ export async function importAll(backup: BackupOptions): Promise<TransferResult> 
     } catch (error) {
       // If the pattern is down, its other files would fail in the same way, each after a long wait.
       const isDown =
-        (error instanceof ServiceFailed && error.isPassing) || missingDatabase(error) !== undefined;
+        (error instanceof ServiceFailed && error.isTransient) ||
+        missingDatabase(error) !== undefined;
       failures.push({ pattern, text: formatFailure(source, error), isDown });
     }
   }

@@ -103,14 +103,14 @@ async function* readEntries<Entry>(
 
 async function* steps<Entry>(
   lines: AsyncIterable<HashedLine<Entry>>,
-  { mayPart = () => true }: Pick<PatternAdapter<Entry>, "mayPart">,
+  { canSplit = () => true }: Pick<PatternAdapter<Entry>, "mayPart">,
   doneLines: number,
 ): AsyncGenerator<HashedLine<Entry>[]> {
   let step: HashedLine<Entry>[] = [];
   for await (const line of lines) {
     if (line.number <= doneLines) continue;
     const last = step.at(-1);
-    if (last !== undefined && step.length >= STEP_RECORDS && mayPart(last.entry, line.entry)) {
+    if (last !== undefined && step.length >= STEP_RECORDS && canSplit(last.entry, line.entry)) {
       yield step;
       step = [];
     }

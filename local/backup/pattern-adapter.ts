@@ -26,7 +26,7 @@ export interface PatternAdapter<Entry> {
    */
   check?(line: Line<Entry>): Promise<void>;
   /** Whether a step may end between these two entries. If not, an interrupted import resumes before `entry`. */
-  mayPart?(entry: Entry, next: Entry): boolean;
+  canSplit?(entry: Entry, next: Entry): boolean;
   /**
    * Writes consecutive entries of the file. Returns how many were skipped because they had expired.
    *
@@ -68,13 +68,13 @@ export interface Line<Entry> {
 export class ServiceFailed extends Error {
   override readonly name = "ServiceFailed";
   /** The same call may succeed later. */
-  readonly isPassing: boolean;
+  readonly isTransient: boolean;
   readonly code: string;
   readonly missingSetting: string | undefined;
 
   constructor(error: ServiceResult["error"]) {
     super(error?.detail);
-    this.isPassing = error?.retryable ?? false;
+    this.isTransient = error?.retryable ?? false;
     this.code = error?.code ?? "";
     this.missingSetting = error?.missingSetting;
   }

@@ -113,8 +113,8 @@ export async function runCopy(params: CopyArguments, work: CopyWork): Promise<vo
     if (!isComplete) process.exitCode = 1;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    const isPassing = error instanceof ServiceFailed && error.isPassing;
-    say(isPassing ? `${error.message} Run the command again to resume.` : error.message);
+    const isTransient = error instanceof ServiceFailed && error.isTransient;
+    say(isTransient ? `${error.message} Run the command again to resume.` : error.message);
     process.exitCode =
       error instanceof CopyArgumentError || error instanceof ServiceNotFoundError ? EXIT_USAGE : 1;
   }

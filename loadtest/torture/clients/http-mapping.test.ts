@@ -32,13 +32,13 @@ describe("a call as a request", () => {
       method: "GET",
       headers,
       body: null,
-      isOfSession: false,
+      isSessionRead: false,
     });
     expect(buildRequest(remove, options)).toEqual({
       method: "DELETE",
       headers,
       body: null,
-      isOfSession: false,
+      isSessionRead: false,
     });
     expect(buildRequest(create, { ...options, idempotencyKey: "a" })).toEqual({
       method: "PUT",
@@ -49,7 +49,7 @@ describe("a call as a request", () => {
         "if-none-match": "*",
       },
       body: "1.1",
-      isOfSession: false,
+      isSessionRead: false,
     });
     const known = { ...write, only: { kind: "version", version: "v" } } as const;
     expect(buildRequest(known, options).headers).toMatchObject({ "if-match": '"v"' });

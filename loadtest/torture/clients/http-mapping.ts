@@ -18,26 +18,26 @@ export interface KeyRequest {
   /**
    * True for a session read, which guarantees read-your-writes and monotonic reads but may not return the latest value.
    */
-  readonly isOfSession: boolean;
+  readonly isSessionRead: boolean;
 }
 
 export interface CallOptions {
   readonly deadlineMs: number;
   readonly idempotencyKey: string | null;
-  readonly isOfSession?: boolean;
+  readonly isSessionRead?: boolean;
 }
 
 export function buildRequest(call: KeyValueCall, options: CallOptions): KeyRequest {
   const headers: Record<string, string> = { "kv-deadline-ms": String(options.deadlineMs) };
-  const { isOfSession = false } = options;
-  if (call.kind === "read") return { method: "GET", headers, body: null, isOfSession };
+  const { isSessionRead = false } = options;
+  if (call.kind === "read") return { method: "GET", headers, body: null, isSessionRead };
   Object.assign(headers, conditionHeader(call.only));
   if (options.idempotencyKey !== null) headers["idempotency-key"] = options.idempotencyKey;
-  if (call.kind === "delete") return { method: "DELETE", headers, body: null, isOfSession };
+  if (call.kind === "delete") return { method: "DELETE", headers, body: null, isSessionRead };
   headers["content-type"] = "text/plain";
   const { value: body, ttlMs } = call;
   const query = ttlMs === undefined ? {} : { query: `?ttlMs=${ttlMs}` };
-  return { method: "PUT", headers, body, isOfSession, ...query };
+  return { method: "PUT", headers, body, isSessionRead, ...query };
 }
 
 function conditionHeader(only: Condition | undefined): Readonly<Record<string, string>> {

@@ -45,7 +45,7 @@ export class KeyClient {
     const {
       method,
       body,
-      query = method === "GET" && !request.isOfSession ? readQuery : "",
+      query = method === "GET" && !request.isSessionRead ? readQuery : "",
     } = request;
     const session = this.#session === null ? {} : { "kv-session": this.#session };
     try {

@@ -92,7 +92,7 @@ export class LiveKey {
    * Begins a session read, which guarantees only read-your-writes and monotonic reads. Call the returned function with
    * its outcome.
    */
-  beginOfSession(client: string): (outcome: CallOutcome) => void {
+  beginSessionRead(client: string): (outcome: CallOutcome) => void {
     const operation = { client, key: this.name, startedAt: this.#clock() };
     this.#calls += 1;
     this.#pending += 1;

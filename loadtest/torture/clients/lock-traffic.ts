@@ -212,7 +212,7 @@ async function acquireOnceMore(
     await sleep(ERROR_PAUSE_MS);
     taken = await holder.take([lock], options);
   }
-  tally.keysJudged += 1;
+  tally.keysChecked += 1;
   if (taken === null || taken === "held") tally.keysUnread += 1;
   else tally.keysReadBack += 1;
   await client.close();

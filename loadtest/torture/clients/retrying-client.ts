@@ -49,7 +49,7 @@ export class Caller {
     const { name, clock, tally } = this.#settings;
     const options = this.#options(key, call);
     const startedAt = clock();
-    const settle = options.isOfSession ? key.beginOfSession(name) : key.begin(name, call);
+    const settle = options.isSessionRead ? key.beginSessionRead(name) : key.begin(name, call);
     const attempts: CallOutcome[] = [];
     do {
       if (attempts.length > 0) await sleep(RETRY_PAUSE_MS);
@@ -70,7 +70,7 @@ export class Caller {
     const isIdempotent = call.kind !== "read" && key.use !== "plain" && random() < IDEMPOTENT_SHARE;
     const { hasSessions } = client;
     return {
-      isOfSession:
+      isSessionRead:
         hasSessions && call.kind === "read" && key.use === "plain" && random() < SESSION_SHARE,
       deadlineMs: DEADLINES_MS[Math.floor(random() * DEADLINES_MS.length)] ?? DEADLINE_MS_DEFAULT,
       idempotencyKey: isIdempotent ? `${name}.${this.#turns}`.replaceAll(" ", "-") : null,

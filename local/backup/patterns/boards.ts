@@ -85,7 +85,7 @@ export function createBoardsAdapter(
     },
     check: checked.check,
     // With `latest`, the last of several equal scores is written first.
-    mayPart: (entry, next) =>
+    canSplit: (entry, next) =>
       checked.boards.get(entry.board)?.tie !== LATEST ||
       !isSameRanking(entry, next) ||
       entry["score"] !== next["score"],
