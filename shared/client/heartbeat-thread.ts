@@ -1,26 +1,26 @@
 /**
  * @module
- * What a program holds for a time must be extended in time, also while its work computes without a pause: then no timer of
- * this thread fires. So another thread has the next request, and sends it again and again while it hears nothing from this
- * one. It ends with the process. Browsers, Workers and Node before 20.16 have no such thread.
+ * Renews leases from a worker thread while the event loop is blocked and no timer of the main thread can fire. The main
+ * thread hands over each renewal request in advance, and the worker thread keeps sending it until it gets an update.
+ * The thread exits with the process. It is not available in browsers, Workers, or Node before 20.16.
  */
 import { type Input, requestOf } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 /**
- * Hands over the request that extends what is held under this id, instead of the one before. `heldMs` is 0 when nothing is held
- * any more. Returns whether there is such a thread.
+ * Sets the renewal request for this id, replacing the previous one. A `heldMs` of 0 stops the renewals. Returns false
+ * if there is no heartbeat thread.
  *
- * @param id that nothing else in this process has
+ * @param id unique within this process
  */
 export type HeartbeatThread = (id: string, heldMs: number, route: Route, input: Input) => boolean;
 
 /**
- * Node runs it as CommonJS, Deno and some options of Node as an ES module. It is a text because what bundlers and coverage
- * tools put into a function does not exist in the thread.
+ * The thread's code. Node runs it as CommonJS, while Deno and some Node options run it as an ES module. It is a string
+ * because bundlers and coverage tools inject helpers into functions, and those would not exist in the thread.
  *
- * It sends after 45 % of the time for which something is held: later than this thread, and early enough for a second attempt.
- * A program that hangs must not keep things for ever, so it ends after 10 minutes.
+ * It renews after 45% of the lease: later than the main thread would, but early enough for a second attempt. It stops
+ * after 10 minutes, so that a hung program does not hold its leases forever.
  */
 const SOURCE = `
 const timers = new Map();
@@ -51,7 +51,7 @@ interface NodeGlobals {
   };
 }
 
-/** One for all clients. Null if there can be none. */
+/** Shared by all clients. Null if the runtime cannot start a thread. */
 let thread: Thread | null | undefined;
 
 export function newHeartbeatThread(service: Parameters<typeof requestOf>[0]): HeartbeatThread {

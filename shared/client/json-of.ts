@@ -1,6 +1,6 @@
 type Same = string | number | boolean | null | undefined;
 
-/** JSON has no such values: objects leave out their fields, and arrays have `null` there. */
+/** Values that JSON cannot represent: they are omitted from objects, and become `null` in arrays. */
 type Nothing = undefined | symbol | ((...input: never) => unknown);
 
 /**

@@ -1,58 +1,61 @@
 /**
  * @module
- * The times and limits of the client. This file imports nothing: only then does a bundler put the numbers in place of their names.
+ * The client's timeouts and limits. This file must import nothing, or bundlers will not inline the constants.
  */
 
-// A call
+// Calls
 
-/** Of a call, with its repeats, if nobody says otherwise. */
+/** Default deadline of a call, including retries. */
 export const DEADLINE_MS = 10_000;
-/** Every pattern remembers an idempotency key for a minute. By then, no copy may be on its way. */
+/** Every pattern remembers an idempotency key for a minute, so no attempt may still be in flight by then. */
 export const DEADLINE_MS_MAX = 50_000;
 export const ATTEMPTS_MAX = 6;
-/** Each further attempt gets twice the time, so that a slow service can answer. */
+/** Timeout of the first attempt. It doubles with each retry, so that a slow service can still respond. */
 export const ATTEMPT_MS_FIRST = 2_500;
-/** The extra time for sending so many characters: a second per megabyte, and none for ordinary requests. */
+/** Extra time for uploading a body of this length: a second per megabyte, and none for ordinary requests. */
 export const uploadMs = (characters: number): number => 100 * Math.floor(characters / 100_000);
-/** The service takes no longer `Kv-Deadline-Ms`. */
+/** The largest `Kv-Deadline-Ms` that the service accepts. */
 export const SERVICE_MS_MAX = 10_000;
-/** What the way to the service and back takes of an attempt: so much, and at most a quarter of it. */
+/** Time reserved for network transit, at most a quarter of the attempt. */
 export const TRAVEL_MS = 250;
-/** Of one header. Servers reject much longer ones, or close the connection, before the service sees them. */
+/**
+ * Maximum length of one header. Servers reject much longer headers, or close the connection, before the service sees
+ * them.
+ */
 export const HEADER_CHARACTERS_MAX = 16_384;
 
 // Locks
 
 export const LEASE_MS = 10_000;
-/** The longest wait that the service allows. After it, the same request keeps its place in line. */
+/** The longest wait that the service allows. Resending the same request afterwards keeps its place in the queue. */
 export const LOCK_WAIT_MS = 30_000;
-/** How long to wait for an answer, beyond the wait in line. */
+/** How long to wait for a response, in addition to the time in the queue. */
 export const REQUEST_TIMEOUT_MS = 10_000;
-/** Of requests in a row, in a wait that has a limit. */
+/** Consecutive failed requests after which a time-limited wait for a lock gives up. */
 export const FAILURES_MAX = 6;
 /** A heartbeat is sent after a third of the remaining lease, so two may be lost. */
 export const BEATS_A_LEASE = 3;
 export const BEAT_MS_MIN = 20;
-/** A heartbeat times out no sooner than after this many of the last round trip. */
+/** A heartbeat's timeout is at least this multiple of the last round trip. */
 export const ROUND_TRIPS_PER_BEAT = 2;
-/** How long an answer may take although the lease may have ended: to a release, and to a heartbeat that comes late. */
+/** The minimum timeout for a release or a late heartbeat, which are worth sending even if the lease may have ended. */
 export const ANSWER_MS_MIN = 1_000;
 
 // Consumers
 
-/** So many receipts fit into one request. */
+/** The most messages that a consumer can hold, because one request takes at most this many receipts. */
 export const PARALLEL_MAX = 100;
 export const RETRY_MS = 1_000;
 /** The longest wait that the service allows. */
 export const POLL_WAIT_MS = 20_000;
 /**
- * How long a poll goes on after a stop. By then it has got the messages that there were. After that it is waiting, and the
- * service notices that nobody does any more.
+ * How long a poll may continue after the consumer is stopped. By then it has received any available messages. After
+ * that it is only waiting, and the service notices the disconnect.
  */
 export const SERVED_MS = 250;
 /** The longest delay that the service allows. */
 export const RETRY_MS_MAX = 3_600_000;
-/** So one extension may fail, also if it hangs: the next one begins in time. */
+/** Extensions per visibility timeout. One can fail or hang, and the next still starts in time. */
 export const EXTENSIONS_A_TIME = 3;
 
 // The cache
@@ -60,29 +63,35 @@ export const EXTENSIONS_A_TIME = 3;
 export const CACHED_MS = 60_000;
 /** The longest TTL that the service allows: 366 days. */
 export const CACHED_MS_MAX = 31_622_400_000;
-/** One request takes no more. */
+/** The most ids that one invalidation request accepts. */
 export const FORGOTTEN_MAX = 1_000;
-/** What an isolate keeps in memory for reads with `maxStaleMs`. */
+/** Limits on the local copies that an isolate holds for reads with `maxStaleMs`. */
 export const LOCAL_BYTES_MAX: number = 8 * 1024 * 1024;
 export const LOCAL_COPIES_MAX = 5_000;
 
 // Methods
 
-/** After a deletion, an old isolate may have stored its own definition first. */
+/**
+ * How often a definition is stored again, because after a deletion an older isolate may have stored its own definition
+ * first.
+ */
 export const TRUSTED_MS = 60_000;
-/** The longest that refreshing a definition delays a call, and the pause after a refresh that failed. */
+/** The longest that refreshing a definition may delay a call. A failed refresh is retried after `REFRESH_RETRY_MS`. */
 export const REFRESH_MS = 1_000;
 export const REFRESH_RETRY_MS = 10_000;
 export const STORED_MAX = 1_000;
 /** How long a fail-open limiter waits for the service, beyond the time that its calls usually take. */
 export const OPEN_MS = 1_000;
 export const UPDATES_MAX = 50;
-/** By so much the longest pause of `update` grows with each attempt. */
+/** Added to the maximum backoff of `update` after each attempt. */
 export const PAUSE_MS = 10;
-/** Far from the store, its longest pause is as long as this many reads, which is about two attempts, up to the maximum. */
+/**
+ * For a distant store, the maximum backoff of `update` is this many read times (about two attempts), up to
+ * `UPDATE_PAUSE_MS_MAX`.
+ */
 export const UPDATE_PAUSE_READS = 6;
 export const UPDATE_PAUSE_MS_MAX = 2_000;
 /** The longest wait for a change that the service allows. */
 export const WATCH_WAIT_MS = 50_000;
-/** Between two waits: a key that changes all the time is read ten times a second. */
+/** The pause between two long polls, so that a constantly changing key is read at most ten times a second. */
 export const WATCH_PAUSE_MS = 100;

@@ -1,10 +1,12 @@
 /**
  * @module
- * What the client takes from the program that it runs in. All else of it gets these as arguments.
+ * The platform functions that the client depends on. All its other modules receive them as arguments.
  */
 import type { Fetch } from "./abortable.ts";
 
-/** Looked up for each request, and called as a function: runtimes refuse it as a method of something else. */
+/**
+ * Looks up the global `fetch` for each request, and calls it on `globalThis`, because runtimes reject any other `this`.
+ */
 export const fetch: Fetch = (url, init) => globalThis.fetch(url, init);
 export const clock = (): number => performance.now();
 export const random = (): number => Math.random();

@@ -1,16 +1,16 @@
 /**
  * @module
- * Makes the HTTP request of a call.
+ * Builds the HTTP request of a call.
  */
 import { asRecord } from "../kernel/as-record.ts";
 import { jsonValue, toJson } from "../kernel/json/opaque-values.ts";
 import { newId } from "./new-id.ts";
 import { isRaw, type Route, takesKey } from "./routes.ts";
 
-/** Those that are undefined are left out. */
+/** Undefined values are omitted from the request. */
 type Values = Readonly<Record<string, unknown>>;
 
-/** What a call may have; which of it an operation takes is in its type. */
+/** The untyped input of a call. Each operation's own type says which parts it takes. */
 export interface Input {
   readonly path?: Values | undefined;
   readonly query?: Values | undefined;
@@ -21,19 +21,22 @@ export interface Input {
   readonly signal?: AbortSignal | undefined;
   /** Return `contended` instead of retrying, if nothing was applied. The caller's condition is probably stale by then. */
   readonly failsOnContention?: true;
-  /** Reaches only an endpoint that runs in this process. */
+  /** Passed only to an endpoint that runs in this process. */
   readonly definition?: CarriedDefinition;
 }
 
 /**
- * The definition in the caller's code of the board, topic or policy that a call is about (`ensure-definition.ts`). An endpoint
- * that cannot use it changes nothing, and reports that there is no such board, topic or policy.
+ * The caller's definition of the board, topic or policy that a call addresses (`ensure-definition.ts`). An endpoint
+ * that cannot use the definition changes nothing, and reports that the resource does not exist.
  */
 export interface CarriedDefinition {
   /** The body of the PUT that stores it. Not validated yet. */
   readonly body: unknown;
   readonly revision: number;
-  /** The caller has sent that PUT before. If the stored definition still differs, it has overruled this one. */
+  /**
+   * Whether the caller has already sent that PUT. If the stored definition still differs, it takes precedence over this
+   * one.
+   */
   readonly isStored: boolean;
 }
 
@@ -45,15 +48,18 @@ export interface ApiRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: BodyInit | undefined;
   readonly idempotencyKey: string | undefined;
-  /** How long the service may wait for messages, a lock or a change, beside its work. */
+  /** How long the service may wait for messages, a lock or a change, in addition to its processing time. */
   readonly waitMs: number;
 }
 
-/** Begins a key that the service forgets after a minute: by then the client has sent its last repeat. */
+/**
+ * The prefix of an idempotency key that the service retains for only a minute. By then the client has sent its last
+ * retry.
+ */
 const MINUTE_KEY = "kv-minute-";
 
 const PARAMETER = /{(\w+)}/g;
-/** URL parsers remove such a segment, which would leave the path of something else, or cannot encode it. */
+/** Segments that URL parsers remove, which would address a different resource, or that cannot be encoded. */
 const UNUSABLE_SEGMENT = /^\.{0,2}$|[\ud800-\udfff]/u;
 
 /** The name of the first path parameter that is missing, or that no URL can carry. */
@@ -62,7 +68,7 @@ export function unusableParameter(route: Route, path: Values = {}): string | und
   return names.find((name) => UNUSABLE_SEGMENT.test(`${path[name] ?? ""}`));
 }
 
-/** Null if the path has an unusable parameter. */
+/** Returns null if a path parameter is unusable. */
 export function requestOf(
   { url, key }: { readonly url: string; readonly key: string | undefined },
   route: Route,
@@ -90,12 +96,15 @@ export function requestOf(
     }),
     body: isJson ? toJson(jsonValue("body", body)) : (body as BodyInit | undefined),
     idempotencyKey,
-    // An operation with a key has no wait, but its body may be the caller's own.
+    // Operations with an idempotency key never wait, and a `waitMs` in their body may be part of the caller's own data.
     waitMs: idempotencyKey === undefined ? waitMsOf(body ?? query) : 0,
   };
 }
 
-/** 0 for a value that cannot be a wait, so that the request lives long enough for the service to reject it. */
+/**
+ * Returns the request's `waitMs`, or 0 if it is invalid, so that the request lives long enough for the service to
+ * reject it.
+ */
 function waitMsOf(fields: unknown): number {
   const waitMs = Number(asRecord(fields)["waitMs"]);
   return Number.isSafeInteger(Math.ceil(waitMs)) ? Math.max(0, waitMs) : 0;
@@ -108,7 +117,9 @@ function searchOf(query: Values): string {
   return new URLSearchParams(texts).toString().replaceAll("+", "%20");
 }
 
-/** The values as JSON has them, which leaves out what is undefined. Strings need no round trip. */
+/**
+ * Drops undefined values, and converts the rest as JSON would. If all values are strings, it skips the JSON round trip.
+ */
 function given(values: Values): Record<string, string> {
   const texts: Record<string, string> = {};
   for (const [name, value] of Object.entries(values)) {

@@ -16,7 +16,7 @@ export interface Answer {
   readonly report?: () => void;
 }
 
-/** What the methods read of a response. */
+/** The parts of a `Response` that the methods use. */
 export interface ResponseLike extends Pick<Response, "ok" | "arrayBuffer"> {
   readonly headers: Pick<Headers, "get">;
 }
@@ -24,11 +24,11 @@ export interface ResponseLike extends Pick<Response, "ok" | "arrayBuffer"> {
 export async function readAnswer(request: ApiRequest, response: Response): Promise<Answer> {
   const { ok, status, headers } = response;
   const isOurs = headers.has("Kv-Request-Id");
-  // The sign-in page of a network has status 200, and must not pass for a value.
+  // A captive portal's sign-in page has status 200, and must not be mistaken for a value.
   const isPage = !isOurs && /html/.test(`${headers.get("Content-Type")}`);
   if (isRaw(request.route) && ((ok && !isPage) || status === 304)) {
     const isWhole = status === 304 || isStream(request.route);
-    // Read now, so that a connection that breaks is noticed, and the request sent again.
+    // Read the body now, so that a broken connection is detected here and the request is retried.
     const data = isWhole ? response : new Response(await response.arrayBuffer(), response);
     return { data, response: data };
   }
@@ -39,7 +39,7 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
   const body = parsed(text);
   const isProblem = !ok && asRecord(body)["retryable"] !== undefined;
   if (isProblem) return { error: body as Problem, response };
-  // Some refusals are data: the verdict of a limiter, and what is not ready.
+  // Some error statuses carry data rather than a problem, such as a limiter's decision or a readiness report.
   const isData = body !== undefined && (ok || isOurs);
   return isData ? { data: body, response } : { error: foreign(request, response, text), response };
 }
@@ -47,7 +47,7 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
 const ADVICE =
   "Check the URL, that the service is running, and whether a proxy or a sign-in page is in the way.";
 
-/** There was no answer, or not in time. */
+/** Builds the error for a request that got no response in time. */
 export function noAnswer(request: ApiRequest, error: unknown): Answer {
   return {
     error: ownProblem(request, {
@@ -59,7 +59,7 @@ export function noAnswer(request: ApiRequest, error: unknown): Answer {
   };
 }
 
-/** The innermost cause tells most: those around it say that something has failed. */
+/** Returns the message of the innermost cause, which is the most specific one. */
 function reasonOf(error: unknown): string {
   const { cause, errors, code, message } = asRecord(error);
   const inner = asRecord(errors)[0] ?? cause;
@@ -68,7 +68,10 @@ function reasonOf(error: unknown): string {
   return code && !text.includes(`${code}`) ? `${text} (${code})` : text;
 }
 
-/** An answer that is not the service's: a page of a gateway, of a proxy, or of another server. */
+/**
+ * Builds the error for a response that did not come from the service, such as a page from a gateway, proxy or other
+ * server.
+ */
 function foreign(request: ApiRequest, { status, headers, type }: Response, text: string): Problem {
   const to = headers.get("Location") ?? (type === "opaqueredirect" && "a hidden address");
   const said = /<title>\s*([^<]*?)\s*</i.exec(text)?.[1] ?? text.slice(0, 80);
@@ -89,7 +92,7 @@ function sameZone({ url }: ApiRequest, status: number): Problem<ClientCode> {
   return { code: "not_the_service", status, retryable: false, detail };
 }
 
-/** @param problem its detail goes on after the address */
+/** @param problem its `detail` continues a sentence that starts with the service's origin */
 function ownProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): Problem {
   return {
     ...problem,

@@ -91,7 +91,7 @@ export function isRepeatable(route: string, body: unknown): boolean {
     takesKey(route) ||
     route.startsWith("PUT ") ||
     IDEMPOTENT_POSTS.has(route) ||
-    // The lock service recognises a retry by it.
+    // The lock service recognizes a retry by its `requestId`.
     asRecord(body)["requestId"] !== undefined
   );
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Work under a lock, for callers of the lock service.
+ * The client side of the lock service: acquires a lease, renews it while work runs, and releases it.
  */
 
 import { BrandedError } from "../kernel/isolate-wide.ts";
@@ -30,18 +30,18 @@ import type { Route } from "./routes.ts";
 /**
  * Runs `work` while holding a lock, and returns what `work` returns.
  *
- * - It asks for the lock until it gets it, and pauses between requests as the service advises. Of several locks it gets
- *   all or none, in whatever order you name them.
+ * - It requests the lock until it is granted, and backs off between requests as the service advises. Several locks are
+ *   acquired all or none, whatever their order.
  * - It sends heartbeats while `work` runs, and releases the lock when `work` returns or throws.
- * - `signal` is aborted as soon as the lease may be over. Stop the work then: somebody else may hold the lock. If you
- *   do not, the result is returned all the same.
- * - `fence` is the fencing token. Each later holder gets a higher one. Send it with every change, and let the
- *   resource refuse a lower one: a holder that was paused may not notice that its lease is over.
- * - `lock` takes a further lock as the same owner, so that a deadlock is detected.
+ * - `signal` is aborted as soon as the lease may have ended. Stop the work then, because another client may hold the
+ *   lock. If the work continues, its result is still returned.
+ * - `fence` is the fencing token. Each later holder gets a higher one. Send it with every write, and have the resource
+ *   reject lower tokens, because a holder that was paused may not notice that its lease has ended.
+ * - `lock` acquires another lock as the same owner, so that deadlocks are detected.
  *
- * @param limitMs of the whole wait. With it, `params.signal` ends only the wait, and an unavailable service is an error
+ * @param limitMs the maximum total wait. If set, `params.signal` aborts only the wait, and an unavailable service is an
+ * error
  * @throws LockRefused, the reason of `params.signal`, and whatever `work` throws
- *
  * @example
  * const service = { url, key, fetch, clock: () => performance.now(), random: Math.random };
  * const options = { space: "garden", name: "hose", owner: "ann", ttlMs: 10_000 };
@@ -60,7 +60,7 @@ export function withLock<Result>(
 }
 
 interface Holding {
-  /** Of the whole wait. */
+  /** The maximum total wait for the lock. */
   readonly limitMs: number | undefined;
   /** Aborts the signal of the work. */
   readonly workSignal: AbortSignal | undefined;
@@ -95,7 +95,7 @@ async function hold<Result>(
   const { lease, fence, redisKeys } = granted.data;
   const path = { space, name: names[0] };
   const over = new AbortController();
-  /** Its signal is that of the work. */
+  /** Controls the signal that `work` receives. */
   const stop = new AbortController();
   const unlisten = forwardAbort(workSignal, stop);
   const body = { lease, ttlMs };
@@ -116,7 +116,7 @@ async function hold<Result>(
   }
 }
 
-/** Makes `held.lock`. The signal of the outer work ends the nested wait, and aborts the signal of the nested work. */
+/** Creates `held.lock`. Aborting the outer work's signal ends the nested wait, and aborts the nested work's signal. */
 function nestedLock(
   service: LockService,
   outer: { readonly space: string; readonly owner: string; readonly signal: AbortSignal },
@@ -137,7 +137,7 @@ function nestedLock(
   };
 }
 
-/** Returns what removes the listener. `AbortSignal.any` is too new for some of the browsers. */
+/** Returns a function that stops the forwarding. `AbortSignal.any` is too new for some supported browsers. */
 function forwardAbort(from: AbortSignal | undefined, to: AbortController): () => void {
   return onAbort(from, () => to.abort(from?.reason));
 }
@@ -147,7 +147,7 @@ export interface LockService extends Pick<Service, "perform" | "trace"> {
   readonly url: string;
   readonly key: string | undefined;
   readonly fetch: Fetch;
-  /** Milliseconds that never go back, like those of `performance`. */
+  /** A monotonic clock in milliseconds, like `performance.now`. */
   readonly clock: () => number;
   /** Uniform in [0, 1). */
   readonly random: () => number;
@@ -167,7 +167,10 @@ export interface WithLockOptions {
   readonly waitMs?: number | undefined;
   /** How long the lock can be held in total, even if `work` hangs. Default: 1 h. At most 24 h. */
   readonly maxHoldMs?: number | undefined;
-  /** How many may hold the lock at once, up to 100. If holders pass different numbers, the lowest applies. Default: 1. */
+  /**
+   * How many owners may hold the lock at once, up to 100. If holders pass different numbers, the lowest applies.
+   * Default: 1.
+   */
   readonly holders?: number | undefined;
   /** Abort it to stop waiting for the lock, and to abort the signal of the work. */
   readonly signal?: AbortSignal | undefined;
@@ -239,7 +242,7 @@ export class LockRefused extends KvError {
   }
 }
 
-/** Stands for all locks of a lease, with the name of the first one. */
+/** A lease on several locks is addressed by the name of its first lock. */
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
 async function take(
@@ -251,7 +254,8 @@ async function take(
   const endsAtMs = service.clock() + (limitMs ?? Infinity);
   const leftMs = () => endsAtMs - service.clock();
   const locks = [name].flat();
-  // Stays the same, so that a repeated request gets the same lease after a lost answer, and its place after a wait.
+  // Reused across retries, so that a retry gets the same lease after a lost response, and keeps its place in the queue
+  // after a wait.
   let requestId = newId();
   for (let failures = 0; ; ) {
     signal?.throwIfAborted();
@@ -262,11 +266,11 @@ async function take(
       { path: { space }, body },
     ];
     const result = await sendOnce(service, acquire, { timeoutMs: REQUEST_TIMEOUT_MS, signal });
-    // An answer may arrive after the end of its lease.
+    // A grant may arrive after its lease has already ended.
     if (result.endsAtMs > service.clock()) return result;
     const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = result.error ?? {};
     failures = code === "held" ? 0 : failures + 1;
-    // A lost answer may have granted the lock. So a failure is repeated also after the wait.
+    // A lost response may have granted the lock, so a failed request is retried even after the wait has run out.
     const mayMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
     const isOver = mayMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
     const isFinished = code === "request_finished";
@@ -279,13 +283,13 @@ async function take(
 
 interface Heartbeat extends Input {
   readonly body: { readonly lease: string; readonly ttlMs: number };
-  /** Aborted when there is nothing to extend any more. */
+  /** Aborted when the lease no longer needs renewing. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Sends heartbeats until their signal is aborted, or until the lease may have ended: then it calls `lose`. Returns when the lease ends. Never
- * rejects, because nobody waits for it until the work is over.
+ * Sends heartbeats until their signal is aborted, or calls `lose` once the lease may have ended. Returns the time at
+ * which the lease ends. It never rejects, because it is not awaited until the work has finished.
  */
 async function beat(
   service: LockService,
@@ -299,7 +303,8 @@ async function beat(
   const heartbeat: LockRequest = [`POST ${LOCK}/heartbeat`, input];
   let { data, endsAtMs } = granted;
   const leftMs = () => endsAtMs - clock();
-  // The grant may have waited in line. What its lease lost on the way is the round trip.
+  // The grant's duration may include time in the queue, so estimate the round trip from how much of the lease was
+  // already gone on arrival.
   let roundTripMs = Math.min(granted.tookMs, Math.max(0, ttlMs - leftMs()));
   try {
     while (!over.aborted) {
@@ -309,9 +314,10 @@ async function beat(
       const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
       const lateMs = await pauseHolding(beatMs, { clock, signal: over }, ttlMs);
       if (over.aborted) break;
-      // The stand-in may have extended the lease while this thread was blocked. Then only the service knows when it ends.
+      // The heartbeat thread may have renewed the lease while this thread was blocked, so only the service can confirm
+      // when it ends.
       const isUncertain = hasHeartbeatThread && lateMs > beatMs;
-      // Nothing here takes longer than the lease, and a heartbeat that hangs leaves time for the next one.
+      // The timeout stays within the lease, and is short enough that a hung heartbeat leaves time for the next one.
       const expectedMs = Math.max(beatMs, ROUND_TRIPS_PER_BEAT * roundTripMs);
       const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), expectedMs);
       // The service gets all of the time: a late renewal is worth more than a timely error.
@@ -330,7 +336,7 @@ async function beat(
       }
     }
   } catch {
-    // Usually the work has ended during a heartbeat.
+    // Usually this is the abort from work that finished during a heartbeat.
     if (!over.aborted) lose("its heartbeat failed");
   } finally {
     heartbeatThread?.(lease, 0, ...heartbeat);
@@ -344,15 +350,18 @@ interface LeaseResult {
   readonly data: Operations["POST /distributed-lock/{space}/acquire"]["data"];
   readonly error?: Partial<Problem> | undefined;
   /**
-   * The earliest end of the lease, by the caller's clock: the service answered at least `waitedMs` after the request was sent,
-   * however late the answer arrived.
+   * The earliest possible end of the lease, by the caller's clock. The lease started at least `waitedMs` after the
+   * request was sent, however late the response arrived.
    */
   readonly endsAtMs: number;
-  /** From sending the request until its response, including any wait in line. */
+  /** The time from sending the request to its response, including any wait in the queue. */
   readonly tookMs: number;
 }
 
-/** Sends a request once. It never hangs, whatever `fetch` does. `timeoutMs` comes on top of the request's wait. */
+/**
+ * Sends one attempt of a request. It never hangs, whatever `fetch` does. `timeoutMs` is in addition to the request's
+ * wait time.
+ */
 async function sendOnce(
   service: LockService,
   [route, input]: LockRequest,

@@ -24,7 +24,7 @@ const HEADER_DETAILS: Readonly<Record<string, string>> = {
     "held must be the argument that kv.lock passed to your callback, and kv.items does not accept it.",
 };
 
-/** What the service's details call the things that a method has other names for. */
+/** Replacements that translate HTTP terms in the service's error details into the methods' terms. */
 const TERMS: readonly (readonly [http: RegExp, ours: string])[] = [
   [/The ETag header has its current version: read/, "Read"],
   [/(the )?Kv-Deadline-Ms( header)?/g, "deadlineMs"],

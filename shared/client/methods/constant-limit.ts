@@ -1,6 +1,7 @@
 /**
  * @module
- * Limits of 0 and `Infinity`, as in a table of plans. They have nothing to count, so no request is sent.
+ * Handles limits of 0 and `Infinity`, which are common in a table of plans. There is nothing to count, so no request is
+ * sent.
  */
 import { constantResult, PERIOD_MS } from "../../protocols/rate-limiting/limits.ts";
 import type { Answer } from "../response.ts";
@@ -13,7 +14,7 @@ interface Rule {
   readonly period?: keyof typeof PERIOD_MS | undefined;
 }
 
-/** @param reservation returns the field of an allowed reservation */
+/** @param reservation returns the `reservation` field for an allowed `reserve` call */
 export function constantDispatcher(
   { limit, windowMs, period = "day" }: Rule,
   reservation: () => object,

@@ -1,11 +1,12 @@
 /**
  * @module
- * Stores the definition of a board, policy, topic or group that is written in the caller's code: on its first use in this process,
- * once a minute while it is in use, and after it was deleted. The service decides by `revision` whether to replace the stored one.
+ * Stores the definition of a board, policy, topic or group from the caller's code: on its first use in this process,
+ * once a minute while it is in use, and after it has been deleted. The service uses `revision` to decide whether to
+ * replace the stored definition.
  *
- * In the library, a definition can travel with each call. The call then need not wait for the definition to be stored: it is sent
- * at the same time, and changes nothing unless the store already agrees. Over HTTP the definition is stored first, because an
- * older service would ignore it.
+ * In the library, each call can carry the definition. The call then need not wait for the definition to be stored: both
+ * are sent concurrently, and the call changes nothing unless the stored definition matches. Over HTTP the definition is
+ * stored first, because an older service would ignore a carried one.
  */
 
 import { asRecord } from "../../kernel/as-record.ts";
@@ -20,13 +21,16 @@ import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
 
 interface Status {
-  /** False while the first attempt to store it is in flight. */
+  /** False while the first attempt to store the definition is in flight. */
   readonly isStored: boolean;
-  /** When to store it again. */
+  /** When to store the definition again. */
   readonly dueAtMs: number;
 }
 
-/** The definitions that this process has used. No promises: a Worker cancels them with their request. */
+/**
+ * The definitions that this process has used. It holds no promises, because a Worker cancels those along with their
+ * request.
+ */
 const statuses = new Map<string, Status>();
 
 export interface Definition {
@@ -40,11 +44,14 @@ interface Resource {
   readonly path: Readonly<Record<string, string>>;
   readonly definition: Definition | undefined;
   /**
-   * Passes the definition to the library's endpoints, as `call.definition`. A function selects the routes that verify it; calls
-   * of the others wait until it is stored.
+   * Whether calls carry the definition to the library's endpoints, as `call.definition`. A function selects the routes
+   * that verify it, and calls to other routes wait until it is stored.
    */
   readonly travels?: true | ((route: Route) => boolean);
-  /** Recognizes a result that was given without the store. Such a call does not wait for the definition to be stored. */
+  /**
+   * Recognizes a fallback result that was produced without the store. Such a call does not wait for the definition to
+   * be stored.
+   */
   readonly isOutage?: (result: Answer) => boolean;
 }
 
@@ -61,7 +68,7 @@ export function ensureDefinition(
     if (statuses.size >= STORED_MAX && !statuses.has(id)) statuses.clear();
     statuses.set(id, { isStored, dueAtMs: service.clock() + forMs });
   };
-  /** Returns the failure, if there is one. */
+  /** Stores the definition, and returns the failure if there is one. */
   const store = async ({ deadlineMs, signal }: Input): Promise<Answer | undefined> => {
     const { data, error } = await dispatch(putRoute, {
       path,
@@ -80,7 +87,7 @@ export function ensureDefinition(
   };
   /** The definition was stored before, so an outage must neither fail the call nor use up its time. A conflict still fails it. */
   const refresh = async ({ deadlineMs = service.deadlineMs, signal }: Input) => {
-    // First, so that concurrent calls do not refresh too.
+    // Set the status first, so that concurrent calls do not refresh too.
     setStatus(true, REFRESH_RETRY_MS);
     const failure = await store({ deadlineMs: Math.min(REFRESH_MS, deadlineMs / 4), signal });
     const { status = 0, retryable = false } = failure?.error ?? {};
@@ -94,12 +101,12 @@ export function ensureDefinition(
       );
     return undefined;
   };
-  /** Concurrent calls skip their own attempt. They carry the definition, so they notice if this one has failed. */
+  /** Concurrent calls do not store it again. They carry the definition, so they find out if this attempt has failed. */
   const storeOnce = (input: Input) => {
     setStatus(false, REFRESH_MS);
     return store(input);
   };
-  // An invalid revision is reported by the PUT alone.
+  // Only the PUT reports an invalid revision, so such a definition is never carried.
   const isCarried = travels && service.perform && Number.isSafeInteger(revision) && revision >= 1;
   const json: unknown = isCarried && JSON.parse(JSON.stringify(body));
   const send = (route: Route, input: Input, isStored: boolean) =>
@@ -125,7 +132,7 @@ export function ensureDefinition(
     }
     const storing = !isStored && isDue ? storeOnce(input) : undefined;
     const put = storing ?? refreshing;
-    // An abort rejects both.
+    // An abort rejects both the PUT and the call, so avoid an unhandled rejection.
     put?.catch(() => {});
     const result = await send(route, input, isStored);
     if (isOutage?.(result)) return result;
@@ -135,7 +142,9 @@ export function ensureDefinition(
   };
 }
 
-/** For a definition that travels, this also means that the stored one differs. */
+/**
+ * Whether the resource does not exist. For a carried definition, the same codes also mean that the stored one differs.
+ */
 function isMissing(result: Answer): result is Answer & { readonly error: Problem } {
   return /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
 }

@@ -19,12 +19,15 @@ import type { Answer } from "../response.ts";
 import type { Dispatch } from "./invoke.ts";
 
 /**
- * In the library a check fails open by itself, usually much sooner. This deadline leaves it the middleware's 1.6 s for when the
- * isolate may have been computing (`store-link.ts`).
+ * In the library, a check fails open by itself, usually much sooner. This deadline leaves room for the 1.6 s that the
+ * middleware also allows when the isolate may have been busy computing (`store-link.ts`).
  */
 const LIBRARY_CHECK_MS = 2_250;
 
-/** How long calls have taken, by service. An estimate expires, so one that is too short to ever see a response ends too. */
+/**
+ * Round-trip estimates by service. They expire, so that an estimate that is too short for any call to succeed does not
+ * persist.
+ */
 const estimates = /* @__PURE__ */ boundedCache<RoundTripEstimator>({
   entriesMax: 100,
   ttlMs: 10_000,
@@ -37,7 +40,7 @@ const warnings = /* @__PURE__ */ boundedCache<(message: string) => void>({
 
 export interface OpenLimiter {
   readonly limit: number;
-  /** What the method's result has beyond that of a check. */
+  /** Returns the fields that the method's result has in addition to those of a check. */
   readonly fields: () => object;
 }
 
@@ -57,7 +60,7 @@ export function failOpen(
     const isLibraryCheck = service.perform !== undefined && !route.includes("settle");
     const { deadlineMs = Math.max(usualMs, isLibraryCheck ? LIBRARY_CHECK_MS : 0) } = input;
     const result = await dispatch(route, { ...input, deadlineMs });
-    // A rejection may have come from memory, which says nothing about the distance.
+    // A rejection may have been served from memory, so it is no measure of the round trip.
     if (asRecord(result.data)["allowed"]) observe(service, service.clock() - startedAtMs);
     const hasFailed = result.error !== undefined && isUnavailable(result.error);
     if (hasFailed || hasFailedOpen(result)) {

@@ -32,7 +32,7 @@ type NoUnknownFields<Given, Known> = {
 /** The path parameters that take any string. Keys, members, user ids and cache ids have wider rules of their own. */
 const NAME_PARAMETERS = ["board", "topic", "group", "store", "policy"];
 
-/** Dispatches the calls of methods: it replaces the names in their paths with the stored ones. */
+/** Returns a `Dispatch` for the methods, which escapes the names in a path to their stored form. */
 export function dispatcher(service: Service): Dispatch {
   return async (route, input) => {
     const path = { ...input.path };
@@ -46,7 +46,7 @@ export function dispatcher(service: Service): Dispatch {
   };
 }
 
-/** Methods without fields of their own spread their options among these. */
+/** The valid keys of an input. Methods without fields of their own spread their options into it. */
 const INPUT_PARTS = ["path", "query", "headers", "body", "idempotencyKey"];
 
 export function invoker(dispatch: Dispatch): Invoke {

@@ -8,13 +8,16 @@
 import { NAME_LENGTH_MAX, PLAIN_NAME } from "../../kernel/name-rule.ts";
 import { sha256Hex } from "./sha256.ts";
 
-/** Separates the start of a long name from its digest. No UTF-8 has this byte, nor the one that marks a lone surrogate. */
+/**
+ * Separates the prefix of a long name from its digest. Neither this byte nor the marker for a lone surrogate occurs in
+ * UTF-8.
+ */
 const DIGEST_MARK = "=FF";
 const SURROGATE_MARK = "=FE";
 
 const ENCODER = /* @__PURE__ */ new TextEncoder();
 
-/** False also for what is no name at all, such as an empty string or `undefined`: the service rejects that. */
+/** Also false for invalid names, such as an empty string or `undefined`, which are left for the service to reject. */
 export function needsEscaping(name: unknown): name is string {
   if (typeof name !== "string" || name === "") return false;
   return !PLAIN_NAME.test(name) || name === "." || name === "..";

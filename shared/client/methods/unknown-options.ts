@@ -1,7 +1,7 @@
 /**
  * @module
- * Options that a method does not know, and that never reach the service's validation. JavaScript callers pass them, often in
- * code that was written for Workers KV, Redis or Deno KV.
+ * Detects unknown options that would never reach the service's validation. JavaScript callers pass them, often in code
+ * that was written for Workers KV, Redis or Deno KV.
  */
 import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";

@@ -112,7 +112,10 @@ export function bloomSstableApi(service: Service): BloomSstableApi {
   return { store: <Stored>(store: string) => storeOf(service, store) as Store<Stored> };
 }
 
-/** The member of a store that gives the adapters its values without JSON. Registered, so that two copies of the package share it. */
+/**
+ * The key of a store's hidden method that lets the adapters read and write values with their own codec instead of JSON.
+ * It is a registered symbol, so that two copies of the package share it.
+ */
 export const WITH_CODEC: unique symbol = /* @__PURE__ */ Symbol.for("edge-kv-patterns.withCodec@1");
 
 const STORE = "/bloom-sstable/stores/{store}";

@@ -26,7 +26,10 @@ import {
 import { updateValue, type VersionedKey } from "./update-value.ts";
 import { type Codec, JSON_OR_BYTES, readValue, type ValueOf } from "./value-codec.ts";
 
-/** `Stored` is the type of the values. Reads return bytes as a `Uint8Array`, and the rest as JSON does: a `Date` becomes a string. */
+/**
+ * `Stored` is the type of the values. Reads return bytes as a `Uint8Array`, and everything else as it comes back from
+ * JSON, so a `Date` becomes a string.
+ */
 export interface Values<Options = KeyOptions, ReadOptions = object, Stored = unknown> {
   /**
    * Returns the value, or `null` if there is none. Bytes are returned as a `Uint8Array`, and text that is not JSON as a string.
@@ -130,7 +133,10 @@ export interface SetOptions extends WriteOptions {
   readonly ifAbsent?: boolean | undefined;
 }
 
-/** The header `Kv-Fence`. A `held` without `proof`, such as a bare number, gives an invalid one: the write must not go unfenced. */
+/**
+ * Builds the `Kv-Fence` header. A `held` without `proof`, such as a bare number, deliberately produces an invalid
+ * header, so that the write is rejected rather than unfenced.
+ */
 export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undefined {
   // `kv.lock([], …)` holds nothing, so there is no token to check.
   return held && held.proof !== "" ? `${held.proof}` : undefined;

@@ -99,7 +99,10 @@ export interface Score {
   member: string;
   /** An integer. With `mode: "increment"`, the amount to add. */
   score: number;
-  /** Up to 1,024 bytes of JSON, returned with the member. It replaces the stored metadata, unless a better score stands. */
+  /**
+   * Up to 1,024 bytes of JSON, returned with the member. It replaces the stored metadata, unless the member keeps a
+   * better score.
+   */
   metadata?: unknown;
 }
 

@@ -98,7 +98,7 @@ export async function getMany(
         await readInto(values, space, pending.splice(0, KEYS_PER_REQUEST), options);
       }
     } finally {
-      // After a failure, the others request nothing more.
+      // After a failure, stop the other parallel readers from sending more requests.
       pending.length = 0;
     }
   };
@@ -106,7 +106,10 @@ export async function getMany(
   return keys.map((key) => values.get(key));
 }
 
-/** Requests again the keys whose value did not fit into the response, or whose node did not respond. */
+/**
+ * Reads the keys into `values`, and retries those whose value did not fit into the response or whose node did not
+ * respond.
+ */
 async function readInto(
   values: Map<string, unknown>,
   space: Keyspace,
@@ -120,13 +123,13 @@ async function readInto(
       if (result?.status === 200) values.set(key, decode(result, space.codec));
       else if (result?.status === 404) values.set(key, null);
     }
-    // Without progress, a single read either makes some or throws the cause.
+    // If no key succeeded, fall back to a single read, which either makes progress or throws the cause.
     const [first = ""] = left;
     if (!left.some((key) => values.has(key))) values.set(first, await space.get(first, options));
   }
 }
 
-/** As for `get`, a numeric id is a key. */
+/** Accepts a number as a key, as `get` does. */
 const keyText = (key: string) => (typeof key === "number" ? `${key}` : key);
 
 async function mget(

@@ -15,13 +15,13 @@ import { newId } from "../new-id.ts";
 
 export interface RateLimitingApi {
   /**
-   * Returns a limiter whose numbers travel with each call, so nothing is stored first. It takes the middleware's policy object.
-   * Policies with the same `name` share their counts, so a customer's usage survives a change of plan.
+   * Returns a limiter whose policy is sent with each call, so nothing is stored first. It takes the middleware's policy
+   * object. Policies with the same `name` share their counts, so a customer's usage survives a change of plan.
    *
    * `usage`, `limited` and `reset` also cover what the middleware has counted under this policy.
    *
-   * With `onError: "open"`, the default deadline of `check`, `reserve` and `settle` is 1 s plus about three round trips. A
-   * settlement that fails then logs a warning and returns `settled: 0` instead of throwing.
+   * With `onError: "open"`, the default deadline of `check`, `reserve` and `settle` is 1 s plus about three round
+   * trips. A settlement that fails then logs a warning and returns `settled: 0` instead of throwing.
    *
    * A policy is inexact, and logs a warning about rounding, if `limit`, `burst` or `windowMs` exceeds 10¹⁵ − 1, if a
    * `gcra`'s (`limit` + `burst`) × `windowMs` exceeds 9 × 10¹⁵, or if a `token-bucket` takes more than 9 × 10¹⁵ ms to
@@ -261,14 +261,17 @@ function limiter(
     },
 
     reset(key, options) {
-      // The key may have a count from another plan, which any limit finds.
+      // The key may still have a count from another plan. Any finite limit addresses the same counter.
       const body = { policy: countable(policy), key: keyFields(key) };
       return invoker(stored)(`POST ${LIMITER}/reset`, { ...options, body });
     },
   };
 }
 
-/** Like the middleware, it ignores fields of the app's own, such as the price of a plan. */
+/**
+ * Picks the known fields of a policy. Like the middleware, it ignores the app's own fields, such as the price of a
+ * plan.
+ */
 function policyFields(policy: LimiterPolicy) {
   if (typeof policy !== "object" || policy === null) {
     throw new TypeError(
@@ -279,7 +282,10 @@ function policyFields(policy: LimiterPolicy) {
   return { name, algorithm, limit, windowMs, burst, period, timeZone, onError, revision };
 }
 
-/** Like the middleware, it takes numeric IDs from JavaScript, and counts callers without an address together. */
+/**
+ * Normalizes a key. Like the middleware, it accepts numeric IDs from JavaScript, and counts all callers without an
+ * address together.
+ */
 function keyFields(key: LimiterKey): LimiterKey {
   if (typeof key !== "object" || key === null) return idOf(key);
   const { apiKey, user, address } = key;
@@ -371,7 +377,7 @@ function withDefaults<Fields extends LimitOptions>(
   return { ...defaults, ...fields, timeoutMs: fields.timeoutMs ?? defaults?.timeoutMs };
 }
 
-/** @param fields what the method's result has beyond that of a check, should it fail open */
+/** @param fields returns the method's extra result fields for when it fails open */
 function checkInvoker(
   service: Service,
   dispatch: Dispatch,
@@ -382,7 +388,7 @@ function checkInvoker(
   return invoker(failOpen(service, dispatch, { limit: rule.limit, fields }));
 }
 
-/** It holds nothing, but its settlement is charged once, like that of an expired reservation. */
+/** A reservation that holds no units. Settling it is charged once, as for an expired reservation. */
 function unheldReservation(): Pick<ReserveResult, "reservation"> {
   return { reservation: newId() };
 }

@@ -12,16 +12,19 @@ import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
 import { PAUSE_MS, UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS, UPDATES_MAX } from "../limits.ts";
 
-/** One key, as `update` needs it. */
+/** The operations on one key that `update` needs. */
 export interface VersionedKey {
-  /** Distinguishes it from the other keys of the service. */
+  /** Identifies the key among all keys of the service. */
   readonly name: string;
   read(): Promise<{
     readonly value: unknown;
     readonly version: string;
     readonly expiresInMs?: number;
   } | null>;
-  /** Writes if the key has this version, or without one, if it does not exist. `leftMs` is what remains of its TTL. */
+  /**
+   * Writes if the key has this version or, if `version` is undefined, if the key does not exist. `leftMs` is its
+   * remaining TTL.
+   */
   write(value: unknown, version: string | undefined, leftMs: number | undefined): Promise<unknown>;
 }
 
@@ -46,7 +49,7 @@ export async function updateValue(
       const current = await key.read();
       const readMs = clock() - startedAtMs;
       const value = await change(current?.value ?? null);
-      // Counted from before the read, which makes up for the time that the write travels.
+      // Measured from before the read, to compensate for the time that the write spends in transit.
       const leftMs =
         current?.expiresInMs === undefined
           ? undefined
@@ -67,6 +70,6 @@ export async function updateValue(
 
 function hasLostRace(error: unknown): boolean {
   const { status, code, outcome } = asRecord(error);
-  // After `unknown`, the faster write may be this one.
+  // After `unknown`, the conflicting write may have been an earlier attempt of this one.
   return (status === 412 || code === "contended") && outcome !== "unknown";
 }

@@ -42,7 +42,10 @@ export function watchOf(dispatch: Dispatch, keyPath: WatchablePath): Watching["w
   return async (key, listener, options = {}) => {
     checkOptions("watch", options, ["onError"]);
     const { signal, onError = console.error } = options;
-    /** The ETag of what the listener has. Null for no value, and undefined at first. */
+    /**
+     * The ETag of the value that the listener last received. Null if the key had no value, and undefined before the
+     * first read.
+     */
     let known: string | null | undefined;
     const next = async () => {
       const result = await dispatch(`GET ${keyPath}/watch`, {
