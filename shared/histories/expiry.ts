@@ -1,15 +1,19 @@
 /**
  * @module
- * Values that expire, in recorded histories of keys. The checkers need no model of time: when a value expires, the
- * store deletes it by itself, once. So the history gets one more call for each such write: a deletion of exactly this
- * value, which never got a response. It cannot explain that the value is gone too early, nor that it comes back.
+ * Models expiring values in a recorded history, so that the checkers need no notion of time. An expiry is equivalent to
+ * the store deleting the value once. Each write with a TTL therefore adds one operation to the history: a conditional
+ * deletion of exactly that value, with an unknown outcome. Such a deletion cannot explain a value that disappears too
+ * early or that reappears.
  */
 import type { Operation } from "./history.ts";
 import type { KeyValueAnswer, KeyValueCall } from "./register-model.ts";
 
 type KeyOperation = Operation<KeyValueCall, KeyValueAnswer>;
 
-/** Adds the deletions. The clocks of the stores differ by at most `apartMs`, in the unit of the history. */
+/**
+ * Adds a deletion for each expiring write. `apartMs` is the maximum clock skew between the stores, in the history's
+ * time unit.
+ */
 export function withExpiries(
   operations: readonly KeyOperation[],
   apartMs: number,
@@ -28,7 +32,7 @@ export function withExpiries(
   });
 }
 
-/** Finds an answer that shows a value although it had expired before the call began. Returns its write and that call. */
+/** Finds a call that observed a value which had expired before the call began. Returns the write and that call. */
 export function outlived(
   operations: readonly KeyOperation[],
   apartMs: number,

@@ -15,7 +15,7 @@ export interface Operation<Call, Answer> {
   readonly ended: { readonly at: number; readonly answer: Answer } | null;
 }
 
-/** Takes the outcome of a call. Exactly one of these methods is called, once. */
+/** Records the outcome of a call. Call exactly one of these methods, once. */
 export interface Pending<Answer> {
   ended(answer: Answer): void;
   unknown(): void;
@@ -33,7 +33,7 @@ export class History<Call, Answer> {
   readonly #clock: () => number;
   readonly #entries: Entry<Call, Answer>[] = [];
 
-  /** `clock` never goes back, and all clients share it. */
+  /** `clock` must be monotonic and shared by all clients. */
   constructor(clock: () => number) {
     this.#clock = clock;
   }
@@ -56,7 +56,7 @@ export class History<Call, Answer> {
     };
   }
 
-  /** In the order in which they began. A call without a reported outcome counts as unknown. */
+  /** Returns the operations in start order. A call without a reported outcome counts as unknown. */
   operations(): readonly Operation<Call, Answer>[] {
     return this.#entries.flatMap(({ begun, outcome }) => {
       if (outcome === "not applied") return [];

@@ -1,17 +1,17 @@
 /**
  * @module
- * Checks whether a history is linearizable: is there one order of the calls on each key in which every response is
- * valid for a sequential model, and in which no call comes before one that had already ended when it began? Works for
- * any model.
+ * Checks whether a history is linearizable: is there an order of the calls on each key in which every response is valid
+ * for a sequential model, and in which no call precedes one that had already ended when it began? Works for any model.
  *
- * The verdict `undecided` means that the search reached its step limit without a result. The history may be right or
- * wrong, so it never counts as a pass. Some hundred calls on a key are decided in milliseconds. A history of thousands
- * of calls may stay undecided if it is wrong, because then every order must be tried. For keys that are only read and
- * written, each time with a new value, `register-check.ts` always decides, at any length.
+ * The result `undecided` means that the search reached its step limit. The history may or may not be valid, so this
+ * never counts as a pass. A few hundred calls on a key are decided in milliseconds. An invalid history of thousands of
+ * calls may stay undecided, because every order must be tried. For keys that are only read and written, with a unique
+ * value per write, `register-check.ts` always decides, at any length.
  *
- * Method: place one call after the other; if no call fits, backtrack. The same set of placed calls with the same state
- * is never tried twice. (Wing and Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for
- * linearizability", 2017.) Each key is checked independently: if each has such an order, then so has the whole history.
+ * Method: place one call after another, and backtrack when no call fits. The same set of placed calls with the same
+ * state is never tried twice. (Wing and Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for
+ * linearizability", 2017.) Each key is checked independently, because a history is linearizable if the history of every
+ * key is.
  */
 import { groupBy } from "./group-by.ts";
 import type { Operation } from "./history.ts";
@@ -25,14 +25,17 @@ export type LinearizabilityResult<Call, Answer> =
   | {
       readonly kind: "violation";
       readonly key: string;
-      /** Calls that contradict each other, in the order in which they began; as few as the limit of steps allowed to find. */
+      /** The calls that contradict each other, in start order, minimized as far as the step limit allowed. */
       readonly operations: readonly Operation<Call, Answer>[];
       readonly reason: string;
     }
   /** The search gave up on these keys: they may still hold a violation. Not a pass. */
   | { readonly kind: "undecided"; readonly keys: readonly string[] };
 
-/** `stepsMax`: steps of the search for each key, and as many again to find the fewest calls that show a violation. A million take seconds. */
+/**
+ * `stepsMax` limits the search for each key, and separately the minimization of a violation. A million steps take
+ * seconds.
+ */
 export function checkLinearizable<State, Call, Answer>(
   model: Model<State, Call, Answer>,
   operations: readonly Operation<Call, Answer>[],

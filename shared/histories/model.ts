@@ -4,17 +4,20 @@ import type { Trace } from "./state-dependencies.ts";
 export interface Model<State, Call, Answer> {
   readonly initial: State;
   /**
-   * The states that the call may lead to; none if this answer is wrong in this state. `null` stands for a lost answer:
-   * the call took effect, but its result is unknown.
+   * Returns the states that the call can lead to, or none if this result is impossible in this state. A `null` result
+   * means that the response was lost: the call took effect, but its result is unknown.
    */
   step(state: State, call: Call, answer: Answer | null): readonly State[];
-  /** Two states have the same key only if no call can tell them apart. */
+  /** Identifies a state. Two states may share a key only if no call can distinguish them. */
   key(state: State): string;
   /**
-   * What the call tells about the states before and after it, by the rules of `Trace`. Without it searches take much
-   * longer, and a reported violation may lack the write of a value that was read.
+   * Describes the states before and after the call (see `Trace`). If this method is omitted, searches take much longer,
+   * and a reported violation may lack the write of a value that was read.
    */
   trace?(call: Call, answer: Answer | null): Trace;
-  /** A model that checks less of each answer. If it finds a violation too, that one has fewer calls. */
+  /**
+   * A model that checks less of each result. If it also finds a violation, that violation has fewer calls and is
+   * reported instead.
+   */
   readonly simpler?: Model<State, Call, Answer>;
 }

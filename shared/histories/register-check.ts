@@ -26,7 +26,7 @@ export type RegisterCall =
   | { readonly kind: "write"; readonly value: string }
   | { readonly kind: "read" };
 
-/** What a read found; `null`: the key holds nothing. The answer of a write is ignored. */
+/** The value that a read found, or `null` if the key was absent. The result of a write is ignored. */
 export type RegisterAnswer = string | null;
 
 export type RegisterOperation = Operation<RegisterCall, RegisterAnswer>;
@@ -93,9 +93,10 @@ function findConflict(operations: readonly RegisterOperation[]): Conflict | null
       return { kind: "read too early", read: endedFirst, write };
     }
   }
-  // A write that was neither answered nor read may never have happened.
+  // A write that got no response and was never read may not have happened.
   const known = clusters.filter(({ firstEnd }) => firstEnd < Number.POSITIVE_INFINITY);
-  // Of the clusters before this one, all without conflict, only the one with the latest start can reach this far.
+  // The earlier clusters do not conflict with each other, so only the one with the latest start can conflict with the
+  // current one.
   let furthest: Cluster | null = null;
   for (const cluster of known.toSorted((a, b) => a.firstEnd - b.firstEnd)) {
     if (furthest !== null && mustPrecede(cluster, furthest) && mustPrecede(furthest, cluster)) {
@@ -127,7 +128,7 @@ function clustersOf(operations: readonly RegisterOperation[]): readonly Cluster[
   };
   for (const operation of operations) {
     const { call, startedAt, ended } = operation;
-    // A read without an answer tells nothing.
+    // A read without a response carries no information.
     if (call.kind === "read" && ended === null) continue;
     const cluster = clusterOf(call.kind === "write" ? call.value : (ended?.answer ?? null));
     if (call.kind === "write") {
@@ -149,7 +150,7 @@ function clustersOf(operations: readonly RegisterOperation[]): readonly Cluster[
   return [...clusters.values()];
 }
 
-/** The few calls that show the conflict. */
+/** Returns the calls that demonstrate the conflict. */
 function evidence(conflict: Conflict): readonly (RegisterOperation | null)[] {
   switch (conflict.kind) {
     case "never written":

@@ -1,12 +1,12 @@
 /**
  * @module
- * The sequential model of one key of a key-value store, for `linearizability.ts`: which responses are valid when reads,
- * writes and deletes, with or without a condition, come one after the other.
+ * The sequential model of one key of a key-value store, for `linearizability.ts`. It defines which responses are valid
+ * when reads, writes and deletes, with or without a condition, run one after another.
  *
- * - Everything that a response says must be correct. A response may say less: what it does not mention is left out of
- *   the record here; a `null` record means that the key is known to be absent.
- * - Each write has a version of its own. The version of a write whose reply was lost is unknown until a later response
- *   shows it.
+ * - Everything in a response must be correct, but a response may be partial: fields that it does not report are omitted
+ *   from the record. A `null` record means that the key is known to be absent.
+ * - Each write has a unique version. The version of a write whose response was lost is unknown until a later response
+ *   reveals it.
  */
 import type { Model } from "./model.ts";
 import type { Trace } from "./state-dependencies.ts";
@@ -26,12 +26,12 @@ export type KeyValueCall =
       readonly kind: "write";
       readonly value: string;
       readonly only?: Condition;
-      /** The value expires after this time. The model does not know that: see `expiry.ts`. */
+      /** The value expires after this time. The model ignores it, and `expiry.ts` handles it instead. */
       readonly ttlMs?: number | undefined;
     }
   | { readonly kind: "delete"; readonly only?: Condition };
 
-/** What an answer says about an existing record. */
+/** The fields of an existing record that a response reports. */
 export interface Shown {
   readonly value?: string;
   readonly version?: string;
@@ -41,14 +41,14 @@ export type KeyValueAnswer =
   | { readonly kind: "found"; readonly record: Shown | null }
   /** `created`: whether there was no record before. */
   | { readonly kind: "done"; readonly version?: string; readonly created?: boolean }
-  /** The condition did not hold, as a 412 says. */
+  /** The condition did not hold (a 412). */
   | { readonly kind: "refused"; readonly record?: Shown | null };
 
 export type Held = (Shown & { readonly value: string }) | null;
 
 export interface Register {
   readonly record: Held;
-  /** Versions that became known only through later answers. No other write may have them. */
+  /** Versions that were revealed only by later responses. No other write may have them. */
   readonly learnt: readonly string[];
 }
 
@@ -79,7 +79,7 @@ const modelOf = (isCreatedBelieved: boolean): KeyValueModel => ({
 
 export const registerModel: KeyValueModel = { ...modelOf(true), simpler: modelOf(false) };
 
-/** The register with what the answer adds, or no state if the answer contradicts it. */
+/** Returns the register updated with what the response reveals, or no state if the response contradicts it. */
 function shown(register: Register, seen: Shown | null): readonly Register[] {
   const { record, learnt } = register;
   if (record === null || seen === null) return record === seen ? [register] : [];
@@ -90,7 +90,7 @@ function shown(register: Register, seen: Shown | null): readonly Register[] {
   return [{ record: { value, version }, learnt: [...learnt, version].toSorted() }];
 }
 
-/** The register with what the condition tells about it, or no state if the condition does not hold. */
+/** Returns the register updated with what the condition implies, or no state if the condition does not hold. */
 function admitted(register: Register, only: Condition | undefined): readonly Register[] {
   const { record } = register;
   switch (only?.kind) {
@@ -106,7 +106,10 @@ function admitted(register: Register, only: Condition | undefined): readonly Reg
   }
 }
 
-/** While the version is unknown, a condition on it may fail as well. */
+/**
+ * Returns the states in which the condition could have failed. While the version is unknown, any condition on it may
+ * fail.
+ */
 function afterRefusal(
   register: Register,
   only: Condition | undefined,
@@ -119,7 +122,7 @@ function afterRefusal(
   );
 }
 
-/** The states that an answer refers to, under the names that `leftBy` gives them. */
+/** Returns the states that a result implies, under the names that `leftBy` gives them. */
 function shownBy(
   call: KeyValueCall,
   answer: KeyValueAnswer | null,
@@ -143,7 +146,7 @@ const conditionNames = (only: Condition): Trace["shows"] =>
 function namesOf(seen: Shown | null): Trace["shows"] {
   if (seen === null) return ["absent"];
   const { value, version } = seen;
-  // A version that no write's answer named belongs to a write whose answer was lost or did not name it.
+  // A version that no write reported belongs to a write whose response was lost or had no version.
   const otherwise = value === undefined ? "untold version" : `value ${value}`;
   if (version !== undefined) return [`version ${version}`, otherwise];
   return value === undefined ? ["present"] : [otherwise];

@@ -9,9 +9,9 @@ import { groupBy } from "./group-by.ts";
 import { foundAmong, type Trace } from "./state-dependencies.ts";
 
 /**
- * Removes operations as long as the rest is still wrong; keeps their order. Without any one of the remaining operations
- * (and those that depend on it) the rest would be right. `isWrong(operations)` must hold. Calls `isWrong` about
- * k log n times, where k of n operations remain.
+ * Removes operations for as long as the rest is still invalid, and preserves their order. The result is minimal:
+ * removing any remaining operation, with its dependents, would make it valid. `isWrong(operations)` must be true. Calls
+ * `isWrong` about k log n times, where k of n operations remain.
  */
 export function shrink<Operation>(
   operations: readonly Operation[],
@@ -22,7 +22,7 @@ export function shrink<Operation>(
   const finders = groupBy(operations, (operation) => foundBy(traceOf(operation)));
   const withDependents = (chosen: readonly Operation[]): ReadonlySet<Operation> => {
     const all = new Set(chosen);
-    // The set grows while the loop goes through it.
+    // The loop also visits the operations that it adds to the set.
     for (const operation of all) {
       for (const state of traceOf(operation).leaves) {
         for (const dependent of finders.get(state) ?? []) all.add(dependent);

@@ -21,7 +21,7 @@ export interface Wording<Call, Answer> {
   readonly unit: string;
 }
 
-/** Further calls on the same key that are drawn for context. */
+/** The maximum number of other calls on the same key that are drawn for context. */
 const NEIGHBOURS_MAX = 24;
 
 /** Returns the whole page, which loads nothing from elsewhere. It also shows the calls of `history` that are nearest in time. */

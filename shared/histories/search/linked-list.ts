@@ -9,7 +9,7 @@ export class Unplaced {
 
   constructor(length: number) {
     this.#end = length;
-    // One extra entry stands before the first and after the last.
+    // One extra sentinel entry links the last number to the first.
     this.#next = Int32Array.from({ length: length + 1 }, (_, place) => (place + 1) % (length + 1));
     this.#previous = Int32Array.from(
       { length: length + 1 },
@@ -17,7 +17,7 @@ export class Unplaced {
     );
   }
 
-  /** `length` if there is none. */
+  /** Returns the first remaining number, or `length` if there is none. */
   first(): number {
     return this.after(this.#end);
   }
@@ -37,7 +37,7 @@ export class Unplaced {
     this.#previous[this.after(place)] = place;
   }
 
-  /** The remaining numbers below `place`, as a text. */
+  /** Serializes the remaining numbers below `place`. */
   before(place: number): string {
     let text = "";
     for (let at = this.first(); at < place; at = this.after(at)) text += `${at},`;

@@ -1,21 +1,21 @@
 /**
  * @module
- * Keeps track of the states that unplaced calls still need. An order that leaves such a state for good cannot be right.
- * Seeing this at once saves the search from trying everything that could follow.
+ * Tracks the states that unplaced calls still need. An order that permanently leaves such a state cannot be valid, and
+ * detecting that early prunes everything that could follow.
  */
 import { BEGINNING, foundAmong, type Trace } from "../state-dependencies.ts";
 
 export interface Witness {
   readonly trace: Trace;
-  /** Whether the call must be placed; one of unknown outcome need not be. */
+  /** Whether the call must be placed. A call with an unknown outcome is optional. */
   readonly isOwed: boolean;
 }
 
 interface State {
-  /** Unplaced calls that fit only in this state, and how many of them must be placed. */
+  /** The number of unplaced calls that fit only in this state. `owed` counts those among them that must be placed. */
   wanted: number;
   owed: number;
-  /** Unplaced calls that may lead to this state. */
+  /** The number of unplaced calls that may lead to this state. */
   sources: number;
 }
 
@@ -46,13 +46,16 @@ export class Witnesses {
     for (const place of this.#calls.keys()) this.putBack(place);
   }
 
-  /** Whether the call may come after the last change, made by the call `before`; `null`: nothing has changed yet. */
+  /**
+   * Whether the call can follow the last change, which the call `before` made. `before` is `null` if nothing has
+   * changed yet.
+   */
   fitsAfter(place: number, before: number | null): boolean {
     const found = this.#calls[place]?.found ?? null;
     return found === null || before === null || this.#leftBy(before).includes(found);
   }
 
-  /** The call is placed: it no longer needs a state, and leads to none later. */
+  /** Marks the call as placed, so that it no longer counts as needing or producing a state. */
   remove(place: number): void {
     this.#count(place, -1);
   }
@@ -62,8 +65,8 @@ export class Witnesses {
   }
 
   /**
-   * After `remove(place)`: does this call end a state, left by the call `before` (`null`: the beginning), that an
-   * unplaced call still needs and no unplaced call can restore?
+   * Whether this call overwrites a state that an unplaced call still needs and that no unplaced call can restore. That
+   * state was left by the call `before`, or is the initial one if `before` is `null`. Call this after `remove(place)`.
    */
   losesState(place: number, before: number | null): boolean {
     const left = this.#leftBy(place);
@@ -74,16 +77,17 @@ export class Witnesses {
   }
 
   /**
-   * After `remove(place)`, for a call that must be placed and fits here: is this place as good as any other? It is if
-   * the state that the call found will not recur, and no other call needs that state or the one that the call leaves.
-   * (Never before the first change: a later state may equal the beginning, and its names do not tell.)
+   * Whether this position is as good as any other for a required call that fits here. It is if the state that the call
+   * found cannot recur, and no other call needs that state or the one that the call leaves. It is never true before the
+   * first change, because a later state may equal the initial one without sharing its name. Call this after
+   * `remove(place)`.
    */
   isIndifferent(place: number, before: number | null): boolean {
     if (before === null || (this.#calls[place]?.found?.sources ?? 0) > 0) return false;
     return this.isUnwanted(place) && this.#leftBy(before).every(({ wanted }) => wanted === 0);
   }
 
-  /** No unplaced call needs what this one leaves. */
+  /** Whether no unplaced call needs the state that this call leaves. */
   isUnwanted(place: number): boolean {
     return this.#leftBy(place).every(({ wanted }) => wanted === 0);
   }

@@ -40,19 +40,19 @@ interface Position<State> {
 interface Placed<State> {
   readonly call: number;
   readonly from: Position<State>;
-  /** No other place for this call can help the rest, so it is never tried elsewhere. */
+  /** Whether no other position for this call could help, so that backtracking skips it. */
   readonly isSettled: boolean;
 }
 
 class OrderSearch<State, Call, Answer> {
   readonly #model: Model<State, Call, Answer>;
   readonly #stepsMax: number;
-  /** In the order of their start. */
+  /** Sorted by start time. */
   readonly #calls: readonly Traced<Call, Answer>[];
   readonly #unplaced: Unplaced;
   readonly #witnesses: Witnesses;
   readonly #order: Placed<State>[] = [];
-  /** Sets of placed calls, each with the states they led to, that were tried before. */
+  /** The combinations of placed calls and resulting states that have already been tried. */
   readonly #tried = new Set<string>();
   #position: Position<State>;
   #steps = 0;
@@ -96,7 +96,7 @@ class OrderSearch<State, Call, Answer> {
     return { kind: "some", steps: this.#steps };
   }
 
-  /** `null` if the call does not fit here, or if no order can continue after it. */
+  /** Places the call next. Returns `null` if it does not fit here, or if no order can continue after it. */
   #place(call: Traced<Call, Answer>): Position<State> | null {
     const from = this.#position;
     const { at } = from;
@@ -139,7 +139,10 @@ class OrderSearch<State, Call, Answer> {
     return after;
   }
 
-  /** Takes back the last call that may fit elsewhere and goes on behind it; false if there is none. */
+  /**
+   * Backtracks to the last call that may fit elsewhere, and continues with the next candidate. Returns false if there
+   * is none.
+   */
   #takeBack(): boolean {
     for (let last = this.#order.pop(); last !== undefined; last = this.#order.pop()) {
       this.#putBack(last.call);
@@ -166,12 +169,12 @@ class OrderSearch<State, Call, Answer> {
   }
 }
 
-/** Unambiguous, whatever the keys contain. */
+/** Joins the keys with length prefixes, so that the result is unambiguous. */
 const textOf = (keys: readonly string[]): string =>
   keys.map((key) => `${key.length}:${key}`).join("");
 
 interface Traced<Call, Answer> extends Operation<Call, Answer>, Witness {
-  /** Whether it may change the state. */
+  /** Whether the call may change the state. */
   readonly changes: boolean;
 }
 
@@ -190,7 +193,7 @@ const tracedCalls = <State, Call, Answer>(
     })
     .toSorted((a, b) => a.startedAt - b.startedAt);
 
-/** Leaves out calls without an answer that no other call depends on: they may never have happened. */
+/** Drops calls with an unknown outcome that no other call depends on, because they may never have happened. */
 function withoutUnwanted<Call extends Witness>(calls: readonly Call[]): readonly Call[] {
   const witnesses = new Witnesses(calls);
   return calls.filter(({ isOwed }, place) => isOwed || !witnesses.isUnwanted(place));
