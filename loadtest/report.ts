@@ -1,14 +1,14 @@
 /**
  * @module
- * `npx node loadtest/report.ts <run.json>`: writes the report of a run again. The same run always gives the same bytes.
+ * `npx node loadtest/report.ts <run.json>`: regenerates a run's report. The same run always gives the same bytes.
  *
  * How to read the figures:
  *
  * - Brackets are 95% confidence intervals, derived from the variation between repeats. For a single measurement, a
  *   typical variation is assumed.
  * - A percentile appears only if at least ten requests were slower, pooling the repeats if necessary.
- * - Round trips are sequential calls to stores and Durable Objects, averaged over a warm Worker's requests that were not
- *   rate limited. Times for stores 5 and 100 ms away are calculated from them.
+ * - Round trips are sequential calls to stores and Durable Objects, averaged over a warm Worker's requests that were
+ *   not rate limited. Times for stores 5 and 100 ms away are calculated from them.
  *
  * `summary.md` is for pull requests, `summary.csv` for spreadsheets and `summary.json` for programs. The JSON's `valid`
  * field is the verdict; `loadtest/recommendations/summary-json.ts` documents the others.

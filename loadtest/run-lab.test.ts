@@ -85,7 +85,7 @@ describe("--resume", () => {
       async () => [{ path: "journey.ts", meta: META }],
     );
 
-  /** Stores a finished run of other code, and returns the path of its file. */
+  /** Stores a finished run whose code hash differs from the current one, and returns the path of its file. */
   function storedRun(id: string, doubts: string[]): string {
     const run = syntheticRun({ patterns: ["quorum-consistency"], repeats: 1, plannedMs: 50 });
     const { tiers, repeats, vus, isLimitGiven, failOnWorse, target } = options;

@@ -1,7 +1,7 @@
 /**
  * @module
  * One lab run: selects the journeys, requires confirmation if it costs money, measures every pattern in every repeat,
- * and stores the results as it goes. With `--resume` it measures only what an earlier run lacks.
+ * and stores the results as it goes. With `--resume`, it measures only the sessions that are missing or untrustworthy.
  */
 import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync } from "node:fs";
@@ -44,7 +44,7 @@ export interface LabResult {
   readonly baseline: Run | null;
   /** Folder with `run.json`, `report.html` and the summaries. */
   readonly folder: string;
-  /** Of a resumed run: its original options. */
+  /** The options in effect. For a resumed run, these are its original options. */
   readonly options: LabOptions;
 }
 
@@ -56,13 +56,13 @@ interface Job {
   readonly baseline: Run | null;
   readonly id: string;
   readonly folder: string;
-  /** The run that is resumed. */
+  /** The run being resumed, if any. */
   readonly earlier: Run | null;
 }
 
 /**
- * Returns `null` if the run would cost money and `--yes` is missing; the costs have been printed then. If the run is stopped, it
- * is stored as an invalid run that can be resumed, and then the error is thrown.
+ * Prints the estimated cost and returns `null` if the run would cost money and `--yes` is missing. A stopped run is
+ * stored as invalid but resumable before the error is thrown.
  */
 export async function runLab(
   given: LabOptions,
@@ -112,7 +112,7 @@ async function measure(
   }: { readonly say: Say; readonly signal: AbortSignal; readonly discover: Discover },
 ): Promise<LabResult | null> {
   const { options, baseline, id, folder, earlier } = job;
-  // The steps up to the first load take some seconds.
+  // Print something now, because it takes several seconds to reach the first load.
   say(`Preparing to measure ${options.target ?? "the local stack"}.`);
   const journeys = choosePatterns(await discover(), options.patterns);
   const targetOptions = { url: options.target, key: options.key, dataDir: options.data };
@@ -125,7 +125,7 @@ async function measure(
   );
   const kept = earlier === null ? [] : allSessions(earlier);
   const missing = plan.filter(({ step }) => needsMeasuring(kept.find((one) => one.step === step)));
-  // Before k6, which may have to be built.
+  // Confirm the cost before locating k6, which may have to be built first.
   if (named?.kind === "remote" && !mayGoAhead(missing, named, options.yes, say)) return null;
   if (named !== null) {
     await requireAnswer(named, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
@@ -175,7 +175,7 @@ async function measure(
   }
 }
 
-/** The run's folder is enough to find it, whatever `--out` was. */
+/** Builds the command that resumes a run. The run's folder identifies it regardless of `--out`. */
 export const resumeCommand = (folder: string): string =>
   withArguments(commandText("lab"), `--resume ${quoted(relative(".", folder) || ".")}`);
 
@@ -218,7 +218,7 @@ function emptyRun(
   };
 }
 
-/** Two labs must not write one run. The lock of a killed lab is free at once. */
+/** Prevents two labs from writing the same run. The lock is released immediately if its lab is killed. */
 async function lockRun(folder: string): Promise<FolderLock> {
   mkdirSync(folder, { recursive: true });
   const lock = await tryLockFolder(folder);
@@ -229,7 +229,7 @@ async function lockRun(folder: string): Promise<FolderLock> {
 }
 
 async function storeReport(folder: string, run: Run, baseline: Run | null): Promise<void> {
-  // The library of the charts takes half a second to load, for which nobody should wait at the start.
+  // Imported lazily, because the chart library would add half a second to startup.
   const { writeReport } = await import("./report/write-report.ts");
   writeReport(folder, run, baseline);
 }
@@ -261,7 +261,10 @@ function findRun(option: string, name: string, out: string): string {
   );
 }
 
-/** `20261122-101500-1f2e`: sorts by time; the random part separates runs of the same second. */
+/**
+ * Generates an ID such as `20261122-101500-1f2e`, which sorts by time. The random suffix distinguishes runs started in
+ * the same second.
+ */
 function runId(at: Date): string {
   const stamp = at.toISOString().replace(/[-:]/g, "").replace("T", "-").slice(0, 15);
   return `${stamp}-${randomBytes(2).toString("hex")}`;

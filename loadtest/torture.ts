@@ -1,14 +1,15 @@
 /**
  * @module
- * `npm run torture`: tests whether a pattern keeps its guarantees while its Redis nodes fail.
- * Exit code 0: it did. 1: it did not, or that could not be proved. 2: wrong arguments.
+ * `npm run torture`: tests whether a pattern keeps its guarantees while its Redis nodes fail. The exit code is 0 if it
+ * did, 1 if it did not or the result is inconclusive, and 2 for invalid arguments.
  *
- * The Worker runs in two isolates by default, because a deployment has many, and each must notice a change by itself.
+ * The Worker runs in two isolates by default, because a deployment has many, and each must detect changes
+ * independently.
  *
  * After a successful run that killed a node, the lab's reports show the longest write outage under "Ranking by
  * reliability". The same seed produces the same faults, but they hit different calls each time.
  *
- * The verdict is `kept its promise` (exit code 0), `PROMISE BROKEN` with the fewest calls that prove it and their
+ * The result is `kept its promise` (exit code 0), `PROMISE BROKEN` with a minimal set of calls that proves it and their
  * timeline, or `NOT PROVED` if the run was stopped, the pattern did not recover or a key could not be checked.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -30,11 +31,11 @@ import {
 } from "./torture/report.ts";
 import { runTorture, type TortureRun } from "./torture/run-torture.ts";
 
-/** Torture has a stack of its own, because its faults delete data. */
+/** The torture command uses its own stack, because its faults delete data. */
 const TORTURE_DIR = join(DATA_DIR, "torture");
 /**
- * Deleted before a new stack starts. Earlier runs emptied one node after another, which a pattern that was not running then
- * could not repair.
+ * Deleted before a new stack starts. Earlier runs wiped one node after another, and patterns that were not running at
+ * the time could not repair their data.
  */
 const DATA_PARTS = ["redis", "worker"];
 const PAGES_DIR = `${TORTURE_DIR}-violations`;

@@ -1,17 +1,18 @@
 /**
  * @module
- * The description of a journey, as data. Runner, report and selection guide use only this description, so a new pattern needs
- * only one new journey file.
+ * Describes a journey as data. The runner, the report and the selection guide use only this description, so a new
+ * pattern needs only one new journey file.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 
 /**
- * The consistency that a pattern promises for reads, strongest first. The lab verifies the first two over the whole history of a
- * load. For the others the journey checks its reads itself.
+ * The consistency that a pattern guarantees for reads, strongest first. The lab verifies the first two levels over the
+ * whole history of a load. For the other two, the journey checks its own reads.
+ *
  * - `linearizable`: every read returns the last acknowledged write, and all callers see the writes in the same order;
- * - `fresh`: no read is older than the last write that was acknowledged before it began;
+ * - `fresh`: no read is older than the last write that was acknowledged before the read started;
  * - `session`: read-your-writes and monotonic reads for each caller;
- * - `eventual`: replicas agree some time after the last write.
+ * - `eventual`: replicas converge some time after the last write.
  */
 export const CONSISTENCY_LEVELS = ["linearizable", "fresh", "session", "eventual"] as const;
 
@@ -21,9 +22,12 @@ export interface OperationMeta {
   readonly id: string;
   readonly label: string;
   readonly kind: "read" | "write";
-  /** The part of the requests with this operation, 0 to 1. The shares of a journey add up to 1. */
+  /** Fraction of the requests that use this operation, 0 to 1. The shares of a journey add up to 1. */
   readonly share: number;
-  /** Billed store commands of one request with cold caches, as an upper estimate. Used for the costs that are shown before a run. */
+  /**
+   * Upper estimate of the billed store commands for one request with cold caches. Used for the cost estimate shown
+   * before a run.
+   */
   readonly storeCommands: number;
 }
 
@@ -51,17 +55,17 @@ export interface JourneyMeta {
   readonly verifies: string;
   readonly consistency: ConsistencyLevel;
   /**
-   * How a `linearizable` history is judged. `versions` (the default): the versions of a key are numbers that only grow.
-   * `tokens`: versions are not comparable and are ignored. Each write of a key has its own token above 0, and a read that finds
-   * no value has token 0.
+   * How a `linearizable` history is checked. With `versions` (the default), the versions of a key are numbers that only
+   * increase. With `tokens`, versions are not comparable and are ignored: each write of a key has a unique token above
+   * 0, and a read that finds no value has token 0.
    */
   readonly judgedBy?: "versions" | "tokens";
   readonly operations: readonly OperationMeta[];
   readonly evidence: readonly EvidenceMeta[];
   /** Whether deleting the data needs an API key with the scope `admin`. */
   readonly needsAdmin?: boolean;
-  /** Requests of setup, verification and clean-up together, as an upper estimate. */
+  /** Upper estimate of the total requests for setup, verification and clean-up. */
   readonly sideRequests: number;
-  /** Billed store commands of these requests, as an upper estimate. One batch request may cause many. */
+  /** Upper estimate of the billed store commands for `sideRequests`. One batch request may cause many commands. */
   readonly sideCommands: number;
 }

@@ -15,28 +15,28 @@
  * `Kv-Object-Trips`. `history` lists what the request read or wrote: `w|key|version|token` or `r|…`, joined by `;`.
  */
 
-/** One value that a request read or wrote. The versions of a key are numbers that only grow. */
+/** One value that a request read or wrote. The versions of a key are numbers that only increase. */
 export interface Observation {
   readonly kind: "read" | "write";
   readonly key: string;
   readonly version: number;
-  /** Identifies the value; 0: unknown. A version must never appear with two tokens. */
+  /** Identifies the value, or is 0 if unknown. A version must never appear with two different tokens. */
   readonly token: number;
 }
 
 export interface RequestRecord {
   readonly index: number;
-  /** Milliseconds since 1970, before the request was sent. */
+  /** Unix time in milliseconds, taken just before the request was sent. */
   readonly startMs: number;
-  /** Whole milliseconds until the journey had the reply. */
+  /** Whole milliseconds until the journey received the response. */
   readonly elapsedMs: number;
   /**
-   * k6's `http_req_duration` (sending + waiting + receiving; no connecting) in microseconds. At a constant rate with the time by
-   * which the request began too late.
+   * k6's `http_req_duration` in microseconds: sending, waiting and receiving, but not connecting. At a constant rate,
+   * it includes any delay after the request's scheduled start.
    */
   readonly durationUs: number;
   readonly operation: number;
-  /** HTTP status, 0 when there was no reply. */
+  /** HTTP status, or 0 if there was no response. */
   readonly status: number;
   readonly error: string | null;
   readonly trips: number;
@@ -59,16 +59,16 @@ export interface Finding {
 
 export const VIOLATIONS_MAX = 10;
 
-/** What was read and written at some time. */
+/** The values that were read or written during one time interval. */
 export interface Observed {
   readonly startMs: number;
   readonly endMs: number;
   readonly history: readonly Observation[];
-  /** Its number in the load. Absent: it was sent before or after the load. */
+  /** Index of the request in the load. Absent for requests sent before or after the load. */
   readonly request?: number;
 }
 
-/** All lines of one `k6 run`. */
+/** The parsed output of one `k6 run`. */
 export interface Output {
   readonly records: RequestRecord[];
   readonly findings: Finding[];
@@ -76,7 +76,7 @@ export interface Output {
   /** Writes before the load, and reads after it. */
   readonly asides: Observed[];
   readonly obtained: string[];
-  /** The first other lines: warnings of k6, and descriptions of wrong answers. */
+  /** The first few remaining lines, which are k6 warnings and descriptions of wrong responses. */
   readonly notes: string[];
 }
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Random numbers that depend only on a seed and an index. The journeys draw each request from them, and the verification draws
- * the same requests again.
+ * Random numbers that depend only on a seed and an index. The journeys derive each request from them, so the
+ * verification can derive the same requests again.
  */
 
 /**

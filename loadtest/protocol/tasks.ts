@@ -1,44 +1,47 @@
 /**
  * @module
- * The tasks that the lab gives k6. Each is one `k6 run`, which reads it as JSON from the file `KV_LAB_TASK`, so the lab
- * can choose each load from the results of the previous one.
+ * The tasks that the lab gives k6. Each task is a separate `k6 run`, so that the lab can choose each load from the
+ * results of the previous one. k6 reads the task as JSON from the file named by `KV_LAB_TASK`.
  */
 
-/** `obtained`: what the setup got from the service, such as cookies. */
+/** `obtained` holds the values that the setup received from the service, such as cookies. */
 export type Task = { readonly obtained: readonly string[] } & (
   | { readonly kind: "setup" | "clean-up" }
   | { readonly kind: "load"; readonly load: Schedule }
-  /** `indexes`: the numbers of all requests that were sent. */
+  /** `indexes` lists all requests that were sent. */
   | { readonly kind: "verify"; readonly indexes: readonly number[] }
 );
 
 /** Which requests a load sends, and when. */
 export interface Schedule {
-  /** The requests have the numbers from `first` on. */
+  /** Index of the first request. */
   readonly first: number;
   readonly requests: number;
   readonly callers: number;
-  /** A constant rate; `null`: each caller sends a request when it has the answer to the one before. */
+  /** A constant request rate. If `null`, each caller sends its next request as soon as it receives a response. */
   readonly perSecond: number | null;
-  /** No request begins later than `withinMs`, plus `moreMsEach` for each request that its caller has sent. */
+  /**
+   * No request starts later than `withinMs` into the load, plus `moreMsEach` for each request that its caller has
+   * already sent.
+   */
   readonly withinMs: number;
   readonly moreMsEach: number;
-  /** The callers have so long to open their connections. Then all begin together. */
+  /** Time for the callers to open their connections, after which they all start together. */
   readonly leadMs: number;
 }
 
 export interface Caller {
-  /** From 0. The callers take turns: of n, this one sends the requests `place`, `place` + n, … */
+  /** Zero-based index of this caller. With n callers, it sends requests `place`, `place` + n, and so on. */
   readonly place: number;
-  /** When the load begins, on the clock of `nowMs`. */
+  /** Start time of the load, on the clock of `nowMs`. */
   readonly startMs: number;
   nowMs(): number;
   wait(ms: number): void;
-  /** `plannedMs`: the planned start at a constant rate, else `null`. */
+  /** `plannedMs` is the scheduled start time at a constant rate, and `null` otherwise. */
   send(index: number, plannedMs: number | null): void;
 }
 
-/** Sends the requests of one caller. At a constant rate a late request is not left out, and the plan does not move. */
+/** Sends one caller's requests. At a constant rate, a late request is still sent, and does not shift the schedule. */
 export function sendShare(load: Schedule, { place, startMs, nowMs, wait, send }: Caller): void {
   const { first, requests, callers, perSecond, moreMsEach } = load;
   let untilMs = startMs + load.withinMs;

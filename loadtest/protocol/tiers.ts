@@ -1,5 +1,6 @@
 /**
- * The three loads of one caller, with the same numbers of requests as the reference figures (`report/reference-figures.ts`).
+ * The three sizes of the single-caller load. They match the request counts of the reference figures
+ * (`report/reference-figures.ts`).
  */
 export const TIERS = [
   { id: "light", requests: 1_000 },
@@ -11,11 +12,11 @@ export type TierId = (typeof TIERS)[number]["id"];
 
 export const TIER_IDS = TIERS.map((tier) => tier.id);
 
-/** Requests also arrive at these parts of the capacity. */
+/** The rates of the constant-rate loads, as fractions of the capacity. */
 export const STEADY_PARTS = [0.5, 0.7, 0.9] as const;
-/** The part at which a service should run. There the P99 is told and compared. */
+/** The fraction of its capacity at which a service should run. The P99 is reported and compared at this rate. */
 export const WORKING_PART = 0.7;
 
-/** Concurrent callers of the bench. */
+/** Default number of concurrent callers in the bench. */
 export const VUS_DEFAULT = 16;
 export const VUS_MAX = 256;

@@ -1,7 +1,8 @@
 /**
  * @module
- * Chooses keys like real callers: a few keys are hot. The probability of rank r is proportional to 1 / r^0.99, the constant of
- * YCSB. With 1,000 keys the hottest gets 13 % of the requests, and the hottest tenth 69 %.
+ * Chooses keys from a Zipf distribution, in which a few keys are hot, as in real traffic. The probability of rank r is
+ * proportional to 1 / r^0.99, as in YCSB. With 1,000 keys, the hottest key gets 13 % of the requests, and the hottest
+ * tenth get 69 %.
  */
 
 /** YCSB's `ZIPFIAN_CONSTANT` (brianfrankcooper/YCSB, ZipfianGenerator). */

@@ -1,4 +1,7 @@
-/** @module Recommends a pattern for each use case. Measurements decide between patterns that serve the same one. */
+/**
+ * @module
+ * Recommends a pattern for each use case. If several patterns serve a use case, the measurements decide between them.
+ */
 
 import { costRange } from "../../local/costs/docs-table.ts";
 import { readRecordedCounts } from "../../local/costs/recorded-counts.ts";
@@ -9,16 +12,16 @@ import { callersOf, type PatternResult } from "../statistics/results.ts";
 import { JOBS, type Job } from "./use-cases.ts";
 
 export interface Advice extends Omit<Job, "patterns"> {
-  /** `null`: every pattern for this job failed in this run. */
+  /** The recommended pattern, or `null` if every pattern for this job failed in this run. */
   readonly take: PatternId | null;
   readonly reason: string;
-  /** One for each of `figureNames`. */
+  /** One value for each column in `figureNames`. */
   readonly figures: readonly string[];
-  /** Other patterns for the same job, each with how it differs, in sentences. */
+  /** The other patterns for this job, each with a description of how it differs. */
   readonly instead: readonly { readonly pattern: PatternId; readonly difference: string }[];
 }
 
-/** Without jobs whose patterns were not measured. */
+/** Returns the advice for each job, skipping jobs whose patterns were not measured. */
 export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
   JOBS.flatMap(({ patterns, ...job }): Advice[] => {
     const measured = patterns.flatMap(([id, reason]) =>
@@ -33,7 +36,7 @@ export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
     }
     const instead = others.map((other) => {
       const words = differences(other, take).map(({ word }) => word);
-      // What both need has been said.
+      // Omit sentences that also appear in the reason for the recommended pattern.
       const own = other.reason.split(/(?<=\.) /).filter((one) => !take.reason.includes(one));
       const difference = [`${words.join(", ") || "no clear difference"} in this run.`, ...own].join(
         " ",
@@ -43,19 +46,25 @@ export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
     return [{ ...job, take: take.id, reason: take.reason, figures: figuresOf(take), instead }];
   });
 
-/** Lower is better, and the most important is the first. Outages are measured once, with random faults. */
+/**
+ * Comparison criteria, most important first. Lower values are better. Outages get a wide tolerance, because they are
+ * measured only once, with random faults.
+ */
 const CRITERIA: readonly [string, string, (result: PatternResult) => Estimate | undefined][] = [
   ["shorter outages", "longer outages", ({ outage }) => within(outageMs(outage), 2)],
   ["faster", "slower", ({ response }) => response[0]?.meanMs],
   ["cheaper", "more expensive", ({ usdPerMillion }) => within(usdPerMillion ?? undefined, 1.1)],
 ];
 
-/** Shorter waits say nothing about a fault: clients of torture also wait so long for each other. */
+/**
+ * Shorter outages are indistinguishable from contention: the torture command's clients can wait this long for each
+ * other.
+ */
 const OUTAGE_MS_MIN = 500;
 const outageMs = (outage: PatternResult["outage"]): number | undefined =>
   outage === null ? undefined : Math.max(OUTAGE_MS_MIN, outage.longestMs);
 
-/** In what `a` is certainly better (-1) or worse (1) than `b`. */
+/** Lists the criteria on which `a` is significantly better (-1) or worse (1) than `b`. */
 const differences = (a: PatternResult, b: PatternResult) =>
   CRITERIA.flatMap(([better, worse, estimateOf]) => {
     const [ofA, ofB] = [estimateOf(a), estimateOf(b)];
@@ -64,7 +73,7 @@ const differences = (a: PatternResult, b: PatternResult) =>
     return isCertainlyBetter(ofB, ofA, "lower") ? [{ sign: 1, word: worse }] : [];
   });
 
-/** The intervals of two values overlap unless they differ by more than this factor. */
+/** Gives a value an interval, such that two intervals overlap unless their values differ by more than `factor`. */
 const within = (value: number | undefined, factor: number): Estimate | undefined =>
   value === undefined ? undefined : { value, low: value, high: value * factor };
 

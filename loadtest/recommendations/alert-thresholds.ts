@@ -1,22 +1,22 @@
 /**
  * @module
- * Alert thresholds derived from a run against a deployment. Those that hold for every deployment are in
- * `docs/on-call.md`.
+ * Alert thresholds derived from a run against a deployment. `docs/on-call.md` lists the thresholds that apply to every
+ * deployment.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";
 import { atWork, type PatternResult } from "../statistics/results.ts";
 
-/** A P99 so many times as long as in the run is an alarm. Below that it varies by itself. */
+/** Alert when the P99 is this many times the measured value. Smaller changes are normal variation. */
 const ALARM_FACTOR = 2;
 
-/** These wait for a message or a lock, so their time says nothing about speed. */
+/** Operations that wait for a message or a lock, whose duration therefore does not indicate speed. */
 const WAITING: Readonly<Partial<Record<PatternId, readonly string[]>>> = {
   "line-streams": ["poll", "subscribe"],
   "distributed-lock": ["acquire"],
 };
 
-/** Metrics of `GET /metrics`, and when to be alarmed. */
+/** Returns the metrics of `GET /metrics` to monitor for a pattern, with their alert conditions. */
 export function watchOf(result: PatternResult): { metric: string; alarm: string }[] {
   const steady = atWork(result);
   if (steady === null || result.failures.length > 0) return [];

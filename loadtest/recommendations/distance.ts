@@ -1,15 +1,18 @@
-/** @module A pattern's round trips in words, and what they mean far from the stores. */
+/**
+ * @module
+ * Formats a pattern's round trips, and the response times that they imply when the stores are far away.
+ */
 import { ms } from "../statistics/format.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 import { DISTANCES_MS, distantMs, type RoundTrips } from "../statistics/round-trips.ts";
 
 const DISTANCES = `${DISTANCES_MS.join(" / ")} ms`;
 
-/** A deployment's times already include its network, so nothing is calculated for it. */
+/** Column headings. A deployment's measured times already include the network, so it gets no calculated column. */
 export const distanceNames = ({ isDeployment }: Results): string[] =>
   isDeployment ? ["Round trips"] : ["Round trips", `Calculated: stores ${DISTANCES} away`];
 
-/** One for each of `distanceNames`: `1.20`, `7.7 / 122 ms`. */
+/** Returns one value for each column in `distanceNames`, such as `1.20` and `7.7 / 122 ms`. */
 export function distanceFigures(results: Results, id: string | null): string[] {
   const result = results.patterns.find(({ pattern }) => pattern.id === id);
   const trips = result?.roundTrips

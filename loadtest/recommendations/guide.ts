@@ -1,10 +1,11 @@
 /**
  * @module
- * The selection guide: which pattern for which job, and why.
+ * The selection guide: which pattern to use for which job, and why.
  *
- * 1. Which patterns can do a job is knowledge about them (`use-cases.ts`). Which of them is best is decided by measured numbers.
- * 2. A pattern that failed in the run is never recommended. It heads `avoid`, and the others are ranked as without it.
- * 3. Patterns that the run cannot tell apart share a rank.
+ * 1. The patterns that can do a job are listed in `use-cases.ts`. The measurements decide which of them is best.
+ * 2. A pattern that failed in the run is never recommended. It comes first in `avoid`, and the other patterns are
+ *    ranked without it.
+ * 3. Patterns whose results are statistically indistinguishable share a rank.
  */
 
 import type { Run } from "../run-file/schema.ts";
@@ -17,12 +18,15 @@ import { rankNeeds, rankReliability } from "./rank-by-need.ts";
 
 export type Guide = ReturnType<typeof guideOf>;
 
-/** All that terminal, report and summaries show. The same run and baseline always give the same guide. */
+/**
+ * Builds everything that the terminal, the report and the summaries show. The same run and baseline always give the
+ * same guide.
+ */
 export const guideOfRun = (run: Run, baseline: Run | null = null): Guide =>
   guideOf(resultsOf(run), baseline && resultsOf(baseline));
 
 export function guideOf(results: Results, baseline: Results | null = null) {
-  // A run that was stopped has patterns without any load.
+  // A stopped run may contain patterns that were never measured.
   const patterns = results.patterns.filter(
     ({ answers, failures }) => answers > 0 || failures.length > 0,
   );
@@ -33,7 +37,7 @@ export function guideOf(results: Results, baseline: Results | null = null) {
     avoid: patternsToAvoid(results),
     needs: rankNeeds(patterns),
     reliability: rankReliability(patterns),
-    // Times and rates of a local stack say nothing about production.
+    // Times and rates measured on a local stack do not apply to production.
     watch: results.isDeployment ? patterns.flatMap(watchOf) : [],
   };
 }

@@ -29,7 +29,7 @@ export function trustText(trust: Trust): string {
   ].join(" · ");
 }
 
-/** What the numbers beside the advice are, and what most often limited the capacity. */
+/** Explains the figures next to the advice, and names the most common bottleneck. */
 export function figuresNote(results: Results): string {
   const { limit, patterns, isDeployment } = results;
   const causes = patterns.flatMap(({ capacity }) => capacity?.bottleneck ?? []);

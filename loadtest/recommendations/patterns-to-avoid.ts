@@ -1,7 +1,7 @@
 /**
  * @module
- * Patterns that failed in this run, and loads at which a pattern broke down. Measured numbers are compared with the better end of
- * their interval, so that chance alone puts no pattern on the list.
+ * Lists the patterns that failed in this run, and the loads at which a pattern degraded. Comparisons use the favorable
+ * end of each confidence interval, so that chance alone does not put a pattern on the list.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { type CapacityResult, WRONG_MAX } from "../statistics/capacity.ts";
@@ -16,30 +16,33 @@ import {
 import { isCertainlyBetter } from "../statistics/interval.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 
-/** With the most callers, a pattern should still give this part of its highest rate. */
+/** Fraction of its peak throughput that a pattern should retain at the highest number of callers. */
 const KEPT_MIN = 0.8;
-/** After many requests, a request may take so many times as long as at first. */
+/** Maximum slowdown factor from the lightest to the heaviest tier. */
 const SLOWER_MAX = 2;
-/** By how much the memory of the Worker may grow from the lightest to the heaviest load. An isolate has 128 MiB. */
+/** Maximum growth of the Worker's memory from the lightest to the heaviest tier. An isolate has 128 MiB. */
 const GROWTH_MAX_MIB = 128;
 
-/** The most frequent kinds of errors that are named. */
+/** Number of error codes to list, most frequent first. */
 const CODES_MAX = 3;
 
 export interface Avoid {
   readonly pattern: PatternId;
-  /** Such as `above 1,200/s in this test` or `from 16 callers on`; empty: at any load. */
+  /**
+   * A condition such as `above 1,200/s in this test` or `with 16 or more callers`. Empty if the problem occurs at any
+   * load.
+   */
   readonly when: string;
-  /** What happens then, such as `P99 2.1 s, errors 40 %`. */
+  /** What happens under that condition, such as `errors 40 %, P99 2.1 s`. */
   readonly reason: string;
-  /** Whether the pattern did something wrong, so that it is not recommended at all. */
+  /** Whether the pattern behaved incorrectly, in which case it is not recommended at all. */
   readonly isFailed: boolean;
 }
 
 type Limit = Results["limit"];
 type Reason = Pick<Avoid, "when" | "reason">;
 
-/** Failed patterns first. */
+/** Returns the patterns to avoid, with failed patterns first. */
 export function patternsToAvoid({ patterns, limit }: Results): Avoid[] {
   const failed = patterns.filter(({ failures }) => failures.length > 0);
   const sound = patterns.filter(({ failures }) => failures.length === 0);
@@ -60,7 +63,7 @@ export function patternsToAvoid({ patterns, limit }: Results): Avoid[] {
   ];
 }
 
-/** The repeats have sentences of their own, with other counts. This one is about all of them. */
+/** Summarizes the failures of all repeats. Each repeat's own messages contain only that repeat's counts. */
 function failureText(result: PatternResult): string {
   const { answers, wrongAnswers, checked, violations, errors, failures } = result;
   const codes = [...new Set(errors.map(({ code }) => code))].slice(0, CODES_MAX).join(", ");
@@ -73,7 +76,7 @@ function failureText(result: PatternResult): string {
   return parts.length === 0 ? failures.join("; ") : parts.join("; ");
 }
 
-/** Empty if it fails at any load. */
+/** Describes the load at which the pattern starts to fail. Returns an empty string if it fails at any load. */
 function failsFrom({ capacity, violations }: PatternResult): string {
   const levels = capacity?.levels ?? [];
   const first = levels.findIndex(({ errorRate }) => errorRate > 0);

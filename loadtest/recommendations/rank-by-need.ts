@@ -22,7 +22,7 @@ const CAPACITY: Measure = {
   of: ({ capacity }) => capacity?.perSecond,
 };
 
-/** `among`: the only patterns that meet the need. */
+/** If `among` is given, only those patterns meet the need. */
 const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly PatternId[]][] = [
   [
     "Consistency first",
@@ -50,19 +50,22 @@ const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly 
   ],
 ];
 
-/** Patterns that are named for a need. Of more, none is if the best is not certainly better than any other. */
+/**
+ * Maximum number of patterns listed for a need. If there are more candidates and the best is not significantly better
+ * than any of them, none is listed.
+ */
 const NAMED_MAX = 3;
 
 export interface Need {
   readonly title: string;
   readonly advice: string;
-  /** What the numbers are, such as `capacity`. */
+  /** Name of the metric, such as `capacity`. */
   readonly measure: string;
-  /** Best first, with numbers such as `3.1 ms`. Empty: too little data, or no clear best. */
+  /** The best patterns in order, with values such as `3.1 ms`. Empty if there is too little data or no clear winner. */
   readonly best: readonly { readonly pattern: PatternId; readonly number: string }[];
 }
 
-/** Without patterns that failed. */
+/** Ranks the patterns for each need, excluding patterns that failed. */
 export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
   NEEDS.map(([title, advice, { name, better, of }, among]) => {
     const candidates = results.flatMap((result) => {
@@ -84,7 +87,7 @@ export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
     return { title, advice, measure: name, best };
   });
 
-/** Most reliable first, by the part of answers and checks that was wrong. */
+/** Ranks the patterns by their fraction of wrong responses and failed checks, most reliable first. */
 export const rankReliability = (results: readonly PatternResult[]) =>
   rank(
     results.map((result) => ({

@@ -1,9 +1,9 @@
 /**
  * @module
- * Ranks measured numbers by their intervals.
+ * Ranks measurements by their confidence intervals.
  *
- * The rank of a candidate is 1 plus the number of candidates that are certainly better: their whole interval is better than
- * its own. So candidates that the measurement cannot tell apart share a rank. The order of the input does not matter.
+ * A candidate's rank is 1 plus the number of candidates whose entire interval is better than its own. Candidates that
+ * are statistically indistinguishable therefore share a rank. The order of the input does not matter.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { type Better, type Estimate, isCertainlyBetter } from "../statistics/interval.ts";
@@ -13,7 +13,7 @@ export interface Candidate {
   readonly estimate: Estimate;
 }
 
-/** Returns the best first. Candidates of equal rank are in the order of their value, then of their id. */
+/** Returns the candidates, best first. Candidates of equal rank are sorted by value, then by ID. */
 export function rank<One extends Candidate>(
   candidates: readonly One[],
   better: Better,

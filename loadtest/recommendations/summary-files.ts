@@ -7,7 +7,7 @@ import type { Guide } from "./guide.ts";
 import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
 import { type PatternSummary, type Summary, summaryOf } from "./summary-json.ts";
 
-/** The text of each file, by its name. */
+/** Returns the content of each summary file, keyed by file name. */
 export function summaryFiles(guide: Guide): ReadonlyMap<string, string> {
   const summary = summaryOf(guide);
   return new Map([
@@ -17,7 +17,7 @@ export function summaryFiles(guide: Guide): ReadonlyMap<string, string> {
   ]);
 }
 
-/** The first screen of the report, for the description of a pull request. */
+/** Renders the report's first screen as Markdown, for a pull request description. */
 function summaryMarkdown({ results, jobs, avoid, comparison }: Guide): string {
   const { run } = results;
   const figures = [...figureNames(results.patterns), ...distanceNames(results)];
@@ -54,7 +54,7 @@ const row = (cells: readonly string[]): string => `| ${cells.map(escaped).join("
 const list = (items: readonly string[]): string =>
   items.map((item) => `- ${escaped(item)}`).join("\n");
 
-/** Texts of the run are shown as they are: they form no markup, no table cell, and mention nobody. */
+/** Escapes text from the run, so that it cannot create markup, split a table cell or @-mention a user. */
 const escaped = (text: string): string =>
   text
     .replace(/[\\`*_{}[\]<>|#]/g, "\\$&")
@@ -101,8 +101,8 @@ function summaryCsv(summary: Summary): string {
 }
 
 /**
- * A text that a spreadsheet would take for a formula gets an apostrophe, which makes it text (OWASP, "CSV injection"). Numbers
- * stay numbers, negative ones too.
+ * Prefixes text that a spreadsheet would interpret as a formula with an apostrophe (OWASP, "CSV injection"). Numbers,
+ * including negative ones, are left as they are.
  */
 export function csvCell(cell: Cell): string {
   if (typeof cell !== "string") return cell === null ? "" : String(cell);

@@ -16,7 +16,7 @@ const VERSION = 1;
 export interface Summary {
   readonly format: typeof FORMAT;
   readonly version: typeof VERSION;
-  /** The id of the run, and when and on which commit it was made. */
+  /** The run's ID, start time and commit. */
   readonly run: string;
   readonly startedAt: string;
   readonly commit: string | null;
@@ -29,17 +29,17 @@ export interface Summary {
   /** How often the run was continued with `--resume`. */
   readonly resumed: number;
   readonly discardedAttempts: number;
-  /** The limit for response times that defines the capacity. */
+  /** The response time limit that defines the capacity. */
   readonly limit: Run["limit"];
   readonly patterns: readonly PatternSummary[];
   readonly jobs: readonly JobSummary[];
-  /** Patterns that failed or broke down. `when` is empty if that is so at any load. */
+  /** Patterns that failed or degraded. `when` is empty if the problem occurs at any load. */
   readonly avoid: readonly {
     readonly pattern: PatternId;
     readonly when: string;
     readonly reason: string;
   }[];
-  /** `null`: the run was compared with no other. */
+  /** `null` if the run was not compared with a baseline. */
   readonly changes: ChangeSummary | null;
 }
 
@@ -48,7 +48,7 @@ type Interval = Readonly<Record<"value" | "low" | "high", number>>;
 
 export interface PatternSummary {
   readonly pattern: PatternId;
-  /** Whether it did nothing wrong. */
+  /** Whether the pattern had no failures. */
   readonly ok: boolean;
   /** Concurrent callers when the response time was measured. */
   readonly callers: number | null;
@@ -58,7 +58,10 @@ export interface PatternSummary {
   readonly p99Ms: number | null;
   /** Sequential calls to stores and Durable Objects per request. */
   readonly roundTrips: number | null;
-  /** Right answers per second while the limit holds. `null`: it breaks with one caller, or was not measured. */
+  /**
+   * Correct responses per second within the limit. `null` if even one caller misses the limit, or if capacity was not
+   * measured.
+   */
   readonly capacityPerSecond: Interval | null;
   /** P99 at 70 % of the capacity. */
   readonly p99AtWorkMs: number | null;
@@ -76,7 +79,7 @@ export interface PatternSummary {
 interface JobSummary {
   readonly id: string;
   readonly need: string;
-  /** `null`: every pattern for the job failed. */
+  /** The recommended pattern, or `null` if every pattern for the job failed. */
   readonly take: PatternId | null;
   readonly instead: readonly PatternId[];
 }
@@ -87,7 +90,7 @@ interface ChangeSummary {
   readonly worse: number;
   readonly better: number;
   readonly notDistinguishable: number;
-  /** Only what is worse or better. `metric` is `response`, `capacity` or `tail`. */
+  /** The metrics that got worse or better. `metric` is `response`, `capacity` or `tail`. */
   readonly differences: readonly Compared[];
   readonly caveats: readonly string[];
 }

@@ -59,13 +59,13 @@ const changeLines = (comparison: Comparison): string[] => [
   ...comparison.caveats,
 ];
 
-/** The first line begins with the label, the others below its text. */
+/** Wraps the texts with a hanging indent, and puts the label in front of the first line. */
 function labelled(label: string, texts: readonly string[]): string[] {
   const lines = texts.flatMap((text) => wrapped(text, " ".repeat(INDENT)));
   return lines.map((line, place) => (place === 0 ? label.padEnd(INDENT) + line.trimStart() : line));
 }
 
-/** Breaks a text between words. Every line begins with `indent`. */
+/** Word-wraps a text, and starts every line with `indent`. */
 function wrapped(text: string, indent: string): string[] {
   const lines: string[] = [];
   let line = "";

@@ -11,9 +11,9 @@ export interface Job {
   readonly id: string;
   /** Completes "I need …". */
   readonly need: string;
-  /** Every pattern that does the job, with what it promises there and what it needs. */
+  /** Every pattern that does the job, with its guarantees and requirements. */
   readonly patterns: readonly (readonly [PatternId, reason: string])[];
-  /** What to take instead of any of the ten, when, and what it lacks. */
+  /** An alternative to the ten patterns: when to use it, and what it lacks. */
   readonly otherwise: string;
 }
 
@@ -22,9 +22,12 @@ function product(pattern: PatternId, when: string): string {
   return `${name}, if ${when}. ${lacks}`;
 }
 
-/** As on the ring's page. An election follows two failed probes, and a probe's timeout grows with the nodes' latency. */
+/**
+ * Matches the wording in the ring's README. An election follows two failed probes, and a probe's timeout grows with the
+ * nodes' latency.
+ */
 export const LEADER_WAIT = "a few seconds";
-/** With the one database of a new deployment, neither pattern survives its loss. */
+/** A new deployment has only one database, and neither the ring nor the quorum survives losing it. */
 export const DATABASES = "three independent databases in REDIS_NODES";
 const REDIS_GB_MAX = Math.max(...FIXED_PLANS.map(({ gb }) => gb));
 

@@ -1,10 +1,13 @@
-/** @module Charts as parts of the page, and as files of their own. */
+/**
+ * @module
+ * Renders charts for embedding in the page, and as standalone files.
+ */
 import { type Chart, chartSvg } from "./charts/draw.ts";
 import { element, join, type Markup, trusted } from "./markup.ts";
 import { REFERENCE_SOURCE } from "./reference-figures.ts";
 import { themeCss } from "./theme.ts";
 
-/** The style sheet shows one of the two drawings. */
+/** Includes both the wide and the narrow drawing. The style sheet decides which is shown. */
 export function figure(chart: Chart): Markup {
   const { title, note, wide, narrow, alternative } = chart;
   return element(

@@ -44,7 +44,7 @@ export function join(children: readonly Child[], separator = ""): Markup {
 /** Marks our own text as safe, such as a style sheet. Never use it for data. */
 export const trusted = (markup: string): Markup => ({ markup });
 
-/** Rounds coordinates to two decimals: half the size, and the same bytes on every machine. */
+/** Rounds coordinates to two decimals, which halves the output and makes it identical on every machine. */
 const short = (value: number): string => String(Math.round(value * 100) / 100);
 
 const VOID_ELEMENTS = new Set(["meta", "br", "hr", "img"]);

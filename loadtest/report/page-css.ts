@@ -45,7 +45,10 @@ const TABLES = [
   "td.number{white-space:nowrap}td.number small{white-space:normal}",
 ];
 
-/** On a phone each row is a card: its first cell is the heading, the others follow with the names of their columns. */
+/**
+ * On a phone, each row becomes a card. Its first cell is the heading, and the other cells are labelled with their
+ * column names.
+ */
 const CARDS = [
   "thead{position:absolute;width:1px;height:1px;overflow:hidden;clip-path:inset(50%)}",
   "table,caption,tbody{display:block}",
@@ -68,7 +71,7 @@ const CHARTS = [
   "svg.narrow{display:none}",
 ];
 
-/** Two columns on a small page. */
+/** Uses the narrow drawings when two columns must fit on a small page. */
 const NARROW_HALVES =
   "figure:not(.whole) svg.wide{display:none}figure:not(.whole) svg.narrow{display:block}";
 

@@ -31,7 +31,7 @@ export interface Report {
   readonly html: string;
   /** The charts as separate files, by file name. */
   readonly svgs: ReadonlyMap<string, string>;
-  /** The same advice for other programs, by file name. */
+  /** The summary files for other programs, by file name. */
   readonly summaries: ReadonlyMap<string, string>;
 }
 

@@ -16,14 +16,17 @@ export interface ReferenceFigures {
   readonly meanMs: number;
   readonly p95Ms: number;
   readonly p99Ms: number;
-  /** Of the largest container, read after the load. */
+  /** Memory of the largest container, read after the load. */
   readonly memoryMib: number;
 }
 
-/** At 50,000 requests, 99.6 % of those to bloom-sstable failed. */
+/** In the reference's run of 50,000 requests, 99.6 % of the requests to bloom-sstable failed. */
 export const REFERENCE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate: 0.996 } as const;
 
-/** None for a pattern that the reference does not have, and for more than one caller, as runs of the first format have. */
+/**
+ * Returns an empty array if the reference does not cover the pattern, or if there was more than one caller, as in
+ * version 1 runs.
+ */
 export const referenceOf = (id: PatternId, tier: TierId, callers = 1): ReferenceFigures[] =>
   callers === 1 && REFERENCE[id] ? [REFERENCE[id][tier]] : [];
 

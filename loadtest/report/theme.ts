@@ -30,7 +30,7 @@ const variables = (palette: typeof LIGHT): string =>
     .map(([name, value]) => `--${name}:${value}`)
     .join(";");
 
-/** `root`: `:root` of the page, or the SVG element of a chart in its own file. */
+/** `root` is the selector that gets the variables: `:root` on the page, or the SVG element in a standalone chart. */
 export const themeCss = (root: string): string =>
   [
     `${root}{${variables(LIGHT)};color-scheme:light}`,

@@ -7,16 +7,16 @@ import { report } from "./page.ts";
 export const REPORT_FILE = "report.html";
 const CHARTS_DIR = "charts";
 
-/** How the files of an earlier report are told from the user's own. */
+/** Markers that distinguish the files of an earlier report from the user's own files. */
 const PAGE_MARK = "<title>Load lab: run ";
 const CHART_MARK = '<svg xmlns="http://www.w3.org/2000/svg" class="chart" ';
 const CHART_NAME = /^\d+-[a-z-]+\.svg$/;
 
 /**
- * Writes the page, the charts and the summaries to the folder of the run. Also stores a copy of the run that it is compared with, so that the
- * report can be written again from this folder alone.
+ * Writes the page, the charts and the summaries to the run's folder. Also stores a copy of the baseline run, so that
+ * the report can be regenerated from this folder alone.
  *
- * @throws RunFileError, before anything is written, if that would overwrite files that are not from a report
+ * @throws RunFileError, before anything is written, if it would overwrite files that do not belong to a report
  */
 export function writeReport(folder: string, run: Run, baseline: Run | null): void {
   const { html, svgs, summaries } = report(run, baseline);
@@ -26,7 +26,8 @@ export function writeReport(folder: string, run: Run, baseline: Run | null): voi
   mkdirSync(join(folder, CHARTS_DIR), { recursive: true });
   removeCharts(join(folder, CHARTS_DIR));
   if (baseline !== null) writeRun(join(folder, BASELINE_FILE), baseline);
-  // The page marks the folder as a report's. Left empty by a crash, it would block every later report.
+  // Write the page atomically. It marks the folder as containing a report, so a page left empty by a crash would block
+  // every later report.
   replaceFile(join(folder, REPORT_FILE), html);
   for (const [name, text] of others) writeFileSync(join(folder, name), text);
 }
@@ -46,7 +47,7 @@ function checkOverwrites(folder: string, files: ReadonlyMap<string, string>, has
   );
 }
 
-/** Those of an earlier report, which may have had more. */
+/** Removes the charts of an earlier report, which may have had more charts than the new one. */
 function removeCharts(folder: string): void {
   for (const name of readdirSync(folder).filter((one) => CHART_NAME.test(one))) {
     const path = join(folder, name);

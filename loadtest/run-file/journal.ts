@@ -1,7 +1,7 @@
 /**
  * @module
- * Records a run while it is measured. The run is saved before each attempt at a session, so a lab that is killed loses only
- * the attempt in progress, and the file says which one that was.
+ * Records a run while it is being measured. The run is saved before each attempt at a session, so a killed lab loses
+ * only the attempt in progress, and the file records which attempt that was.
  *
  * Every attempt ends up either as a session or in `discarded`.
  */
@@ -59,7 +59,7 @@ export class Journal {
     return this.#sessions.get(step);
   }
 
-  /** Saves the run. Returns the number of earlier attempts at this session, in all parts. */
+  /** Starts an attempt and saves the run. Returns the number of earlier attempts at this session, across all parts. */
   begin({ step, name }: Step): number {
     this.#part = { ...this.#part, measuring: { step, name } };
     this.#write("is unfinished");
@@ -68,7 +68,7 @@ export class Journal {
     );
   }
 
-  /** Ends the attempt in progress with a result, which replaces an earlier one. */
+  /** Ends the attempt in progress with a result, which replaces any earlier result for this session. */
   keep({ step, name }: Step, session: Session): void {
     const replaced = this.#sessions.get(step);
     if (replaced !== undefined) {
@@ -99,7 +99,7 @@ export class Journal {
     return this.#write(ending);
   }
 
-  /** `ending` completes "the run …" if sessions may be missing. */
+  /** Saves the run. If sessions may be missing, `ending` completes the sentence "the run …". */
   #write(ending: string | null): Run {
     const sessionsOf = (isSdk: boolean) =>
       this.#plan.flatMap((step) => (step.isSdk === isSdk && this.sessionOf(step)) || []);

@@ -1,21 +1,21 @@
 /**
  * @module
- * Converts the requests of a measurement between objects, for computing, and columns of small integers, which need about
- * 10 bytes per request in JSON.
+ * Converts requests between objects, which are convenient for computation, and columns of small integers, which take
+ * about 10 bytes per request in JSON.
  */
 import type { Requests } from "./schema.ts";
 
 export interface MeasuredRequest {
-  /** Milliseconds from the first request's start to this one's end. */
+  /** Milliseconds from the start of the load's first request to the end of this request. */
   readonly endMs: number;
   readonly durationUs: number;
-  /** Place in the pattern's operations. */
+  /** Index into the pattern's operations. */
   readonly operation: number;
   readonly status: number;
   readonly error: string | null;
 }
 
-/** Sorts by end. */
+/** Converts requests to columns, sorted by end time. */
 export function toColumns(requests: readonly MeasuredRequest[]): Requests {
   const ordered = requests.toSorted((a, b) => a.endMs - b.endMs);
   const outcomes: Requests["outcomes"] = [];

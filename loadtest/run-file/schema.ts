@@ -1,12 +1,12 @@
 /**
  * @module
- * The format of `run.json`, which contains everything that a run measured. The report, the selection guide and comparisons are
- * computed only from this file.
+ * The format of `run.json`, which contains everything that a run measured. The report, the selection guide and
+ * comparisons are computed from this file alone.
  *
- * 1. It contains no absolute path, no key, no token and no stored value.
- * 2. It contains every single request, in columns (see `requests`), so any statistic can be computed later.
- * 3. If the format changes, `version` rises. Earlier versions lack the fields marked "Since version …". Runs of version 1
- *    (`version-1.ts`) are converted when they are read.
+ * 1. It contains no absolute paths, keys, tokens or stored values.
+ * 2. It contains every request, in columns (see `requests`), so any statistic can be computed later.
+ * 3. Every format change increments `version`. Version 2 lacks the fields marked "Since version 3". Version 1 runs are
+ *    converted when they are read (`version-1.ts`).
  */
 import * as z from "zod";
 import { PATTERNS } from "../../shared/patterns.ts";
@@ -40,45 +40,54 @@ const pattern = z.strictObject({
 
 /** Every column has one entry for each request, in the order in which the requests ended. */
 const requests = z.strictObject({
-  /** Milliseconds from the start of the load to the end of the request, as the difference to the one before. */
+  /** The request's end time in milliseconds since the start of the load, delta-encoded against the previous request. */
   endStepMs: z.array(count),
-  /** Sending + waiting + receiving, in microseconds. At a constant rate: from the planned start of the request. */
+  /**
+   * Time spent sending, waiting and receiving, in microseconds. At a constant rate, it is measured from the request's
+   * scheduled start.
+   */
   durationUs: z.array(count),
-  /** Place in `outcomes`. */
+  /** Index into `outcomes`. */
   outcome: z.array(count),
   outcomes: z.array(
     z.strictObject({
-      /** Place in the pattern's operations. */
+      /** Index into the pattern's operations. */
       operation: count,
       status: count,
-      /** `null` if the answer was right, else a stable code. */
+      /** A stable error code, or `null` if the response was correct. */
       error: z.string().nullable(),
     }),
   ),
 });
 
 /**
- * - `response`: a fixed number of requests (`tier`), each after the answer to the one before;
- * - `capacity`: `callers` send as many as they can for `plannedMs`;
- * - `steady`: `perSecond` requests arrive at a constant rate for `plannedMs`, whether or not the ones before have ended.
+ * The kinds of load:
+ *
+ * - `response`: a fixed number of requests (`tier`), each sent after the previous response;
+ * - `capacity`: `callers` send as many requests as they can for `plannedMs`;
+ * - `steady`: requests are sent at the constant rate `perSecond` for `plannedMs`, whether or not earlier requests have
+ *   finished.
  */
 const LOAD_KINDS = ["response", "capacity", "steady"] as const;
 
 const load = z.strictObject({
   kind: z.enum(LOAD_KINDS),
-  /** Of `response` loads. */
+  /** Set only for `response` loads. */
   tier: z.enum(TIER_IDS).nullable(),
-  /** Lighter tiers that have no load of their own: they are the first requests of this one. */
+  /** Lighter tiers that were not sent separately, because they are prefixes of this load. */
   firstTiers: z.array(z.enum(TIER_IDS)).optional(),
-  /** Concurrent callers; of `steady` loads the most requests that may be in flight. */
+  /** Number of concurrent callers. For `steady` loads, the maximum number of requests in flight. */
   callers: z.int().positive(),
-  /** Of `steady` loads: the planned rate, and which part of the capacity that is (0.5, 0.7, 0.9). */
+  /** The planned rate of a `steady` load, and that rate as a fraction of the capacity (0.5, 0.7 or 0.9). */
   perSecond: z.number().positive().nullable(),
   part: z.number().positive().nullable(),
   plannedMs: z.number().positive().nullable(),
   /** Older runs only: k6 also sent a ping to the lab before every fifth request of a single caller. */
   pingUs: z.number().positive().nullable().optional(),
-  /** Since version 3, of `response` loads: the mean of sequential calls to stores and Durable Objects. `null`: not reported. */
+  /**
+   * Since version 3: the mean number of sequential calls to stores and Durable Objects in a `response` load, or `null`
+   * if not reported.
+   */
   roundTrips: z.number().nonnegative().nullable().optional(),
   /** Start of the load on the clock of `resources.timesMs`. */
   startMs: z.number(),
@@ -86,42 +95,47 @@ const load = z.strictObject({
 });
 
 const SERVICE_ROLES = ["worker", "gateway", "redis", "postgres"] as const;
-/** `generator` is k6; `lab` the lab itself; `supervisor` what starts and watches the stack. */
+/**
+ * `generator` is k6, `lab` is the lab itself, and `supervisor` covers the processes that start and monitor the stack.
+ */
 export const ROLES = [...SERVICE_ROLES, "generator", "lab", "supervisor"] as const;
 export type Role = (typeof ROLES)[number];
 
 const processSeries = z.strictObject({
   role: z.enum(ROLES),
   name: z.string(),
-  /** CPU time used since the sample before, in milliseconds, one entry a sample. */
+  /** CPU time used since the previous sample, in milliseconds. One entry per sample. */
   cpuMs: z.array(z.number().nonnegative()),
-  /** Resident memory, in KiB, one entry a sample; 0 while the process does not exist. */
+  /** Resident memory in KiB, or 0 while the process does not exist. One entry per sample. */
   rssKib: z.array(count),
 });
 
 const generatorLimits = z.strictObject({
-  /** CPUs of the machine. */
+  /** Number of CPUs in the machine. */
   machineCpus: z.number().positive(),
-  /** CPUs that k6 may use at once: the least of its affinity, its cgroup's quota and GOMAXPROCS. */
+  /** Number of CPUs that k6 may use: the minimum of its affinity, its cgroup's quota and GOMAXPROCS. */
   allowedCpus: z.number().positive(),
-  /** What sets `allowedCpus` when it is less than the machine has. */
+  /** The setting that limits `allowedCpus`, if that is lower than `machineCpus`. */
   limitedBy: z.string().nullable(),
 });
 
 const resources = z.strictObject({
   intervalMs: z.number().positive(),
-  /** Milliseconds since the first load of the session began. The first samples are before it, the last after the last load. */
+  /**
+   * Time of each sample, in milliseconds since the session's first load started. Sampling starts before the first load
+   * and ends after the last.
+   */
   timesMs: z.array(z.number()),
   processes: z.array(processSeries),
-  /** CPU time that all programs of the machine used since the sample before, in milliseconds; `null`: unknown. */
+  /** CPU time used by the whole machine since the previous sample, in milliseconds, or `null` if unknown. */
   machineCpuMs: z.array(z.number().nonnegative()).nullable(),
   generator: z.strictObject({
     limits: generatorLimits,
     /** Samples in which k6 was stopped by a signal. */
     stoppedSamples: count,
-    /** Time in which the kernel refused k6 its CPU because of a cgroup quota. */
+    /** Time for which a cgroup quota throttled k6. */
     throttledMs: z.number().nonnegative(),
-    /** Busy part of the CPUs that k6 may use, 0 to 1. */
+    /** Utilization of the CPUs that k6 may use, 0 to 1. */
     allowedCpusBusy: z.number().min(0).max(1).nullable(),
   }),
 });
@@ -132,24 +146,24 @@ const finding = z.strictObject({
   violations: z.array(z.string()).readonly(),
 });
 
-/** All loads of one pattern, one after the other, in one process of the Worker. */
+/** All loads of one pattern, sent in sequence to one Worker process. */
 const session = z.strictObject({
   pattern: patternId,
   /** 0 for the first repeat. Every repeat measures all patterns before the next one begins. */
   repeat: count,
-  /** Whether the Worker was started for this session alone. Otherwise its memory contains that of the sessions before. */
+  /** Whether the Worker was restarted for this session. If not, its memory usage includes that of earlier sessions. */
   isFreshProcess: z.boolean(),
   /** Requests before the first load, which are verified but not measured. */
   warmupRequests: count,
-  /** Empty if none could be sent. */
+  /** Empty if no load could be sent. */
   loads: z.array(load),
-  /** The reply's own `Kv-Cost`, summed for each operation over the replies of all loads that had one. */
+  /** The `Kv-Cost` response header, summed per operation over all responses that had it. */
   cost: z.array(
     z.strictObject({ operation: count, replies: count, trips: count, requests: count }),
   ),
   /**
-   * Counted by the stores and their endpoints from before the warm-up to after the last load; `null` for a remote target, or
-   * where an endpoint restarted. `commands` is `null` where the store itself was not counted.
+   * Counters of the stores and their endpoints, from before the warm-up until after the last load. `null` for a remote
+   * target, or if an endpoint restarted. `commands` is `null` if the store itself was not counted.
    */
   stores: z
     .array(z.strictObject({ id: z.string(), requests: count, commands: count.nullable() }))
@@ -158,13 +172,13 @@ const session = z.strictObject({
   /** Since version 4: counts that show what the requests exercised, including those of the warm-up. */
   evidence: z.array(z.strictObject({ label: z.string(), count, isGrowth: z.boolean() })).optional(),
   resources: resources.nullable(),
-  /** What the pattern did wrong: errors, wrong answers, data that does not hold. One sentence for each. */
+  /** The pattern's errors, wrong responses and failed data checks, with one sentence for each. */
   failures: z.array(z.string()),
-  /** Why the numbers cannot be trusted, such as another program that used the CPU. One sentence for each. */
+  /** Reasons why the numbers cannot be trusted, such as another program using the CPU, with one sentence for each. */
   doubts: z.array(z.string()),
   /** Version 2 only: why earlier attempts at this session were discarded. */
   discarded: z.array(z.string()).optional(),
-  /** Since version 3: its position in the plan, and the index of the part that measured it. */
+  /** Since version 3: the session's position in the plan, and the index of the part that measured it. */
   step: count.optional(),
   part: count.optional(),
 });
@@ -172,7 +186,7 @@ const session = z.strictObject({
 const verdict = z.strictObject({
   /** Whether the numbers can be trusted and no pattern failed. */
   valid: z.boolean(),
-  /** One sentence for each rule that was broken. */
+  /** One sentence for each reason why the run is invalid. */
   reasons: z.array(z.string()),
 });
 
@@ -180,7 +194,7 @@ const fingerprint = z.strictObject({
   commit: z.string().nullable(),
   dirty: z.boolean(),
   lockfileSha256: z.string().nullable(),
-  /** Older runs only: of the code that k6 ran. */
+  /** Older runs only: hash of the code that k6 ran. */
   journeysSha256: z.string().optional(),
   versions: z.record(z.string(), z.string()),
   os: z.string(),
@@ -190,11 +204,11 @@ const fingerprint = z.strictObject({
   memoryMib: count,
   /** The fastest of five runs of a fixed loop on one CPU. It shows whether two machines are equally fast. */
   calibrationMs: z.number().positive(),
-  /** Busy part of the whole machine in the second before the run, 0 to 1. */
+  /** CPU utilization of the whole machine in the second before the run, 0 to 1. */
   busyBefore: z.number().min(0).max(1).nullable(),
 });
 
-/** What the torture command measured after nodes were killed, with and without their data. */
+/** The outage that the torture command measured after killing nodes, with and without data loss. */
 export const outageSchema = z.strictObject({
   pattern: patternId,
   /** The longest time without an acknowledged write on a key. */
@@ -215,23 +229,25 @@ const settings = z.strictObject({
   isCompared: z.boolean(),
   /** The origin of `--target`. */
   target: z.string().nullable(),
-  /** Of the sources, including uncommitted changes, or of the build of an installed package. */
+  /** Hash of the sources, including uncommitted changes, or of the build in an installed package. */
   codeSha256: z.string(),
 });
 
 /** A session of the plan. */
 const planned = z.strictObject({
   step: count,
-  /** For people: `leaderboard, repeat 2`. */
+  /** Display name, such as `leaderboard, repeat 2`. */
   name: z.string(),
 });
 
-/** One invocation of the lab: the first, or one with `--resume`. */
+/** One invocation of the lab: either the original one, or a later one with `--resume`. */
 const part = z.strictObject({
   startedAt: z.iso.datetime(),
-  /** When it last wrote this file. */
+  /** When this invocation last saved the run. */
   savedAt: z.iso.datetime(),
-  /** A part that has no process any more and still says `running` was killed. The next part records that. */
+  /**
+   * A part that is still marked `running` after its process has gone was killed. The next part marks it as `killed`.
+   */
   state: z.enum(["running", "finished", "stopped", "failed", "killed"]),
   /** The attempt in progress. */
   measuring: planned.nullable(),
@@ -239,7 +255,7 @@ const part = z.strictObject({
   busyBefore: fingerprint.shape.busyBefore,
 });
 
-/** An attempt at a session whose numbers are not in the run. `part` is the index of the part that made it. */
+/** An attempt at a session whose results were discarded. `part` is the index of the part that made the attempt. */
 const discardedAttempt = planned.extend({ part: count, reason: z.string() });
 
 export const runSchema = z.strictObject({
@@ -248,14 +264,20 @@ export const runSchema = z.strictObject({
   id: z.string().regex(/^[\w.-]+$/),
   startedAt: z.iso.datetime(),
   seed: z.int(),
-  /** `local stack`, or host and port of anything else; `local` is this machine. */
+  /**
+   * `name` is `local stack`, or the host and port of any other target. The kind `local` means that the target runs on
+   * this machine.
+   */
   target: z.strictObject({ kind: z.enum(["local", "remote"]), name: z.string() }),
   fingerprint,
-  /** The limit that defines the capacity: this part of the requests must be faster than `ms`. */
+  /** The limit that defines the capacity: the fraction `quantile` of the requests must be faster than `ms`. */
   limit: z.strictObject({ quantile: z.number().gt(0).lt(1), ms: z.number().positive() }),
   patterns: z.array(pattern).min(1),
   sessions: z.array(session),
-  /** Since version 3: our limiter and `@upstash/ratelimit` in turns. They count towards no pattern's numbers. */
+  /**
+   * Since version 3: sessions that alternate between our limiter and `@upstash/ratelimit`. They do not count towards
+   * any pattern's results.
+   */
   sdkSessions: z.array(session).optional(),
   /** Since version 3. */
   settings: settings.optional(),

@@ -8,7 +8,7 @@ import { type Run, runSchema } from "./schema.ts";
 import { version1Schema } from "./version-1.ts";
 
 export const RUN_FILE = "run.json";
-/** A copy of the run that this one was compared with, so that the report can be written again. */
+/** A copy of the run that this run was compared with, needed to regenerate the report. */
 export const BASELINE_FILE = "baseline.json";
 
 /** The file is not a readable run. The message names the file and the reason. */
@@ -52,7 +52,7 @@ export function writeRun(path: string, run: Run): void {
   replaceFile(path, `${JSON.stringify(runSchema.parse(run))}\n`);
 }
 
-/** A crash or a full disk leaves the old file or the new one. */
+/** Replaces a file atomically, so that a crash or a full disk leaves either the old content or the new. */
 export function replaceFile(path: string, text: string): void {
   const draft = `${path}.partial`;
   writeFileSync(draft, text, { flush: true });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Reads runs of version 1. They have one measurement of each load, all with 16 callers, and each in its own session.
+ * Converts version 1 runs. They measured each load once, with 16 callers and in a separate session.
  */
 import * as z from "zod";
 import { TIER_IDS } from "../protocol/tiers.ts";
@@ -41,9 +41,9 @@ const runSchema1 = z.strictObject({
   verdict: run.verdict,
 });
 
-/** The limit that later runs have unless another one is chosen. */
+/** The default limit of later versions. */
 const LIMIT: Run["limit"] = { quantile: 0.99, ms: 50 };
-/** What the pattern did wrong. All other reasons are doubts about the numbers. */
+/** Matches the reasons that are failures of the pattern. All other reasons are doubts about the measurement. */
 const FAILURE = /^(?:errors and wrong answers|this does not hold|failed checks)/;
 
 export const version1Schema = runSchema1.transform(
@@ -62,7 +62,7 @@ function sessionOf(measured: z.infer<typeof measurement>): Session {
     pattern: measured.pattern,
     repeat: 0,
     isFreshProcess: false,
-    // The stores did not count them.
+    // In version 1, the store counters excluded the warm-up requests.
     warmupRequests: 0,
     loads: [
       {

@@ -1,10 +1,14 @@
-/** @module Identifies the code that a run measures. A commit does not: there may be uncommitted changes, or no git at all. */
+/**
+ * @module
+ * Identifies the code that a run measures. The commit is not enough: there may be uncommitted changes, or no git
+ * repository at all.
+ */
 import { createHash } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { IS_PACKAGE, ROOT } from "../../local/command/install-location.ts";
 
-/** The files that affect a measurement. Pages and results may change between the parts of a run. */
+/** The files that affect a measurement. Documentation and results may change before a run is resumed. */
 const SOURCES = [
   "{durable-objects,functions,loadtest,local,shared}/**/*.{ts,tsx,lua,sql}",
   "{package.json,package-lock.json,wrangler.toml}",

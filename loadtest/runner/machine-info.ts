@@ -55,7 +55,7 @@ export async function fingerprint(k6Version: string): Promise<Fingerprint> {
   };
 }
 
-/** Null in an installed package, and if git does not answer. */
+/** Returns `null` in an installed package, or if git fails. */
 export function currentCommit(): string | null {
   return IS_PACKAGE ? null : output("git", ["rev-parse", "HEAD"]);
 }

@@ -1,7 +1,8 @@
 /**
  * @module
- * Runs k6, the load generator, for one task of a journey. Addresses and keys are passed in the environment, because every user of
- * the machine can read arguments. k6 writes its lines to a file, so it never waits for a reader.
+ * Runs k6, the load generator, for one task of a journey. URLs and keys are passed in the environment, because
+ * command-line arguments are visible to every user of the machine. k6 writes its output to a file, so it never blocks
+ * on a slow reader.
  */
 import { spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -22,7 +23,7 @@ export interface GeneratorOptions {
   readonly k6Path: string;
   readonly journey: DiscoveredJourney;
   readonly target: Target;
-  /** Unique. The journey uses it in every name that it creates. */
+  /** Unique ID that the journey includes in the name of everything that it creates. */
   readonly runId: string;
   readonly seed: number;
 }
@@ -35,17 +36,17 @@ export interface Watching {
   readonly onLines?: (count: number) => void;
 }
 
-/** k6 did not do its task. The message contains its output. */
+/** k6 did not complete its task. The message contains k6's output. */
 export class LoadFailedError extends Error {
   override readonly name = "LoadFailedError";
 
-  /** Whether the service refused the setup. Otherwise k6 or the network may be at fault. */
+  /** Whether the service rejected the setup. Otherwise, k6 or the network may be at fault. */
   get isRefused(): boolean {
     return reportsRejectedSetup(this.message);
   }
 }
 
-/** @throws LoadFailedError, also if k6 was killed */
+/** @throws LoadFailedError if k6 fails or is killed */
 export async function runK6(
   options: GeneratorOptions,
   task: Task,
@@ -61,7 +62,7 @@ export async function runK6(
     {
       env: environment(options, taskPath),
       stdio: ["ignore", "ignore", "pipe"],
-      // Its own process group: Ctrl-C reaches only the lab, which then has the data deleted.
+      // Run k6 in its own process group, so that Ctrl-C reaches only the lab, which can then clean up the data.
       detached: true,
       signal,
       killSignal: "SIGKILL",
@@ -85,10 +86,11 @@ export async function runK6(
 }
 
 function environment({ target, runId, seed }: GeneratorOptions, taskPath: string) {
-  // K6_VUS and its like would replace the options of the journey.
+  // Variables such as K6_VUS would override the journey's options.
   const shell = Object.entries(process.env).filter(([name]) => !name.startsWith("K6_"));
   return {
-    // With one caller k6 has a small heap. By default it would pause to collect it after every 60 requests, which shows in the P99.
+    // With one caller, k6 has a small heap. By default it would pause for garbage collection every 60 requests, which
+    // inflates the P99.
     GOGC: "800",
     ...Object.fromEntries(shell),
     KV_LAB_URL: target.url,

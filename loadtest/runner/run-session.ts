@@ -1,7 +1,7 @@
 /**
  * @module
- * One session: the setup of a journey, its loads one after the other, the verification of the stored data, and the verdict. CPU
- * and memory are sampled during the loads.
+ * Runs one session: sets up a journey, sends its loads in sequence, verifies the stored data, and validates the
+ * results. CPU and memory are sampled during the loads.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { RunStoppedError, throwIfStopped } from "../../local/command/stop-signals.ts";
@@ -19,17 +19,19 @@ import { knownStack } from "./sampler/roles.ts";
 import { startSampler } from "./sampler/sampler.ts";
 import { countedBetween, readStoreCounters } from "./stack/store-counters.ts";
 
-/** After the last reply the service may still have background work, which the stores should count. */
+/** Wait after the last response, so that the store counters include the service's background work. */
 const REST_MS = 250;
-/** Time to delete the data. A deployment may be far away. */
+/** Time allowed for deleting the data. A deployment may be far away. */
 const CLEAN_UP_MS = { local: 60_000, remote: 300_000 } as const;
 
 export interface SessionOptions extends GeneratorOptions {
   readonly repeat: number;
   readonly isFreshProcess: boolean;
-  /** Sends the loads. Each resolves with its numbers, so that the next one can depend on them. */
+  /**
+   * Sends the loads. Each call of `send` resolves with that load's results, so that the next load can depend on them.
+   */
   readonly drive: (send: SendLoad) => Promise<void>;
-  /** Called with the number of answers of the load in progress. */
+  /** Called with the number of responses received so far in the current load. */
   readonly onProgress: (done: number, wanted: LoadSpec) => void;
   /** Aborting stops the loads, deletes the data, and throws `RunStoppedError`. */
   readonly signal: AbortSignal;
@@ -37,7 +39,7 @@ export interface SessionOptions extends GeneratorOptions {
 
 export interface FinishedSession {
   readonly session: Session;
-  /** Descriptions of wrong answers, and warnings of k6. */
+  /** Descriptions of wrong responses, and k6 warnings. */
   readonly notes: readonly string[];
   readonly pages: readonly TimelinePage[];
 }
@@ -46,7 +48,7 @@ export interface FinishedSession {
 export async function runSession(options: SessionOptions): Promise<FinishedSession> {
   const { signal, target } = options;
   throwIfStopped(signal);
-  // The lab's own stack is emptied before each run.
+  // The lab's own stack needs no clean-up, because it is emptied before each run.
   let isLeft = target.restartWorker === null;
   let setUp: Output | null = null;
   const cleanUp = async () => {
@@ -56,7 +58,7 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
     isLeft = (await runK6(options, task, { signal: timeout }).catch(failed)) === null;
   };
   try {
-    // An interrupted setup would leave data that nobody knows of.
+    // Do not interrupt the setup if its data must be cleaned up, or it would leave untracked data behind.
     setUp = await runK6(options, { kind: "setup", obtained: [] }, isLeft ? {} : { signal });
     return await measure(options, setUp).finally(cleanUp);
   } catch (error) {
@@ -147,7 +149,7 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   await sleep(REST_MS);
   const zeroMs = loads[0]?.startMs ?? Date.now();
   const resources = sampler.resources(zeroMs);
-  // A local service that the lab does not know cannot be told from other programs.
+  // The processes of an unknown local service cannot be distinguished from other programs.
   if (target.kind === "local" && stack === null) resources.machineCpuMs = null;
   return {
     outputs,
@@ -158,14 +160,17 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   };
 }
 
-/** Other loads end with their time. */
+/**
+ * Reports a `response` or `steady` load that did not send all its requests. Other loads are expected to end at their
+ * time limit.
+ */
 function gapsOf({ kind, callers, requests }: LoadSpec, sent: number): string[] {
   if (sent >= requests || (kind !== "response" && kind !== "steady")) return [];
   const load = kind === "steady" ? "a constant rate" : callersText(callers);
   return [`only ${sent} of ${requests} requests were sent in time (${load})`];
 }
 
-/** Its `startMs` is the start of its first request, since 1970. */
+/** Builds the stored form of a load. Its `startMs` is the Unix time at which its first request started. */
 function loadOf(wanted: LoadSpec, records: readonly RequestRecord[]): Load {
   const { kind, callers, tiers = [], perSecond = null, part = null, forMs = null } = wanted;
   const startMs = records.reduce((first, one) => Math.min(first, one.startMs), Date.now());
@@ -184,7 +189,10 @@ function loadOf(wanted: LoadSpec, records: readonly RequestRecord[]): Load {
   };
 }
 
-/** Leaves out what the limiter rejected from memory: most callers of its journey are over their limit, and few real ones are. */
+/**
+ * Excludes 429s, which the limiter serves from memory. Most callers in the rate-limiting journey are over their limit,
+ * unlike in real traffic.
+ */
 function meanRoundTrips(records: readonly RequestRecord[]): number | null {
   const counts = records
     .filter(({ trips, status }) => trips >= 0 && status !== 429)

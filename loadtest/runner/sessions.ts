@@ -22,7 +22,10 @@ import { LoadFailedError } from "./run-k6.ts";
 import { runSession } from "./run-session.ts";
 import { requireAnswer, type Target } from "./target.ts";
 
-/** How often a session is measured again, to wait out a busy neighbor. A short one takes 20 s, a long one minutes. */
+/**
+ * Maximum number of times that a session is measured again, to wait out a noisy neighbor. A short session takes 20 s,
+ * and a long one takes minutes.
+ */
 const AGAIN_MAX = { short: 6, long: 2 } as const;
 
 const K6_ENDED_EARLY = "k6 ended early, so no load has a result";
@@ -38,7 +41,7 @@ export interface SessionsContext {
 }
 
 /**
- * Measures the sessions of the plan that the journal lacks, and then those that it cannot trust.
+ * Measures the planned sessions that are missing from the journal, and then those whose results are untrustworthy.
  *
  * @throws whatever ends the run early, such as `RunStoppedError`
  */
@@ -79,7 +82,7 @@ async function attemptSession(
   const { journal, target } = context;
   throwIfStopped(signal);
   const earlier = journal.begin(planned);
-  // Each attempt has names of its own, because the data of a killed one may still be there.
+  // Each attempt uses its own names, because the data of a killed attempt may still exist.
   const runId = `${context.runId}-${planned.step}${earlier === 0 ? "" : `-${earlier}`}`;
   const progress = progressLine(`${planned.step + 1}/${steps} ${planned.name}`);
   progress.show("preparing");
@@ -92,7 +95,7 @@ async function attemptSession(
     return session;
   } catch (error) {
     if (!(error instanceof LoadFailedError)) throw error;
-    // A deployment without Redis, or of an earlier version, has no route behind the SDK.
+    // A deployment without Redis, or of an earlier version, does not serve the route that uses the SDK.
     const isAbsent = planned.isSdk && error.isRefused && target.stack() === null;
     const empty = withoutLoads(planned, error);
     if (journal.sessionOf(planned) !== undefined && !error.isRefused)
@@ -101,13 +104,17 @@ async function attemptSession(
     say(
       `  ${planned.name}: ${isAbsent ? "skipped, because the target does not serve its route" : error.message}`,
     );
-    // Without its target, every further session would fail in the same way. The lab's own stack restarts by itself.
+    // Abort if the target is down, because every further session would fail too. The lab's own stack restarts
+    // automatically.
     if (target.restartWorker === null) await requireAnswer(target, { isAdmin: false });
     return null;
   }
 }
 
-/** Never on a deployment, where it would cost more than the user agreed to; and not when the run is untrustworthy already. */
+/**
+ * Returns how often a disturbed session may be measured again. This is 0 on a deployment, where it would cost more than
+ * the user agreed to, and when the run is already untrustworthy.
+ */
 export function timesAgain(
   { isLong }: Pick<PlannedSession, "isLong">,
   { kind }: Pick<Target, "kind">,
@@ -118,8 +125,8 @@ export function timesAgain(
 }
 
 /**
- * Measures again while other programs use much CPU, and returns the last result. One in which the pattern failed is returned at
- * once: a busy machine may show a fault that a quiet one hides.
+ * Repeats the attempt while other programs use too much CPU, and returns the last result. A session in which the
+ * pattern failed is returned immediately, because a busy machine may expose a bug that a quiet one hides.
  */
 export async function undisturbed(
   attempt: () => Promise<Session | null>,
@@ -134,12 +141,12 @@ export async function undisturbed(
   }
 }
 
-/** Whether further sessions of its journey would only repeat the result. */
+/** Whether further sessions of the same journey would only give the same result. */
 const isHopeless = (session: Session | undefined): boolean =>
   session !== undefined &&
   (isCutShort(session) || (session.loads.length === 0 && session.doubts.length === 0));
 
-/** One caller did not get all its answers in time. Further repeats would take as long and say no more. */
+/** Whether the single-caller load ran out of time. Further repeats would take just as long and add no information. */
 const isCutShort = ({ loads }: Session): boolean =>
   loads.some(({ kind, tier, requests }) => {
     const wanted = TIERS.find(({ id }) => id === tier)?.requests ?? 0;
@@ -153,7 +160,8 @@ async function measureOnce(
   signal: AbortSignal,
 ): Promise<Session> {
   const { target } = context;
-  // Otherwise the stores wait for what others wrote, up to a second at a time, whenever they sync their own data.
+  // Flush pending disk writes. Otherwise, a store that syncs its own data could stall for up to a second on other
+  // programs' writes.
   await promisify(execFile)("sync").catch(() => {});
   await target.restartWorker?.();
   const { session, notes, pages } = await runSession({
@@ -182,7 +190,10 @@ function progressText(done: number, { kind, callers, requests, perSecond }: Load
   }[kind];
 }
 
-/** The text of the error is not stored: it may contain a path or an address. */
+/**
+ * Builds the session for a failed attempt. The error message is not stored, because it may contain a path or an
+ * address.
+ */
 function withoutLoads(
   { journey, repeat }: PlannedSession,
   { isRefused }: LoadFailedError,

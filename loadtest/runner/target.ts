@@ -8,13 +8,13 @@ import { startOwnStack } from "./stack/own-stack.ts";
 
 export interface Target {
   readonly kind: "local" | "remote";
-  /** The name in texts: `local stack`, or the host and port of anything else. */
+  /** Display name: `local stack`, or the host and port of any other target. */
   readonly name: string;
   readonly url: string;
   readonly key: string;
   /** The local stack behind `url`, if any. Its processes are sampled. */
   stack(): StackFile | null;
-  /** Starts the Worker anew; `null` for a stack that somebody else uses, and for a deployment. */
+  /** Restarts the Worker. `null` for a deployment, and for a stack that the lab did not start. */
   readonly restartWorker: (() => Promise<void>) | null;
   close(): Promise<void>;
 }
@@ -25,14 +25,14 @@ export interface TargetOptions {
   readonly dataDir: string;
 }
 
-/** The options do not fit together, or there is no such target. The message says what to change. */
+/** The options conflict, or the target does not exist. The message explains what to change. */
 export class TargetError extends Error {
   override readonly name = "TargetError";
 }
 
 const LOCAL_STACK = "local stack";
 
-/** Calls that need a scope and change nothing. */
+/** Probe requests that each require a scope but change nothing. */
 const READING = { method: "GET", path: "/rate-limiting/policies", statuses: [200] };
 const ADMIN = {
   method: "DELETE",
@@ -52,7 +52,7 @@ function isSameServer(url: string, other: string): boolean {
   return a.protocol === b.protocol && a.port === b.port;
 }
 
-/** The target that the options name, or `null` for the local stack. Starts and sends nothing. */
+/** Returns the target given in the options, or `null` for the local stack. Does not start or send anything. */
 export function namedTarget(options: TargetOptions): Target | null {
   if (options.url !== null) return named(options.url, options);
   if (options.key === null) return null;
@@ -82,7 +82,7 @@ export async function resolveTarget(
   say("No local stack is running. Starting one for this run.");
   const own = await startOwnStack(say, signal, { isEmptied: true });
   return local(own.stack, own.stop, async () => {
-    // Quicker than a graceful restart, and nothing is under way.
+    // Killing is quicker than a graceful restart, and no requests are in flight.
     await controlStack(own.stack(), { path: "/processes/worker/kill", body: { hold: true } });
     await controlStack(own.stack(), { path: "/processes/worker/start" });
   });
@@ -118,7 +118,10 @@ function named(url: string, options: TargetOptions): Target {
   };
 }
 
-/** Throws `TargetError` unless a service answers there and accepts the key. `isAdmin`: the key needs the scope `admin`. */
+/**
+ * Throws `TargetError` unless the target responds and accepts the key. With `isAdmin`, the key must also have the
+ * `admin` scope.
+ */
 export async function requireAnswer(
   target: Target,
   { isAdmin }: { readonly isAdmin: boolean },
@@ -141,7 +144,7 @@ export async function requireAnswer(
   }
 }
 
-/** The status, or why there is none. */
+/** Returns the response status, or a description of why the request failed. */
 async function statusOf(
   { url, key }: Target,
   { method, path }: typeof READING,

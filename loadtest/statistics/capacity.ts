@@ -8,32 +8,40 @@ import { mergedUs, quantileMs, type Repeated, type SingleLoad, wrongPart } from 
 import { isShowable } from "./quantile.ts";
 import { bottleneckOf } from "./resources.ts";
 
-/** The highest part of wrong answers at which the limit holds. */
+/** Maximum error rate at which the limit still counts as met. */
 export const WRONG_MAX = 0.01;
 
 interface CapacityLevel {
   readonly callers: number;
   readonly perSecond: Estimate;
-  /** The quantile of the run's limit; `null`: too few requests. */
+  /** Response time at the quantile of the run's limit, or `null` if there were too few requests. */
   readonly limitMs: number | null;
   readonly errorRate: number;
-  /** Whether the limit holds. */
+  /** Whether this level meets the limit. */
   readonly holds: boolean;
 }
 
 export interface CapacityResult {
-  /** The highest rate of right answers before the limit breaks for the first time; `null`: it breaks with one caller. */
+  /** The highest rate of correct responses before the limit is first missed, or `null` if even one caller misses it. */
   readonly perSecond: Estimate | null;
   readonly callers: number | null;
   /** Fewest callers first. */
   readonly levels: readonly CapacityLevel[];
-  /** Right answers per second with the most callers, as a part of the highest rate. Below 0.8: the pattern collapses. */
+  /**
+   * Throughput at the highest number of callers, as a fraction of the peak throughput. Below 0.8, the pattern counts as
+   * collapsing.
+   */
   readonly keptBeyond: number;
-  /** What was used up when the limit broke, or with the most callers if it never did. */
+  /**
+   * The resource that was saturated when the limit was first missed, or at the highest number of callers if it was
+   * always met.
+   */
   readonly bottleneck: string | null;
 }
 
-/** Requires the loads of one pattern. One caller is measured by its lightest response load. */
+/**
+ * Computes the capacity from the loads of one pattern. The lightest response load serves as the level with one caller.
+ */
 export function capacityOf(
   groups: readonly Repeated[],
   limit: Run["limit"],
@@ -70,7 +78,7 @@ export function capacityOf(
   };
 }
 
-/** With too few requests for the quantile, the slowest ones decide. */
+/** If there are too few requests for a reliable quantile, the slowest requests decide. */
 export const holdsLimit = (repeats: readonly SingleLoad[], limit: Run["limit"]): boolean =>
   wrongPart(repeats) <= WRONG_MAX && quantileMs(mergedUs(repeats), limit.quantile) < limit.ms;
 

@@ -11,9 +11,9 @@ import { WRONG_MAX } from "./capacity.ts";
 import { type Estimate, isCertainlyBetter } from "./interval.ts";
 import { atWork, callersOf, type PatternResult, type Results } from "./results.ts";
 
-/** The smallest factor between two numbers that is named. */
+/** The smallest ratio between two values that is reported as a difference. */
 const FACTORS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const;
-/** If the speed tests of the two machines differ by more, the report warns. */
+/** The report warns if the calibration times of the two machines differ by more than this fraction. */
 const CALIBRATION_MAX = 0.2;
 
 /** `response`: mean response time with one caller. `tail`: P99 at 70 % of the capacity. */
@@ -22,26 +22,26 @@ export type ComparedMetric = keyof typeof FACTORS_MIN;
 export interface Compared {
   readonly pattern: PatternId;
   readonly metric: ComparedMetric;
-  /** Milliseconds; of `capacity` right answers per second. */
+  /** Milliseconds, or correct responses per second for `capacity`. */
   readonly now: number;
   readonly before: number;
-  /** `none`: the runs cannot tell them apart. */
+  /** `none` if the two values are indistinguishable. */
   readonly difference: "better" | "worse" | "none";
 }
 
 export interface Comparison {
   readonly baselineId: string;
-  /** For each number that both runs measured. */
+  /** One row for each metric that both runs measured. */
   readonly rows: readonly Compared[];
   /** How many rows are worse, better, and neither. */
   readonly worse: number;
   readonly better: number;
   readonly notDistinguishable: number;
-  /** False: no difference in speed is named, because something else may have changed the numbers of a run. */
+  /** If false, differences in speed are not reported, because outside factors may have affected one of the runs. */
   readonly isTrusted: boolean;
   /** The patterns that have no rows because the runs sent them different workloads. */
   readonly skipped: readonly PatternId[];
-  /** Why the numbers should not be compared, if so. */
+  /** Reasons why the two runs may not be comparable. */
   readonly caveats: readonly string[];
 }
 
@@ -83,14 +83,14 @@ function rowsOf(now: PatternResult, before: PatternResult, isTrusted: boolean): 
   const shared = now.response.map(loadOf).find((one) => before.response.map(loadOf).includes(one));
   const numbers: [ComparedMetric, (result: PatternResult) => Estimate | null | undefined][] = [
     ["response", ({ response }) => response.find((one) => loadOf(one) === shared)?.meanMs],
-    // If even one caller breaks the limit: the rate of one caller.
+    // If even one caller misses the limit, use the throughput of one caller.
     ["capacity", ({ capacity }) => capacity?.perSecond ?? capacity?.levels[0]?.perSecond],
     ["tail", (result) => atWork(result)?.p99Ms],
   ];
   const [isWrong, wasWrong] = [now, before].map(
     ({ wrongAnswers, answers }) => wrongAnswers > answers * WRONG_MAX,
   );
-  // Fast errors are no improvement.
+  // A change in correctness overrides speed: fast errors are not an improvement.
   const fault = isWrong === wasWrong ? null : isWrong ? "worse" : "better";
   return numbers.flatMap(([metric, of]) => {
     const [a, b] = [of(now), of(before)];
@@ -108,10 +108,10 @@ function differenceOf(metric: ComparedMetric, now: Estimate, before: Estimate) {
   return isCertainlyBetter(before, now, better) ? "worse" : "none";
 }
 
-/** Whether something else than the patterns may have changed the numbers of the run. */
+/** Whether anything other than the patterns may have affected the run's measurements. */
 const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) => doubts.length > 0);
 
-/** One sentence for each reason. */
+/** Returns one sentence for each reason why the runs may not be comparable. */
 function caveatsOf({ run, patterns }: Results, before: Results): string[] {
   const baseline = before.run;
   const [callersNow, callersThen] = [patterns, before.patterns].map(callersOf);

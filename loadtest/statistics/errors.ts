@@ -2,9 +2,9 @@ import { TIERS } from "../protocol/tiers.ts";
 import type { Load, MeasuredPattern, Session } from "../run-file/schema.ts";
 import { callersText, percent, whole } from "./format.ts";
 
-/** Equal errors of one load, over all repeats. */
+/** The number of identical errors in one load, across all repeats. */
 export interface ErrorCount {
-  /** The load in words, such as `1,000 requests, 1 caller`. */
+  /** Description of the load, such as `1,000 requests, 1 caller`. */
   readonly load: string;
   readonly operation: string;
   readonly code: string;
@@ -12,7 +12,7 @@ export interface ErrorCount {
   readonly count: number;
 }
 
-/** Most frequent first. */
+/** Counts a pattern's errors, most frequent first. */
 export function errorsOf(
   { operations }: MeasuredPattern,
   sessions: readonly Session[],

@@ -1,4 +1,7 @@
-/** @module Formats numbers. The result is the same on every machine, so a report that is written again has the same bytes. */
+/**
+ * @module
+ * Formats numbers identically on every machine, so that a regenerated report has the same bytes.
+ */
 import type { Run } from "../run-file/schema.ts";
 
 const grouped = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
@@ -16,7 +19,7 @@ export function compact(value: number): string {
   return trimmed(value, 3);
 }
 
-/** Milliseconds with two digits at least: `0.42`, `4.1`, `41`. */
+/** Formats milliseconds with at least two digits: `0.42`, `4.1`, `41`. */
 export const ms = (value: number): string =>
   value < 1 ? value.toFixed(2) : value < 10 ? value.toFixed(1) : whole(value);
 
@@ -29,7 +32,7 @@ export const percent = (part: number, digits = 0): string => `${(part * 100).toF
 export const callersText = (count: number): string =>
   `${whole(count)} ${count === 1 ? "caller" : "callers"}`;
 
-/** `P99 under 50 ms`, `P50 under 2.5 ms`: as the user gave it. */
+/** Formats the limit as precisely as the user gave it: `P99 under 50 ms`, `P50 under 2.5 ms`. */
 export const limitText = ({ quantile, ms }: Run["limit"]): string =>
   `P${compact(quantile * 100)} under ${exact.format(ms)} ms`;
 
@@ -39,7 +42,7 @@ export const rateText = (perSecond: number): string => `${whole(perSecond)}/s`;
 export const timeText = (value: number): string =>
   value < 999.5 ? `${ms(value)} ms` : `${ms(value / 1_000)} s`;
 
-/** Below 1 % with one digit more, and never 0 for more than nothing. */
+/** Shows one decimal below 1 %, and never rounds a nonzero value to 0. */
 export const percentText = (part: number): string =>
   part > 0 && part < 0.01 ? percent(Math.max(0.001, part), 1) : percent(part);
 

@@ -1,7 +1,7 @@
 /**
  * @module
- * Numbers with their 95 % intervals. Requests of one repeat share its pauses and its process, so they say little about the next
- * repeat: an interval comes from the deviation between repeats.
+ * Computes 95 % confidence intervals. Requests within one repeat are correlated, because they share a process and its
+ * pauses. Intervals are therefore derived from the variation between repeats.
  */
 import { mergedUs, quantileMs, type SingleLoad, sumOf } from "./load-numbers.ts";
 import { isShowable, mean } from "./quantile.ts";
@@ -17,10 +17,13 @@ export interface Estimate {
 const STUDENT = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.2, 2.18, 2.16];
 const STUDENT_OF_MORE = 2.12;
 const NORMAL = 1.959964;
-/** The deviations between repeats on two shared cores. They are assumed for what was measured once. */
+/** Typical variation between repeats on two shared cores, assumed when there is only one repeat. */
 const USUAL = { middle: 0.1, tail: 0.5 } as const;
 
-/** The geometric mean of at least one value: repeats differ by a factor. */
+/**
+ * Returns the geometric mean and its interval, because the noise between repeats is multiplicative. Requires at least
+ * one value.
+ */
 export function overRepeats(values: readonly number[], usual: number = USUAL.middle): Estimate {
   if (values.includes(0)) return { value: mean(values), low: 0, high: Math.max(...values) };
   const logs = values.map(Math.log);
@@ -31,7 +34,10 @@ export function overRepeats(values: readonly number[], usual: number = USUAL.mid
   return { value: Math.exp(middle), low: Math.exp(middle - half), high: Math.exp(middle + half) };
 }
 
-/** If a repeat has too few slower requests, the value comes from those of all repeats; `null`: they are too few as well. */
+/**
+ * Estimates a percentile across repeats. If a repeat has too few samples above the percentile, the requests of all
+ * repeats are pooled. Returns `null` if there are still too few.
+ */
 export function percentileMs(
   repeats: readonly Pick<SingleLoad, "durationsUs">[],
   part: number,
@@ -51,7 +57,8 @@ export const isCertainlyBetter = (a: Estimate, b: Estimate, better: Better): boo
   better === "higher" ? a.low > b.high : a.high < b.low;
 
 /**
- * The 95 % interval of a proportion (E. B. Wilson 1927). Unlike the simple formula it is right for 0 of n, too.
+ * The Wilson score interval (1927) of a proportion, at 95 %. Unlike the normal approximation, it is also valid for 0
+ * out of n.
  */
 export function proportion(hits: number, count: number): Estimate {
   if (count === 0) return { value: 0, low: 0, high: 1 };

@@ -1,12 +1,12 @@
 /**
  * @module
- * The numbers of each single load. Everything else is computed from these, over the repeats of the load.
+ * Statistics of a single load. All other results are aggregated from these, across the repeats of the load.
  */
 import { TIERS } from "../protocol/tiers.ts";
 import type { Load, Session } from "../run-file/schema.ts";
 import { quantile } from "./quantile.ts";
 
-/** On the clock of the samples. */
+/** A time interval on the clock of the resource samples. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
@@ -16,13 +16,13 @@ export interface SingleLoad {
   readonly load: Load;
   readonly span: Span;
   readonly requests: number;
-  /** Errors and wrong answers. */
+  /** Number of errors and wrong responses. */
   readonly wrong: number;
   readonly perSecond: number;
   readonly meanMs: number;
-  /** The part of their time that the callers spent between an answer and the next request. */
+  /** Fraction of the time that the callers spent between a response and the next request. */
   readonly idlePart: number;
-  /** Ascending. */
+  /** Request durations in ascending order. */
   readonly durationsUs: Float64Array;
 }
 
@@ -30,13 +30,13 @@ export interface LoadNumbers extends SingleLoad {
   readonly session: Session;
 }
 
-/** The repeats of one load; never empty. */
+/** One load and its repeats. `repeats` is never empty. */
 export interface Repeated {
   readonly load: Load;
   readonly repeats: readonly LoadNumbers[];
 }
 
-/** The loads of one pattern that have a request, each with its repeats, in the order of the first ones. */
+/** Groups one pattern's loads with their repeats, in order of first occurrence. Loads without requests are skipped. */
 export function repeatsOf(sessions: readonly Session[]): Repeated[] {
   const all = sessions.flatMap((session) =>
     session.loads
@@ -52,7 +52,7 @@ export function repeatsOf(sessions: readonly Session[]): Repeated[] {
   }));
 }
 
-/** The lighter tiers that are the first requests of a load, and the load itself. */
+/** Returns a load for each lighter tier that is a prefix of `load`, followed by `load` itself. */
 function withFirstTiers(load: Load): Load[] {
   const { endStepMs, durationUs, outcome, outcomes } = load.requests;
   const first = TIERS.filter(({ id }) => load.firstTiers?.includes(id)).map(({ id, requests }) => {
@@ -94,15 +94,15 @@ export function singleLoad(load: Load): SingleLoad {
   };
 }
 
-/** From the start of the load to its last answer. */
+/** Returns the interval from the start of the load to its last response. */
 export const spanOf = ({ startMs, requests }: Load): Span => ({
   fromMs: startMs,
   toMs: startMs + sumOf(requests.endStepMs, (stepMs) => stepMs),
 });
 
 /**
- * The answers in this time give the rate. The first ones come after a response time, and those after the planned time had less
- * competition.
+ * Returns the window in which responses count towards throughput. It skips the ramp-up before the first responses
+ * arrive, and the end after the planned time, when requests face less contention.
  */
 function countedSpan({ kind, plannedMs }: Load, lastEndMs: number, medianMs: number): Span {
   if (plannedMs === null) return { fromMs: 0, toMs: lastEndMs };
@@ -111,7 +111,7 @@ function countedSpan({ kind, plannedMs }: Load, lastEndMs: number, medianMs: num
   return { fromMs: Math.min(medianMs, toMs / 2), toMs };
 }
 
-/** All durations of some loads, ascending, in microseconds. */
+/** Merges the durations of several loads, in microseconds and ascending order. */
 export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Float64Array {
   const merged = new Float64Array(sumOf(loads, ({ durationsUs }) => durationsUs.length));
   let at = 0;
@@ -128,6 +128,6 @@ export const wrongPart = (loads: readonly SingleLoad[]): number =>
 export const sumOf = <Item>(items: readonly Item[], number: (item: Item) => number): number =>
   items.reduce((sum, item) => sum + number(item), 0);
 
-/** The nearest rank, also if few requests were slower. */
+/** Returns the nearest-rank quantile, even if few requests were slower. */
 export const quantileMs = (durationsUs: Float64Array, part: number): number =>
   quantile(durationsUs, part) / 1_000;

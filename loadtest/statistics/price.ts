@@ -1,9 +1,9 @@
 /**
  * @module
- * Estimates what a million requests cost in a deployment, by list price beyond the included amounts.
+ * Estimates what a million requests cost in a deployment, at list prices beyond the included allowances.
  *
- * Redis commands are those that the stores counted during the run. Where they could not be counted (a deployment), and for
- * Durable Objects, the counts of `local/costs/counts.json` are weighted by the operations of the journey.
+ * Redis commands come from the stores' counters during the run. For a deployment, where they cannot be counted, and for
+ * Durable Objects, the counts in `local/costs/counts.json` are weighted by the journey's operation mix.
  */
 import type { OperationCounts } from "../../local/costs/measure.ts";
 import { OBJECT_TIME, PRICES } from "../../local/costs/prices.ts";
@@ -12,7 +12,10 @@ import type { PatternId } from "../../shared/patterns.ts";
 import type { MeasuredPattern, Session } from "../run-file/schema.ts";
 import { sumOf } from "./load-numbers.ts";
 
-/** The pinned operation that does the same work as one of the journey, and which part of it. */
+/**
+ * The operation in `counts.json` that is equivalent to a journey's operation, and the fraction of its cost that
+ * applies.
+ */
 type SameWork = readonly [pinned: string, part: number];
 
 const KEYS: Readonly<Record<string, SameWork>> = { read: ["read", 1], write: ["write", 1] };
@@ -26,7 +29,7 @@ const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> 
     acquire: ["acquire and release", 0.5],
     release: ["acquire and release", 0.5],
     contend: ["acquire and release", 0.5],
-    // Both write one row.
+    // A check and a lease extension both write one row.
     check: ["extend a lease", 1],
   },
   "cache-aside": { read: ["read, not cached", 1], write: ["write", 1] },
@@ -60,18 +63,20 @@ const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> 
 const POSTGRES_ID = "postgres";
 
 /**
- * These run the same commands on one database as on three, but nodes on one database share a request. A run does not know
- * how many databases a deployment has, so no pinned number of commands per request is right for all of them.
+ * These patterns run the same commands on one database as on three, but nodes in the same database share a request. A
+ * run cannot tell how many databases a deployment has, so it cannot derive their commands from the number of store
+ * requests.
  */
 const REPLICATED: readonly PatternId[] = ["coordinator-ring", "quorum-consistency"];
 
-/** What a million calls of an object cost that work for so long. */
+/** Price of a million Durable Object calls that each take `ms`. */
 const objectTimeUsd = (ms: number): number =>
   (ms / 1_000) * OBJECT_TIME.gb * OBJECT_TIME.perMillionGbSeconds;
 
 /**
- * `responseMs`: mean response time with one caller, which a Durable Object works at most. Returns `null` if the run has
- * operations that were never counted.
+ * Returns `null` if the run has operations without recorded counts.
+ *
+ * @param responseMs mean response time with one caller, used as an upper bound on a Durable Object's time per call
  */
 export function usdPerMillion(
   { id, operations }: Pick<MeasuredPattern, "id" | "operations">,
@@ -96,7 +101,7 @@ export function usdPerMillion(
   return usd;
 }
 
-/** Redis commands per request that the stores counted; `null` if one of them did not. */
+/** Returns the Redis commands per request that the stores counted, or `null` if any store was not counted. */
 function countedCommands(sessions: readonly Session[]): number | null {
   let commands = 0;
   let requests = 0;
@@ -111,7 +116,10 @@ function countedCommands(sessions: readonly Session[]): number | null {
   return requests === 0 ? null : commands / requests;
 }
 
-/** Replies tell how many store requests they needed. A store request has as many commands as when it was counted. */
+/**
+ * Estimates Redis commands from the store requests that the responses report, assuming the recorded number of commands
+ * per store request.
+ */
 function commandsByReplies(
   { redisCommands, redisRequests }: OperationCounts,
   sessions: readonly Session[],

@@ -1,10 +1,10 @@
 /**
  * @module
- * Quantiles by nearest rank: the smallest measured value such that at least the fraction `p` of all values are not higher. The
- * result is always a measured value, never interpolated.
+ * Nearest-rank quantiles: the smallest measured value that is greater than or equal to at least the fraction `p` of all
+ * values. The result is never interpolated.
  */
 
-/** A quantile is shown only if at least so many values are higher. */
+/** A quantile is shown only if at least this many values are higher. */
 const TAIL_SAMPLES_MIN = 10;
 
 export function isShowable(count: number, p: number): boolean {

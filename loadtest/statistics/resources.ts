@@ -1,25 +1,31 @@
 /**
  * @module
- * What the processes used during a load, and what limited it. Only samples that lie wholly within a load count for the CPU:
- * between two loads k6 ends and starts.
+ * Computes the processes' resource usage during a load, and the bottleneck. CPU usage counts only samples that lie
+ * entirely within a load, because k6 restarts between loads.
  */
 import type { Resources, Role } from "../run-file/schema.ts";
 import { type LoadNumbers, type Span, sumOf } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
-/** The part of the machine's CPU time that other programs may use. */
+/** Maximum fraction of the machine's CPU time that other programs may use. */
 export const OTHERS_MAX = 0.1;
-/** From this part of its allowed CPU time on, k6 is used up. */
+/** k6 counts as saturated at this fraction of its allowed CPU time. */
 export const GENERATOR_BUSY_MAX = 0.8;
-/** If callers spend more of their time between an answer and the next request, k6 is slower than the service. */
+/** If callers spend more than this fraction of their time between requests, k6 is the bottleneck. */
 export const CALLERS_IDLE_MAX = 0.35;
-/** From so much of a CPU on a process is used up: the Worker, a Redis database and the endpoints run on one thread. */
+/**
+ * A process counts as saturated at this fraction of one CPU, because the Worker, Redis and the endpoints are
+ * single-threaded.
+ */
 const PROCESS_BUSY_MAX = 0.85;
 const MACHINE_BUSY_MAX = 0.92;
 
 export const STORES: readonly Role[] = ["gateway", "redis", "postgres"];
 
-/** The CPUs that some series of CPU times used together within the spans; `null`: no such series or sample. */
+/**
+ * Returns the mean number of CPUs that the given series used in total during the spans, or `null` if there are no
+ * series or samples.
+ */
 function cpusWithin(
   { timesMs }: Resources,
   series: readonly (readonly number[])[],
@@ -38,20 +44,20 @@ function cpusWithin(
 const seriesOf = ({ processes }: Resources, roles: readonly Role[]) =>
   processes.filter(({ role }) => roles.includes(role));
 
-/** The CPUs that the processes of a role used; `null`: not sampled. */
+/** Returns the mean number of CPUs that a role's processes used, or `null` if they were not sampled. */
 export function cpusOf(resources: Resources, role: Role, spans: readonly Span[]): number | null {
   const series = seriesOf(resources, [role]).map(({ cpuMs }) => cpuMs);
   return cpusWithin(resources, series, spans);
 }
 
-/** The busy part of the whole machine, 0 to 1; `null`: unknown. */
+/** Returns the CPU utilization of the whole machine, 0 to 1, or `null` if unknown. */
 function machinePart(resources: Resources, spans: readonly Span[]): number | null {
   const { machineCpuMs, generator } = resources;
   const cpus = machineCpuMs && cpusWithin(resources, [machineCpuMs], spans);
   return cpus && cpus / generator.limits.machineCpus;
 }
 
-/** The part of the machine that programs used which do not belong to the measurement, 0 to 1; `null`: unknown. */
+/** Returns the fraction of the machine's CPU used by programs outside the measurement, or `null` if unknown. */
 export function othersPart(resources: Resources, spans: readonly Span[]): number | null {
   const all = machinePart(resources, spans);
   const series = resources.processes.map(({ cpuMs }) => cpuMs);
@@ -59,13 +65,16 @@ export function othersPart(resources: Resources, spans: readonly Span[]): number
   return all && Math.min(1, Math.max(0, all - own));
 }
 
-/** Resident KiB of some roles, summed over their processes, at each sample. */
+/** Returns the total resident KiB of the given roles at each sample. */
 export function rssSeries(resources: Resources, ...roles: Role[]): number[] {
   const series = seriesOf(resources, roles);
   return resources.timesMs.map((_, place) => sumOf(series, ({ rssKib }) => rssKib[place] ?? 0));
 }
 
-/** Resident MiB during the load, with the sample before and the one after it; `null`: not sampled. */
+/**
+ * Returns the resident MiB at each sample during the span, plus one sample on either side. Returns `null` if the roles
+ * were not sampled.
+ */
 function mibDuring(resources: Resources, span: Span, ...roles: Role[]): number[] | null {
   if (seriesOf(resources, roles).length === 0) return null;
   const before = resources.timesMs.findLastIndex((timeMs) => timeMs <= span.fromMs);
@@ -77,7 +86,7 @@ function mibDuring(resources: Resources, span: Span, ...roles: Role[]): number[]
 
 type Measure = (resources: Resources, one: LoadNumbers) => number | null;
 
-/** The mean over the repeats for which it is known. */
+/** Averages a measure over the repeats in which it is known. */
 function over(repeats: readonly LoadNumbers[], measure: Measure): number | null {
   const known = repeats.flatMap(
     (one) => (one.session.resources && measure(one.session.resources, one)) ?? [],
@@ -85,9 +94,9 @@ function over(repeats: readonly LoadNumbers[], measure: Measure): number | null 
   return known.length === 0 ? null : mean(known);
 }
 
-/** Means over the repeats of a load; `null`: not sampled. */
+/** Resource usage, averaged over the repeats of a load. `null` means not sampled. */
 export interface Usage {
-  /** CPU time of a request in microseconds. */
+  /** CPU time per request in microseconds, by role. */
   readonly cpuUs: Readonly<Partial<Record<Role, number | null>>>;
   /** Highest resident memory of the Worker, if its process was started for this pattern. */
   readonly workerMib: number | null;
@@ -114,7 +123,10 @@ export function usageOf(repeats: readonly LoadNumbers[]): Usage {
   };
 }
 
-/** What was used up, in words; `null`: nothing that the lab sampled, so the callers waited for the network or for each other. */
+/**
+ * Names the saturated resource. Returns `null` if no sampled resource was saturated, which means that the callers
+ * waited for the network or for each other.
+ */
 export function bottleneckOf(repeats: readonly LoadNumbers[]): string | null {
   const reaches = (most: number, measure: Measure) => (over(repeats, measure) ?? 0) >= most;
   const busiest =

@@ -21,9 +21,9 @@ export interface Results {
   readonly run: Run;
   /** In the order of the run. */
   readonly patterns: readonly PatternResult[];
-  /** The limit that defines the capacity: this part of the requests must be faster than `ms`. */
+  /** The limit that defines the capacity: the fraction `quantile` of the requests must be faster than `ms`. */
   readonly limit: Run["limit"];
-  /** Whether a deployment was measured. Rates and times of a test machine say nothing about one. */
+  /** Whether the target was a deployment. Rates and times from a test machine do not apply to production. */
   readonly isDeployment: boolean;
   readonly trust: Trust;
   /** Our limiter and `@upstash/ratelimit`; empty if they were not compared. */
@@ -38,11 +38,11 @@ export interface PatternResult {
   readonly capacity: CapacityResult | null;
   /** At 50, 70 and 90 % of the capacity. */
   readonly steady: readonly SteadyResult[];
-  /** Of all loads and repeats: the answers, and how many were errors or wrong. */
+  /** The number of responses across all loads and repeats, and how many of them were errors or wrong. */
   readonly answers: number;
   readonly wrongAnswers: number;
   readonly errors: readonly ErrorCount[];
-  /** What the pattern did wrong, each sentence once. Such a pattern is never recommended. */
+  /** The pattern's failures, without duplicates. A pattern with failures is never recommended. */
   readonly failures: readonly string[];
   /** Checks of stored data and histories, and how many failed. */
   readonly checked: number;
@@ -50,9 +50,9 @@ export interface PatternResult {
   /** What the last session of the heaviest tier exercised. Empty in runs before version 4. */
   readonly evidence: NonNullable<Session["evidence"]>;
   readonly outage: Outage | null;
-  /** Estimated cost of a million requests of this mix in a deployment, in US dollars; `null`: not counted. */
+  /** Estimated cost in US dollars of a million requests of this mix in a deployment, or `null` if unknown. */
   readonly usdPerMillion: number | null;
-  /** Store round trips and requests for each operation, as averages; `null`: no reply told them. */
+  /** Mean store round trips and requests per operation. They are `null` if no response reported them. */
   readonly operations: readonly OperationCost[];
 }
 
@@ -63,7 +63,7 @@ interface OperationCost {
   readonly storeRequests: number | null;
 }
 
-/** `null`: fewer than ten requests were slower. */
+/** A percentile is `null` if fewer than ten requests were slower. */
 type Percentiles = Readonly<Record<"p50Ms" | "p95Ms" | "p99Ms", Estimate | null>>;
 
 /** One load of a fixed number of requests, over all repeats. */
@@ -72,17 +72,17 @@ export interface ResponseResult extends Usage, Percentiles {
   readonly requests: number;
   readonly callers: number;
   readonly repeats: number;
-  /** Right answers per second. */
+  /** Correct responses per second. */
   readonly perSecond: Estimate;
   readonly meanMs: Estimate;
   readonly errorRate: number;
 }
 
 export interface SteadyResult extends Percentiles {
-  /** Of the capacity: 0.5, 0.7 or 0.9. */
+  /** The rate as a fraction of the capacity: 0.5, 0.7 or 0.9. */
   readonly part: number;
   readonly perSecond: number;
-  /** Right answers per second. Below `perSecond`: the pattern did not keep up. */
+  /** Correct responses per second. A value below `perSecond` means that the pattern did not keep up. */
   readonly answeredPerSecond: Estimate;
 }
 
@@ -107,7 +107,7 @@ export const evidenceText = ({ evidence }: PatternResult): string =>
 export const atWork = ({ steady }: PatternResult): SteadyResult | null =>
   steady.find(({ part }) => part === WORKING_PART) ?? null;
 
-/** Of the response loads: 1, or 16 in runs of the first format. */
+/** Returns the number of callers in the response loads: 1, or 16 in version 1 runs. */
 export const callersOf = (patterns: readonly PatternResult[]): number =>
   patterns.flatMap(({ response }) => response)[0]?.callers ?? 1;
 

@@ -13,7 +13,9 @@ export interface RoundTrips {
   readonly isLowerBound: boolean;
 }
 
-/** `sessions` are those of one pattern. Like the response time that is shown, it is that of the lightest tier. */
+/**
+ * Computes the round trips from one pattern's sessions. Uses the lightest tier, as the displayed response time does.
+ */
 export function roundTripsOf(sessions: readonly Session[]): RoundTrips | null {
   const loads = sessions
     .flatMap((session) => session.loads)
@@ -29,6 +31,9 @@ export function roundTripsOf(sessions: readonly Session[]): RoundTrips | null {
     : { mean: sumOf(costs, ({ trips }) => trips) / replies, isLowerBound: true };
 }
 
-/** The time measured on loopback, plus the distance once for each round trip: one number for each of `DISTANCES_MS`. */
+/**
+ * Estimates the response time for each of `DISTANCES_MS`: the time measured on loopback, plus the distance for each
+ * round trip.
+ */
 export const distantMs = (loopbackMs: number, roundTrips: RoundTrips): number[] =>
   DISTANCES_MS.map((distanceMs) => loopbackMs + roundTrips.mean * distanceMs);

@@ -7,16 +7,16 @@ import { SDK_NAME } from "./sdk-comparison.ts";
 /** Whether the numbers can be trusted. */
 export interface Trust {
   readonly isTrustworthy: boolean;
-  /** The fewest repeats that a pattern has. */
+  /** The lowest number of repeats of any pattern. */
   readonly repeats: number;
-  /** The part of the machine's CPU time that other programs used during the loads, 0 to 1; `null`: unknown. */
+  /** Fraction of the machine's CPU time that other programs used during the loads, or `null` if unknown. */
   readonly othersPart: number | null;
   readonly answers: number;
-  /** Errors and wrong answers. */
+  /** Number of errors and wrong responses. */
   readonly wrongAnswers: number;
   /** Failed checks of stored data and histories. */
   readonly violations: number;
-  /** Sentences: doubts of sessions, each with its pattern. */
+  /** Reasons to distrust the numbers. A session's reasons are prefixed with its pattern. */
   readonly doubts: readonly string[];
   /** How often the run was continued with `--resume`. */
   readonly resumed: number;
@@ -46,7 +46,7 @@ export function trustOf(run: Run, patterns: readonly Counts[]): Trust {
   const doubts = [
     ...verdict.reasons.filter((reason) => !told.some((one) => reason.endsWith(one))),
     ...named(sessions, (session) => session.doubts),
-    // No pattern's row would show these failures.
+    // Include the failures of SDK sessions here, because no pattern's row shows them.
     ...named(sdkSessions, problemsOf, SDK_NAME),
   ];
   return {
@@ -68,7 +68,7 @@ export function trustOf(run: Run, patterns: readonly Counts[]): Trust {
   };
 }
 
-/** Patterns without any load say nothing about the others. */
+/** Ignores patterns for which no load was sent. */
 function fewestRepeats(sessions: readonly Session[]): number {
   const measured = sessions.filter(({ loads }) => loads.length > 0);
   const counts = measured.map(({ pattern }) => {

@@ -1,4 +1,7 @@
-/** @module Our limiter beside `@upstash/ratelimit`, from the sessions in which they took turns. */
+/**
+ * @module
+ * Compares our limiter with `@upstash/ratelimit`, using the sessions that alternated between them.
+ */
 import type { Load, Run, Session } from "../run-file/schema.ts";
 import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
 import { sumOf } from "./load-numbers.ts";
@@ -12,13 +15,13 @@ export interface LimiterResult {
   readonly name: string;
   readonly requests: number;
   readonly meanMs: Estimate;
-  /** `null`: fewer than ten requests were slower. */
+  /** A percentile is `null` if fewer than ten requests were slower. */
   readonly p50Ms: Estimate | null;
   readonly p99Ms: Estimate | null;
   readonly roundTrips: number | null;
 }
 
-/** Empty if the run has no such sessions. */
+/** Returns an empty array if the run has no SDK sessions. */
 export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
   const loads = sdkSessions.flatMap((session) => session.loads);
   return LIMITERS.flatMap((name, operation) => {

@@ -28,7 +28,7 @@ import { type Row, rowsChart } from "./rows.ts";
 const STEPS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", heavy: "50k" };
 const NOT_SAMPLED = { ends: [], label: "not sampled" };
 
-/** In the order of the page. Charts that the run has no numbers for are left out. */
+/** Builds the charts in page order, omitting those for which the run has no data. */
 export function chartsOf({ patterns, limit }: Results): Chart[] {
   return [
     barChart(patterns, {
@@ -102,7 +102,7 @@ interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
   reference?(figures: ReferenceFigures): number[];
 }
 
-/** A bar for each pattern, from its lightest load of one caller. */
+/** Draws one bar per pattern, from its lightest single-caller load. */
 function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
   const rows = patterns.flatMap(({ pattern, response: [response] }) => {
     if (response === undefined) return [];
@@ -114,7 +114,7 @@ function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
   return { id, title, note, ...rowsChart(bestFirst(rows, chart.better)) };
 }
 
-/** Patterns without a number are the last ones. */
+/** Sorts the rows best first, with unmeasured patterns last. */
 function bestFirst(rows: readonly Row[], better: "higher" | "lower"): Row[] {
   const sign = better === "higher" ? -1 : 1;
   const length = ({ ends }: Row) => ends.at(-1) ?? sign * Number.POSITIVE_INFINITY;
@@ -127,7 +127,6 @@ const estimateRow = (estimate: Estimate, text: (value: number) => string) => ({
   label: text(estimate.value),
 });
 
-/** It has no reference figures. */
 function priceChart(patterns: readonly PatternResult[]): Chart {
   const rows = patterns.flatMap(({ pattern: { id } }) => {
     const operations = readRecordedCounts()[id];
@@ -180,7 +179,7 @@ interface ByLoad extends Pick<Chart, "id" | "title" | "note"> {
   reference(figures: ReferenceFigures): number;
 }
 
-/** How much a number depends on the number of requests before it. */
+/** Charts how a metric changes with the number of requests sent. */
 function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
   const measured = patterns.filter(({ response }) => response.length > 0);
   const hasOneLoad = measured.every(({ response }) => response.length === 1);
@@ -282,7 +281,7 @@ function tailChart(patterns: readonly PatternResult[], limit: Results["limit"]):
   };
 }
 
-/** The highest percentile that enough requests were sent for. */
+/** Formats the highest percentile that has enough samples. */
 function slowest(load: SteadyResult | undefined): string {
   const found = PERCENTILES.findLast(({ of }) => load && of(load) !== null);
   const value = load && found?.of(load)?.value;

@@ -1,20 +1,20 @@
 /**
  * @module
- * Observable Plot draws the charts as SVG. Colours and fonts come from the style sheet of the page, so that a chart fits light
- * and dark pages.
+ * Draws charts as SVG with Observable Plot. Colours and fonts come from the page's style sheet, so that a chart works
+ * in both light and dark mode.
  */
 import { type PlotOptions, plot } from "@observablehq/plot";
 import { parseHTML } from "linkedom";
 import { element, type Markup, trusted } from "../markup.ts";
 
-/** A chart, drawn for wide screens and once more for phones. */
+/** A chart, drawn once for wide screens and once for phones. */
 export interface Chart {
-  /** Also the name of its file. */
+  /** Also used as the chart's file name. */
   readonly id: string;
   readonly title: string;
-  /** How to read it, in one or two sentences. */
+  /** How to read the chart, in one or two sentences. */
   readonly note: string;
-  /** The numbers in words, for those who do not see the drawing. */
+  /** Alt text that lists the chart's values. */
   readonly alternative: string;
   /** How the chart marks the reference figures, if it has any. */
   readonly referenceMark: "◆" | "– –" | null;
@@ -29,7 +29,7 @@ export interface Drawing {
   readonly content: Markup;
 }
 
-/** The width of a drawing for phones: 400 pixels without the margins of the page. */
+/** Width of a drawing for phones: 400 pixels minus the page margins. */
 export const NARROW = 358;
 
 const { document } = parseHTML("<!doctype html><html><body></body></html>");
@@ -42,7 +42,7 @@ export function draw(options: PlotOptions & { width: number; height: number }): 
   for (const style of svg.querySelectorAll("style")) style.remove();
   for (const part of svg.querySelectorAll("*")) {
     for (const { name, value } of [...part.attributes]) {
-      // The text alternative of the chart says all of it.
+      // The chart's alt text already covers this content.
       if (name.startsWith("aria-")) part.removeAttribute(name);
       else part.setAttribute(name, value.replace(/\d+\.\d+/g, rounded));
     }
@@ -51,7 +51,7 @@ export function draw(options: PlotOptions & { width: number; height: number }): 
   return { width, height, content: trusted(svg.innerHTML) };
 }
 
-/** Coordinates with more digits are not the same on every machine. */
+/** Rounds to one decimal, because further digits differ between machines. */
 const rounded = (number: string): string => String(Math.round(Number(number) * 10) / 10);
 
 export function chartSvg(drawing: Drawing, alternative: string, className: string): Markup {

@@ -12,10 +12,10 @@ import {
 import { compact } from "../../statistics/format.ts";
 import { type Chart, type Drawing, draw, NARROW } from "./draw.ts";
 
-/** A small chart of one pattern, beside those of the others. All have the same axes. */
+/** One pattern's panel in a grid of small charts that share the same axes. */
 export interface Panel {
   readonly name: string;
-  /** The most important number, in words. */
+  /** The panel's key figure, as text. */
   readonly note: string;
   readonly lines: readonly Line[];
 }
@@ -29,16 +29,16 @@ export interface Point {
   /** One of the `steps` of the axis. */
   readonly step: string;
   readonly value: number;
-  /** Whether the limit of the run was broken; drawn as a ring. */
+  /** Whether the run's limit was missed at this point, which is then drawn as a hollow dot. */
   readonly isBroken?: boolean;
 }
 
 export interface Axes {
   readonly steps: readonly string[];
-  /** Such as `callers`, below the last row. */
+  /** Label of the x-axis, such as `callers`. */
   readonly stepLabel: string;
   readonly isLogarithmic?: boolean;
-  /** A line across every panel. */
+  /** Value at which to draw a horizontal line across every panel. */
   readonly limit?: number;
 }
 
@@ -122,7 +122,7 @@ function drawPanels(
   });
 }
 
-/** `gap`: the part of a cell between it and the next one. */
+/** `gap` is the space between two cells, as a fraction of a cell. */
 const cells = (count: number, gap: number): ScaleOptions => ({
   axis: null,
   domain: Array.from({ length: count }, (_, place) => place),

@@ -3,15 +3,15 @@ import { compact } from "../../statistics/format.ts";
 import type { Estimate } from "../../statistics/interval.ts";
 import { type Chart, type Drawing, draw, NARROW } from "./draw.ts";
 
-/** One pattern in a chart with a row for each. */
+/** One pattern's row in a bar chart. */
 export interface Row {
   readonly name: string;
-  /** Ascending ends of the parts of the bar; at most two. Empty if nothing was measured. */
+  /** End values of the bar's segments (at most two), in ascending order. Empty if nothing was measured. */
   readonly ends: readonly number[];
   readonly interval?: Estimate;
   /** The reference figures. */
   readonly reference?: readonly number[];
-  /** The numbers in words, in a column at the right. */
+  /** The values as text, shown to the right of the bar. */
   readonly label: string;
 }
 
@@ -21,7 +21,7 @@ const NAME_PX = 160;
 const FILLS = ["var(--main)", "var(--second)"];
 const AXIS_PX = 24;
 
-/** In the wide drawing the names stand at the left of the bars, in the narrow one above them. */
+/** The wide drawing shows the names to the left of the bars, and the narrow drawing above them. */
 export function rowsChart(
   rows: readonly Row[],
 ): Pick<Chart, "alternative" | "referenceMark" | "wide" | "narrow"> {

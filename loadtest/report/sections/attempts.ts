@@ -1,4 +1,7 @@
-/** @module How the run came about: its parts, if it was resumed, and the attempts that were discarded. */
+/**
+ * @module
+ * The run's history: its parts, if it was resumed, and the attempts that were discarded.
+ */
 import { allSessions } from "../../run-file/journal.ts";
 import { whole } from "../../statistics/format.ts";
 import type { Results } from "../../statistics/results.ts";

@@ -4,7 +4,7 @@ import { ms, whole } from "../../statistics/format.ts";
 import { element, join, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
 
-/** For the first screen: how many numbers changed, and which of them are worse. */
+/** Summarizes for the first screen how many metrics changed, and which got worse. */
 export function changes(comparison: Comparison): Markup {
   const worse = comparison.rows.filter(({ difference }) => difference === "worse");
   return join([

@@ -8,7 +8,7 @@ import { details, list, number, paragraph, patternLinks, section, table } from "
 
 const LAST_WRITE = "every read returns the last write";
 
-/** The patterns that store keys for any purpose. */
+/** The general-purpose key-value patterns. */
 const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = [
   ["quorum-consistency", LAST_WRITE, "nothing is lost, and there is no failover pause"],
   ["coordinator-ring", LAST_WRITE, `nothing is lost; writes wait ${LEADER_WAIT} for a new leader`],
@@ -20,7 +20,7 @@ const STORES: readonly [PatternId, promise: string, whenANodeFails: string][] = 
   ["bloom-sstable", LAST_WRITE, "nothing is lost; calls wait until the object has restarted"],
 ];
 
-/** `survivor`: the pattern that the run recommends for keys that survive the loss of a database. */
+/** `survivor` stands for the pattern that the run recommends for keys that must survive the loss of a database. */
 type Parts = Readonly<Partial<Record<PatternId | "survivor", string>>>;
 
 const USES: readonly [title: string, Parts, note: string][] = [
@@ -124,6 +124,6 @@ export function guideSections(guide: Guide): (Markup | null)[] {
   ];
 }
 
-/** Each begins with a pattern. */
+/** Renders one line per row. The first element of a row is a pattern ID, shown in bold. */
 const lines = (rows: readonly (readonly Child[])[]): Markup =>
   join(rows.map(([id = "", ...rest]) => element("div", {}, element("b", {}, id), ...rest)));

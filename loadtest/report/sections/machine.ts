@@ -4,7 +4,7 @@ import { percent, whole } from "../../statistics/format.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, paragraph, table } from "./table.ts";
 
-/** The machine, the versions and the settings of the run, and how to write this page again. */
+/** The run's machine, versions and settings, and how to regenerate this page. */
 export function machineSection(run: Run): Markup {
   const { fingerprint: print } = run;
   const commit = print.commit === null ? "unknown" : print.commit.slice(0, 12);

@@ -9,7 +9,7 @@ import { details, number, paragraph, table } from "./table.ts";
 const TOO_FEW = "too few requests";
 const NOT_SAMPLED = "not sampled";
 
-/** Below the number its interval. */
+/** Renders a value with its confidence interval below it. */
 export const withInterval = ({ value, low, high }: Estimate): Markup =>
   join([compact(value), element("small", {}, `${compact(low)} to ${compact(high)}`)]);
 

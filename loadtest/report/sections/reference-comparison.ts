@@ -1,4 +1,7 @@
-/** @module This run beside the reference figures. */
+/**
+ * @module
+ * Compares this run with the reference figures.
+ */
 import { callersText, compact, percent, whole } from "../../statistics/format.ts";
 import { callersOf, type PatternResult, type Results } from "../../statistics/results.ts";
 import { element, type Markup } from "../markup.ts";
@@ -8,7 +11,7 @@ import { details, number, paragraph, table } from "./table.ts";
 const ONE_LOAD =
   "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
 
-/** What the marks in the charts are. */
+/** Explains the reference marks in the charts. */
 export function chartsNote({ run, patterns }: Results): Markup {
   const callers = callersOf(patterns);
   const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
@@ -19,7 +22,7 @@ export function chartsNote({ run, patterns }: Results): Markup {
   return paragraph(text, isOneLoad ? ` ${ONE_LOAD}` : null);
 }
 
-/** The numbers of the marks, or `null` if the run cannot be compared with them. */
+/** Tabulates the reference figures next to this run's. Returns `null` if the two are not comparable. */
 export function referenceSection(patterns: readonly PatternResult[]): Markup | null {
   if (callersOf(patterns) !== 1) return null;
   const { pattern, rate } = REFERENCE_ERRORS;

@@ -1,4 +1,7 @@
-/** @module Our limiter beside `@upstash/ratelimit`. */
+/**
+ * @module
+ * Compares our limiter with `@upstash/ratelimit`.
+ */
 import { compact, whole } from "../../statistics/format.ts";
 import type { Results } from "../../statistics/results.ts";
 import { SDK_NAME } from "../../statistics/sdk-comparison.ts";

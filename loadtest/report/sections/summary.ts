@@ -1,4 +1,8 @@
-/** @module The first screen: can the numbers be trusted, which pattern for which job, what to avoid, and what changed. */
+/**
+ * @module
+ * The report's first screen: whether the numbers can be trusted, which pattern suits which job, what to avoid, and what
+ * changed.
+ */
 import { type Advice, figureNames } from "../../recommendations/advice.ts";
 import { distanceFigures, distanceNames, distanceText } from "../../recommendations/distance.ts";
 import type { Guide } from "../../recommendations/guide.ts";
@@ -47,7 +51,7 @@ function verdict(trust: Trust): Markup {
   );
 }
 
-/** Patterns on the first screen; further ones are one click away. */
+/** Number of patterns to avoid that the first screen shows. The rest are collapsed. */
 const AVOID_MAX = 4;
 
 function avoidList(avoid: readonly Avoid[]): Markup {
@@ -68,7 +72,7 @@ function avoidList(avoid: readonly Avoid[]): Markup {
   );
 }
 
-/** The round trips belong right after the response time, which is the first figure. */
+/** Inserts the round-trip columns after the response time, which is the first figure. */
 const afterTime = (
   [time = "", ...others]: readonly string[],
   distance: readonly string[],

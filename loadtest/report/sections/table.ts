@@ -4,7 +4,7 @@ import { REPORT_CONSOLE } from "../../../local/supervisor/control/lab-report.ts"
 import type { PatternId } from "../../../shared/patterns.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
 
-/** Its name. Numbers stand at the right. */
+/** A column heading. `{ number }` marks a numeric column, which is right-aligned. */
 type Column = string | { readonly number: string };
 
 export const number = (name: string): Column => ({ number: name });
@@ -33,7 +33,7 @@ export function table(
   );
 }
 
-/** The name leads to the page of the pattern, from the usual folder of a run. */
+/** Links to the pattern's README and its console panel. The README link is relative to a run's default folder. */
 export function patternLinks(id: PatternId): Markup {
   const page = `../../../${pagePath(`functions/${id}/README.md`)}`;
   const panel = { href: `${REPORT_CONSOLE}/#/${id}`, "aria-label": `try it: ${id}` };
@@ -47,7 +47,7 @@ export function patternLinks(id: PatternId): Markup {
 export const section = (id: string, title: string, ...content: Child[]): Markup =>
   element("section", { id }, element("h2", {}, title), ...content);
 
-/** What a reader seldom needs. Open in print. */
+/** A collapsed section for content that is rarely needed. It is expanded when printed. */
 export const details = (title: string, ...content: Child[]): Markup =>
   element("details", {}, element("summary", {}, title), ...content);
 

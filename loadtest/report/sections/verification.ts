@@ -81,7 +81,7 @@ export const reliabilitySection = ({ reliability }: Guide): Markup =>
     ),
   );
 
-/** Errors and wrong answers; a pattern with failures says them first. */
+/** Lists the patterns' failures, followed by a table of errors and wrong responses. */
 export function errorsSection(patterns: readonly PatternResult[]): Markup {
   const rows = patterns.flatMap(({ pattern, errors }) =>
     errors.map(({ load, operation, code, status, count }) => [

@@ -7,7 +7,7 @@ import { cpus } from "node:os";
 import type { GeneratorLimits, Resources } from "../../run-file/schema.ts";
 import { readText } from "./processes.ts";
 
-/** Returns a function that tells the limits of the process, and how they held it back since this call. */
+/** Returns a function that reports the process's CPU limits, and how much they have throttled it since this call. */
 export function watchLimits(pid: number): () => Omit<Resources["generator"], "stoppedSamples"> {
   const allowed = allowedCpuList(pid);
   const [throttle, ticks] = [throttleReading(pid), cpuTicks(allowed)];
@@ -47,7 +47,7 @@ function allowedCpuList(pid: number): number[] | null {
   return list === undefined ? null : parseCpuList(list);
 }
 
-/** `0-3,8` */
+/** Parses a list such as `0-3,8`. */
 export function parseCpuList(list: string): number[] {
   return list.split(",").flatMap((part) => {
     const [from, to = from] = part.split("-").map(Number);
@@ -78,7 +78,10 @@ function quotaCpus(pid: number): number | null {
   return quotas.length === 0 ? null : Math.min(...quotas);
 }
 
-/** `cpu.max` is `quota period` or `max period` (v2); the two files of v1 say -1 for no quota. */
+/**
+ * Reads a cgroup's quota in CPUs. In v2, `cpu.max` contains `quota period` or `max period`. v1 uses two files, and -1
+ * for no quota.
+ */
 function quotaOf(folder: string): number | null {
   const v1 = () =>
     `${readText(`${folder}/cpu.cfs_quota_us`)} ${readText(`${folder}/cpu.cfs_period_us`)}`;
@@ -88,7 +91,7 @@ function quotaOf(folder: string): number | null {
   return quota > 0 && period > 0 ? quota / period : null;
 }
 
-/** For each cgroup of a process, by folder: how many milliseconds its quota has throttled it since it was created. */
+/** Total milliseconds for which each of a process's cgroups has been throttled since its creation, keyed by folder. */
 type ThrottleReading = ReadonlyMap<string, number>;
 
 function throttleReading(pid: number): ThrottleReading {
@@ -103,8 +106,8 @@ function throttleReading(pid: number): ThrottleReading {
 }
 
 /**
- * How many milliseconds the most throttled cgroup was throttled between the readings. Each cgroup is compared with its own
- * earlier value: a parent that was throttled for hours before must not hide a child.
+ * Returns the longest time for which any cgroup was throttled between the readings. Each cgroup is compared with its
+ * own earlier value, so that a parent's large historical total cannot hide the throttling of a child.
  */
 export const throttledMs = (before: ThrottleReading, after: ThrottleReading): number =>
   Math.max(0, ...[...after].map(([folder, ms]) => ms - (before.get(folder) ?? ms)));
@@ -132,7 +135,7 @@ export function cpuTicks(list: readonly number[] | null): CpuTicks | null {
   return { busy, total };
 }
 
-/** The busy part of the time between two readings, 0 to 1. */
+/** Returns the CPU utilization between two readings, 0 to 1. */
 export function busyPart(before: CpuTicks | null, after: CpuTicks | null): number | null {
   if (before === null || after === null || after.total <= before.total) return null;
   return (after.busy - before.busy) / (after.total - before.total);

@@ -53,7 +53,7 @@ function linuxReader(): ProcessReader {
   };
 }
 
-/** One line of `/proc/<pid>/stat` (proc(5)); the name in parentheses may itself contain any character. */
+/** Parses `/proc/<pid>/stat` (see proc(5)). The name in parentheses may contain any character. */
 export function parseStat(
   stat: string,
   { ticksPerSecond, pageKib }: { readonly ticksPerSecond: number; readonly pageKib: number },
@@ -104,7 +104,7 @@ export function parsePsLine(line: string): ProcessInfo | null {
   };
 }
 
-/** `[[days-]hours:]minutes:seconds[.hundredths]` */
+/** Parses a time of the form `[[days-]hours:]minutes:seconds[.hundredths]`. */
 function clockMs(text: string): number {
   const [clock = "", days] = text.split("-").reverse();
   const seconds = clock.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);

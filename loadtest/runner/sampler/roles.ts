@@ -1,7 +1,7 @@
 /**
  * @module
- * Finds the role of each process. The local stack names its Worker and its redis-servers. Other processes of the stack are
- * recognized by their command line. The processes that the lab starts are the load generator.
+ * Assigns a role to each process. The local stack lists the PIDs of its Worker and its redis-servers, and its other
+ * processes are recognized by their command line. The k6 process and its descendants are the load generator.
  */
 import type { StackFile } from "../../../local/stack-file.ts";
 import type { Role } from "../../run-file/schema.ts";
@@ -10,7 +10,7 @@ import type { ProcessInfo } from "./processes.ts";
 export interface KnownProcesses {
   readonly labPid: number;
   readonly generatorPid: number | null;
-  /** `null`: the target is not a stack on this machine. */
+  /** `null` if the target is not a stack on this machine. */
   readonly stack: {
     readonly supervisorPid: number;
     readonly workerPid: number;
@@ -70,7 +70,7 @@ export function nameProcesses(
 /** All descendants of `pid`, each once. The list may contain a cycle if processes changed while it was read. */
 function descendants(pid: number, processes: readonly ProcessInfo[]): ProcessInfo[] {
   const family = new Set([pid]);
-  // A set also visits what is added meanwhile.
+  // Iterating over a Set also visits elements that are added during the iteration.
   for (const parent of family) {
     for (const info of processes) if (info.parentPid === parent) family.add(info.pid);
   }

@@ -1,10 +1,13 @@
 /**
  * @module
- * Samples CPU and memory of every process of a measurement at a fixed rate.
+ * Samples the CPU and memory of every process in a measurement at a fixed rate.
  *
- * 1. All processes are read within a millisecond or two. Each sample contains its real time, so late timers do no harm.
- * 2. New processes are searched once a second, and for each new k6. So a store that restarts during a load is sampled too.
- * 3. There are at most `SAMPLES_MAX` samples. A longer run has no samples at its end, so the validity rules reject it.
+ * 1. All processes are read within a millisecond or two. Each sample records its actual time, so late timers do no
+ *    harm.
+ * 2. The process list is refreshed once a second, and whenever a new k6 starts. A store that restarts during a load is
+ *    therefore still sampled.
+ * 3. Sampling stops after `SAMPLES_MAX` samples. A longer run has no samples at its end, so the validity rules reject
+ *    it.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Resources } from "../../run-file/schema.ts";
@@ -12,18 +15,18 @@ import { cpuTicks, watchLimits } from "./limits.ts";
 import { type ProcessReader, processReader } from "./processes.ts";
 import { type KnownProcesses, type NamedProcess, nameProcesses } from "./roles.ts";
 
-/** Short loads take 600 ms. */
+/** Frequent enough for the shortest loads, which take 600 ms. */
 const SAMPLE_INTERVAL_MS = 200;
 const DISCOVERY_INTERVAL_MS = 1_000;
-/** More than two hours, for 50,000 requests to a deployment that is far away. */
+/** Covers more than two hours, enough for 50,000 requests to a distant deployment. */
 const SAMPLES_MAX = 50_000;
 /** A tick of `/proc/stat` is a hundredth of a second on every Linux. */
 const TICK_MS = 10;
 
 export interface Sampler {
-  /** Takes the last sample. */
+  /** Takes a final sample and stops. */
   stop(): Promise<void>;
-  /** `startMs` (since 1970) is the start of the first load, from which all times are counted. */
+  /** Returns the samples, with times relative to `startMs`, the Unix time at which the first load started. */
   resources(startMs: number): Resources;
 }
 
@@ -55,7 +58,7 @@ export async function startSampler(
     busyTicks.push(cpuTicks(null)?.busy);
     for (const { pid, cpuMs, rssKib, isStopped } of read) {
       const { role = "lab", name = "" } = named.get(pid) ?? {};
-      // Each load has a k6 of its own.
+      // Each load starts a new k6 process, so merge them into one series.
       const key = role === "generator" ? "k6" : pid;
       const one = series.get(key) ?? { role, name, cpuMs: [], rssKib: [] };
       series.set(key, one);

@@ -8,12 +8,12 @@ export interface ControlCall {
   readonly body?: unknown;
 }
 
-/** The control endpoint refused a call, or did not answer. The message contains what it said. */
+/** The control endpoint rejected a call or did not respond. The message includes its response, if any. */
 export class ControlError extends Error {
   override readonly name = "ControlError";
 }
 
-/** Longer than a process may take to start, because an answer comes when the action is done. */
+/** Longer than a process may take to start, because the endpoint responds only when the action has finished. */
 const ANSWER_WITHIN_MS = 90_000;
 
 /** @throws ControlError */

@@ -1,6 +1,6 @@
 /**
  * @module
- * Starts a local stack for the time of a run, on free ports and with its own data folder.
+ * Starts a local stack for the duration of a run, on free ports and with its own data folder.
  */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -11,10 +11,10 @@ import { lockDataFolder, lockFolder } from "../../../local/supervisor/processes/
 import { reserveStackPorts } from "../../../local/supervisor/reserved-ports.ts";
 import { StackStartError, spawnStack } from "../../../local/supervisor/spawned-stack.ts";
 
-/** Not the default data folder itself, so that a run never changes the data of the user's own stack. */
+/** A subfolder of the default data folder, so that a run never changes the data of the user's own stack. */
 const LAB_DIR = join(DATA_DIR, "lab");
 
-/** Folders with data; the others keep what was compiled and the secrets. */
+/** The subfolders that hold stored data. The other subfolders hold build output and secrets. */
 const STORES = ["redis", "postgres", "worker"];
 
 const STOPS_WITHIN_MS = 10_000;
@@ -28,11 +28,11 @@ export interface OwnStackOptions {
   readonly dataDir?: string;
   /** Deletes the data of earlier runs first. */
   readonly isEmptied?: boolean;
-  /** Further arguments of `npm start`. */
+  /** Extra arguments for `npm start`. */
   readonly more?: readonly string[];
 }
 
-/** Aborting during the start stops the stack again and throws `RunStoppedError`. */
+/** Aborting during startup stops the stack and throws `RunStoppedError`. */
 export async function startOwnStack(
   say: (line: string) => void,
   signal: AbortSignal,
@@ -58,13 +58,19 @@ export async function startOwnStack(
   return { stack: () => readStack(dataDir) ?? first, stop: spawned.stop };
 }
 
-/** The stack of a killed run stops by itself within seconds. Waits for that; `startOwnStack` reports one that stays. */
+/**
+ * Waits for the stack of a killed run to stop, which it does automatically within seconds. If it keeps running,
+ * `startOwnStack` reports it.
+ */
 export async function waitForOwnStackToStop(): Promise<void> {
   const lock = await lockFolder(LAB_DIR, STOPS_WITHIN_MS).catch(() => null);
   await lock?.release();
 }
 
-/** Deletes nothing under a stack that has just begun to start. The start after this says then that the folder is in use. */
+/**
+ * Deletes nothing if another stack is starting in this folder. Starting our own stack then reports that the folder is
+ * in use.
+ */
 async function deleteData(dataDir: string): Promise<void> {
   if (!existsSync(dataDir)) return;
   const lock = await lockDataFolder(dataDir, "").catch(() => null);

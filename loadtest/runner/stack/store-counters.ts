@@ -26,7 +26,7 @@ export interface StoreCount {
   /** `main`, `node-1`, `postgres`, … */
   readonly id: string;
   readonly requests: number;
-  /** Billed Redis commands, or SQL statements; `null`: not counted. */
+  /** Billed Redis commands or SQL statements, or `null` if they were not counted. */
   readonly commands: number | null;
 }
 
@@ -35,7 +35,7 @@ export interface StoreReading extends StoreCount {
   readonly countedBy: string | null;
 }
 
-/** Returns `null` if the stack does not answer. */
+/** Returns `null` if the stack does not respond. */
 export async function readStoreCounters(stack: StackFile): Promise<StoreReading[] | null> {
   try {
     const [counters, servers] = await Promise.all([endpointCounters(stack), redisServers(stack)]);
@@ -60,11 +60,11 @@ async function endpointCounters({ faults, key }: StackFile) {
 
 interface ServerCount {
   readonly runId: string;
-  /** Executed since the server started. */
+  /** Commands executed since the server started. */
   readonly commands: number;
 }
 
-/** The counts of every redis-server; `null` for one that does not answer. */
+/** Reads the counts of every redis-server. A server that does not respond maps to `null`. */
 async function redisServers({ redis }: StackFile): Promise<Map<string, ServerCount | null>> {
   const pairs = redis.shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
   const servers = [redis.main, ...redis.nodes, ...pairs];
@@ -84,7 +84,7 @@ async function askServer({ port, token }: StackRedis): Promise<ServerCount | nul
     enableReadyCheck: false,
     disableClientInfo: true,
   });
-  // The calls below report failures as well.
+  // Ignore error events, because the calls below fail with the same errors.
   client.on("error", () => {});
   try {
     await client.connect();
@@ -102,7 +102,7 @@ async function askServer({ port, token }: StackRedis): Promise<ServerCount | nul
 const NOT_BILLED =
   /^(?:auth|hello|client|select|info|ping|replconf|psync|script|command|config|xinfo\|consumers)(?:\||$)/;
 
-/** The calls of an `INFO commandstats` reply: lines such as `cmdstat_get:calls=21,usec=175,…`. */
+/** Sums the billed calls in an `INFO commandstats` reply, whose lines look like `cmdstat_get:calls=21,usec=175,…`. */
 export function sumCommandStats(info: string): number {
   let calls = 0;
   for (const [, command = "", count = "0"] of info.matchAll(/^cmdstat_([^:]+):calls=(\d+)/gm)) {
@@ -112,8 +112,8 @@ export function sumCommandStats(info: string): number {
 }
 
 /**
- * Returns the difference of two readings, without stores that got no request. Returns `null` if an endpoint is missing from
- * one of them or was restarted in between: its count is unknown then.
+ * Returns the difference between two readings, omitting stores that received no requests. Returns `null` if a count is
+ * unknown, because an endpoint is missing from one reading or restarted in between.
  */
 export function countedBetween(
   before: readonly StoreReading[] | null,
