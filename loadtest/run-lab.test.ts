@@ -101,7 +101,9 @@ describe("--resume", () => {
     return path;
   }
 
-  it("only writes the report of a complete run, whatever the code is now", async ({ expect }) => {
+  it("only writes the report of a complete run, even if the code has changed", async ({
+    expect,
+  }) => {
     const path = storedRun("complete", []);
     const before = readFileSync(path, "utf8");
     await resume("complete");
@@ -109,7 +111,7 @@ describe("--resume", () => {
     expect(readFileSync(join(dirname(path), "summary.md"), "utf8")).not.toContain("resumed");
   });
 
-  it("leaves a run of other code unchanged", async ({ expect }) => {
+  it("leaves a run unchanged if the code has changed", async ({ expect }) => {
     vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
     onTestFinished(() => void vi.unstubAllEnvs());
     const path = storedRun("disturbed", ["other programs used 30 % of the CPU"]);
@@ -126,7 +128,7 @@ describe("--resume", () => {
   });
 });
 
-describe("wrong arguments for the target", () => {
+describe("invalid target arguments", () => {
   it.for([
     [{ target: "no-url" }, /--target must be a URL/],
     [{ key: null }, /--target needs --key/],
