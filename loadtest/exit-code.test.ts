@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { findMissedThreshold } from "./exit-code.ts";
-import { guideOfRun } from "./recommendations/guide.ts";
+import { buildGuideForRun } from "./recommendations/guide.ts";
 import { syntheticRun } from "./test/synthetic-run.ts";
 
 const patterns = ["leaderboard", "cache-aside"] as const;
@@ -10,28 +10,28 @@ const none = { isLimitGiven: false, failOnWorse: false };
 describe("user-supplied thresholds", () => {
   it("fail a run in which a pattern misses the given limit with one caller", ({ expect }) => {
     // With one caller, the mean is 6 ms for leaderboard and 3.5 ms for cache-aside.
-    const guide = guideOfRun({ ...run, limit: { quantile: 0.5, ms: 4 } });
+    const guide = buildGuideForRun({ ...run, limit: { quantile: 0.5, ms: 4 } });
     const given = { ...none, isLimitGiven: true };
     expect(findMissedThreshold(guide, given)).toEqual({
       exitCode: 3,
       reason: "With one caller, these patterns miss P50 under 4 ms: leaderboard.",
     });
     expect(findMissedThreshold(guide, none)).toBeNull();
-    expect(findMissedThreshold(guideOfRun(run), given)).toBeNull();
+    expect(findMissedThreshold(buildGuideForRun(run), given)).toBeNull();
   });
 
   it("fail a run that is worse than the baseline, with --fail-on-worse", ({ expect }) => {
-    const guide = guideOfRun(run, syntheticRun({ patterns, seed: 2 }));
+    const guide = buildGuideForRun(run, syntheticRun({ patterns, seed: 2 }));
     const wanted = { ...none, failOnWorse: true };
     expect(findMissedThreshold(guide, wanted)?.exitCode).toBe(4);
     expect(findMissedThreshold(guide, none)).toBeNull();
-    expect(findMissedThreshold(guideOfRun(run, run), wanted)).toBeNull();
+    expect(findMissedThreshold(buildGuideForRun(run, run), wanted)).toBeNull();
   });
 
   it("fail a run if the baseline is too unreliable to compare with", ({ expect }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const sessions = earlier.sessions.map((one) => ({ ...one, doubts: ["k6 was too slow"] }));
-    const guide = guideOfRun(run, { ...earlier, sessions });
+    const guide = buildGuideForRun(run, { ...earlier, sessions });
     const broken = findMissedThreshold(guide, { ...none, failOnWorse: true });
     expect(broken).toMatchObject({ exitCode: 1, reason: expect.stringMatching(/Measure again/) });
     expect(findMissedThreshold(guide, none)).toBeNull();
@@ -42,7 +42,10 @@ describe("user-supplied thresholds", () => {
       ...run,
       patterns: run.patterns.map((one) => ({ ...one, workloadVersion: 2 })),
     };
-    const broken = findMissedThreshold(guideOfRun(changed, run), { ...none, failOnWorse: true });
+    const broken = findMissedThreshold(buildGuideForRun(changed, run), {
+      ...none,
+      failOnWorse: true,
+    });
     expect(broken).toMatchObject({
       exitCode: 1,
       reason: expect.stringMatching(/workload differs/),
@@ -54,7 +57,7 @@ describe("user-supplied thresholds", () => {
   }) => {
     const earlier = syntheticRun({ patterns, seed: 2 });
     const fingerprint = { ...earlier.fingerprint, calibrationMs: 10 };
-    const guide = guideOfRun(run, { ...earlier, fingerprint });
+    const guide = buildGuideForRun(run, { ...earlier, fingerprint });
     const broken = findMissedThreshold(guide, { ...none, failOnWorse: true });
     expect(broken?.reason).toMatch(
       /^Metrics that are worse than in run .* The machines differ in speed/,

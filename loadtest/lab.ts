@@ -29,7 +29,7 @@ import { EXIT_FAILED, EXIT_USAGE, findMissedThreshold, runMain } from "./exit-co
 import { discoverJourneys } from "./plan/discover.ts";
 import { readLabOptions } from "./plan/options.ts";
 import { isComplete } from "./plan/resume.ts";
-import { guideOfRun } from "./recommendations/guide.ts";
+import { buildGuideForRun } from "./recommendations/guide.ts";
 import { guideText } from "./recommendations/terminal-summary.ts";
 import { type LabResult, resumeCommand, runLab } from "./run-lab.ts";
 
@@ -50,7 +50,7 @@ async function main(): Promise<number> {
 
 /** Prints the advice and returns the exit code. */
 function conclude({ run, baseline, folder, options }: LabResult): number {
-  const guide = guideOfRun(run, baseline);
+  const guide = buildGuideForRun(run, baseline);
   say(`\n${guideText(guide)}\n`);
   say(`report  ${relative(".", folder)}/report.html`);
   say(`run     ${relative(".", folder)}/run.json\n`);

@@ -58,15 +58,15 @@ describe("a run whose registers are not linearizable", () => {
   }) => {
     vi.stubEnv("PATH", `${folder}${delimiter}${process.env["PATH"]}`);
     vi.stubEnv("FAKE_K6", "goes-back");
-    const said: string[] = [];
+    const printed: string[] = [];
     const result = await runLab(
       options,
-      (line) => said.push(line),
+      (line) => printed.push(line),
       new AbortController().signal,
       async () => [{ path: "journey.ts", meta: META }],
     );
     const file = "history-quorum-consistency-1.html";
-    expect(said.join("\n")).toMatch(
+    expect(printed.join("\n")).toMatch(
       /check failed: all requests together are linearizable .*; see the timeline history-/,
     );
     expect(result?.run.verdict.valid).toBe(false);
@@ -134,9 +134,9 @@ describe("invalid target arguments", () => {
     [{ key: null }, /--target needs --key/],
     [{ target: null }, /--key needs --target/],
   ] as const)("are reported before k6 is looked for: %j", async ([change, message], { expect }) => {
-    const asked = join(folder, "asked");
+    const marker = join(folder, "asked");
     const bin = mkdtempSync(join(folder, "bin-"));
-    writeFileSync(join(bin, "k6"), `#!/bin/sh\ntouch "${asked}"\necho k6 v1.8.1\n`);
+    writeFileSync(join(bin, "k6"), `#!/bin/sh\ntouch "${marker}"\necho k6 v1.8.1\n`);
     chmodSync(join(bin, "k6"), 0o755);
     vi.stubEnv("PATH", `${bin}${delimiter}${process.env["PATH"]}`);
     onTestFinished(() => void vi.unstubAllEnvs());
@@ -147,6 +147,6 @@ describe("invalid target arguments", () => {
       async () => [{ path: "journey.ts", meta: META }],
     );
     await expect(run).rejects.toThrow(message);
-    expect(existsSync(asked)).toBe(false);
+    expect(existsSync(marker)).toBe(false);
   });
 });

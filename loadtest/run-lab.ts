@@ -33,7 +33,7 @@ import { waitForOwnStackToStop } from "./runner/stack/own-stack.ts";
 import {
   namedTarget,
   needsOwnStack,
-  requireAnswer,
+  requireReachable,
   resolveTarget,
   type Target,
 } from "./runner/target.ts";
@@ -123,12 +123,14 @@ async function measure(
     named?.kind === "remote",
     await discoverSdkJourneys(journeys),
   );
-  const kept = earlier === null ? [] : allSessions(earlier);
-  const missing = plan.filter(({ step }) => needsMeasuring(kept.find((one) => one.step === step)));
+  const stored = earlier === null ? [] : allSessions(earlier);
+  const missing = plan.filter(({ step }) =>
+    needsMeasuring(stored.find((one) => one.step === step)),
+  );
   // Confirm the cost before locating k6, which may have to be built first.
-  if (named?.kind === "remote" && !mayGoAhead(missing, named, options.yes, say)) return null;
+  if (named?.kind === "remote" && !confirmCost(missing, named, options.yes, say)) return null;
   if (named !== null) {
-    await requireAnswer(named, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
+    await requireReachable(named, { isAdmin: journeys.some(({ meta }) => meta.needsAdmin) });
   }
   const generator = await k6(say, signal);
   const isOwnStack = needsOwnStack(targetOptions);
@@ -234,10 +236,10 @@ async function storeReport(folder: string, run: Run, baseline: Run | null): Prom
   writeReport(folder, run, baseline);
 }
 
-function mayGoAhead(
+function confirmCost(
   plan: readonly PlannedSession[],
   target: Target,
-  isAgreed: boolean,
+  isConfirmed: boolean,
   say: (line: string) => void,
 ): boolean {
   const cost = estimateCost(
@@ -247,8 +249,8 @@ function mayGoAhead(
   say(
     `This run sends at most about ${count(cost.requests)} requests to ${target.name}. They cause at most about ${count(cost.storeCommands)} store commands, which are billed: at most about $${cost.usd.toFixed(2)}.`,
   );
-  if (!isAgreed) say("Nothing was sent. Add --yes to start the run.");
-  return isAgreed;
+  if (!isConfirmed) say("Nothing was sent. Add --yes to start the run.");
+  return isConfirmed;
 }
 
 /** `name` is a run.json, its folder, or the name of a folder in `out`. */

@@ -39,7 +39,7 @@ const TORTURE_DIR = join(DATA_DIR, "torture");
  */
 const DATA_PARTS = ["redis", "worker"];
 const PAGES_DIR = `${TORTURE_DIR}-violations`;
-const SAID_EVERY_MS = 10_000;
+const PROGRESS_INTERVAL_MS = 10_000;
 
 const say = (line: string) => process.stdout.write(`${line}\n`);
 
@@ -91,11 +91,11 @@ function runningStack(data: string): OwnStack {
 
 /** Overwrites one line on a terminal; otherwise prints a line every ten seconds. */
 function progress(): (run: TortureRun) => void {
-  let saidMs = 0;
+  let printedAtMs = 0;
   return (run) => {
     if (process.stdout.isTTY) process.stdout.write(`\r\u001b[K${progressText(run)}`);
-    else if (run.durationMs - saidMs >= SAID_EVERY_MS) {
-      saidMs = run.durationMs;
+    else if (run.durationMs - printedAtMs >= PROGRESS_INTERVAL_MS) {
+      printedAtMs = run.durationMs;
       say(progressText(run));
     }
   };

@@ -17,12 +17,12 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
 import { percent, whole } from "../statistics/format.ts";
-import { type Span, singleLoad, spanOf, sumOf } from "../statistics/load-numbers.ts";
+import { loadSpan, type Span, singleLoad, sumOf } from "../statistics/load-numbers.ts";
 import {
   CALLERS_IDLE_MAX,
-  cpusOf,
+  cpusUsedBy,
   GENERATOR_BUSY_MAX,
-  OTHERS_MAX,
+  OTHER_PROGRAMS_CPU_MAX,
   othersPart,
 } from "../statistics/resources.ts";
 
@@ -156,7 +156,7 @@ export function findDoubts({
  * measured again automatically.
  */
 export function otherProgramsCpuShare({ loads, resources }: SampledLoads): number {
-  return resources === null ? 0 : (othersPart(resources, loads.map(spanOf)) ?? 0);
+  return resources === null ? 0 : (othersPart(resources, loads.map(loadSpan)) ?? 0);
 }
 
 function loadDoubt(load: Load): string | false {
@@ -178,10 +178,10 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
   const { limits, stoppedSamples, throttledMs, allowedCpusBusy } = generator;
   const { allowedCpus, machineCpus, limitedBy } = limits;
   const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
-  const spans = loads.map(spanOf);
+  const spans = loads.map(loadSpan);
   const others = otherProgramsCpuShare({ loads, resources });
-  const singleCaller = loads.filter(({ kind }) => kind === "response").map(spanOf);
-  const share = (cpusOf(resources, "generator", singleCaller) ?? 0) / allowedCpus;
+  const singleCaller = loads.filter(({ kind }) => kind === "response").map(loadSpan);
+  const share = (cpusUsedBy(resources, "generator", singleCaller) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;
   const endMs = Math.max(0, ...spans.map(({ toMs }) => toMs));
   // Ignore gaps between loads, when the lab itself is busy processing the responses.
@@ -194,8 +194,8 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
     );
   }, 0);
   return [
-    others > OTHERS_MAX &&
-      `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHERS_MAX)})`,
+    others > OTHER_PROGRAMS_CPU_MAX &&
+      `other programs or virtual machines used ${percent(others)} of the CPU (allowed: ${percent(OTHER_PROGRAMS_CPU_MAX)})`,
     !processes.some(({ role }) => role === "generator") && "CPU and memory of k6 were not sampled",
     share >= GENERATOR_BUSY_MAX &&
       `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${allowedCpus} CPUs that it may use${limit}`,

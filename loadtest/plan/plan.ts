@@ -6,9 +6,9 @@
  */
 
 import type { Schedule } from "../protocol/tasks.ts";
-import { STEADY_PARTS, TIERS, type TierId, WORKING_PART } from "../protocol/tiers.ts";
+import { STEADY_FRACTIONS, TARGET_UTILIZATION, TIERS, type TierId } from "../protocol/tiers.ts";
 import type { Load, Run } from "../run-file/schema.ts";
-import { highest, holdsLimit } from "../statistics/capacity.ts";
+import { highest, meetsLimit } from "../statistics/capacity.ts";
 import { singleLoad, sumOf } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import type { DiscoveredJourney } from "./discover.ts";
@@ -125,13 +125,14 @@ export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<v
     const level = await send({ kind: "capacity", callers, ...bounds });
     levels.push(level);
     const isOverloaded = level.requests.durationUs.some((us) => us > OVERLOADED_MS * 1_000);
-    if (isOverloaded && !holdsLimit([singleLoad(level)], limit)) break;
+    if (isOverloaded && !meetsLimit([singleLoad(level)], limit)) break;
   }
   const capacity = estimateCapacity(levels, limit);
-  for (const part of STEADY_PARTS) {
+  for (const part of STEADY_FRACTIONS) {
     const perSecond = Math.min(capacity * part, (LEVEL_REQUESTS_MAX * 1_000) / STEADY_MS_MIN);
     if (perSecond < 1) return;
-    const neededMs = part === WORKING_PART ? Math.ceil((TAIL_REQUESTS / perSecond) * 1_000) : 0;
+    const neededMs =
+      part === TARGET_UTILIZATION ? Math.ceil((TAIL_REQUESTS / perSecond) * 1_000) : 0;
     const forMs = Math.min(STEADY_MS_MAX, Math.max(STEADY_MS_MIN, neededMs));
     const requests = Math.floor((perSecond * forMs) / 1_000);
     await send({ kind: "steady", callers: vus, part, perSecond, forMs, requests });
@@ -140,7 +141,7 @@ export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<v
 
 /** Upper bound on the requests that a session sends, including one per caller to open its connection. */
 export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
-  const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_PARTS.map(() => vus)];
+  const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_FRACTIONS.map(() => vus)];
   const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
   return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestCount(tiers) + timed;
 }
@@ -188,7 +189,7 @@ function levelsUpTo(callersMax: number): number[] {
  */
 function estimateCapacity(loads: readonly Load[], limit: Run["limit"]): number {
   const levels = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
-  const broken = levels.findIndex((level) => !holdsLimit([level], limit));
+  const broken = levels.findIndex((level) => !meetsLimit([level], limit));
   const holding = broken === -1 ? levels : levels.slice(0, Math.max(1, broken));
   return highest(holding, ({ perSecond }) => perSecond)?.perSecond ?? 0;
 }

@@ -13,9 +13,9 @@ export type TierId = (typeof TIERS)[number]["id"];
 export const TIER_IDS = TIERS.map((tier) => tier.id);
 
 /** The rates of the constant-rate loads, as fractions of the capacity. */
-export const STEADY_PARTS = [0.5, 0.7, 0.9] as const;
+export const STEADY_FRACTIONS = [0.5, 0.7, 0.9] as const;
 /** The fraction of its capacity at which a service should run. The P99 is reported and compared at this rate. */
-export const WORKING_PART = 0.7;
+export const TARGET_UTILIZATION = 0.7;
 
 /** Default number of concurrent callers in the bench. */
 export const VUS_DEFAULT = 16;

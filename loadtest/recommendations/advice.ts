@@ -7,8 +7,8 @@ import { costRange } from "../../local/costs/docs-table.ts";
 import { readRecordedCounts } from "../../local/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import { callersText, rateText, timeText } from "../statistics/format.ts";
-import { type Estimate, isCertainlyBetter } from "../statistics/interval.ts";
-import { callersOf, type PatternResult } from "../statistics/results.ts";
+import { type Estimate, isSignificantlyBetter } from "../statistics/interval.ts";
+import { callerCount, type PatternResult } from "../statistics/results.ts";
 import { JOBS, type Job } from "./use-cases.ts";
 
 export interface Advice extends Omit<Job, "patterns"> {
@@ -22,14 +22,14 @@ export interface Advice extends Omit<Job, "patterns"> {
 }
 
 /** Returns the advice for each job, skipping jobs whose patterns were not measured. */
-export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
+export const buildAdvice = (results: readonly PatternResult[]): Advice[] =>
   JOBS.flatMap(({ patterns, ...job }): Advice[] => {
     const measured = patterns.flatMap(([id, reason]) =>
       results.filter(({ pattern }) => pattern.id === id).map((one) => ({ ...one, id, reason })),
     );
     if (measured.length === 0) return [];
-    const sound = measured.filter(({ failures }) => failures.length === 0);
-    const [take, ...others] = sound.toSorted((a, b) => differences(a, b)[0]?.sign ?? 0);
+    const passed = measured.filter(({ failures }) => failures.length === 0);
+    const [take, ...others] = passed.toSorted((a, b) => differences(a, b)[0]?.sign ?? 0);
     if (take === undefined) {
       const reason = `${measured.map(({ id }) => id).join(" and ")} failed in this run.`;
       return [{ ...job, take: null, reason, figures: ["–", "–", "–"], instead: [] }];
@@ -43,7 +43,7 @@ export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
       );
       return { pattern: other.id, difference };
     });
-    return [{ ...job, take: take.id, reason: take.reason, figures: figuresOf(take), instead }];
+    return [{ ...job, take: take.id, reason: take.reason, figures: formatFigures(take), instead }];
   });
 
 /**
@@ -51,9 +51,13 @@ export const adviceOf = (results: readonly PatternResult[]): Advice[] =>
  * measured only once, with random faults.
  */
 const CRITERIA: readonly [string, string, (result: PatternResult) => Estimate | undefined][] = [
-  ["shorter outages", "longer outages", ({ outage }) => within(outageMs(outage), 2)],
+  ["shorter outages", "longer outages", ({ outage }) => withTolerance(outageMs(outage), 2)],
   ["faster", "slower", ({ response }) => response[0]?.meanMs],
-  ["cheaper", "more expensive", ({ usdPerMillion }) => within(usdPerMillion ?? undefined, 1.1)],
+  [
+    "cheaper",
+    "more expensive",
+    ({ usdPerMillion }) => withTolerance(usdPerMillion ?? undefined, 1.1),
+  ],
 ];
 
 /**
@@ -66,25 +70,29 @@ const outageMs = (outage: PatternResult["outage"]): number | undefined =>
 
 /** Lists the criteria on which `a` is significantly better (-1) or worse (1) than `b`. */
 const differences = (a: PatternResult, b: PatternResult) =>
-  CRITERIA.flatMap(([better, worse, estimateOf]) => {
-    const [ofA, ofB] = [estimateOf(a), estimateOf(b)];
+  CRITERIA.flatMap(([better, worse, getEstimate]) => {
+    const [ofA, ofB] = [getEstimate(a), getEstimate(b)];
     if (ofA === undefined || ofB === undefined) return [];
-    if (isCertainlyBetter(ofA, ofB, "lower")) return [{ sign: -1, word: better }];
-    return isCertainlyBetter(ofB, ofA, "lower") ? [{ sign: 1, word: worse }] : [];
+    if (isSignificantlyBetter(ofA, ofB, "lower")) return [{ sign: -1, word: better }];
+    return isSignificantlyBetter(ofB, ofA, "lower") ? [{ sign: 1, word: worse }] : [];
   });
 
 /** Gives a value an interval, such that two intervals overlap unless their values differ by more than `factor`. */
-const within = (value: number | undefined, factor: number): Estimate | undefined =>
+const withTolerance = (value: number | undefined, factor: number): Estimate | undefined =>
   value === undefined ? undefined : { value, low: value, high: value * factor };
 
 export const figureNames = (patterns: readonly PatternResult[]): string[] => [
-  callersText(callersOf(patterns)),
+  callersText(callerCount(patterns)),
   "Capacity",
   "Price per million",
 ];
 
 /** Mean response time, capacity, and the range of prices in `docs/costs.md`. */
-export const figuresOf = ({ pattern, response: [light], capacity }: PatternResult): string[] => [
+export const formatFigures = ({
+  pattern,
+  response: [light],
+  capacity,
+}: PatternResult): string[] => [
   light === undefined ? "–" : timeText(light.meanMs.value),
   capacity?.perSecond ? rateText(capacity.perSecond.value) : "–",
   costRange(readRecordedCounts()[pattern.id] ?? {}),

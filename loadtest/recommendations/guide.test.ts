@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
 import { PATTERNS, type PatternId } from "../../shared/patterns.ts";
 import type { Run } from "../run-file/schema.ts";
-import { type Results, resultsOf } from "../statistics/results.ts";
+import { computeResults, type Results } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { type Guide, guideOf, guideOfRun } from "./guide.ts";
+import { buildGuide, buildGuideForRun, type Guide } from "./guide.ts";
 
-const whole = resultsOf(syntheticRun());
+const whole = computeResults(syntheticRun());
 
 const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);
 
@@ -33,7 +33,7 @@ function survivorsOf(slow: PatternId, outages: Readonly<Partial<Record<PatternId
 
 describe("the advice for a job", () => {
   it("exists for every job, and names a pattern that was made for it", ({ expect }) => {
-    const { jobs } = guideOf(whole);
+    const { jobs } = buildGuide(whole);
     expect(jobs.map(({ need, take }) => [need, take])).toEqual([
       ["rankings", "leaderboard"],
       ["API limits", "rate-limiting"],
@@ -52,7 +52,7 @@ describe("the advice for a job", () => {
   }) => {
     for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
       if (slow === undefined) continue;
-      const advice = job(guideOfRun(survivorsOf(slow, {})), "survival");
+      const advice = job(buildGuideForRun(survivorsOf(slow, {})), "survival");
       expect(advice?.take).toBe(fast);
       expect(advice?.reason).toContain("three independent databases in REDIS_NODES");
       expect(advice?.reason.includes("wait a few seconds")).toBe(fast === "coordinator-ring");
@@ -61,7 +61,7 @@ describe("the advice for a job", () => {
 
   it("changes with the outages if these differ, however fast the patterns are", ({ expect }) => {
     const take = (outages: Readonly<Partial<Record<PatternId, number>>>) =>
-      job(guideOfRun(survivorsOf("quorum-consistency", outages)), "survival");
+      job(buildGuideForRun(survivorsOf("quorum-consistency", outages)), "survival");
     const short = take({ "quorum-consistency": 300, "coordinator-ring": 4_200 });
     expect(short?.take).toBe("quorum-consistency");
     expect(short?.instead[0]?.difference).toMatch(
@@ -79,7 +79,7 @@ describe("the advice for a job", () => {
     for (const outages of [alike, short, {}, { "quorum-consistency": 300 }]) {
       for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
         if (slow === undefined) continue;
-        const advice = job(guideOfRun(survivorsOf(slow, outages)), "survival");
+        const advice = job(buildGuideForRun(survivorsOf(slow, outages)), "survival");
         expect(advice?.take).toBe(fast);
       }
     }
@@ -90,14 +90,14 @@ describe("the advice for a job", () => {
   }) => {
     const run = syntheticRun({ patterns: ["line-streams", "leaderboard"] });
     const sessions = run.sessions.filter(({ pattern }) => pattern === "line-streams");
-    const { jobs, reliability } = guideOfRun({ ...run, sessions });
+    const { jobs, reliability } = buildGuideForRun({ ...run, sessions });
     expect(jobs.map(({ id }) => id)).toEqual(["messages"]);
     expect(reliability.map(({ pattern }) => pattern)).toEqual(["line-streams"]);
   });
 });
 
 describe("a pattern that failed", () => {
-  const guide = guideOfRun(syntheticRun({ failing: "quorum-consistency" }));
+  const guide = buildGuideForRun(syntheticRun({ failing: "quorum-consistency" }));
 
   it("heads the patterns to avoid, and the other nine are ranked", ({ expect }) => {
     expect(guide.avoid[0]).toEqual({
@@ -128,7 +128,7 @@ describe("a pattern that failed", () => {
       failures: ["4 wrong", "3 wrong"],
       errors: [{ load: "", operation: "", code: "deadline", status: 503, count: 4 }],
     }));
-    expect(guideOf({ ...results, patterns: failed }).avoid).toMatchObject([
+    expect(buildGuide({ ...results, patterns: failed }).avoid).toMatchObject([
       { when: "with 16 or more callers", reason: "0.4 % of the requests failed (deadline)" },
     ]);
   });
@@ -138,14 +138,14 @@ describe("a pattern that failed", () => {
   });
 
   it("leaves its job without a recommendation if it is the only one", ({ expect }) => {
-    const alone = guideOfRun(syntheticRun({ failing: "leaderboard" }));
+    const alone = buildGuideForRun(syntheticRun({ failing: "leaderboard" }));
     expect(job(alone, "rankings")).toMatchObject({ take: null, instead: [] });
   });
 });
 
 /** The results of a run of one pattern, with another capacity. */
 function withCapacity(change: Partial<NonNullable<Results["patterns"][0]["capacity"]>>): Results {
-  const results = resultsOf(syntheticRun({ patterns: ["leaderboard"] }));
+  const results = computeResults(syntheticRun({ patterns: ["leaderboard"] }));
   return {
     ...results,
     patterns: results.patterns.map((one) => ({
@@ -157,7 +157,7 @@ function withCapacity(change: Partial<NonNullable<Results["patterns"][0]["capaci
 
 describe("the patterns to avoid at a load", () => {
   it("are none if no pattern broke down", ({ expect }) => {
-    expect(guideOf(whole).avoid).toEqual([]);
+    expect(buildGuide(whole).avoid).toEqual([]);
   });
 
   it("are those that lose a fifth of their rate, or answer with errors, beyond their capacity", ({
@@ -166,7 +166,7 @@ describe("the patterns to avoid at a load", () => {
     const perSecond = { value: 640, low: 620, high: 660 };
     const level = { callers: 64, perSecond, limitMs: 2_100, errorRate: 0, holds: false };
     const avoid = (errorRate: number, keptBeyond: number) =>
-      guideOf(withCapacity({ perSecond, keptBeyond, levels: [{ ...level, errorRate }] })).avoid;
+      buildGuide(withCapacity({ perSecond, keptBeyond, levels: [{ ...level, errorRate }] })).avoid;
     expect(avoid(0, 0.8)).toEqual([]);
     expect(avoid(0, 0.5)).toMatchObject([
       {
@@ -180,13 +180,13 @@ describe("the patterns to avoid at a load", () => {
   });
 
   it("are those that break the limit with one caller", ({ expect }) => {
-    const [one] = guideOf(withCapacity({ perSecond: null, callers: null })).avoid;
+    const [one] = buildGuide(withCapacity({ perSecond: null, callers: null })).avoid;
     expect(one?.when).toBe("if you need P99 under 50 ms");
   });
 });
 
 describe("the ranking by need", () => {
-  const { needs, reliability } = guideOf(whole);
+  const { needs, reliability } = buildGuide(whole);
 
   it("is there point by point", ({ expect }) => {
     expect(needs.map(({ title }) => title)).toEqual([
@@ -210,27 +210,27 @@ describe("the ranking by need", () => {
     const response = whole.patterns[0]?.response ?? [];
     const patterns = whole.patterns.map((one) => ({ ...one, response }));
     expect(needs[2]?.best).toHaveLength(3);
-    expect(guideOf({ ...whole, patterns }).needs[2]?.best).toEqual([]);
+    expect(buildGuide({ ...whole, patterns }).needs[2]?.best).toEqual([]);
   });
 });
 
 describe("what to watch in production", () => {
   it("has alarm values of the run only if a deployment was measured", ({ expect }) => {
-    const results = resultsOf(syntheticRun({ isRemote: true }));
+    const results = computeResults(syntheticRun({ isRemote: true }));
     const steady = results.patterns
       .find(({ pattern }) => pattern.id === "leaderboard")
       ?.steady.find(({ part }) => part === 0.7);
     const ofBoard = ({ watch }: Guide) =>
       watch.filter(({ metric }) => metric.includes("leaderboard"));
-    expect(ofBoard(guideOf(results))[0]?.alarm).toBe(
+    expect(ofBoard(buildGuide(results))[0]?.alarm).toBe(
       `above ${Math.round(steady?.perSecond ?? 0)}/s for 5 minutes: 70 % of capacity`,
     );
-    expect(ofBoard(guideOf(whole))).toEqual([]);
+    expect(ofBoard(buildGuide(whole))).toEqual([]);
   });
 
   it("leaves out operations that wait for a message or a lock", ({ expect }) => {
     const patterns = ["line-streams", "distributed-lock"] as const;
-    const { watch } = guideOfRun(syntheticRun({ patterns, isRemote: true }));
+    const { watch } = buildGuideForRun(syntheticRun({ patterns, isRemote: true }));
     const times = watch.flatMap(({ metric }) => (metric.includes("_seconds") ? [metric] : []));
     expect(times).toContainEqual(
       expect.stringContaining('{pattern="line-streams",operation!~"poll|subscribe"}'),

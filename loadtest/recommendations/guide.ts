@@ -10,22 +10,22 @@
 
 import type { Run } from "../run-file/schema.ts";
 import { compareRuns } from "../statistics/compare.ts";
-import { type Results, resultsOf } from "../statistics/results.ts";
-import { adviceOf } from "./advice.ts";
-import { watchOf } from "./alert-thresholds.ts";
+import { computeResults, type Results } from "../statistics/results.ts";
+import { buildAdvice } from "./advice.ts";
+import { alertThresholds } from "./alert-thresholds.ts";
 import { patternsToAvoid } from "./patterns-to-avoid.ts";
 import { rankNeeds, rankReliability } from "./rank-by-need.ts";
 
-export type Guide = ReturnType<typeof guideOf>;
+export type Guide = ReturnType<typeof buildGuide>;
 
 /**
  * Builds everything that the terminal, the report and the summaries show. The same run and baseline always give the
  * same guide.
  */
-export const guideOfRun = (run: Run, baseline: Run | null = null): Guide =>
-  guideOf(resultsOf(run), baseline && resultsOf(baseline));
+export const buildGuideForRun = (run: Run, baseline: Run | null = null): Guide =>
+  buildGuide(computeResults(run), baseline && computeResults(baseline));
 
-export function guideOf(results: Results, baseline: Results | null = null) {
+export function buildGuide(results: Results, baseline: Results | null = null) {
   // A stopped run may contain patterns that were never measured.
   const patterns = results.patterns.filter(
     ({ answers, failures }) => answers > 0 || failures.length > 0,
@@ -33,11 +33,11 @@ export function guideOf(results: Results, baseline: Results | null = null) {
   return {
     results,
     comparison: baseline && compareRuns(results, baseline),
-    jobs: adviceOf(patterns),
+    jobs: buildAdvice(patterns),
     avoid: patternsToAvoid(results),
     needs: rankNeeds(patterns),
     reliability: rankReliability(patterns),
     // Times and rates measured on a local stack do not apply to production.
-    watch: results.isDeployment ? patterns.flatMap(watchOf) : [],
+    watch: results.isDeployment ? patterns.flatMap(alertThresholds) : [],
   };
 }

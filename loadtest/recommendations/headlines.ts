@@ -3,12 +3,12 @@
  * The one-line notes around the recommendations: whether to trust the run, what its numbers mean, and what changed.
  */
 import { commandText } from "../../local/command/install-location.ts";
-import type { Compared, ComparedMetric, Comparison } from "../statistics/compare.ts";
+import type { ComparedMetric, Comparison, MetricComparison } from "../statistics/compare.ts";
 import { limitText, percentText, rateText, timeText, whole } from "../statistics/format.ts";
 import type { Results } from "../statistics/results.ts";
 import type { Trust } from "../statistics/run-validity.ts";
 import { distanceNote } from "./distance.ts";
-import type { Avoid } from "./patterns-to-avoid.ts";
+import type { PatternToAvoid } from "./patterns-to-avoid.ts";
 
 /** `Trustworthy · 3 repeats · 3 % of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
 export function trustText(trust: Trust): string {
@@ -34,8 +34,8 @@ export function figuresNote(results: Results): string {
   const { limit, patterns, isDeployment } = results;
   const causes = patterns.flatMap(({ capacity }) => capacity?.bottleneck ?? []);
   const count = (cause: string) => causes.filter((one) => one === cause).length;
-  const [most] = causes.toSorted((a, b) => count(b) - count(a));
-  const cause = most === undefined ? "" : `; bottleneck: mostly ${most}`;
+  const [commonest] = causes.toSorted((a, b) => count(b) - count(a));
+  const cause = commonest === undefined ? "" : `; bottleneck: mostly ${commonest}`;
   return [
     `Times are means, ${isDeployment ? "including the network" : "measured on loopback"}.`,
     distanceNote(results),
@@ -46,7 +46,7 @@ export function figuresNote(results: Results): string {
 }
 
 /** `leaderboard above 640/s in this test: errors 40 %, P99 2.1 s` */
-export const avoidText = ({ pattern, when, reason }: Avoid): string =>
+export const avoidText = ({ pattern, when, reason }: PatternToAvoid): string =>
   `${pattern}${when === "" ? "" : ` ${when}`}: ${reason}`;
 
 /** `since 20261122-101500-1f2e: 1 worse, 2 better, 27 not distinguishable` */
@@ -60,7 +60,7 @@ export const METRICS: Readonly<Record<ComparedMetric, string>> = {
 };
 
 /** `leaderboard: response time 3.1 ms, was 2.6 ms (worse)` */
-export function changeText({ pattern, metric, now, before, difference }: Compared): string {
+export function changeText({ pattern, metric, now, before, difference }: MetricComparison): string {
   const text = metric === "capacity" ? rateText : timeText;
   return `${pattern}: ${METRICS[metric]} ${text(now)}, was ${text(before)} (${difference})`;
 }

@@ -4,7 +4,7 @@
  * end of each confidence interval, so that chance alone does not put a pattern on the list.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import { type CapacityResult, WRONG_MAX } from "../statistics/capacity.ts";
+import { type CapacityResult, ERROR_RATE_MAX } from "../statistics/capacity.ts";
 import {
   limitText,
   percentText,
@@ -13,20 +13,20 @@ import {
   timeText,
   whole,
 } from "../statistics/format.ts";
-import { isCertainlyBetter } from "../statistics/interval.ts";
+import { isSignificantlyBetter } from "../statistics/interval.ts";
 import type { PatternResult, Results } from "../statistics/results.ts";
 
 /** Fraction of its peak throughput that a pattern should retain at the highest number of callers. */
-const KEPT_MIN = 0.8;
+const RETAINED_THROUGHPUT_MIN = 0.8;
 /** Maximum slowdown factor from the lightest to the heaviest tier. */
-const SLOWER_MAX = 2;
+const SLOWDOWN_MAX = 2;
 /** Maximum growth of the Worker's memory from the lightest to the heaviest tier. An isolate has 128 MiB. */
 const GROWTH_MAX_MIB = 128;
 
 /** Number of error codes to list, most frequent first. */
 const CODES_MAX = 3;
 
-export interface Avoid {
+export interface PatternToAvoid {
   readonly pattern: PatternId;
   /**
    * A condition such as `above 1,200/s in this test` or `with 16 or more callers`. Empty if the problem occurs at any
@@ -40,12 +40,12 @@ export interface Avoid {
 }
 
 type Limit = Results["limit"];
-type Reason = Pick<Avoid, "when" | "reason">;
+type Reason = Pick<PatternToAvoid, "when" | "reason">;
 
 /** Returns the patterns to avoid, with failed patterns first. */
-export function patternsToAvoid({ patterns, limit }: Results): Avoid[] {
+export function patternsToAvoid({ patterns, limit }: Results): PatternToAvoid[] {
   const failed = patterns.filter(({ failures }) => failures.length > 0);
-  const sound = patterns.filter(({ failures }) => failures.length === 0);
+  const passed = patterns.filter(({ failures }) => failures.length === 0);
   return [
     ...failed.map((result) => ({
       pattern: result.pattern.id,
@@ -53,7 +53,7 @@ export function patternsToAvoid({ patterns, limit }: Results): Avoid[] {
       when: failsFrom(result),
       reason: failureText(result),
     })),
-    ...sound.flatMap((result) =>
+    ...passed.flatMap((result) =>
       [...beyondCapacity(result.capacity, limit), ...afterManyRequests(result)].map((reason) => ({
         pattern: result.pattern.id,
         isFailed: false,
@@ -101,13 +101,13 @@ function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[]
     ];
   }
   const when = `above ${rateText(perSecond.value)} in this test`;
-  const worst = levels.find(({ errorRate }) => errorRate > WRONG_MAX);
+  const worst = levels.find(({ errorRate }) => errorRate > ERROR_RATE_MAX);
   if (worst !== undefined) {
     const time = worst.limitMs === null ? "" : `, ${quantile} ${timeText(worst.limitMs)}`;
     return [{ when, reason: `errors ${percentText(worst.errorRate)}${time}` }];
   }
   const last = levels.at(-1);
-  if (last === undefined || keptBeyond >= KEPT_MIN) return [];
+  if (last === undefined || keptBeyond >= RETAINED_THROUGHPUT_MIN) return [];
   return [
     {
       when,
@@ -122,7 +122,7 @@ function afterManyRequests({ response }: PatternResult): Reason[] {
   const when = `for loads of ${whole(heavy.requests)} requests`;
   const reasons: Reason[] = [];
   const factor = heavy.meanMs.value / light.meanMs.value;
-  if (factor > SLOWER_MAX && isCertainlyBetter(light.meanMs, heavy.meanMs, "lower")) {
+  if (factor > SLOWDOWN_MAX && isSignificantlyBetter(light.meanMs, heavy.meanMs, "lower")) {
     reasons.push({
       when,
       reason: `a request takes ${factor.toFixed(1)} times as long as at first`,

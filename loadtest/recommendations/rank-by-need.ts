@@ -4,7 +4,7 @@
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";
-import { type Estimate, isCertainlyBetter, proportion } from "../statistics/interval.ts";
+import { type Estimate, isSignificantlyBetter, proportion } from "../statistics/interval.ts";
 import type { PatternResult } from "../statistics/results.ts";
 import { rank } from "./ranking.ts";
 
@@ -54,7 +54,7 @@ const NEEDS: readonly [title: string, advice: string, Measure, among?: readonly 
  * Maximum number of patterns listed for a need. If there are more candidates and the best is not significantly better
  * than any of them, none is listed.
  */
-const NAMED_MAX = 3;
+const LISTED_MAX = 3;
 
 export interface Need {
   readonly title: string;
@@ -76,13 +76,13 @@ export const rankNeeds = (results: readonly PatternResult[]): Need[] =>
     const sign = better === "higher" ? -1 : 1;
     const sorted = candidates.toSorted((a, b) => sign * (a.estimate.value - b.estimate.value));
     const isClear =
-      sorted.length <= NAMED_MAX ||
+      sorted.length <= LISTED_MAX ||
       sorted.some(({ estimate }) =>
-        isCertainlyBetter(sorted[0]?.estimate ?? estimate, estimate, better),
+        isSignificantlyBetter(sorted[0]?.estimate ?? estimate, estimate, better),
       );
     const text = better === "higher" ? rateText : timeText;
     const best = sorted
-      .slice(0, isClear ? NAMED_MAX : 0)
+      .slice(0, isClear ? LISTED_MAX : 0)
       .map(({ pattern, estimate }) => ({ pattern, number: text(estimate.value) }));
     return { title, advice, measure: name, best };
   });

@@ -6,7 +6,7 @@
  * are statistically indistinguishable therefore share a rank. The order of the input does not matter.
  */
 import type { PatternId } from "../../shared/patterns.ts";
-import { type Better, type Estimate, isCertainlyBetter } from "../statistics/interval.ts";
+import { type Better, type Estimate, isSignificantlyBetter } from "../statistics/interval.ts";
 
 export interface Candidate {
   readonly pattern: PatternId;
@@ -14,17 +14,18 @@ export interface Candidate {
 }
 
 /** Returns the candidates, best first. Candidates of equal rank are sorted by value, then by ID. */
-export function rank<One extends Candidate>(
-  candidates: readonly One[],
+export function rank<Item extends Candidate>(
+  candidates: readonly Item[],
   better: Better,
-): (One & { readonly rank: number })[] {
+): (Item & { readonly rank: number })[] {
   const sign = better === "higher" ? -1 : 1;
   const ranked = candidates.map((candidate) => ({
     ...candidate,
     rank:
       1 +
-      candidates.filter((other) => isCertainlyBetter(other.estimate, candidate.estimate, better))
-        .length,
+      candidates.filter((other) =>
+        isSignificantlyBetter(other.estimate, candidate.estimate, better),
+      ).length,
   }));
   return ranked.sort(
     (a, b) =>

@@ -1,14 +1,14 @@
 import { describe, it } from "vitest";
 import type { Run } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { guideOfRun } from "./guide.ts";
+import { buildGuideForRun } from "./guide.ts";
 import { csvCell, summaryFiles } from "./summary-files.ts";
 
 const PATTERNS = ["leaderboard", "cache-aside"] as const;
 const before = syntheticRun({ patterns: PATTERNS, seed: 2 });
 
 function filesOf(run: Run, baseline: Run | null = null) {
-  const files = summaryFiles(guideOfRun(run, baseline));
+  const files = summaryFiles(buildGuideForRun(run, baseline));
   return (name: string) => files.get(name) ?? "";
 }
 

@@ -5,11 +5,11 @@ import { type Advice, figureNames } from "./advice.ts";
 import { distanceFigures, distanceNames } from "./distance.ts";
 import type { Guide } from "./guide.ts";
 import { avoidText, changedText, changeText, figuresNote, trustText } from "./headlines.ts";
-import { type PatternSummary, type Summary, summaryOf } from "./summary-json.ts";
+import { buildSummary, type PatternSummary, type Summary } from "./summary-json.ts";
 
 /** Returns the content of each summary file, keyed by file name. */
 export function summaryFiles(guide: Guide): ReadonlyMap<string, string> {
-  const summary = summaryOf(guide);
+  const summary = buildSummary(guide);
   return new Map([
     ["summary.json", `${JSON.stringify(summary, null, 2)}\n`],
     ["summary.md", summaryMarkdown(guide)],
@@ -94,7 +94,7 @@ function summaryCsv(summary: Summary): string {
   const rows: Cell[][] = [
     Object.keys(COLUMNS),
     ...summary.patterns.map((pattern) =>
-      Object.values(COLUMNS).map((cellOf) => cellOf(pattern, summary)),
+      Object.values(COLUMNS).map((getCell) => getCell(pattern, summary)),
     ),
   ];
   return rows.map((row) => row.map(csvCell).join(",") + ROW_END).join("");

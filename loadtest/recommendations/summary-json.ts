@@ -5,9 +5,9 @@
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Run } from "../run-file/schema.ts";
-import type { Compared, Comparison } from "../statistics/compare.ts";
+import type { Comparison, MetricComparison } from "../statistics/compare.ts";
 import type { Estimate } from "../statistics/interval.ts";
-import { atWork, type PatternResult } from "../statistics/results.ts";
+import { atTargetUtilization, type PatternResult } from "../statistics/results.ts";
 import type { Guide } from "./guide.ts";
 
 const FORMAT = "edge-kv-patterns/summary";
@@ -91,11 +91,11 @@ interface ChangeSummary {
   readonly better: number;
   readonly notDistinguishable: number;
   /** The metrics that got worse or better. `metric` is `response`, `capacity` or `tail`. */
-  readonly differences: readonly Compared[];
+  readonly differences: readonly MetricComparison[];
   readonly caveats: readonly string[];
 }
 
-export function summaryOf({ results, comparison, ...guide }: Guide): Summary {
+export function buildSummary({ results, comparison, ...guide }: Guide): Summary {
   const { run, patterns, limit, trust } = results;
   return {
     format: FORMAT,
@@ -134,7 +134,7 @@ function patternSummary(result: PatternResult): PatternSummary {
     p99Ms: orNull(response?.p99Ms?.value),
     roundTrips: result.roundTrips?.isLowerBound ? null : orNull(result.roundTrips?.mean),
     capacityPerSecond: interval(result.capacity?.perSecond),
-    p99AtWorkMs: orNull(atWork(result)?.p99Ms?.value),
+    p99AtWorkMs: orNull(atTargetUtilization(result)?.p99Ms?.value),
     answers: result.answers,
     wrongAnswers: result.wrongAnswers,
     usdPerMillion: orNull(result.usdPerMillion),

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
 import { type SyntheticPlan, syntheticRun } from "../test/synthetic-run.ts";
-import { guideOfRun } from "./guide.ts";
+import { buildGuideForRun } from "./guide.ts";
 import { COLUMNS_MAX, guideText } from "./terminal-summary.ts";
 
 function textOf(plan: SyntheticPlan, before: SyntheticPlan | null = null): string {
-  return guideText(guideOfRun(syntheticRun(plan), before && syntheticRun(before)));
+  return guideText(buildGuideForRun(syntheticRun(plan), before && syntheticRun(before)));
 }
 
 describe("the first screen on a terminal", () => {

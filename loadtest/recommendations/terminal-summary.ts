@@ -18,13 +18,13 @@ export function guideText(guide: Guide): string {
       : guide.avoid.map(avoidText);
   return [
     "KEY-VALUE PATTERNS: WHICH ONE, AND WHAT IT COSTS",
-    ...wrapped(trustText(results.trust), ""),
-    ...results.trust.doubts.flatMap((doubt) => wrapped(doubt, "  ")),
+    ...wrap(trustText(results.trust), ""),
+    ...results.trust.doubts.flatMap((doubt) => wrap(doubt, "  ")),
     "",
     row("I need …", "Use", figureNames(results.patterns)),
     ...guide.jobs.flatMap((job) => jobLines(job, results)),
     "",
-    ...wrapped(figuresNote(results), ""),
+    ...wrap(figuresNote(results), ""),
     "",
     ...labelled(
       "LIMITERS",
@@ -47,7 +47,7 @@ const jobLines = (
       ({ pattern, difference }) => `Or ${pattern}: ${difference} ${distanceText(results, pattern)}`,
     ),
     `Alternative: ${otherwise}`,
-  ].flatMap((text) => wrapped(text, "  ")),
+  ].flatMap((text) => wrap(text, "  ")),
 ];
 
 const row = (need: string, take: string, [time = "", rate = "", price = ""]: readonly string[]) =>
@@ -61,12 +61,12 @@ const changeLines = (comparison: Comparison): string[] => [
 
 /** Wraps the texts with a hanging indent, and puts the label in front of the first line. */
 function labelled(label: string, texts: readonly string[]): string[] {
-  const lines = texts.flatMap((text) => wrapped(text, " ".repeat(INDENT)));
-  return lines.map((line, place) => (place === 0 ? label.padEnd(INDENT) + line.trimStart() : line));
+  const lines = texts.flatMap((text) => wrap(text, " ".repeat(INDENT)));
+  return lines.map((line, index) => (index === 0 ? label.padEnd(INDENT) + line.trimStart() : line));
 }
 
 /** Word-wraps a text, and starts every line with `indent`. */
-function wrapped(text: string, indent: string): string[] {
+function wrap(text: string, indent: string): string[] {
   const lines: string[] = [];
   let line = "";
   for (const word of text.split(" ")) {

@@ -12,7 +12,7 @@ export function figure(chart: Chart): Markup {
   const { title, note, wide, narrow, alternative } = chart;
   return element(
     "figure",
-    { class: wide.width > WHOLE_FROM ? "whole" : undefined },
+    { class: wide.width > COLUMN_WIDTH_MAX ? "whole" : undefined },
     element("figcaption", {}, element("h3", {}, title), element("p", {}, note)),
     chartSvg(wide, alternative, "wide"),
     chartSvg(narrow, alternative, "narrow"),
@@ -20,7 +20,7 @@ export function figure(chart: Chart): Markup {
 }
 
 /** Wider drawings take both columns of the page. */
-const WHOLE_FROM = 500;
+const COLUMN_WIDTH_MAX = 500;
 const TITLE_PX = 28;
 const LEGEND_PX = 22;
 const PADDING_PX = 12;

@@ -2,10 +2,10 @@
  * @module
  * The report as one HTML page. It contains no script and loads nothing from elsewhere.
  */
-import { type Guide, guideOfRun } from "../recommendations/guide.ts";
+import { buildGuideForRun, type Guide } from "../recommendations/guide.ts";
 import { summaryFiles } from "../recommendations/summary-files.ts";
 import type { Run } from "../run-file/schema.ts";
-import { chartsOf } from "./charts/charts.ts";
+import { buildCharts } from "./charts/charts.ts";
 import type { Chart } from "./charts/draw.ts";
 import { chartFile, figure } from "./figures.ts";
 import { element, type Markup, trusted } from "./markup.ts";
@@ -37,8 +37,8 @@ export interface Report {
 
 /** The same run and baseline always give the same bytes. */
 export function report(run: Run, baseline: Run | null): Report {
-  const guide = guideOfRun(run, baseline);
-  const charts = chartsOf(guide.results);
+  const guide = buildGuideForRun(run, baseline);
+  const charts = buildCharts(guide.results);
   const page = element(
     "html",
     { lang: "en" },

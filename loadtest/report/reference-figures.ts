@@ -27,7 +27,7 @@ export const REFERENCE_ERRORS = { pattern: "bloom-sstable", tier: "heavy", rate:
  * Returns an empty array if the reference does not cover the pattern, or if there was more than one caller, as in
  * version 1 runs.
  */
-export const referenceOf = (id: PatternId, tier: TierId, callers = 1): ReferenceFigures[] =>
+export const findReference = (id: PatternId, tier: TierId, callers = 1): ReferenceFigures[] =>
   callers === 1 && REFERENCE[id] ? [REFERENCE[id][tier]] : [];
 
 const REFERENCE: Partial<Record<PatternId, Record<TierId, ReferenceFigures>>> = {

@@ -4,11 +4,11 @@ import { describe, it } from "vitest";
 import { ROOT } from "../../local/command/install-location.ts";
 import { replaceBlocks } from "../../shared/testing/program-edits.ts";
 import { readRun } from "../run-file/store.ts";
-import { resultsOf } from "../statistics/results.ts";
+import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { readmeBlocks, resultsPageBlocks } from "./results-page.ts";
 
-const example = resultsOf(readRun(join(ROOT, "loadtest/results/example/run.json")));
+const example = computeResults(readRun(join(ROOT, "loadtest/results/example/run.json")));
 
 describe("the example run", () => {
   it.for([
@@ -16,7 +16,9 @@ describe("the example run", () => {
     ["README.md", readmeBlocks],
   ] as const)("provides the figures of %s", async ([page, blocks], { expect }) => {
     const path = join(ROOT, page);
-    await expect(replaceBlocks(readFileSync(path, "utf8"), blocks(example))).toMatchFileSnapshot(path);
+    await expect(replaceBlocks(readFileSync(path, "utf8"), blocks(example))).toMatchFileSnapshot(
+      path,
+    );
   });
 
   it("is valid, and has evidence for every pattern", ({ expect }) => {
@@ -25,7 +27,7 @@ describe("the example run", () => {
   });
 
   it("cannot be replaced by a run without the heavy tier", ({ expect }) => {
-    const light = resultsOf(syntheticRun({ patterns: ["leaderboard"] }));
+    const light = computeResults(syntheticRun({ patterns: ["leaderboard"] }));
     expect(() => readmeBlocks(light)).toThrow("no heavy tier");
   });
 });

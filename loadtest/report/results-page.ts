@@ -15,8 +15,8 @@ import {
   type ResponseResult,
   type Results,
 } from "../statistics/results.ts";
-import { chartsOf } from "./charts/charts.ts";
-import { REFERENCE_ERRORS, referenceOf } from "./reference-figures.ts";
+import { buildCharts } from "./charts/charts.ts";
+import { findReference, REFERENCE_ERRORS } from "./reference-figures.ts";
 
 const CHARTS_PATH = "results/example/charts";
 
@@ -167,7 +167,7 @@ function charts(all: readonly Measured[], results: Results): string {
     [least(all, figure), most(all, figure)]
       .map((one) => `${text(figure(one))} (${one.id})`)
       .join(" to ");
-  const drawn = chartsOf(results);
+  const drawn = buildCharts(results);
   const chart = (id: string) =>
     required(
       drawn.find((one) => one.id === id),
@@ -195,7 +195,7 @@ function articleComparison(all: readonly Measured[]): string {
     values.map(text).join(" → ");
   const rows = (["bloom-sstable", "distributed-lock"] as const).flatMap((id) => {
     const { tiers, heavy } = find(all, id);
-    const reference = tiers.flatMap(({ tier }) => referenceOf(id, tier));
+    const reference = tiers.flatMap(({ tier }) => findReference(id, tier));
     const referenceErrors =
       id === REFERENCE_ERRORS.pattern ? percent(REFERENCE_ERRORS.rate, 1) : "–";
     return [

@@ -64,7 +64,8 @@ export class Journal {
     this.#part = { ...this.#part, measuring: { step, name } };
     this.#write("is unfinished");
     return (
-      this.#discarded.filter((one) => one.step === step).length + (this.#sessions.has(step) ? 1 : 0)
+      this.#discarded.filter((attempt) => attempt.step === step).length +
+      (this.#sessions.has(step) ? 1 : 0)
     );
   }
 
@@ -101,9 +102,9 @@ export class Journal {
 
   /** Saves the run. If sessions may be missing, `ending` completes the sentence "the run …". */
   #write(ending: string | null): Run {
-    const sessionsOf = (isSdk: boolean) =>
+    const listSessions = (isSdk: boolean) =>
       this.#plan.flatMap((step) => (step.isSdk === isSdk && this.sessionOf(step)) || []);
-    const [sessions, sdkSessions] = [sessionsOf(false), sessionsOf(true)];
+    const [sessions, sdkSessions] = [listSessions(false), listSessions(true)];
     const unfinished =
       ending && `the run ${ending} after ${this.#sessions.size} of ${this.#plan.length} sessions`;
     const run: Run = {

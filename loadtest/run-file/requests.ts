@@ -19,16 +19,16 @@ export interface MeasuredRequest {
 export function toColumns(requests: readonly MeasuredRequest[]): Requests {
   const ordered = requests.toSorted((a, b) => a.endMs - b.endMs);
   const outcomes: Requests["outcomes"] = [];
-  const places = new Map<string, number>();
+  const outcomeIndexes = new Map<string, number>();
   const columns: Requests = { endStepMs: [], durationUs: [], outcome: [], outcomes };
   let previousEndMs = 0;
   for (const { endMs, durationUs, operation, status, error } of ordered) {
     const kind = `${operation} ${status} ${error}`;
-    const place = places.get(kind) ?? outcomes.push({ operation, status, error }) - 1;
-    places.set(kind, place);
+    const index = outcomeIndexes.get(kind) ?? outcomes.push({ operation, status, error }) - 1;
+    outcomeIndexes.set(kind, index);
     columns.endStepMs.push(endMs - previousEndMs);
     columns.durationUs.push(durationUs);
-    columns.outcome.push(place);
+    columns.outcome.push(index);
     previousEndMs = endMs;
   }
   return columns;
@@ -36,13 +36,13 @@ export function toColumns(requests: readonly MeasuredRequest[]): Requests {
 
 export function fromColumns(columns: Requests): MeasuredRequest[] {
   let endMs = 0;
-  return columns.endStepMs.map((stepMs, place) => {
+  return columns.endStepMs.map((stepMs, index) => {
     endMs += stepMs;
-    const outcome = columns.outcomes[columns.outcome[place] ?? -1];
-    const durationUs = columns.durationUs[place];
+    const outcome = columns.outcomes[columns.outcome[index] ?? -1];
+    const durationUs = columns.durationUs[index];
     if (!outcome || durationUs === undefined) {
       throw new RangeError(
-        `The run file is damaged: its request columns differ in length at ${place}. Use an intact run.json, or run the lab again.`,
+        `The run file is damaged: its request columns differ in length at ${index}. Use an intact run.json, or run the lab again.`,
       );
     }
     return { endMs, durationUs, ...outcome };

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, it } from "vitest";
-import { resultsOf } from "../statistics/results.ts";
+import { computeResults } from "../statistics/results.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { fromColumns, type MeasuredRequest, toColumns } from "./requests.ts";
 import { parseRun, RunFileError, readRun, writeRun } from "./store.ts";
@@ -78,7 +78,7 @@ describe("the run file", () => {
     writeRun(join(folder, "converted.json"), read);
     expect(readRun(join(folder, "converted.json"))).toEqual(read);
 
-    const { patterns, trust } = resultsOf(read);
+    const { patterns, trust } = computeResults(read);
     expect(patterns[0]).toMatchObject({ response: [{ callers: 16 }], capacity: null, steady: [] });
     expect(trust).toMatchObject({
       isTrustworthy: false,

@@ -51,12 +51,12 @@ export const version1Schema = runSchema1.transform(
     ...same,
     version: 2,
     limit: LIMIT,
-    sessions: measurements.map(sessionOf),
+    sessions: measurements.map(toSession),
     outages: [],
   }),
 );
 
-function sessionOf(measured: z.infer<typeof measurement>): Session {
+function toSession(measured: z.infer<typeof measurement>): Session {
   const { tier, vus, requests, resources, verdict, cost, stores, findings } = measured;
   return {
     pattern: measured.pattern,

@@ -12,7 +12,7 @@ import { IS_PACKAGE, MODULES_DIR, ROOT } from "../../local/command/install-locat
 import { usedMiniflare } from "../../local/package/on-demand-dependencies.ts";
 import { hash32 } from "../protocol/random.ts";
 import type { Fingerprint } from "../run-file/schema.ts";
-import { busyPart, cpuTicks } from "./sampler/limits.ts";
+import { cpuTicks, cpuUtilization } from "./sampler/limits.ts";
 
 /** Packages whose versions affect the results. */
 const PACKAGES = [
@@ -76,7 +76,7 @@ function calibrate(): number {
 async function busyMachine(): Promise<number | null> {
   const before = cpuTicks(null);
   await new Promise((resolve) => setTimeout(resolve, BUSY_WINDOW_MS));
-  const busy = busyPart(before, cpuTicks(null));
+  const busy = cpuUtilization(before, cpuTicks(null));
   return busy === null ? null : Math.round(busy * 1_000) / 1_000;
 }
 

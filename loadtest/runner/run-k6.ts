@@ -28,7 +28,7 @@ export interface GeneratorOptions {
   readonly seed: number;
 }
 
-export interface Watching {
+export interface RunHooks {
   /** Aborting kills k6. */
   readonly signal?: AbortSignal | undefined;
   readonly onStart?: (pid: number) => void;
@@ -50,7 +50,7 @@ export class LoadFailedError extends Error {
 export async function runK6(
   options: GeneratorOptions,
   task: Task,
-  { signal, onStart, onLines }: Watching = {},
+  { signal, onStart, onLines }: RunHooks = {},
 ): Promise<Output> {
   const folder = mkdtempSync(join(tmpdir(), "kv-lab-"));
   const [taskPath, linesPath] = [join(folder, "task.json"), join(folder, "lines.txt")];
@@ -75,14 +75,14 @@ export async function runK6(
   };
   child.on("error", note).stderr.on("data", note);
   if (child.pid !== undefined) onStart?.(child.pid);
-  const progress = setInterval(() => onLines?.(linesIn(readFileSync(linesPath))), PROGRESS_MS);
+  const progress = setInterval(() => onLines?.(countLines(readFileSync(linesPath))), PROGRESS_MS);
   const code = await new Promise((resolve) => child.once("close", resolve));
   clearInterval(progress);
   const output = parseOutput(readFileSync(linesPath, "utf8"));
   rmSync(folder, { recursive: true, force: true });
   if (code === 0) return output;
-  const said = [...output.notes, errors.trim()].join("\n");
-  throw new LoadFailedError(`k6 exited before the load was complete. Its output:\n${said}`);
+  const k6Output = [...output.notes, errors.trim()].join("\n");
+  throw new LoadFailedError(`k6 exited before the load was complete. Its output:\n${k6Output}`);
 }
 
 function environment({ target, runId, seed }: GeneratorOptions, taskPath: string) {
@@ -101,7 +101,7 @@ function environment({ target, runId, seed }: GeneratorOptions, taskPath: string
   };
 }
 
-function linesIn(bytes: Buffer): number {
+function countLines(bytes: Buffer): number {
   let count = 0;
   for (let at = bytes.indexOf(10); at !== -1; at = bytes.indexOf(10, at + 1)) count += 1;
   return count;

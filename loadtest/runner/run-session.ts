@@ -20,7 +20,7 @@ import { startSampler } from "./sampler/sampler.ts";
 import { countedBetween, readStoreCounters } from "./stack/store-counters.ts";
 
 /** Wait after the last response, so that the store counters include the service's background work. */
-const REST_MS = 250;
+const SETTLE_MS = 250;
 /** Time allowed for deleting the data. A deployment may be far away. */
 const CLEAN_UP_MS = { local: 60_000, remote: 300_000 } as const;
 
@@ -32,7 +32,7 @@ export interface SessionOptions extends GeneratorOptions {
    */
   readonly drive: (send: SendLoad) => Promise<void>;
   /** Called with the number of responses received so far in the current load. */
-  readonly onProgress: (done: number, wanted: LoadSpec) => void;
+  readonly onProgress: (done: number, spec: LoadSpec) => void;
   /** Aborting stops the loads, deletes the data, and throws `RunStoppedError`. */
   readonly signal: AbortSignal;
 }
@@ -49,27 +49,28 @@ export async function runSession(options: SessionOptions): Promise<FinishedSessi
   const { signal, target } = options;
   throwIfStopped(signal);
   // The lab's own stack needs no clean-up, because it is emptied before each run.
-  let isLeft = target.restartWorker === null;
+  let needsCleanUp = target.restartWorker === null;
   let setUp: Output | null = null;
   const cleanUp = async () => {
-    if (!isLeft || setUp === null) return;
+    if (!needsCleanUp || setUp === null) return;
     const task = { kind: "clean-up", obtained: setUp.obtained } as const;
     const timeout = AbortSignal.timeout(CLEAN_UP_MS[target.kind]);
-    isLeft = (await runK6(options, task, { signal: timeout }).catch(failed)) === null;
+    needsCleanUp =
+      (await runK6(options, task, { signal: timeout }).catch(nullIfLoadFailed)) === null;
   };
   try {
     // Do not interrupt the setup if its data must be cleaned up, or it would leave untracked data behind.
-    setUp = await runK6(options, { kind: "setup", obtained: [] }, isLeft ? {} : { signal });
+    setUp = await runK6(options, { kind: "setup", obtained: [] }, needsCleanUp ? {} : { signal });
     return await measure(options, setUp).finally(cleanUp);
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw isLeft
+    throw needsCleanUp
       ? new RunStoppedError("The run was stopped. Some of its data could not be deleted.")
       : new RunStoppedError();
   }
 }
 
-function failed(error: unknown): null {
+function nullIfLoadFailed(error: unknown): null {
   if (error instanceof LoadFailedError) return null;
   throw error;
 }
@@ -80,7 +81,7 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
   const { loads, outputs, gaps, resources, stores } = await sendLoads(options, obtained);
   const records = outputs.flatMap((output) => output.records);
   const task = { kind: "verify", obtained, indexes: records.map(({ index }) => index) } as const;
-  const verified = await runK6(options, task, { signal }).catch(failed);
+  const verified = await runK6(options, task, { signal }).catch(nullIfLoadFailed);
   throwIfStopped(signal);
   const asides = [...setUp.asides, ...(verified?.asides ?? [])];
   const history = checkConsistency({ records, asides }, journey.meta, repeat);
@@ -128,17 +129,17 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   const onStart = (pid: number) => {
     generatorPid = pid;
   };
-  const send: SendLoad = async (wanted) => {
+  const send: SendLoad = async (spec) => {
     throwIfStopped(signal);
-    onProgress(0, wanted);
-    const task = { kind: "load", obtained, load: toSchedule(wanted, first, target.kind) } as const;
-    const onLines = (count: number) => onProgress(count, wanted);
+    onProgress(0, spec);
+    const task = { kind: "load", obtained, load: toSchedule(spec, first, target.kind) } as const;
+    const onLines = (count: number) => onProgress(count, spec);
     const output = await runK6(options, task, { signal, onStart, onLines });
-    first += wanted.requests;
+    first += spec.requests;
     outputs.push(output);
-    gaps.push(...gapsOf(wanted, output.records.length));
-    const load = loadOf(wanted, output.records);
-    if (wanted.kind !== "warm-up") loads.push(load);
+    gaps.push(...findGaps(spec, output.records.length));
+    const load = toLoad(spec, output.records);
+    if (spec.kind !== "warm-up") loads.push(load);
     return load;
   };
   const countStores = async () => stack && readStoreCounters(stack);
@@ -146,7 +147,7 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
   const known = { labPid: process.pid, stack: stack && knownStack(stack) };
   const sampler = await startSampler(() => ({ ...known, generatorPid }));
   await drive(send).finally(sampler.stop);
-  await sleep(REST_MS);
+  await sleep(SETTLE_MS);
   const zeroMs = loads[0]?.startMs ?? Date.now();
   const resources = sampler.resources(zeroMs);
   // The processes of an unknown local service cannot be distinguished from other programs.
@@ -164,17 +165,20 @@ async function sendLoads(options: SessionOptions, obtained: readonly string[]) {
  * Reports a `response` or `steady` load that did not send all its requests. Other loads are expected to end at their
  * time limit.
  */
-function gapsOf({ kind, callers, requests }: LoadSpec, sent: number): string[] {
+function findGaps({ kind, callers, requests }: LoadSpec, sent: number): string[] {
   if (sent >= requests || (kind !== "response" && kind !== "steady")) return [];
   const load = kind === "steady" ? "a constant rate" : callersText(callers);
   return [`only ${sent} of ${requests} requests were sent in time (${load})`];
 }
 
 /** Builds the stored form of a load. Its `startMs` is the Unix time at which its first request started. */
-function loadOf(wanted: LoadSpec, records: readonly RequestRecord[]): Load {
-  const { kind, callers, tiers = [], perSecond = null, part = null, forMs = null } = wanted;
-  const startMs = records.reduce((first, one) => Math.min(first, one.startMs), Date.now());
-  const ended = records.map((one) => ({ ...one, endMs: one.startMs + one.elapsedMs - startMs }));
+function toLoad(spec: LoadSpec, records: readonly RequestRecord[]): Load {
+  const { kind, callers, tiers = [], perSecond = null, part = null, forMs = null } = spec;
+  const startMs = records.reduce((first, record) => Math.min(first, record.startMs), Date.now());
+  const ended = records.map((record) => ({
+    ...record,
+    endMs: record.startMs + record.elapsedMs - startMs,
+  }));
   return {
     kind: kind === "warm-up" ? "capacity" : kind,
     tier: tiers.at(-1) ?? null,

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { Session } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { timesAgain, undisturbed } from "./sessions.ts";
+import { maxRetries, retryWhileDisturbed } from "./sessions.ts";
 
 const plan = { patterns: ["leaderboard"], disturbed: "leaderboard", repeats: 2 } as const;
 const [disturbed, quiet] = syntheticRun(plan).sessions;
@@ -12,7 +12,7 @@ const failed = { ...disturbed, failures: ["a write was lost"] };
 async function kept(timesMax: number, ...sessions: readonly Session[]) {
   let attempts = 0;
   const attempt = async () => sessions[attempts++] ?? quiet ?? failed;
-  const session = await undisturbed(attempt, timesMax, () => {});
+  const session = await retryWhileDisturbed(attempt, timesMax, () => {});
   return { attempts, ...session };
 }
 
@@ -30,10 +30,10 @@ describe("a session that other programs disturb", () => {
   it("is measured again as long as the run can still be trustworthy, but not on a deployment", ({
     expect,
   }) => {
-    expect(timesAgain({ isLong: false }, { kind: "local" }, [quiet, quiet])).toBe(6);
-    expect(timesAgain({ isLong: true }, { kind: "local" }, [])).toBe(2);
-    expect(timesAgain({ isLong: false }, { kind: "local" }, [quiet, disturbed])).toBe(0);
-    expect(timesAgain({ isLong: false }, { kind: "remote" }, [])).toBe(0);
+    expect(maxRetries({ isLong: false }, { kind: "local" }, [quiet, quiet])).toBe(6);
+    expect(maxRetries({ isLong: true }, { kind: "local" }, [])).toBe(2);
+    expect(maxRetries({ isLong: false }, { kind: "local" }, [quiet, disturbed])).toBe(0);
+    expect(maxRetries({ isLong: false }, { kind: "remote" }, [])).toBe(0);
   });
 
   it("is kept if the pattern failed in it, and so is a later one", async ({ expect }) => {

@@ -16,17 +16,17 @@ import type { Journal } from "../run-file/journal.ts";
 import type { Session } from "../run-file/schema.ts";
 import { whole } from "../statistics/format.ts";
 import { singleLoad } from "../statistics/load-numbers.ts";
-import { OTHERS_MAX } from "../statistics/resources.ts";
+import { OTHER_PROGRAMS_CPU_MAX } from "../statistics/resources.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import { LoadFailedError } from "./run-k6.ts";
 import { runSession } from "./run-session.ts";
-import { requireAnswer, type Target } from "./target.ts";
+import { requireReachable, type Target } from "./target.ts";
 
 /**
  * Maximum number of times that a session is measured again, to wait out a noisy neighbor. A short session takes 20 s,
  * and a long one takes minutes.
  */
-const AGAIN_MAX = { short: 6, long: 2 } as const;
+const RETRIES_MAX = { short: 6, long: 2 } as const;
 
 const K6_ENDED_EARLY = "k6 ended early, so no load has a result";
 
@@ -55,7 +55,7 @@ export async function measureSessions(
   const measured: Session[] = [];
   const isKept = (planned: PlannedSession) => !needsMeasuring(journal.sessionOf(planned));
   const isMissing = (planned: PlannedSession) => journal.sessionOf(planned) === undefined;
-  const endsJourney = (planned: PlannedSession) => isHopeless(journal.sessionOf(planned));
+  const endsJourney = (planned: PlannedSession) => shouldAbandon(journal.sessionOf(planned));
   const abandoned = new Set(
     plan
       .filter(isKept)
@@ -66,7 +66,7 @@ export async function measureSessions(
   for (const planned of [...plan.filter(isMissing), ...untrustworthy]) {
     if (abandoned.has(planned.journey)) continue;
     const attempt = () => attemptSession(planned, { ...context, steps: plan.length }, say, signal);
-    const session = await undisturbed(attempt, timesAgain(planned, target, measured), say);
+    const session = await retryWhileDisturbed(attempt, maxRetries(planned, target, measured), say);
     if (session !== null) measured.push(session);
     if (endsJourney(planned)) abandoned.add(planned.journey);
   }
@@ -106,7 +106,7 @@ async function attemptSession(
     );
     // Abort if the target is down, because every further session would fail too. The lab's own stack restarts
     // automatically.
-    if (target.restartWorker === null) await requireAnswer(target, { isAdmin: false });
+    if (target.restartWorker === null) await requireReachable(target, { isAdmin: false });
     return null;
   }
 }
@@ -115,34 +115,34 @@ async function attemptSession(
  * Returns how often a disturbed session may be measured again. This is 0 on a deployment, where it would cost more than
  * the user agreed to, and when the run is already untrustworthy.
  */
-export function timesAgain(
+export function maxRetries(
   { isLong }: Pick<PlannedSession, "isLong">,
   { kind }: Pick<Target, "kind">,
   before: readonly Session[],
 ): number {
   if (kind === "remote" || before.some(({ doubts }) => doubts.length > 0)) return 0;
-  return AGAIN_MAX[isLong ? "long" : "short"];
+  return RETRIES_MAX[isLong ? "long" : "short"];
 }
 
 /**
  * Repeats the attempt while other programs use too much CPU, and returns the last result. A session in which the
  * pattern failed is returned immediately, because a busy machine may expose a bug that a quiet one hides.
  */
-export async function undisturbed(
+export async function retryWhileDisturbed(
   attempt: () => Promise<Session | null>,
-  timesMax: number,
+  retriesMax: number,
   say: (line: string) => void,
 ): Promise<Session | null> {
-  for (let again = 0; ; again += 1) {
+  for (let retries = 0; ; retries += 1) {
     const session = await attempt();
-    if (session === null || session.failures.length > 0 || again >= timesMax) return session;
-    if (otherProgramsCpuShare(session) <= OTHERS_MAX) return session;
+    if (session === null || session.failures.length > 0 || retries >= retriesMax) return session;
+    if (otherProgramsCpuShare(session) <= OTHER_PROGRAMS_CPU_MAX) return session;
     say("    Measuring it again.");
   }
 }
 
 /** Whether further sessions of the same journey would only give the same result. */
-const isHopeless = (session: Session | undefined): boolean =>
+const shouldAbandon = (session: Session | undefined): boolean =>
   session !== undefined &&
   (isCutShort(session) || (session.loads.length === 0 && session.doubts.length === 0));
 
@@ -220,11 +220,11 @@ function describeSession(
 ): string {
   const { pattern, loads, failures, doubts } = session;
   const numbers = loads.filter(({ requests }) => requests.durationUs.length > 0).map(singleLoad);
-  const alone = numbers.find(({ load }) => load.kind === "response");
+  const singleCaller = numbers.find(({ load }) => load.kind === "response");
   const rates = numbers.flatMap((one) => (one.load.kind === "capacity" ? [one.perSecond] : []));
   const parts = [
     `  ${(isSdk ? SDK_NAME : pattern).padEnd(20)} ${isLong ? "heavier tiers" : `repeat ${repeat + 1} of ${repeats}`}`,
-    ...(alone === undefined ? [] : [`one caller ${alone.meanMs.toFixed(2)} ms`]),
+    ...(singleCaller === undefined ? [] : [`one caller ${singleCaller.meanMs.toFixed(2)} ms`]),
     ...(rates.length === 0 ? [] : [`at most ${whole(Math.max(...rates))}/s`]),
   ];
   return [parts.join("   "), ...failures, ...doubts].join("\n    ");

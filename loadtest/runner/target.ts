@@ -33,13 +33,13 @@ export class TargetError extends Error {
 const LOCAL_STACK = "local stack";
 
 /** Probe requests that each require a scope but change nothing. */
-const READING = { method: "GET", path: "/rate-limiting/policies", statuses: [200] };
-const ADMIN = {
+const READ_PROBE = { method: "GET", path: "/rate-limiting/policies", statuses: [200] };
+const ADMIN_PROBE = {
   method: "DELETE",
   path: "/leaderboard/boards/lab-key-check",
   statuses: [200, 204, 404],
 };
-const ANSWER_WITHIN_MS = 10_000;
+const PROBE_TIMEOUT_MS = 10_000;
 
 const LOOPBACK = new Set(["localhost", "127.0.0.1", "[::1]"]);
 
@@ -122,12 +122,12 @@ function named(url: string, options: TargetOptions): Target {
  * Throws `TargetError` unless the target responds and accepts the key. With `isAdmin`, the key must also have the
  * `admin` scope.
  */
-export async function requireAnswer(
+export async function requireReachable(
   target: Target,
   { isAdmin }: { readonly isAdmin: boolean },
 ): Promise<void> {
-  for (const call of isAdmin ? [READING, ADMIN] : [READING]) {
-    const status = await statusOf(target, call);
+  for (const call of isAdmin ? [READ_PROBE, ADMIN_PROBE] : [READ_PROBE]) {
+    const status = await probeStatus(target, call);
     if (typeof status === "string")
       throw new TargetError(
         `${target.url} does not respond: ${status}. Check the URL, and that the service is running.`,
@@ -145,19 +145,19 @@ export async function requireAnswer(
 }
 
 /** Returns the response status, or a description of why the request failed. */
-async function statusOf(
+async function probeStatus(
   { url, key }: Target,
-  { method, path }: typeof READING,
+  { method, path }: typeof READ_PROBE,
 ): Promise<number | string> {
   try {
-    const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
+    const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
     const headers = { authorization: `Bearer ${key}` };
     const response = await fetch(`${url}${path}`, { method, headers, signal });
     await response.body?.cancel();
     return response.status;
   } catch (error) {
     if (!(error instanceof Error)) return String(error);
-    if (error.name === "TimeoutError") return `no response within ${ANSWER_WITHIN_MS / 1_000} s`;
+    if (error.name === "TimeoutError") return `no response within ${PROBE_TIMEOUT_MS / 1_000} s`;
     const { cause } = error;
     return cause instanceof Error ? cause.message : error.message;
   }

@@ -4,12 +4,18 @@
  */
 import type { Run } from "../run-file/schema.ts";
 import { type Estimate, overRepeats } from "./interval.ts";
-import { mergedUs, quantileMs, type Repeated, type SingleLoad, wrongPart } from "./load-numbers.ts";
+import {
+  mergedUs,
+  overallErrorRate,
+  quantileMs,
+  type RepeatedLoad,
+  type SingleLoad,
+} from "./load-numbers.ts";
 import { isShowable } from "./quantile.ts";
-import { bottleneckOf } from "./resources.ts";
+import { findBottleneck } from "./resources.ts";
 
 /** Maximum error rate at which the limit still counts as met. */
-export const WRONG_MAX = 0.01;
+export const ERROR_RATE_MAX = 0.01;
 
 interface CapacityLevel {
   readonly callers: number;
@@ -42,8 +48,8 @@ export interface CapacityResult {
 /**
  * Computes the capacity from the loads of one pattern. The lightest response load serves as the level with one caller.
  */
-export function capacityOf(
-  groups: readonly Repeated[],
+export function computeCapacity(
+  groups: readonly RepeatedLoad[],
   limit: Run["limit"],
 ): CapacityResult | null {
   const single = groups.filter(({ load }) => load.kind === "response" && load.callers === 1);
@@ -57,8 +63,8 @@ export function capacityOf(
       callers: load.callers,
       perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
       limitMs: isShowable(all.length, limit.quantile) ? quantileMs(all, limit.quantile) : null,
-      errorRate: wrongPart(repeats),
-      holds: holdsLimit(repeats, limit),
+      errorRate: overallErrorRate(repeats),
+      holds: meetsLimit(repeats, limit),
     };
   });
   const broken = levels.findIndex(({ holds }) => !holds);
@@ -74,13 +80,14 @@ export function capacityOf(
     callers: knee?.callers ?? null,
     levels,
     keptBeyond: best === 0 ? 0 : (levels.at(-1)?.perSecond.value ?? 0) / best,
-    bottleneck: bottleneckOf(breaking.repeats),
+    bottleneck: findBottleneck(breaking.repeats),
   };
 }
 
 /** If there are too few requests for a reliable quantile, the slowest requests decide. */
-export const holdsLimit = (repeats: readonly SingleLoad[], limit: Run["limit"]): boolean =>
-  wrongPart(repeats) <= WRONG_MAX && quantileMs(mergedUs(repeats), limit.quantile) < limit.ms;
+export const meetsLimit = (repeats: readonly SingleLoad[], limit: Run["limit"]): boolean =>
+  overallErrorRate(repeats) <= ERROR_RATE_MAX &&
+  quantileMs(mergedUs(repeats), limit.quantile) < limit.ms;
 
 export const highest = <Item>(
   items: readonly Item[],

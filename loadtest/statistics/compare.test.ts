@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
 import { type SyntheticPlan, syntheticRun } from "../test/synthetic-run.ts";
 import { compareRuns } from "./compare.ts";
-import { type Results, resultsOf } from "./results.ts";
+import { computeResults, type Results } from "./results.ts";
 
 const patterns = ["coordinator-ring", "leaderboard"] as const;
 const run = (seed: number, plan: SyntheticPlan = {}) =>
-  resultsOf(syntheticRun({ patterns, seed, ...plan }));
+  computeResults(syntheticRun({ patterns, seed, ...plan }));
 const runs = Array.from({ length: 21 }, (_, seed) => run(seed, { plannedMs: 150 }));
 
 const named = (now: Results, before: Results) =>
@@ -35,7 +35,7 @@ describe("comparing runs", () => {
     expect(named(run(2, { ...calm, slower: { leaderboard: 1.15 } }), run(1, calm))).toEqual([]);
     const { run: usual } = run(1);
     const [odd] = run(2, { slower: { "coordinator-ring": 4 } }).run.sessions;
-    const restless = resultsOf({ ...usual, sessions: odd ? usual.sessions.with(0, odd) : [] });
+    const restless = computeResults({ ...usual, sessions: odd ? usual.sessions.with(0, odd) : [] });
     const [response] = compareRuns(restless, run(1)).rows;
     expect((response?.now ?? 0) / (response?.before ?? 1)).toBeGreaterThan(1.5);
     expect(response).toMatchObject({ metric: "response", difference: "none" });
@@ -50,7 +50,7 @@ describe("comparing runs", () => {
 
   it("names no difference to a run that other programs disturbed, and says so", ({ expect }) => {
     const plan = { slower: { leaderboard: 4 }, disturbed: "coordinator-ring" } as const;
-    const doubtful = resultsOf({ ...run(100, plan).run, id: "busy" });
+    const doubtful = computeResults({ ...run(100, plan).run, id: "busy" });
     expect([...named(doubtful, run(1)), ...named(run(1), doubtful)]).toEqual([]);
     const { caveats } = compareRuns(run(1, { failing: "leaderboard" }), doubtful);
     expect(caveats.join()).toMatch(/the numbers of busy cannot be trusted.*two runs is invalid/);
@@ -68,7 +68,7 @@ describe("comparing runs", () => {
     const changed = slow.patterns.map((one) =>
       one.id === "leaderboard" ? { ...one, workloadVersion: 2 } : one,
     );
-    const { rows, caveats } = compareRuns(resultsOf({ ...slow, patterns: changed }), run(1));
+    const { rows, caveats } = compareRuns(computeResults({ ...slow, patterns: changed }), run(1));
     expect(new Set(rows.map(({ pattern }) => pattern))).toEqual(new Set(["coordinator-ring"]));
     expect(caveats).toEqual([
       expect.stringMatching(/^leaderboard is not compared, because its workload differs/),
@@ -78,7 +78,7 @@ describe("comparing runs", () => {
   it("explains why two runs should not be compared", ({ expect }) => {
     const before = run(1);
     const fingerprint = { ...before.run.fingerprint, cpuModel: "Other", calibrationMs: 40 };
-    const elsewhere = resultsOf({ ...run(2, { isRemote: true }).run, seed: 9, fingerprint });
+    const elsewhere = computeResults({ ...run(2, { isRemote: true }).run, seed: 9, fingerprint });
     expect(compareRuns(run(2), before).caveats).toEqual([]);
     expect(compareRuns(elsewhere, before).caveats).toHaveLength(4);
   });

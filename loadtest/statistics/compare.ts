@@ -7,9 +7,9 @@
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import type { Run } from "../run-file/schema.ts";
-import { WRONG_MAX } from "./capacity.ts";
-import { type Estimate, isCertainlyBetter } from "./interval.ts";
-import { atWork, callersOf, type PatternResult, type Results } from "./results.ts";
+import { ERROR_RATE_MAX } from "./capacity.ts";
+import { type Estimate, isSignificantlyBetter } from "./interval.ts";
+import { atTargetUtilization, callerCount, type PatternResult, type Results } from "./results.ts";
 
 /** The smallest ratio between two values that is reported as a difference. */
 const FACTORS_MIN = { response: 1.25, capacity: 1.25, tail: 2 } as const;
@@ -19,7 +19,7 @@ const CALIBRATION_MAX = 0.2;
 /** `response`: mean response time with one caller. `tail`: P99 at 70 % of the capacity. */
 export type ComparedMetric = keyof typeof FACTORS_MIN;
 
-export interface Compared {
+export interface MetricComparison {
   readonly pattern: PatternId;
   readonly metric: ComparedMetric;
   /** Milliseconds, or correct responses per second for `capacity`. */
@@ -32,7 +32,7 @@ export interface Compared {
 export interface Comparison {
   readonly baselineId: string;
   /** One row for each metric that both runs measured. */
-  readonly rows: readonly Compared[];
+  readonly rows: readonly MetricComparison[];
   /** How many rows are worse, better, and neither. */
   readonly worse: number;
   readonly better: number;
@@ -56,10 +56,10 @@ export function compareRuns(now: Results, before: Results): Comparison {
     .filter(({ result, earlier }) => workload(result) !== workload(earlier))
     .map(({ id }) => id);
   const rows = pairs.flatMap(({ id, result, earlier }) =>
-    skipped.includes(id) ? [] : rowsOf(result, earlier, isTrusted),
+    skipped.includes(id) ? [] : comparePattern(result, earlier, isTrusted),
   );
-  const count = (wanted: Compared["difference"]) =>
-    rows.filter(({ difference }) => difference === wanted).length;
+  const count = (kind: MetricComparison["difference"]) =>
+    rows.filter(({ difference }) => difference === kind).length;
   return {
     baselineId: before.run.id,
     rows,
@@ -73,48 +73,54 @@ export function compareRuns(now: Results, before: Results): Comparison {
         (id) =>
           `${id} is not compared, because its workload differs between the runs. Measure a new baseline.`,
       ),
-      ...caveatsOf(now, before),
+      ...findCaveats(now, before),
     ],
   };
 }
 
-function rowsOf(now: PatternResult, before: PatternResult, isTrusted: boolean): Compared[] {
-  const loadOf = ({ tier, callers }: PatternResult["response"][number]) => `${tier} ${callers}`;
-  const shared = now.response.map(loadOf).find((one) => before.response.map(loadOf).includes(one));
+function comparePattern(
+  now: PatternResult,
+  before: PatternResult,
+  isTrusted: boolean,
+): MetricComparison[] {
+  const loadKey = ({ tier, callers }: PatternResult["response"][number]) => `${tier} ${callers}`;
+  const shared = now.response
+    .map(loadKey)
+    .find((one) => before.response.map(loadKey).includes(one));
   const numbers: [ComparedMetric, (result: PatternResult) => Estimate | null | undefined][] = [
-    ["response", ({ response }) => response.find((one) => loadOf(one) === shared)?.meanMs],
+    ["response", ({ response }) => response.find((one) => loadKey(one) === shared)?.meanMs],
     // If even one caller misses the limit, use the throughput of one caller.
     ["capacity", ({ capacity }) => capacity?.perSecond ?? capacity?.levels[0]?.perSecond],
-    ["tail", (result) => atWork(result)?.p99Ms],
+    ["tail", (result) => atTargetUtilization(result)?.p99Ms],
   ];
   const [isWrong, wasWrong] = [now, before].map(
-    ({ wrongAnswers, answers }) => wrongAnswers > answers * WRONG_MAX,
+    ({ wrongAnswers, answers }) => wrongAnswers > answers * ERROR_RATE_MAX,
   );
   // A change in correctness overrides speed: fast errors are not an improvement.
   const fault = isWrong === wasWrong ? null : isWrong ? "worse" : "better";
   return numbers.flatMap(([metric, of]) => {
     const [a, b] = [of(now), of(before)];
     if (!a || !b) return [];
-    const difference = fault ?? (isTrusted ? differenceOf(metric, a, b) : "none");
+    const difference = fault ?? (isTrusted ? classifyDifference(metric, a, b) : "none");
     return [{ pattern: now.pattern.id, metric, now: a.value, before: b.value, difference }];
   });
 }
 
-function differenceOf(metric: ComparedMetric, now: Estimate, before: Estimate) {
+function classifyDifference(metric: ComparedMetric, now: Estimate, before: Estimate) {
   const better = metric === "capacity" ? "higher" : "lower";
   const factor = Math.max(now.value / before.value, before.value / now.value);
   if (factor < FACTORS_MIN[metric]) return "none";
-  if (isCertainlyBetter(now, before, better)) return "better";
-  return isCertainlyBetter(before, now, better) ? "worse" : "none";
+  if (isSignificantlyBetter(now, before, better)) return "better";
+  return isSignificantlyBetter(before, now, better) ? "worse" : "none";
 }
 
 /** Whether anything other than the patterns may have affected the run's measurements. */
 const isDoubtful = ({ sessions }: Run): boolean => sessions.some(({ doubts }) => doubts.length > 0);
 
 /** Returns one sentence for each reason why the runs may not be comparable. */
-function caveatsOf({ run, patterns }: Results, before: Results): string[] {
+function findCaveats({ run, patterns }: Results, before: Results): string[] {
   const baseline = before.run;
-  const [callersNow, callersThen] = [patterns, before.patterns].map(callersOf);
+  const [callersNow, callersThen] = [patterns, before.patterns].map(callerCount);
   const [now, then] = [run.fingerprint, baseline.fingerprint];
   const doubtful = [run, baseline].filter(isDoubtful).map(({ id }) => id);
   return [

@@ -13,7 +13,7 @@ export interface ErrorCount {
 }
 
 /** Counts a pattern's errors, most frequent first. */
-export function errorsOf(
+export function countErrors(
   { operations }: MeasuredPattern,
   sessions: readonly Session[],
 ): ErrorCount[] {
@@ -21,12 +21,12 @@ export function errorsOf(
   for (const load of sessions.flatMap((session) => session.loads)) {
     const { outcome, outcomes } = load.requests;
     const times = outcomes.map(() => 0);
-    for (const place of outcome) times[place] = (times[place] ?? 0) + 1;
-    for (const [place, { operation, status, error: code }] of outcomes.entries()) {
-      const count = times[place] ?? 0;
+    for (const index of outcome) times[index] = (times[index] ?? 0) + 1;
+    for (const [index, { operation, status, error: code }] of outcomes.entries()) {
+      const count = times[index] ?? 0;
       if (code === null || count === 0) continue;
       const error = {
-        load: nameOf(load),
+        load: describeLoad(load),
         operation: operations[operation]?.label ?? "",
         code,
         status,
@@ -38,7 +38,7 @@ export function errorsOf(
   return [...counts.values()].toSorted((a, b) => b.count - a.count);
 }
 
-function nameOf({ tier, part, callers }: Load): string {
+function describeLoad({ tier, part, callers }: Load): string {
   const by = callersText(callers);
   if (part !== null) return `${percent(part)} of capacity`;
   const requests = TIERS.find(({ id }) => id === tier)?.requests;

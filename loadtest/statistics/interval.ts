@@ -15,22 +15,26 @@ export interface Estimate {
 
 /** Student's t for 95 % and 1, 2, 3 … degrees of freedom. */
 const STUDENT = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.2, 2.18, 2.16];
-const STUDENT_OF_MORE = 2.12;
+const STUDENT_FALLBACK = 2.12;
 const NORMAL = 1.959964;
 /** Typical variation between repeats on two shared cores, assumed when there is only one repeat. */
-const USUAL = { middle: 0.1, tail: 0.5 } as const;
+const TYPICAL_DEVIATION = { middle: 0.1, tail: 0.5 } as const;
 
 /**
  * Returns the geometric mean and its interval, because the noise between repeats is multiplicative. Requires at least
  * one value.
  */
-export function overRepeats(values: readonly number[], usual: number = USUAL.middle): Estimate {
+export function overRepeats(
+  values: readonly number[],
+  typicalDeviation: number = TYPICAL_DEVIATION.middle,
+): Estimate {
   if (values.includes(0)) return { value: mean(values), low: 0, high: Math.max(...values) };
   const logs = values.map(Math.log);
   const middle = mean(logs);
   const degrees = logs.length - 1;
   const error = Math.sqrt(sumOf(logs, (log) => (log - middle) ** 2) / degrees / logs.length);
-  const half = degrees === 0 ? NORMAL * usual : (STUDENT[degrees - 1] ?? STUDENT_OF_MORE) * error;
+  const half =
+    degrees === 0 ? NORMAL * typicalDeviation : (STUDENT[degrees - 1] ?? STUDENT_FALLBACK) * error;
   return { value: Math.exp(middle), low: Math.exp(middle - half), high: Math.exp(middle + half) };
 }
 
@@ -43,17 +47,20 @@ export function percentileMs(
   part: number,
 ): Estimate | null {
   const values = repeats.map(({ durationsUs }) => quantileMs(durationsUs, part));
-  const each = overRepeats(values, part > 0.9 ? USUAL.tail : USUAL.middle);
-  if (repeats.every(({ durationsUs }) => isShowable(durationsUs.length, part))) return each;
+  const perRepeat = overRepeats(
+    values,
+    part > 0.9 ? TYPICAL_DEVIATION.tail : TYPICAL_DEVIATION.middle,
+  );
+  if (repeats.every(({ durationsUs }) => isShowable(durationsUs.length, part))) return perRepeat;
   const all = mergedUs(repeats);
   if (!isShowable(all.length, part)) return null;
   const value = quantileMs(all, part);
-  return { value, low: Math.min(value, each.low), high: Math.max(value, each.high) };
+  return { value, low: Math.min(value, perRepeat.low), high: Math.max(value, perRepeat.high) };
 }
 
 export type Better = "higher" | "lower";
 
-export const isCertainlyBetter = (a: Estimate, b: Estimate, better: Better): boolean =>
+export const isSignificantlyBetter = (a: Estimate, b: Estimate, better: Better): boolean =>
   better === "higher" ? a.low > b.high : a.high < b.low;
 
 /**

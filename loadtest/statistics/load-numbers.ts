@@ -31,24 +31,24 @@ export interface LoadNumbers extends SingleLoad {
 }
 
 /** One load and its repeats. `repeats` is never empty. */
-export interface Repeated {
+export interface RepeatedLoad {
   readonly load: Load;
   readonly repeats: readonly LoadNumbers[];
 }
 
 /** Groups one pattern's loads with their repeats, in order of first occurrence. Loads without requests are skipped. */
-export function repeatsOf(sessions: readonly Session[]): Repeated[] {
+export function groupRepeats(sessions: readonly Session[]): RepeatedLoad[] {
   const all = sessions.flatMap((session) =>
     session.loads
       .flatMap(withFirstTiers)
       .filter(({ requests }) => requests.durationUs.length > 0)
       .map((load) => ({ session, ...singleLoad(load) })),
   );
-  const nameOf = ({ kind, tier, part, callers }: Load) => `${kind} ${tier} ${part ?? callers}`;
-  const kinds = new Map(all.map(({ load }) => [nameOf(load), load]));
+  const loadKey = ({ kind, tier, part, callers }: Load) => `${kind} ${tier} ${part ?? callers}`;
+  const kinds = new Map(all.map(({ load }) => [loadKey(load), load]));
   return [...kinds].map(([name, load]) => ({
     load,
-    repeats: all.filter((one) => nameOf(one.load) === name),
+    repeats: all.filter((one) => loadKey(one.load) === name),
   }));
 }
 
@@ -75,19 +75,19 @@ export function singleLoad(load: Load): SingleLoad {
   const counted = countedSpan(load, lastEndMs, quantileMs(durationsUs, 0.5));
   let endMs = 0;
   let wrong = 0;
-  let right = 0;
-  for (const [place, stepMs] of endStepMs.entries()) {
+  let correct = 0;
+  for (const [index, stepMs] of endStepMs.entries()) {
     endMs += stepMs;
-    if (outcomes[outcome[place] ?? -1]?.error !== null) wrong += 1;
-    else if (endMs > counted.fromMs && endMs <= counted.toMs) right += 1;
+    if (outcomes[outcome[index] ?? -1]?.error !== null) wrong += 1;
+    else if (endMs > counted.fromMs && endMs <= counted.toMs) correct += 1;
   }
   const busyMs = sumOf(durationUs, (us) => us) / 1_000;
   return {
     load,
-    span: spanOf(load),
+    span: loadSpan(load),
     requests: durationUs.length,
     wrong,
-    perSecond: (right / Math.max(1, counted.toMs - counted.fromMs)) * 1_000,
+    perSecond: (correct / Math.max(1, counted.toMs - counted.fromMs)) * 1_000,
     meanMs: busyMs / durationUs.length,
     idlePart: 1 - busyMs / (load.callers * Math.max(1, lastEndMs)),
     durationsUs,
@@ -95,7 +95,7 @@ export function singleLoad(load: Load): SingleLoad {
 }
 
 /** Returns the interval from the start of the load to its last response. */
-export const spanOf = ({ startMs, requests }: Load): Span => ({
+export const loadSpan = ({ startMs, requests }: Load): Span => ({
   fromMs: startMs,
   toMs: startMs + sumOf(requests.endStepMs, (stepMs) => stepMs),
 });
@@ -122,7 +122,7 @@ export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Flo
   return merged.sort();
 }
 
-export const wrongPart = (loads: readonly SingleLoad[]): number =>
+export const overallErrorRate = (loads: readonly SingleLoad[]): number =>
   sumOf(loads, ({ wrong }) => wrong) / sumOf(loads, ({ requests }) => requests);
 
 export const sumOf = <Item>(items: readonly Item[], number: (item: Item) => number): number =>

@@ -16,11 +16,16 @@ import { sumOf } from "./load-numbers.ts";
  * The operation in `counts.json` that is equivalent to a journey's operation, and the fraction of its cost that
  * applies.
  */
-type SameWork = readonly [pinned: string, part: number];
+type EquivalentOperation = readonly [pinned: string, part: number];
 
-const KEYS: Readonly<Record<string, SameWork>> = { read: ["read", 1], write: ["write", 1] };
+const KEYS: Readonly<Record<string, EquivalentOperation>> = {
+  read: ["read", 1],
+  write: ["write", 1],
+};
 
-const SAME_WORK: Partial<Record<PatternId, Readonly<Record<string, SameWork>>>> = {
+const EQUIVALENT_OPERATIONS: Partial<
+  Record<PatternId, Readonly<Record<string, EquivalentOperation>>>
+> = {
   "coordinator-ring": KEYS,
   "quorum-consistency": KEYS,
   "bloom-sstable": { ...KEYS, insert: ["write", 1], reread: ["read", 1], miss: ["read", 1] },
@@ -86,12 +91,14 @@ export function usdPerMillion(
   const pinned = readRecordedCounts()[id] ?? {};
   const counted = countedCommands(sessions);
   let usd = 0;
-  for (const [place, operation] of operations.entries()) {
-    const [name, part] = SAME_WORK[id]?.[operation.id] ?? ["", 0];
+  for (const [index, operation] of operations.entries()) {
+    const [name, part] = EQUIVALENT_OPERATIONS[id]?.[operation.id] ?? ["", 0];
     const counts = pinned[name];
     if (counts === undefined) return null;
-    const byReplies = REPLICATED.includes(id) ? null : commandsByReplies(counts, sessions, place);
-    const redisCommands = counted ?? byReplies ?? counts.redisCommands * part;
+    const fromResponses = REPLICATED.includes(id)
+      ? null
+      : commandsFromResponses(counts, sessions, index);
+    const redisCommands = counted ?? fromResponses ?? counts.redisCommands * part;
     for (const { count, perMillion } of PRICES) {
       const used = count === "redisCommands" ? redisCommands : counts[count] * part;
       usd += operation.share * used * perMillion;
@@ -120,7 +127,7 @@ function countedCommands(sessions: readonly Session[]): number | null {
  * Estimates Redis commands from the store requests that the responses report, assuming the recorded number of commands
  * per store request.
  */
-function commandsByReplies(
+function commandsFromResponses(
   { redisCommands, redisRequests }: OperationCounts,
   sessions: readonly Session[],
   operation: number,

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { Resources } from "../run-file/schema.ts";
-import { cpusOf, othersPart, rssSeries } from "./resources.ts";
+import { cpusUsedBy, othersPart, rssSeries } from "./resources.ts";
 
 const resources: Resources = {
   intervalMs: 100,
@@ -27,12 +27,12 @@ const resources: Resources = {
 describe("use of resources", () => {
   it("counts the CPU of samples that lie wholly within a load", ({ expect }) => {
     const used = (fromMs: number, toMs: number) =>
-      cpusOf(resources, "generator", [{ fromMs, toMs }]);
+      cpusUsedBy(resources, "generator", [{ fromMs, toMs }]);
     expect([used(0, 200), used(50, 250), used(50, 150)]).toEqual([0.7, 0.8, null]);
   });
 
   it("adds the processes of a role", ({ expect }) => {
-    expect(cpusOf(resources, "worker", [{ fromMs: 0, toMs: 200 }])).toBe(0.95);
+    expect(cpusUsedBy(resources, "worker", [{ fromMs: 0, toMs: 200 }])).toBe(0.95);
     expect(rssSeries(resources, "worker")).toEqual([110, 120, 140, 140, 100]);
   });
 

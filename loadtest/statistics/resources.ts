@@ -8,7 +8,7 @@ import { type LoadNumbers, type Span, sumOf } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
 /** Maximum fraction of the machine's CPU time that other programs may use. */
-export const OTHERS_MAX = 0.1;
+export const OTHER_PROGRAMS_CPU_MAX = 0.1;
 /** k6 counts as saturated at this fraction of its allowed CPU time. */
 export const GENERATOR_BUSY_MAX = 0.8;
 /** If callers spend more than this fraction of their time between requests, k6 is the bottleneck. */
@@ -32,26 +32,30 @@ function cpusWithin(
   spans: readonly Span[],
 ): number | null {
   let [usedMs, lengthMs] = [0, 0];
-  for (const [place, toMs] of timesMs.entries()) {
-    const fromMs = timesMs[place - 1] ?? Number.NEGATIVE_INFINITY;
+  for (const [index, toMs] of timesMs.entries()) {
+    const fromMs = timesMs[index - 1] ?? Number.NEGATIVE_INFINITY;
     if (!spans.some((span) => fromMs >= span.fromMs && toMs <= span.toMs)) continue;
-    usedMs += sumOf(series, (cpuMs) => cpuMs[place] ?? 0);
+    usedMs += sumOf(series, (cpuMs) => cpuMs[index] ?? 0);
     lengthMs += toMs - fromMs;
   }
   return lengthMs === 0 || series.length === 0 ? null : usedMs / lengthMs;
 }
 
-const seriesOf = ({ processes }: Resources, roles: readonly Role[]) =>
+const selectSeries = ({ processes }: Resources, roles: readonly Role[]) =>
   processes.filter(({ role }) => roles.includes(role));
 
 /** Returns the mean number of CPUs that a role's processes used, or `null` if they were not sampled. */
-export function cpusOf(resources: Resources, role: Role, spans: readonly Span[]): number | null {
-  const series = seriesOf(resources, [role]).map(({ cpuMs }) => cpuMs);
+export function cpusUsedBy(
+  resources: Resources,
+  role: Role,
+  spans: readonly Span[],
+): number | null {
+  const series = selectSeries(resources, [role]).map(({ cpuMs }) => cpuMs);
   return cpusWithin(resources, series, spans);
 }
 
 /** Returns the CPU utilization of the whole machine, 0 to 1, or `null` if unknown. */
-function machinePart(resources: Resources, spans: readonly Span[]): number | null {
+function machineUtilization(resources: Resources, spans: readonly Span[]): number | null {
   const { machineCpuMs, generator } = resources;
   const cpus = machineCpuMs && cpusWithin(resources, [machineCpuMs], spans);
   return cpus && cpus / generator.limits.machineCpus;
@@ -59,7 +63,7 @@ function machinePart(resources: Resources, spans: readonly Span[]): number | nul
 
 /** Returns the fraction of the machine's CPU used by programs outside the measurement, or `null` if unknown. */
 export function othersPart(resources: Resources, spans: readonly Span[]): number | null {
-  const all = machinePart(resources, spans);
+  const all = machineUtilization(resources, spans);
   const series = resources.processes.map(({ cpuMs }) => cpuMs);
   const own = (cpusWithin(resources, series, spans) ?? 0) / resources.generator.limits.machineCpus;
   return all && Math.min(1, Math.max(0, all - own));
@@ -67,8 +71,8 @@ export function othersPart(resources: Resources, spans: readonly Span[]): number
 
 /** Returns the total resident KiB of the given roles at each sample. */
 export function rssSeries(resources: Resources, ...roles: Role[]): number[] {
-  const series = seriesOf(resources, roles);
-  return resources.timesMs.map((_, place) => sumOf(series, ({ rssKib }) => rssKib[place] ?? 0));
+  const series = selectSeries(resources, roles);
+  return resources.timesMs.map((_, index) => sumOf(series, ({ rssKib }) => rssKib[index] ?? 0));
 }
 
 /**
@@ -76,7 +80,7 @@ export function rssSeries(resources: Resources, ...roles: Role[]): number[] {
  * were not sampled.
  */
 function mibDuring(resources: Resources, span: Span, ...roles: Role[]): number[] | null {
-  if (seriesOf(resources, roles).length === 0) return null;
+  if (selectSeries(resources, roles).length === 0) return null;
   const before = resources.timesMs.findLastIndex((timeMs) => timeMs <= span.fromMs);
   const after = resources.timesMs.findIndex((timeMs) => timeMs >= span.toMs);
   return rssSeries(resources, ...roles)
@@ -87,7 +91,7 @@ function mibDuring(resources: Resources, span: Span, ...roles: Role[]): number[]
 type Measure = (resources: Resources, one: LoadNumbers) => number | null;
 
 /** Averages a measure over the repeats in which it is known. */
-function over(repeats: readonly LoadNumbers[], measure: Measure): number | null {
+function meanOver(repeats: readonly LoadNumbers[], measure: Measure): number | null {
   const known = repeats.flatMap(
     (one) => (one.session.resources && measure(one.session.resources, one)) ?? [],
   );
@@ -103,20 +107,20 @@ export interface Usage {
   readonly storesGrowthMib: number | null;
 }
 
-export function usageOf(repeats: readonly LoadNumbers[]): Usage {
+export function computeUsage(repeats: readonly LoadNumbers[]): Usage {
   const cpuUs = (role: Role) =>
-    over(repeats, (resources, { span, requests }) => {
-      const cpus = cpusOf(resources, role, [span]);
+    meanOver(repeats, (resources, { span, requests }) => {
+      const cpus = cpusUsedBy(resources, role, [span]);
       return cpus && (cpus * (span.toMs - span.fromMs) * 1_000) / requests;
     });
   const roles: Role[] = ["worker", ...STORES, "generator"];
   return {
     cpuUs: Object.fromEntries(roles.map((role) => [role, cpuUs(role)])),
-    workerMib: over(repeats, (resources, { session, span }) => {
+    workerMib: meanOver(repeats, (resources, { session, span }) => {
       const mib = session.isFreshProcess ? mibDuring(resources, span, "worker") : null;
       return mib && Math.max(...mib);
     }),
-    storesGrowthMib: over(repeats, (resources, { span }) => {
+    storesGrowthMib: meanOver(repeats, (resources, { span }) => {
       const mib = mibDuring(resources, span, "redis", "postgres");
       return mib && Math.max(0, (mib.at(-1) ?? 0) - (mib[0] ?? 0));
     }),
@@ -127,24 +131,27 @@ export function usageOf(repeats: readonly LoadNumbers[]): Usage {
  * Names the saturated resource. Returns `null` if no sampled resource was saturated, which means that the callers
  * waited for the network or for each other.
  */
-export function bottleneckOf(repeats: readonly LoadNumbers[]): string | null {
-  const reaches = (most: number, measure: Measure) => (over(repeats, measure) ?? 0) >= most;
+export function findBottleneck(repeats: readonly LoadNumbers[]): string | null {
+  const reaches = (threshold: number, measure: Measure) =>
+    (meanOver(repeats, measure) ?? 0) >= threshold;
   const busiest =
     (...roles: Role[]): Measure =>
     (resources, { span }) => {
-      const used = seriesOf(resources, roles).map(
+      const used = selectSeries(resources, roles).map(
         (one) => cpusWithin(resources, [one.cpuMs], [span]) ?? 0,
       );
       return Math.max(0, ...used);
     };
   const generator: Measure = (resources, { span }) =>
-    (cpusOf(resources, "generator", [span]) ?? 0) / resources.generator.limits.allowedCpus;
+    (cpusUsedBy(resources, "generator", [span]) ?? 0) / resources.generator.limits.allowedCpus;
   const idle = mean(repeats.map(({ idlePart }) => idlePart));
   if (reaches(GENERATOR_BUSY_MAX, generator) || idle > CALLERS_IDLE_MAX) return "k6";
   if (reaches(PROCESS_BUSY_MAX, busiest("worker"))) return "the Worker's CPU";
   if (reaches(PROCESS_BUSY_MAX, busiest(...STORES))) return "a store's CPU";
-  if (reaches(OTHERS_MAX, (resources, { span }) => othersPart(resources, [span])))
+  if (reaches(OTHER_PROGRAMS_CPU_MAX, (resources, { span }) => othersPart(resources, [span])))
     return "other programs on the machine";
-  const isFull = reaches(MACHINE_BUSY_MAX, (resources, { span }) => machinePart(resources, [span]));
+  const isFull = reaches(MACHINE_BUSY_MAX, (resources, { span }) =>
+    machineUtilization(resources, [span]),
+  );
   return isFull ? "the whole machine" : null;
 }

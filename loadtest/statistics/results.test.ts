@@ -3,7 +3,7 @@ import { discoverJourneys } from "../plan/discover.ts";
 import type { Load, Run } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { usdPerMillion } from "./price.ts";
-import { resultsOf } from "./results.ts";
+import { computeResults } from "./results.ts";
 
 const patterns = ["coordinator-ring", "leaderboard"] as const;
 const run = syntheticRun({ patterns });
@@ -16,11 +16,11 @@ const withLoads = (whole: Run, change: (load: Load) => Load): Run => ({
 
 describe("results", () => {
   it("are the same for the same run", ({ expect }) => {
-    expect(resultsOf(run)).toEqual(resultsOf(structuredClone(run)));
+    expect(computeResults(run)).toEqual(computeResults(structuredClone(run)));
   });
 
   it("tell the capacity up to the first level at which the limit breaks", ({ expect }) => {
-    const [ring] = resultsOf(run).patterns;
+    const [ring] = computeResults(run).patterns;
     const capacity = ring?.capacity;
     expect(capacity?.levels.map(({ callers, holds }) => [callers, holds])).toEqual([
       ...[1, 2, 4, 8, 16].map((callers) => [callers, true]),
@@ -29,7 +29,8 @@ describe("results", () => {
     expect(capacity).toMatchObject({ callers: 16, bottleneck: "the Worker's CPU" });
     expect(capacity?.perSecond).toEqual(capacity?.levels[4]?.perSecond);
 
-    const strict = resultsOf({ ...run, limit: { quantile: 0.99, ms: 2 } }).patterns[0]?.capacity;
+    const strict = computeResults({ ...run, limit: { quantile: 0.99, ms: 2 } }).patterns[0]
+      ?.capacity;
     expect(strict).toMatchObject({ perSecond: null, callers: null });
   });
 
@@ -46,7 +47,7 @@ describe("results", () => {
       return { ...load, requests };
     });
     const rates = (one: Run) =>
-      resultsOf(one).patterns[0]?.capacity?.levels.map(({ perSecond }) => perSecond.value);
+      computeResults(one).patterns[0]?.capacity?.levels.map(({ perSecond }) => perSecond.value);
     // One more answer moves the median, and with it the first answers that count.
     expect(rates(late)).toEqual(rates(run)?.map((rate) => expect.closeTo(rate, 1)));
   });
@@ -64,17 +65,19 @@ describe("results", () => {
         requests: { ...load.requests, durationUs },
       };
     });
-    const [result] = resultsOf(long).patterns;
+    const [result] = computeResults(long).patterns;
     expect(result?.response.map((one) => [one.tier, one.requests, one.meanMs.value])).toEqual([
       ["light", 1_000, expect.closeTo(1)],
       ["medium", 10_000, expect.closeTo(1.9)],
       ["heavy", 50_000, expect.closeTo(1.98)],
     ]);
-    expect(result?.answers).toBe(resultsOf(heavy).trust.answers);
+    expect(result?.answers).toBe(computeResults(heavy).trust.answers);
   });
 
   it("show a pattern that fails, and leave the others as they are", ({ expect }) => {
-    const [ring, board] = resultsOf(syntheticRun({ patterns, failing: "leaderboard" })).patterns;
+    const [ring, board] = computeResults(
+      syntheticRun({ patterns, failing: "leaderboard" }),
+    ).patterns;
     expect(ring).toMatchObject({ wrongAnswers: 0, errors: [], failures: [] });
     expect(ring?.capacity?.callers).toBe(16);
     expect(board?.failures).toEqual(["99 % of the requests failed (status_503)"]);
@@ -88,13 +91,17 @@ describe("results", () => {
   });
 
   it("say whether they can be trusted", ({ expect }) => {
-    expect(resultsOf(run).trust).toMatchObject({ isTrustworthy: true, repeats: 3, doubts: [] });
-    const disturbed = resultsOf(syntheticRun({ patterns, disturbed: "leaderboard" })).trust;
+    expect(computeResults(run).trust).toMatchObject({
+      isTrustworthy: true,
+      repeats: 3,
+      doubts: [],
+    });
+    const disturbed = computeResults(syntheticRun({ patterns, disturbed: "leaderboard" })).trust;
     expect(disturbed.isTrustworthy).toBe(false);
-    expect(disturbed.othersPart).toBeGreaterThan(resultsOf(run).trust.othersPart ?? 1);
+    expect(disturbed.othersPart).toBeGreaterThan(computeResults(run).trust.othersPart ?? 1);
     expect(disturbed.discarded).toHaveLength(2);
     const reasons = ["The run was stopped before all patterns were measured."];
-    const stopped = resultsOf({ ...run, verdict: { valid: false, reasons } }).trust;
+    const stopped = computeResults({ ...run, verdict: { valid: false, reasons } }).trust;
     expect(stopped).toMatchObject({ isTrustworthy: false, doubts: reasons });
   });
 
@@ -113,7 +120,7 @@ describe("results", () => {
           },
         })),
       };
-      return resultsOf(busy).patterns[0]?.capacity?.bottleneck;
+      return computeResults(busy).patterns[0]?.capacity?.bottleneck;
     };
     expect(bottleneckWith("generator", 13)).toBe("k6");
     expect(bottleneckWith("redis", 24)).toBe("a store's CPU");
@@ -137,7 +144,7 @@ describe("results", () => {
   it("take the price of Redis from the commands of the run, else from the replies", ({
     expect,
   }) => {
-    const price = (one: Run) => resultsOf(one).patterns[0]?.usdPerMillion;
+    const price = (one: Run) => computeResults(one).patterns[0]?.usdPerMillion;
     // 0.3 for the Worker, and 8 commands for each request.
     expect(price(run)).toBeCloseTo(16.3, 1);
     const remote = (id: "sharding-replica" | "coordinator-ring") =>

@@ -3,18 +3,24 @@
  * A run's results for each pattern. The report, guide, summaries and comparisons use only these numbers, so they always
  * agree.
  */
-import { type TierId, WORKING_PART } from "../protocol/tiers.ts";
+import { TARGET_UTILIZATION, type TierId } from "../protocol/tiers.ts";
 import type { MeasuredPattern, Outage, Run, Session } from "../run-file/schema.ts";
-import { type CapacityResult, capacityOf } from "./capacity.ts";
-import { type ErrorCount, errorsOf } from "./errors.ts";
+import { type CapacityResult, computeCapacity } from "./capacity.ts";
+import { countErrors, type ErrorCount } from "./errors.ts";
 import { whole } from "./format.ts";
 import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
-import { type LoadNumbers, type Repeated, repeatsOf, sumOf, wrongPart } from "./load-numbers.ts";
+import {
+  groupRepeats,
+  type LoadNumbers,
+  overallErrorRate,
+  type RepeatedLoad,
+  sumOf,
+} from "./load-numbers.ts";
 import { usdPerMillion } from "./price.ts";
 import { mean } from "./quantile.ts";
-import { type Usage, usageOf } from "./resources.ts";
-import { type RoundTrips, roundTripsOf } from "./round-trips.ts";
-import { type Trust, trustOf } from "./run-validity.ts";
+import { computeUsage, type Usage } from "./resources.ts";
+import { computeRoundTrips, type RoundTrips } from "./round-trips.ts";
+import { assessTrust, type Trust } from "./run-validity.ts";
 import { compareWithSdk, type LimiterResult } from "./sdk-comparison.ts";
 
 export interface Results {
@@ -87,15 +93,15 @@ export interface SteadyResult extends Percentiles {
 }
 
 /** The same run always gives the same numbers. */
-export function resultsOf(run: Run): Results {
-  const patterns = run.patterns.map((pattern) => resultOf(run, pattern));
+export function computeResults(run: Run): Results {
+  const patterns = run.patterns.map((pattern) => computePatternResult(run, pattern));
   const { limit, target } = run;
   return {
     run,
     patterns,
     limit,
     isDeployment: target.kind === "remote",
-    trust: trustOf(run, patterns),
+    trust: assessTrust(run, patterns),
     limiters: compareWithSdk(run),
   };
 }
@@ -104,26 +110,26 @@ export function resultsOf(run: Run): Results {
 export const evidenceText = ({ evidence }: PatternResult): string =>
   evidence.map(({ count, label }) => `${whole(count)} ${label}`).join(", ");
 
-export const atWork = ({ steady }: PatternResult): SteadyResult | null =>
-  steady.find(({ part }) => part === WORKING_PART) ?? null;
+export const atTargetUtilization = ({ steady }: PatternResult): SteadyResult | null =>
+  steady.find(({ part }) => part === TARGET_UTILIZATION) ?? null;
 
 /** Returns the number of callers in the response loads: 1, or 16 in version 1 runs. */
-export const callersOf = (patterns: readonly PatternResult[]): number =>
+export const callerCount = (patterns: readonly PatternResult[]): number =>
   patterns.flatMap(({ response }) => response)[0]?.callers ?? 1;
 
-function resultOf(run: Run, pattern: MeasuredPattern): PatternResult {
+function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult {
   const sessions = run.sessions.filter((session) => session.pattern === pattern.id);
   const findings = sessions.flatMap((session) => session.findings);
-  const groups = repeatsOf(sessions);
-  const response = groups.flatMap(responseOf);
-  const errors = errorsOf(pattern, sessions);
+  const groups = groupRepeats(sessions);
+  const response = groups.flatMap(toResponseResult);
+  const errors = countErrors(pattern, sessions);
   const loads = sessions.flatMap((session) => session.loads);
   return {
     pattern,
     response,
-    roundTrips: roundTripsOf(sessions),
-    capacity: capacityOf(groups, run.limit),
-    steady: groups.flatMap(steadyOf),
+    roundTrips: computeRoundTrips(sessions),
+    capacity: computeCapacity(groups, run.limit),
+    steady: groups.flatMap(toSteadyResult),
     answers: sumOf(loads, ({ requests }) => requests.outcome.length),
     wrongAnswers: sumOf(errors, ({ count }) => count),
     errors,
@@ -150,13 +156,13 @@ function resultOf(run: Run, pattern: MeasuredPattern): PatternResult {
   };
 }
 
-const percentilesOf = (repeats: readonly LoadNumbers[]): Percentiles => ({
+const computePercentiles = (repeats: readonly LoadNumbers[]): Percentiles => ({
   p50Ms: percentileMs(repeats, 0.5),
   p95Ms: percentileMs(repeats, 0.95),
   p99Ms: percentileMs(repeats, 0.99),
 });
 
-function responseOf({ load: { tier, callers }, repeats }: Repeated): ResponseResult | [] {
+function toResponseResult({ load: { tier, callers }, repeats }: RepeatedLoad): ResponseResult | [] {
   if (tier === null) return [];
   return {
     tier,
@@ -165,18 +171,18 @@ function responseOf({ load: { tier, callers }, repeats }: Repeated): ResponseRes
     requests: Math.max(...repeats.map(({ requests }) => requests)),
     perSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
     meanMs: overRepeats(repeats.map(({ meanMs }) => meanMs)),
-    errorRate: wrongPart(repeats),
-    ...percentilesOf(repeats),
-    ...usageOf(repeats),
+    errorRate: overallErrorRate(repeats),
+    ...computePercentiles(repeats),
+    ...computeUsage(repeats),
   };
 }
 
-function steadyOf({ load: { part }, repeats }: Repeated): SteadyResult | [] {
+function toSteadyResult({ load: { part }, repeats }: RepeatedLoad): SteadyResult | [] {
   if (part === null) return [];
   return {
     part,
     perSecond: mean(repeats.map(({ load }) => load.perSecond ?? 0)),
     answeredPerSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
-    ...percentilesOf(repeats),
+    ...computePercentiles(repeats),
   };
 }

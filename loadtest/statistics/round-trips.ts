@@ -16,7 +16,7 @@ export interface RoundTrips {
 /**
  * Computes the round trips from one pattern's sessions. Uses the lightest tier, as the displayed response time does.
  */
-export function roundTripsOf(sessions: readonly Session[]): RoundTrips | null {
+export function computeRoundTrips(sessions: readonly Session[]): RoundTrips | null {
   const loads = sessions
     .flatMap((session) => session.loads)
     .filter(({ kind }) => kind === "response");

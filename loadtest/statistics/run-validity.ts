@@ -1,5 +1,5 @@
 import type { Run, Session } from "../run-file/schema.ts";
-import { spanOf, sumOf } from "./load-numbers.ts";
+import { loadSpan, sumOf } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 import { othersPart } from "./resources.ts";
 import { SDK_NAME } from "./sdk-comparison.ts";
@@ -26,10 +26,10 @@ export interface Trust {
 
 type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
 
-export function trustOf(run: Run, patterns: readonly Counts[]): Trust {
+export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   const { sessions, sdkSessions = [], parts = [], discarded = [], verdict } = run;
   const others = sessions.flatMap(
-    ({ resources, loads }) => (resources && othersPart(resources, loads.map(spanOf))) ?? [],
+    ({ resources, loads }) => (resources && othersPart(resources, loads.map(loadSpan))) ?? [],
   );
   const named = (
     of: readonly Session[],
@@ -41,13 +41,13 @@ export function trustOf(run: Run, patterns: readonly Counts[]): Trust {
         (sentence) => `${name ?? session.pattern}, repeat ${session.repeat + 1}: ${sentence}`,
       ),
     );
-  const problemsOf = ({ failures, doubts }: Session) => [...failures, ...doubts];
-  const told = [...sessions, ...sdkSessions].flatMap(problemsOf);
+  const listProblems = ({ failures, doubts }: Session) => [...failures, ...doubts];
+  const sessionProblems = [...sessions, ...sdkSessions].flatMap(listProblems);
   const doubts = [
-    ...verdict.reasons.filter((reason) => !told.some((one) => reason.endsWith(one))),
+    ...verdict.reasons.filter((reason) => !sessionProblems.some((one) => reason.endsWith(one))),
     ...named(sessions, (session) => session.doubts),
     // Include the failures of SDK sessions here, because no pattern's row shows them.
-    ...named(sdkSessions, problemsOf, SDK_NAME),
+    ...named(sdkSessions, listProblems, SDK_NAME),
   ];
   return {
     isTrustworthy: doubts.length === 0,

@@ -26,7 +26,7 @@ export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
   const loads = sdkSessions.flatMap((session) => session.loads);
   return LIMITERS.flatMap((name, operation) => {
     const repeats = loads
-      .map((load) => durationsOf(load, operation))
+      .map((load) => operationDurations(load, operation))
       .filter(({ durationsUs }) => durationsUs.length > 0);
     if (repeats.length === 0) return [];
     const meansMs = repeats.map(
@@ -38,19 +38,22 @@ export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
       meanMs: overRepeats(meansMs),
       p50Ms: percentileMs(repeats, 0.5),
       p99Ms: percentileMs(repeats, 0.99),
-      roundTrips: roundTripsOf(sdkSessions, operation),
+      roundTrips: meanRoundTrips(sdkSessions, operation),
     };
   });
 }
 
-function durationsOf({ requests: { durationUs, outcome, outcomes } }: Load, operation: number) {
+function operationDurations(
+  { requests: { durationUs, outcome, outcomes } }: Load,
+  operation: number,
+) {
   const own = durationUs.filter(
     (_, index) => outcomes[outcome[index] ?? -1]?.operation === operation,
   );
   return { durationsUs: Float64Array.from(own).sort() };
 }
 
-function roundTripsOf(sessions: readonly Session[], operation: number): number | null {
+function meanRoundTrips(sessions: readonly Session[], operation: number): number | null {
   const costs = sessions.flatMap(({ cost }) => cost.filter((one) => one.operation === operation));
   const replies = sumOf(costs, (cost) => cost.replies);
   return replies === 0 ? null : sumOf(costs, ({ trips }) => trips) / replies;

@@ -2,7 +2,7 @@
  * @module
  * The charts of the report. Seven show what one caller gets, with the reference figures as marks.
  *
- * To add a chart, add an entry to `chartsOf`: `barChart` draws a bar per pattern, and `byLoad` a line over the three tiers.
+ * To add a chart, add an entry to `buildCharts`: `barChart` draws a bar per pattern, and `byLoad` a line over the three tiers.
  * Both take their numbers from `ResponseResult`. Preview it with
  * `npx node loadtest/report.ts loadtest/results/example/run.json --out .local/report`.
  */
@@ -14,13 +14,13 @@ import { callersText, limitText, ms, percent, rateText, whole } from "../../stat
 import type { Estimate } from "../../statistics/interval.ts";
 import { STORES } from "../../statistics/resources.ts";
 import {
-  callersOf,
+  callerCount,
   type PatternResult,
   type ResponseResult,
   type Results,
   type SteadyResult,
 } from "../../statistics/results.ts";
-import { type ReferenceFigures, referenceOf } from "../reference-figures.ts";
+import { findReference, type ReferenceFigures } from "../reference-figures.ts";
 import type { Chart } from "./draw.ts";
 import { type Line, type Panel, panelsChart } from "./panels.ts";
 import { type Row, rowsChart } from "./rows.ts";
@@ -29,11 +29,11 @@ const STEPS: Readonly<Record<TierId, string>> = { light: "1k", medium: "10k", he
 const NOT_SAMPLED = { ends: [], label: "not sampled" };
 
 /** Builds the charts in page order, omitting those for which the run has no data. */
-export function chartsOf({ patterns, limit }: Results): Chart[] {
+export function buildCharts({ patterns, limit }: Results): Chart[] {
   return [
     barChart(patterns, {
       id: "1-throughput",
-      title: `Responses per second with ${callersText(callersOf(patterns))}`,
+      title: `Responses per second with ${callersText(callerCount(patterns))}`,
       note: "Correct responses only. Thin lines are 95 % confidence intervals.",
       better: "higher",
       row: ({ perSecond }) => estimateRow(perSecond, rateText),
@@ -106,7 +106,7 @@ interface BarChart extends Pick<Chart, "id" | "title" | "note"> {
 function barChart(patterns: readonly PatternResult[], chart: BarChart): Chart {
   const rows = patterns.flatMap(({ pattern, response: [response] }) => {
     if (response === undefined) return [];
-    const figures = referenceOf(pattern.id, response.tier, response.callers);
+    const figures = findReference(pattern.id, response.tier, response.callers);
     const reference = figures.flatMap((one) => chart.reference?.(one) ?? []);
     return { name: pattern.id, ...chart.row(response), reference };
   });
@@ -189,7 +189,7 @@ function byLoad(patterns: readonly PatternResult[], chart: ByLoad): Chart {
       return value === null ? [] : [{ step: STEPS[one.tier], value }];
     });
     const reference = TIERS.flatMap(({ id }) =>
-      referenceOf(pattern.id, id, response[0]?.callers).map((figures) => ({
+      findReference(pattern.id, id, response[0]?.callers).map((figures) => ({
         step: STEPS[id],
         value: chart.reference(figures),
       })),

@@ -72,14 +72,14 @@ function drawPanels(
 ): Drawing {
   const columns = Math.min(columnsMax, panels.length);
   const rows = Math.ceil(panels.length / columns);
-  const cell = (place: number) => ({ fx: place % columns, fy: Math.floor(place / columns) });
-  const lines = panels.flatMap((panel, place) =>
+  const cell = (index: number) => ({ fx: index % columns, fy: Math.floor(index / columns) });
+  const lines = panels.flatMap((panel, index) =>
     panel.lines.flatMap(({ style, points }) =>
-      points.map((point) => ({ ...point, ...cell(place), style, stroke: `var(--${style})` })),
+      points.map((point) => ({ ...point, ...cell(index), style, stroke: `var(--${style})` })),
     ),
   );
   const at = { fx: "fx", fy: "fy", x: "step", y: "value" };
-  const heads = panels.map(({ name, note }, place) => ({ name, note, ...cell(place) }));
+  const heads = panels.map(({ name, note }, index) => ({ name, note, ...cell(index) }));
   const head = { fx: "fx", fy: "fy", frameAnchor: "top-left", textAnchor: "start" } as const;
   const measured = lines.filter(({ style }) => style !== "reference");
   const reference = lines.filter(({ style }) => style === "reference");
@@ -125,7 +125,7 @@ function drawPanels(
 /** `gap` is the space between two cells, as a fraction of a cell. */
 const cells = (count: number, gap: number): ScaleOptions => ({
   axis: null,
-  domain: Array.from({ length: count }, (_, place) => place),
+  domain: Array.from({ length: count }, (_, index) => index),
   paddingInner: count === 1 ? 0 : gap,
   paddingOuter: 0,
 });

@@ -37,14 +37,14 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   const labelPx = 14 + CHARACTER_PX * Math.max(...rows.map(({ label }) => label.length));
   const isNarrow = width === NARROW;
   const [above, nameX] = isNarrow ? [17, -3] : [4, -8];
-  const order = rows.map((_, place) => place);
-  const name = { x: 0, y: (place: number) => place, text: (place: number) => rows[place]?.name };
+  const order = rows.map((_, index) => index);
+  const name = { x: 0, y: (index: number) => index, text: (index: number) => rows[index]?.name };
   const parts = rows.flatMap(({ ends }, y) =>
-    ends.map((x2, place) => ({ y, x1: ends[place - 1] ?? 0, x2, fill: FILLS[place] ?? "" })),
+    ends.map((x2, index) => ({ y, x1: ends[index - 1] ?? 0, x2, fill: FILLS[index] ?? "" })),
   );
   const intervals = rows.flatMap(({ interval }, y) => (interval ? [{ y, ...interval }] : []));
   const reference = rows.flatMap(({ reference = [] }, y) => reference.map((x) => ({ x, y })));
-  const highest = Math.max(1e-9, ...rows.map(endOf));
+  const highest = Math.max(1e-9, ...rows.map(rowExtent));
   const shift = (above - 4) / 2;
   return draw({
     width,
@@ -84,7 +84,7 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
         textAnchor: isNarrow ? "start" : "end",
       }),
       text(rows, {
-        y: (_, place) => place,
+        y: (_, index) => index,
         text: "label",
         frameAnchor: "right",
         dx: labelPx - 2,
@@ -94,5 +94,5 @@ function drawRows(rows: readonly Row[], width: number, rowPx: number): Drawing {
   });
 }
 
-const endOf = ({ ends, interval, reference = [] }: Row): number =>
+const rowExtent = ({ ends, interval, reference = [] }: Row): number =>
   Math.max(0, ...ends, ...reference, interval?.high ?? 0);

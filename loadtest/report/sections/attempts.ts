@@ -8,14 +8,14 @@ import type { Results } from "../../statistics/results.ts";
 import type { Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
 
-const timeOf = (iso: string): string => iso.slice(0, 19).replace("T", " ");
+const formatTime = (iso: string): string => iso.slice(0, 19).replace("T", " ");
 
 export function partsSection({ run, trust }: Results): Markup | null {
   if (trust.resumed === 0) return null;
   const rows = (run.parts ?? []).map(({ startedAt, savedAt, state, calibrationMs }, index) => [
     `Part ${index + 1}`,
-    timeOf(startedAt),
-    timeOf(savedAt),
+    formatTime(startedAt),
+    formatTime(savedAt),
     state,
     whole(allSessions(run).filter(({ part }) => part === index).length),
     `${calibrationMs} ms`,

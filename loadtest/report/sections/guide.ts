@@ -1,6 +1,6 @@
 /** @module The selection guide below the first screen. */
 import type { PatternId } from "../../../shared/patterns.ts";
-import { figureNames, figuresOf } from "../../recommendations/advice.ts";
+import { figureNames, formatFigures } from "../../recommendations/advice.ts";
 import type { Guide } from "../../recommendations/guide.ts";
 import { DATABASES, LEADER_WAIT } from "../../recommendations/use-cases.ts";
 import { type Child, element, join, type Markup } from "../markup.ts";
@@ -71,7 +71,7 @@ export function guideSections(guide: Guide): (Markup | null)[] {
   const stores = STORES.flatMap(([id, ...facts]) =>
     patterns
       .filter(({ pattern }) => pattern.id === id)
-      .map((result) => [join([patternLinks(id), failed(id)]), ...facts, ...figuresOf(result)]),
+      .map((result) => [join([patternLinks(id), failed(id)]), ...facts, ...formatFigures(result)]),
   );
   const needs = guide.needs.map(({ title, advice, measure, best }) => [
     title,

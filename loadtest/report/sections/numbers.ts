@@ -59,15 +59,15 @@ const RESPONSE = [
   ),
 ];
 
-const responseCells = (one: ResponseResult): Child[] => [
-  whole(one.callers),
-  whole(one.repeats),
-  withInterval(one.perSecond),
-  withInterval(one.meanMs),
-  percentile(one.p50Ms),
-  percentile(one.p95Ms),
-  percentile(one.p99Ms),
-  percent(one.errorRate, 2),
+const responseCells = (result: ResponseResult): Child[] => [
+  whole(result.callers),
+  whole(result.repeats),
+  withInterval(result.perSecond),
+  withInterval(result.meanMs),
+  percentile(result.p50Ms),
+  percentile(result.p95Ms),
+  percentile(result.p99Ms),
+  percent(result.errorRate, 2),
 ];
 
 const USE = [
@@ -97,7 +97,7 @@ function eachResponse(
   cells: (response: ResponseResult) => Child[],
 ): Child[][] {
   return patterns.flatMap(({ pattern, response }) =>
-    response.map((one) => [pattern.id, whole(one.requests), ...cells(one)]),
+    response.map((result) => [pattern.id, whole(result.requests), ...cells(result)]),
   );
 }
 

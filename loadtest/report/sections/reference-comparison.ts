@@ -3,9 +3,9 @@
  * Compares this run with the reference figures.
  */
 import { callersText, compact, percent, whole } from "../../statistics/format.ts";
-import { callersOf, type PatternResult, type Results } from "../../statistics/results.ts";
+import { callerCount, type PatternResult, type Results } from "../../statistics/results.ts";
 import { element, type Markup } from "../markup.ts";
-import { REFERENCE_ERRORS, REFERENCE_SOURCE, referenceOf } from "../reference-figures.ts";
+import { findReference, REFERENCE_ERRORS, REFERENCE_SOURCE } from "../reference-figures.ts";
 import { details, number, paragraph, table } from "./table.ts";
 
 const ONE_LOAD =
@@ -13,7 +13,7 @@ const ONE_LOAD =
 
 /** Explains the reference marks in the charts. */
 export function chartsNote({ run, patterns }: Results): Markup {
-  const callers = callersOf(patterns);
+  const callers = callerCount(patterns);
   const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
   const text =
     callers === 1
@@ -24,7 +24,7 @@ export function chartsNote({ run, patterns }: Results): Markup {
 
 /** Tabulates the reference figures next to this run's. Returns `null` if the two are not comparable. */
 export function referenceSection(patterns: readonly PatternResult[]): Markup | null {
-  if (callersOf(patterns) !== 1) return null;
+  if (callerCount(patterns) !== 1) return null;
   const { pattern, rate } = REFERENCE_ERRORS;
   const columns = ["Responses/s", "Mean, ms", "P95, ms", "P99, ms", "Memory, MiB"];
   return details(
@@ -37,21 +37,21 @@ export function referenceSection(patterns: readonly PatternResult[]): Markup | n
       null,
       ["Pattern", number("Requests"), ...columns.map(number)],
       patterns.flatMap(({ pattern: { id }, response }) =>
-        response.flatMap((one) => {
-          const [theirs] = referenceOf(id, one.tier);
+        response.flatMap((result) => {
+          const [theirs] = findReference(id, result.tier);
           if (theirs === undefined) return [];
           const pairs: [number, number | undefined][] = [
-            [theirs.perSecond, one.perSecond.value],
-            [theirs.meanMs, one.meanMs.value],
-            [theirs.p95Ms, one.p95Ms?.value],
-            [theirs.p99Ms, one.p99Ms?.value],
-            [theirs.memoryMib, one.workerMib ?? undefined],
+            [theirs.perSecond, result.perSecond.value],
+            [theirs.meanMs, result.meanMs.value],
+            [theirs.p95Ms, result.p95Ms?.value],
+            [theirs.p99Ms, result.p99Ms?.value],
+            [theirs.memoryMib, result.workerMib ?? undefined],
           ];
           const cells = pairs.map(
             ([reference, run]) =>
               `${compact(reference)} · ${run === undefined ? "–" : compact(run)}`,
           );
-          return [[id, whole(one.requests), ...cells]];
+          return [[id, whole(result.requests), ...cells]];
         }),
       ),
     ),

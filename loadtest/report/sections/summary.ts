@@ -7,7 +7,7 @@ import { type Advice, figureNames } from "../../recommendations/advice.ts";
 import { distanceFigures, distanceNames, distanceText } from "../../recommendations/distance.ts";
 import type { Guide } from "../../recommendations/guide.ts";
 import { figuresNote, trustText } from "../../recommendations/headlines.ts";
-import type { Avoid } from "../../recommendations/patterns-to-avoid.ts";
+import type { PatternToAvoid } from "../../recommendations/patterns-to-avoid.ts";
 import type { Run } from "../../run-file/schema.ts";
 import type { Results } from "../../statistics/results.ts";
 import type { Trust } from "../../statistics/run-validity.ts";
@@ -54,7 +54,7 @@ function verdict(trust: Trust): Markup {
 /** Number of patterns to avoid that the first screen shows. The rest are collapsed. */
 const AVOID_MAX = 4;
 
-function avoidList(avoid: readonly Avoid[]): Markup {
+function avoidList(avoid: readonly PatternToAvoid[]): Markup {
   if (avoid.length === 0) {
     const text = " No pattern failed or degraded in this run.";
     return element("div", { class: "callout" }, element("b", {}, "Nothing to avoid."), text);

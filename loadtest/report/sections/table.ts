@@ -16,14 +16,15 @@ export function table(
   rows: readonly (readonly Child[])[],
 ): Markup {
   const names = columns.map((column) => (typeof column === "string" ? column : column.number));
-  const classOf = (place: number) => (typeof columns[place] === "string" ? undefined : "number");
-  const heads = names.map((name, place) =>
-    element("th", { scope: "col", class: classOf(place) }, name),
+  const columnClass = (index: number) =>
+    typeof columns[index] === "string" ? undefined : "number";
+  const heads = names.map((name, index) =>
+    element("th", { scope: "col", class: columnClass(index) }, name),
   );
-  const cell = (content: Child, place: number) =>
-    place === 0
+  const cell = (content: Child, index: number) =>
+    index === 0
       ? element("th", { scope: "row" }, content)
-      : element("td", { class: classOf(place), "data-name": names[place] }, content);
+      : element("td", { class: columnClass(index), "data-name": names[index] }, content);
   return element(
     "table",
     {},

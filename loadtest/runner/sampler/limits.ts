@@ -14,7 +14,7 @@ export function watchLimits(pid: number): () => Omit<Resources["generator"], "st
   return () => ({
     limits: generatorLimits(pid),
     throttledMs: throttledMs(throttle, throttleReading(pid)),
-    allowedCpusBusy: busyPart(ticks, cpuTicks(allowed)),
+    allowedCpusBusy: cpuUtilization(ticks, cpuTicks(allowed)),
   });
 }
 
@@ -52,7 +52,7 @@ export function parseCpuList(list: string): number[] {
   return list.split(",").flatMap((part) => {
     const [from, to = from] = part.split("-").map(Number);
     if (from === undefined || to === undefined) return [];
-    return Array.from({ length: to - from + 1 }, (_, place) => from + place);
+    return Array.from({ length: to - from + 1 }, (_, offset) => from + offset);
   });
 }
 
@@ -74,7 +74,7 @@ function cpuCgroups(pid: number): string[] {
 }
 
 function quotaCpus(pid: number): number | null {
-  const quotas = cpuCgroups(pid).flatMap((folder) => quotaOf(folder) ?? []);
+  const quotas = cpuCgroups(pid).flatMap((folder) => readQuota(folder) ?? []);
   return quotas.length === 0 ? null : Math.min(...quotas);
 }
 
@@ -82,7 +82,7 @@ function quotaCpus(pid: number): number | null {
  * Reads a cgroup's quota in CPUs. In v2, `cpu.max` contains `quota period` or `max period`. v1 uses two files, and -1
  * for no quota.
  */
-function quotaOf(folder: string): number | null {
+function readQuota(folder: string): number | null {
   const v1 = () =>
     `${readText(`${folder}/cpu.cfs_quota_us`)} ${readText(`${folder}/cpu.cfs_period_us`)}`;
   const [quota = Number.NaN, period = Number.NaN] = (readText(`${folder}/cpu.max`) ?? v1())
@@ -136,7 +136,7 @@ export function cpuTicks(list: readonly number[] | null): CpuTicks | null {
 }
 
 /** Returns the CPU utilization between two readings, 0 to 1. */
-export function busyPart(before: CpuTicks | null, after: CpuTicks | null): number | null {
+export function cpuUtilization(before: CpuTicks | null, after: CpuTicks | null): number | null {
   if (before === null || after === null || after.total <= before.total) return null;
   return (after.busy - before.busy) / (after.total - before.total);
 }

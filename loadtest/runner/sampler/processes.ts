@@ -30,8 +30,8 @@ export const processReader = (): ProcessReader =>
   process.platform === "linux" ? linuxReader() : psReader();
 
 function linuxReader(): ProcessReader {
-  const ticksPerSecond = configured("CLK_TCK", 100);
-  const pageKib = configured("PAGESIZE", 4_096) / 1_024;
+  const ticksPerSecond = getconf("CLK_TCK", 100);
+  const pageKib = getconf("PAGESIZE", 4_096) / 1_024;
   const read = (pid: number): ProcessInfo | null => {
     const stat = readText(`/proc/${pid}/stat`);
     return stat === null ? null : parseStat(stat, { ticksPerSecond, pageKib });
@@ -62,7 +62,7 @@ export function parseStat(
   const close = stat.lastIndexOf(")");
   if (open === -1 || close === -1) return null;
   const fields = stat.slice(close + 2).split(" ");
-  const at = (place: number) => Number(fields[place]);
+  const at = (index: number) => Number(fields[index]);
   return {
     pid: Number(stat.slice(0, open)),
     parentPid: at(1),
@@ -119,7 +119,7 @@ export function readText(path: string): string | null {
   }
 }
 
-function configured(name: string, fallback: number): number {
+function getconf(name: string, fallback: number): number {
   try {
     return Number(execFileSync("getconf", [name], { encoding: "utf8" })) || fallback;
   } catch {

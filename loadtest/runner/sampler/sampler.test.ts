@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, it, vi } from "vitest";
 import { rssSeries } from "../../statistics/resources.ts";
-import { busyPart, cpuTicks, generatorLimits, parseCpuList, throttledMs } from "./limits.ts";
+import { cpuTicks, cpuUtilization, generatorLimits, parseCpuList, throttledMs } from "./limits.ts";
 import { type ProcessInfo, parsePsLine, parseStat, processReader } from "./processes.ts";
 import { nameProcesses } from "./roles.ts";
 import { startSampler } from "./sampler.ts";
@@ -126,8 +126,8 @@ describe("limits", () => {
   });
 
   it("show how busy the CPUs were between two readings", ({ expect }) => {
-    expect(busyPart({ busy: 10, total: 100 }, { busy: 40, total: 200 })).toBe(0.3);
-    expect(busyPart(null, { busy: 1, total: 2 })).toBeNull();
+    expect(cpuUtilization({ busy: 10, total: 100 }, { busy: 40, total: 200 })).toBe(0.3);
+    expect(cpuUtilization(null, { busy: 1, total: 2 })).toBeNull();
     if (process.platform === "linux") expect(cpuTicks(null)?.total).toBeGreaterThan(0);
   });
 });

@@ -54,7 +54,7 @@ export async function startSampler(
       discovered = now;
     }
     const read = await reader.some(named.keys());
-    const place = timesMs.push(Date.now()) - 1;
+    const index = timesMs.push(Date.now()) - 1;
     busyTicks.push(cpuTicks(null)?.busy);
     for (const { pid, cpuMs, rssKib, isStopped } of read) {
       const { role = "lab", name = "" } = named.get(pid) ?? {};
@@ -63,8 +63,8 @@ export async function startSampler(
       const one = series.get(key) ?? { role, name, cpuMs: [], rssKib: [] };
       series.set(key, one);
       const usedMs = Math.max(0, cpuMs - (lastCpuMs.get(pid) ?? cpuMs));
-      one.cpuMs[place] = (one.cpuMs[place] ?? 0) + usedMs;
-      one.rssKib[place] = (one.rssKib[place] ?? 0) + rssKib;
+      one.cpuMs[index] = (one.cpuMs[index] ?? 0) + usedMs;
+      one.rssKib[index] = (one.rssKib[index] ?? 0) + rssKib;
       lastCpuMs.set(pid, cpuMs);
       if (isStopped && role === "generator") stoppedSamples += 1;
     }
@@ -78,9 +78,9 @@ export async function startSampler(
       await sample();
     }
   })();
-  const filled = (values: readonly number[]) => timesMs.map((_, place) => values[place] ?? 0);
-  const usedMs = (ticks = 0, place = 0) =>
-    Math.max(0, ticks - (busyTicks[place - 1] ?? ticks)) * TICK_MS;
+  const filled = (values: readonly number[]) => timesMs.map((_, index) => values[index] ?? 0);
+  const usedMs = (ticks = 0, index = 0) =>
+    Math.max(0, ticks - (busyTicks[index - 1] ?? ticks)) * TICK_MS;
   return {
     stop() {
       stopped.abort();

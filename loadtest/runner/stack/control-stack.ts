@@ -14,14 +14,14 @@ export class ControlError extends Error {
 }
 
 /** Longer than a process may take to start, because the endpoint responds only when the action has finished. */
-const ANSWER_WITHIN_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 
 /** @throws ControlError */
 export async function controlStack(
   { faults, key }: StackFile,
   { method = "POST", path, body }: ControlCall,
 ): Promise<Readonly<Record<string, unknown>>> {
-  const { response, text } = await answerOf(`${faults.url}${path}`, {
+  const { response, text } = await fetchText(`${faults.url}${path}`, {
     method,
     headers: { authorization: `Bearer ${key}` },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
@@ -34,14 +34,14 @@ export async function controlStack(
   return JSON.parse(text) as Readonly<Record<string, unknown>>;
 }
 
-async function answerOf(url: string, request: RequestInit) {
+async function fetchText(url: string, request: RequestInit) {
   try {
-    const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
     const response = await fetch(url, { ...request, signal });
     return { response, text: await response.text() };
   } catch (error) {
     const isLate = error instanceof Error && error.name === "TimeoutError";
-    const reason = isLate ? `within ${ANSWER_WITHIN_MS / 1000} s` : "because it cannot be reached";
+    const reason = isLate ? `within ${TIMEOUT_MS / 1000} s` : "because it cannot be reached";
     throw new ControlError(
       `The local stack did not respond to ${request.method} ${url} ${reason}. If it has stopped, start the run again.`,
     );

@@ -17,7 +17,7 @@ const LAB_DIR = join(DATA_DIR, "lab");
 /** The subfolders that hold stored data. The other subfolders hold build output and secrets. */
 const STORES = ["redis", "postgres", "worker"];
 
-const STOPS_WITHIN_MS = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 
 export interface OwnStack {
   stack(): StackFile;
@@ -63,7 +63,7 @@ export async function startOwnStack(
  * `startOwnStack` reports it.
  */
 export async function waitForOwnStackToStop(): Promise<void> {
-  const lock = await lockFolder(LAB_DIR, STOPS_WITHIN_MS).catch(() => null);
+  const lock = await lockFolder(LAB_DIR, STOP_TIMEOUT_MS).catch(() => null);
   await lock?.release();
 }
 

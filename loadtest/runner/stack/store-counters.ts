@@ -12,7 +12,7 @@ import type { StackFile, StackRedis } from "../../../local/stack-file.ts";
 
 const TIMEOUT_MS = 2_000;
 
-const reply = z.object({
+const countersSchema = z.object({
   counters: z.record(
     z.string(),
     z.looseObject({
@@ -55,7 +55,7 @@ async function endpointCounters({ faults, key }: StackFile) {
     headers: { Authorization: `Bearer ${key}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
-  return reply.parse(await response.json()).counters;
+  return countersSchema.parse(await response.json()).counters;
 }
 
 interface ServerCount {
@@ -69,11 +69,13 @@ async function redisServers({ redis }: StackFile): Promise<Map<string, ServerCou
   const pairs = redis.shards.flatMap(({ primary, replicas }) => [primary, ...replicas]);
   const servers = [redis.main, ...redis.nodes, ...pairs];
   return new Map(
-    await Promise.all(servers.map(async (server) => [server.id, await askServer(server)] as const)),
+    await Promise.all(
+      servers.map(async (server) => [server.id, await queryServer(server)] as const),
+    ),
   );
 }
 
-async function askServer({ port, token }: StackRedis): Promise<ServerCount | null> {
+async function queryServer({ port, token }: StackRedis): Promise<ServerCount | null> {
   const client = new Redis({
     port,
     password: token,
