@@ -17,11 +17,13 @@ export const SESSION_POLICY: SessionPolicy = {
   graceMs: 30_000,
 };
 
-/** What the creator of a session may choose for it instead. Browsers keep no cookie for longer than 400 days. */
+/**
+ * The range of the timeouts that can be set for a single session. Browsers retain no cookie for longer than 400 days.
+ */
 export const LIFE_MS_MIN = 60_000;
 export const LIFE_MS_MAX: number = 400 * 24 * 60 * 60_000;
 
-/** Size of all fields and the cart: names, JSON texts and quantities. */
+/** The maximum total size of the fields and the cart, counting names, JSON values and quantities. */
 export const SESSION_BYTES_MAX: number = 16 * 1024;
 export const FIELDS_MAX = 1_024;
 export const SKUS_MAX = 100;
@@ -30,10 +32,10 @@ export const DEVICE_CHARACTERS_MAX = 128;
 export const DEVICE: RegExp = new RegExp(`^[^\\p{Cc}\\p{Cs}]{1,${DEVICE_CHARACTERS_MAX}}$`, "u");
 export const DEVICE_RULE: string = `must be 1 to ${DEVICE_CHARACTERS_MAX} characters without control characters`;
 
-/** Open sessions of one user. */
+/** The maximum number of active sessions per user. */
 export const SESSIONS_MAX = 100;
 
-/** Old tokens of a session that are valid at once. The next rotation ends the oldest. */
+/** The maximum number of a session's old tokens that are valid at once. A further rotation invalidates the oldest. */
 export const PREDECESSORS_MAX = 8;
 
 /**
@@ -49,7 +51,7 @@ export interface SessionTimeouts {
 
 export const LIFE_RULE: string = `must be between ${LIFE_MS_MIN} and ${LIFE_MS_MAX}`;
 
-/** Why it cannot be, as `idleMs must …`; null when it can. */
+/** Returns an error message such as `idleMs must …`, or null if the timeouts are valid. */
 export function validateTimeouts(
   life: SessionTimeouts,
   policy: Pick<SessionPolicy, "absoluteMs">,
@@ -63,7 +65,10 @@ export function validateTimeouts(
   return isIdleReachable(life, policy) ? null : `idleMs ${idleRule(policy)}`;
 }
 
-/** An idle limit beyond the absolute one would never count: who asks for it expects a longer session than they would get. */
+/**
+ * An idle timeout above the absolute timeout would never apply, and the caller would get a shorter session than
+ * expected.
+ */
 export function isIdleReachable(
   { idleMs = 0, absoluteMs }: SessionTimeouts,
   policy: Pick<SessionPolicy, "absoluteMs">,

@@ -77,7 +77,10 @@ export interface SessionVariables {
 
 /** Partial, for apps where some routes have no session. */
 type SessionEnv = Env & { Variables: Partial<SessionVariables> };
-/** The types of the app, if the compiler knows them, and else those of the session for the routes behind it. */
+/**
+ * The app's own types if the compiler knows them. Otherwise, adds the session's variables for the routes behind the
+ * middleware.
+ */
 type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
   ? Env & { Variables: Variables }
   : E;
@@ -85,7 +88,7 @@ type InferredEnv<E extends Env, Variables extends object> = 0 extends 1 & E
 const READ = { operation: "session-store.middleware-read", trips: 1 };
 const SAVE = { operation: "session-store.middleware-save" };
 
-/** With which stores the session of a request was read. */
+/** The source that each request's session was read from: the `access` option, or "env". */
 const readWith = /* @__PURE__ */ isolateWide(
   "session-sources@1",
   () => new WeakMap<Context, unknown>(),
@@ -96,21 +99,21 @@ const readWith = /* @__PURE__ */ isolateWide(
  *
  * - It reads the session before the route runs, in one round trip.
  * - It stores the fields that the route changed after the route has run and before the response is sent, in one more
- * round trip, so the next request sees them. If nothing changed, it writes nothing.
+ *   round trip, so the next request sees them. If nothing changed, it writes nothing.
  * - If the route throws, no fields are stored. Neither are changes made after a streamed response has started.
  * - The response gets `Cache-Control: no-store`, unless the route sets that header itself.
- * - Put `cors()` before it, so that pages of other origins can read its errors. Put `etag()` after it, or a 304 loses the
- *   session's new cookie.
+ * - Put `cors()` before it, so that pages of other origins can read its errors. Put `etag()` after it, or a 304 loses
+ *   the session's new cookie.
  *
- * It responds in place of the route in the cases below, keeping the headers of other middleware. `outcome` is `not_applied` if the
- * route has not run, and `unknown` if it has: it may have changed more than the session.
+ * It responds in place of the route in the cases below, keeping the headers of other middleware. `outcome` is
+ * `not_applied` if the route has not run, and `unknown` if it has: it may have changed more than the session.
  *
  * | status, `code` | when |
  * |---|---|
  * | 401 `no_session` | there is no valid session (but see `optional` and `onNoSession`), or it ended while the route ran |
  * | 403 `bad_origin` | the request may change state, and its `Origin` is not allowed |
  * | 409 `too_many_fields`, 413 `too_large` | the changes exceed a limit of `lifetime-policy.ts`; none is stored |
- * | 503 `store_unavailable` | Redis is unavailable; this signs nobody out |
+ * | 503 `store_unavailable` | Redis is unavailable; no user is signed out |
  *
  * Field names, user IDs and SKUs cannot be `.` or `..`. None of them, nor `device`, can contain control characters. At
  * most 8 rotated cookies of a session are valid at once; beyond that, the oldest ends.
@@ -133,10 +136,12 @@ export function session<E extends SessionEnv = AnyEnv>(
   options?: SessionOptions<E> & { readonly optional?: false | undefined },
 ): MiddlewareHandler<InferredEnv<E, SessionVariables>>;
 /**
- * With `optional: true` the routes also run for a visitor without a valid session. `c.get("session")` is then undefined, until
- * a sign-in creates one. An app that declares its own types says `Variables: Partial<SessionVariables>`.
+ * With `optional: true` the routes also run for a visitor without a valid session. `c.get("session")` is then
+ * undefined, until a sign-in creates one. An app that declares its own types should declare `Variables:
+ * Partial<SessionVariables>`.
  *
- * While Redis is unavailable, a request with a cookie still gets 503, so that nobody is mistaken for signed out.
+ * While Redis is unavailable, a request with a cookie still gets 503, so that a signed-in user is never treated as
+ * signed out.
  *
  * @example
  * const app = new Hono()
@@ -150,7 +155,8 @@ export function session<E extends SessionEnv>(
   options: SessionOptions<E> & { readonly optional?: boolean | undefined } = {},
 ): MiddlewareHandler<E> {
   const accessOf: (c: Context<E>) => SessionAccess = options.access ?? envAccess;
-  // Not `accessOf`: each copy of the package has its own `envAccess`.
+  // Identifies the stores. The default is a string, because each copy of the package has its own `contextFromEnv`
+  // function.
   const source = options.access ?? "env";
   const { origins, optional, deadlineMs } = options;
   checkDeadline(options);
@@ -162,7 +168,7 @@ export function session<E extends SessionEnv>(
     if (!isFromPageOf(c, origins)) return refuseBefore(c, "bad_origin");
     admittedOrigins.set(c, origins);
     if (deadlineMs !== undefined) sessionDeadlines.set(c, deadlineMs);
-    // A `session()` around this one has read the session, and will store it. One with other stores has another session.
+    // An outer `session()` with the same stores has already read the session, and will store it.
     if (currentSessions.get(c) && readWith.get(c) === source) return await next();
     readWith.set(c, source);
     const access = withoutLateErrors(accessOf(c));
@@ -176,7 +182,7 @@ export function session<E extends SessionEnv>(
     }
     setCurrent(c, null);
     if (onNoSession === undefined) return refuseBefore(c, "no_session");
-    // What Hono's `next` returns is no reply.
+    // Discard the result of Hono's `next`, which is not a response.
     const reply = await onNoSession(c, async () => void (await next()));
     if (reply !== undefined) c.res = reply;
     await finish(c, null);
@@ -224,9 +230,9 @@ async function read(c: Context, access: SessionAccess, cookie: SessionCookie) {
 }
 
 /**
- * Stores what the route has changed, and sends the cookie.
+ * Stores the route's changes, and sends the cookie.
  *
- * @param successor of the cookie that was sent, if that one has been rotated or must be migrated
+ * @param successor the replacement for the request's cookie, if that has been rotated or must be migrated
  */
 async function finish(c: Context, successor: string | null): Promise<void> {
   const current = currentSessions.get(c) ?? null;
@@ -234,7 +240,8 @@ async function finish(c: Context, successor: string | null): Promise<void> {
   const save = () => watched(c, SAVE, () => current.save());
   const refused = c.error === undefined ? await orUnavailable(save) : null;
   if (refused !== null) refuseAfter(c, refused);
-  // The session has ended, and the browser may already have the cookie of a newer one: leave that alone.
+  // The session has ended, and the browser may already have the cookie of a newer session, which must not be
+  // overwritten.
   if (current.isLost) return;
   const context = cookieContextOf(c);
   const text = current.setCookie(context);

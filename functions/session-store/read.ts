@@ -10,8 +10,8 @@ export type Read =
   | NoSession;
 
 /**
- * Reads a session in one round trip. After a tenth of the idle limit it also records, after the reply, that the
- * session is in use.
+ * Reads a session in one round trip. Once a tenth of the idle timeout has passed, it also renews the session after the
+ * response.
  */
 export async function readSession(access: SessionAccess, cookie: SessionCookie): Promise<Read> {
   const found = await attemptRead(access.attempts, (timeoutMs) =>

@@ -21,17 +21,17 @@
 import type { RedisReply } from "../../shared/redis/port.ts";
 import { integer, list, MalformedReply, text } from "../../shared/redis/reply.ts";
 
-/** When a session began, and when it ends. */
+/** When a session was created, and when it expires. */
 export interface Lifetime {
   readonly publicId: string;
   readonly createdAtMs: number;
-  /** When it ends unless it is used before. */
+  /** When the session expires unless it is used again. */
   readonly idleExpiresAtMs: number;
-  /** When it ends in any case. */
+  /** When the session expires regardless of use. */
   readonly absoluteExpiresAtMs: number;
 }
 
-/** For how long the browser must keep the cookie of a session. */
+/** Returns how long the browser must retain the session's cookie. */
 export function lifeMsOf({
   createdAtMs,
   absoluteExpiresAtMs,
@@ -41,28 +41,31 @@ export function lifeMsOf({
 
 export interface Session extends Lifetime {
   readonly userId: string;
-  /** Only for a visitor who has not signed in. */
+  /** Set only for a visitor who has not signed in. */
   readonly isGuest?: true;
   /** Sorted by field. */
   readonly data: readonly (readonly [field: string, json: string])[];
-  /** In the order of adding. */
+  /** In the order in which the items were added. */
   readonly cart: readonly CartLine[];
   readonly version: string;
-  /** Too early by a tenth of the idle limit at most, and by no more than a day. */
+  /** Can lag by up to a tenth of the idle timeout, and at most by a day. */
   readonly lastSeenAtMs: number;
 }
 
 export type CartLine = readonly [sku: string, quantity: number];
 
-/** The name of an article's quantity in the hash. Answers separate articles by spaces and `=`. */
+/**
+ * Returns the hash field that holds an item's quantity. The SKU is escaped, because stored results use spaces and `=`
+ * as separators.
+ */
 export function articleName(sku: string): `c:${string}` {
   return `c:${sku.replace(/[% =]/g, encodeURIComponent)}`;
 }
 
-/** SKU, quantity and version of an article, as they are stored. Those without a version come first. */
+/** An item's SKU, quantity and version, as stored. Items without a version sort first. */
 export type StoredLine = readonly (string | undefined)[];
 
-/** The cart in the order of adding. */
+/** Decodes the cart, in the order in which the items were added. */
 export function cartOf(lines: readonly StoredLine[]): CartLine[] {
   const addedIn = ([, , version]: StoredLine) => Number(version ?? Number.MIN_SAFE_INTEGER);
   return lines
@@ -70,7 +73,11 @@ export function cartOf(lines: readonly StoredLine[]): CartLine[] {
     .map(([sku, quantity]) => [decodeURIComponent(text(sku)), integer(quantity)]);
 }
 
-/** Decodes the hash. @throws MalformedReply when a fact is missing */
+/**
+ * Decodes a session's hash.
+ *
+ * @throws MalformedReply if a required field is missing
+ */
 export function sessionOf(flat: RedisReply | undefined): Session {
   const facts = new Map<string, string>();
   const data: [string, string][] = [];

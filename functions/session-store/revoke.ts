@@ -6,9 +6,9 @@
  *
  * 1. A session ends with all its tokens, whichever of them the caller sends.
  * 2. Ending all others raises the user's epoch. An in-flight request for one of them sees a higher epoch than its own
- * and changes nothing.
- * 3. After ending all others, the caller's session has one valid token. So if somebody else has a copy of an older or
- *    newer cookie of this session, that copy stops working too.
+ *    and changes nothing.
+ * 3. After ending all others, the caller's session has one valid token. A stolen copy of an older or newer cookie of
+ *    this session therefore stops working too.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/idempotency.ts";
@@ -31,7 +31,7 @@ export type Ended =
   | { readonly kind: "ended" }
   /** The caller's session is open, but the token that was sent is no longer valid for it. */
   | { readonly kind: "left_behind" }
-  /** The caller's session had ended before. */
+  /** The caller's session had already ended. */
   | NoSession;
 
 /** Ends one session of the user in one round trip; by default the caller's own. */
@@ -49,7 +49,7 @@ export async function endSession(
   return markAmbiguous(written);
 }
 
-/** Its cookie is the one that still works, for a caller whose cookie had been rotated. */
+/** If the caller's cookie had been rotated, `cookie` is the only one that is still valid. */
 export type OthersEnded =
   | ({ readonly kind: "ended"; readonly ended: number } & Successor)
   | NoSession;
@@ -74,8 +74,8 @@ export async function endOtherSessions(
 }
 
 /**
- * Frees the memory of sessions that have ended and that nobody can open any more. If that fails, Redis deletes them at
- * their idle limit.
+ * Deletes the hashes of ended sessions after the response, to free their memory. If that fails, Redis deletes them at
+ * their idle timeout.
  */
 export function removeAfterReply(
   access: SessionAccess,

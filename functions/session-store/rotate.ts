@@ -1,16 +1,16 @@
 /**
  * @module
- * Rotation: gives a session a new token, so that a stolen token soon stops working. Only the token
- * changes, the session stays the same record. So an edit during a rotation is not lost, and signing out with the old
- * cookie ends the session for the new one too.
+ * Rotation: gives a session a new token, so that a stolen token soon stops working. The session stays the same record
+ * and only its token changes, so an edit during a rotation is not lost, and signing out with the old cookie ends the
+ * session for the new one too.
  *
  * Invariants:
  *
- * 1. A token has one successor. It is derived from the token and a signing secret, and the store keeps the id
- *    (`kid`) of that secret. So every Worker gives the same successor to any caller that presents the old token
- *    within the grace period.
+ * 1. A token has one successor. It is derived from the token and a signing secret, and the store keeps the id (`kid`)
+ *    of that secret. Every Worker therefore gives the same successor to any caller that presents the old token within
+ *    the grace period.
  * 2. At a login (any change of privileges) the successor is random and there is no grace period: a token that was
- * stolen or planted earlier stops working.
+ *    stolen or planted earlier stops working.
  */
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import {

@@ -13,7 +13,7 @@ export const LEGACY_TENANT = "app";
 /** Holds the new sessions of the tenant `app`. No tenant's name can contain `!`. */
 const STORED_APP_TENANT = "app!";
 
-/** Whose the legacy sessions are: `app` if an API key has that tenant, otherwise `main`. */
+/** The tenant that owns the legacy sessions: `app` if an API key has that tenant, otherwise `main`. */
 export type LegacyOwner = typeof MAIN_TENANT | typeof LEGACY_TENANT;
 
 /** Where new sessions of a tenant are stored. */

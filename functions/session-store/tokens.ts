@@ -14,7 +14,7 @@ import { mac } from "../../shared/config/signatures.ts";
 export const TOKEN_CHARACTERS = 43;
 const ENCODER = new TextEncoder();
 
-/** What the store keeps of a token. */
+/** Returns the hash that the store keeps in place of the token. */
 export function tokenHash(token: string): string {
   return bytesToHex(sha256(ENCODER.encode(token)));
 }
@@ -24,7 +24,10 @@ export function successorOf(token: string, secret: string): string {
   return mac(secret, `session-successor\n${token}`);
 }
 
-/** The first token of a session that was created with an idempotency key. `nonce` is of the first request. */
+/**
+ * Derives the first token of a session that was created with an idempotency key. `nonce` comes from the first request
+ * with that key.
+ */
 export function createdToken(
   secret: string,
   creation: { readonly idempotencyKey: string; readonly nonce: string },

@@ -20,19 +20,19 @@ import { sendUpdate, type UpdateAnswer } from "./redis/update-script.ts";
 
 export interface UpdateOptions {
   readonly changes: readonly Change[];
-  /** Changes the session only if this is its version; null for any. */
+  /** The version that the session must have for the write to apply, or null for any. */
   readonly version?: string | null;
   readonly needsCart?: boolean;
   readonly caller?: CallerOperation | null;
 }
 
 export type Updated =
-  /** `isReplay`: it is the answer to an earlier request with the same idempotency key. */
+  /** `isReplay` is true if this is the stored result of an earlier request with the same idempotency key. */
   | (UpdateAnswer & { readonly isReplay: boolean } & Successor)
   | { readonly kind: "idempotency_mismatch" }
   | NoSession;
 
-/** Makes all changes or none, in one round trip. */
+/** Applies all changes or none, in one round trip. */
 export async function updateSession(
   access: SessionAccess,
   cookie: SessionCookie,
@@ -56,7 +56,7 @@ export async function updateSession(
   }
 }
 
-/** What a fingerprint is made of, see `roundedJson`. */
+/** Normalizes a change to the form that earlier versions stored, so that fingerprints match: see `roundedJson`. */
 function asEverStored(change: Change): Change {
   return change.kind === "set" ? { ...change, value: roundedJson(change.value) } : change;
 }

@@ -25,12 +25,12 @@ import type { ListedSession } from "./redis/list-script.ts";
 import { removeAfterReply } from "./revoke.ts";
 
 export interface SessionUser {
-  /** As stored: see `tenants.ts`. */
+  /** The tenant's stored name: see `tenants.ts`. */
   readonly tenant: string;
   readonly userHash: string;
 }
 
-/** Lists the open sessions of a user, the oldest first. */
+/** Lists a user's active sessions, oldest first. */
 export async function listUserSessions(
   access: SessionAccess,
   { tenant, userHash }: SessionUser,
@@ -42,7 +42,7 @@ export async function listUserSessions(
   return openSessions(found);
 }
 
-/** Ends all sessions of a user, and returns how many were open. Sessions that begin later are not touched. */
+/** Ends all sessions of a user, and returns how many were active. Sessions that are created later are not affected. */
 export async function endUserSessions(
   access: SessionAccess,
   { tenant, userHash }: SessionUser,
@@ -76,11 +76,11 @@ export interface ListedUser {
   readonly lastSeenAtMs: number;
 }
 
-/** Where a list of users goes on. */
+/** The position at which a listing of users continues. */
 export interface UsersCursor {
-  /** An index into the tenants. */
+  /** The index of the tenant that is being scanned. */
   readonly which: number;
-  /** The cursor of Redis. */
+  /** The Redis SCAN cursor. */
   readonly from: string;
 }
 
@@ -88,8 +88,9 @@ const KEYS_LOOKED_AT = 1_000;
 const REQUESTS_PER_STEP = 3;
 
 /**
- * The users who have open sessions, of one tenant after the other. No sign-in keeps a list for this, so it looks through the
- * database: three round trips for each part of it. A user is left out if the session that tells the id ends between them.
+ * Lists the users who have active sessions, tenant by tenant. There is no index of users, so this scans the database,
+ * with three round trips per scan step. A user's id is read from one of their sessions, so the user is omitted if that
+ * session ends between the round trips.
  */
 export function listUsers(
   { redis, attempts, instance }: SessionAccess,
@@ -108,7 +109,7 @@ export function listUsers(
       keys.length === 0
         ? []
         : await attemptRead(attempts, (timeoutMs) => script(redis, keys, [], { timeoutMs }));
-    // The others are answers to writes.
+    // Skip the keys that hold the results of writes.
     const users = found.keys.filter((key) => !key.includes(":", prefix.length));
     const counts = await read(countOfUsers, users);
     const owners = await read(

@@ -18,7 +18,7 @@ import {
 } from "./schema.ts";
 import { SESSION_COOKIE } from "./verify-cookie.ts";
 
-/** Much more than a session can hold: escapes and white space make JSON longer. */
+/** Well above the size limit of a session, because escapes and white space make JSON longer. */
 const BODY_BYTES_MAX = 256 * 1024;
 
 const SET_COOKIE = {

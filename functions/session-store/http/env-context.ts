@@ -16,19 +16,22 @@ import { newId } from "../../runtime/new-id.ts";
 import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
 
-/** The longest time that a request waits for its session, unless `session()` sets another. */
+/** The longest time that a request waits for its session, unless `session()` sets `deadlineMs`. */
 const DEADLINE_MS = 2_000;
-/** How long work after the reply may take; the platform ends it after 30 s. */
+/** The deadline for work that runs after the response. The platform cancels such work after 30 s. */
 const AFTER_REPLY_MS = 10_000;
 
-/** The `deadlineMs` of the `session()` that a request has passed through. It applies to a sign-in behind it too. */
+/**
+ * The `deadlineMs` of the `session()` that each request has passed through. It also applies to a sign-in behind that
+ * middleware.
+ */
 export const sessionDeadlines: WeakMap<Context, number> = /* @__PURE__ */ isolateWide(
   "session-deadlines@1",
   () => new WeakMap<Context, number>(),
 );
 
 /**
- * The sessions of a Worker, from the bindings in its `env`: `UPSTASH_REDIS_REST_URL`, `UPSTASH_REDIS_REST_TOKEN`,
+ * Builds the session context from the Worker's `env`: `UPSTASH_REDIS_REST_URL`, `UPSTASH_REDIS_REST_TOKEN`,
  * `SESSION_SECRETS` and, if several apps share the database, `INSTANCE`.
  *
  * @throws NotConfigured
@@ -59,7 +62,7 @@ function accessOf(c: Context): SessionAccess {
 
 type Secrets = readonly [SessionSecret, ...SessionSecret[]];
 
-/** Read once for each isolate. */
+/** The signing secrets, parsed once per isolate. */
 const known = new WeakMap<WorkerEnv, Secrets>();
 
 function secretsOf(env: WorkerEnv): Secrets {

@@ -5,7 +5,7 @@ import { warnOnce } from "../../../shared/kernel/warnings.ts";
 
 const known = new WeakMap<WorkerEnv, readonly string[]>();
 
-/** `SESSION_ORIGINS`, read once per isolate. As for the routes, a malformed list allows no origin. */
+/** Returns `SESSION_ORIGINS`, parsed once per isolate. As in the HTTP routes, a malformed list allows no origin. */
 export function envOrigins(env: WorkerEnv): readonly string[] {
   const origins = known.get(env) ?? read(env);
   known.set(env, origins);

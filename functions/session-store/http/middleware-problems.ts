@@ -16,7 +16,7 @@ import {
 } from "../lifetime-policy.ts";
 import { isSafe } from "./csrf.ts";
 
-/** Why the middleware answers instead of the route. */
+/** The error codes with which the middleware responds in place of the route. */
 export type Refusal = keyof typeof REFUSALS;
 
 export const REFUSALS = {
@@ -90,18 +90,19 @@ export const REFUSALS = {
   },
 } as const;
 
-/** Answers instead of the route, which has not run. */
+/** Responds with an error before the route has run. */
 export function refuseBefore(c: Context, code: Refusal): void {
   answer(c, code, isSafe(c.req.method) ? undefined : "not_applied");
 }
 
 /**
- * Answers instead of the route, which has run: its content goes, and what else it and other middleware have set stays, such
- * as CORS, security headers and cookies. The outcome is unknown, because the route may have changed more than the session.
+ * Replaces the route's response with an error. The body and its headers are dropped, but other headers are preserved,
+ * such as CORS, security headers and cookies. The outcome is `unknown`, because the route may have changed more than
+ * the session.
  */
 export function refuseAfter(c: Context, code: Refusal): void {
   const { body, headers } = c.res;
-  // Ends a stream that nobody will read. It fails for one that somebody else reads.
+  // Cancel the discarded body. This fails harmlessly if the stream already has a reader.
   body?.cancel().catch(() => undefined);
   const kept = new Headers(headers);
   for (const name of [...kept.keys()]) if (OF_CONTENT.test(name)) kept.delete(name);
@@ -110,7 +111,7 @@ export function refuseAfter(c: Context, code: Refusal): void {
   answer(c, code, "unknown");
 }
 
-/** Headers that describe the content of a reply, or what a client or cache may do with it. */
+/** Headers that describe a response's content, or what a client or cache may do with it. */
 const OF_CONTENT =
   /^(?:content-(?!security-policy)|.*(?:cache|surrogate)-control$|(?:accept-ranges|age|etag|expires|last-modified|link|location|refresh|retry-after)$)/;
 
@@ -119,22 +120,25 @@ function answer(c: Context, code: Refusal, outcome: Outcome | undefined): void {
   c.header("Cache-Control", "no-store");
 }
 
-/** What a route's call throws when the store has refused it. */
+/** Builds the error that a session method throws when its operation is rejected. */
 export function refusalError(code: Refusal, outcome?: Outcome): Error {
   return problemError({ code, ...REFUSALS[code] }, outcome);
 }
 
-/** For the calls that report a failure by their return value, which the app may ignore. */
+/** Logs the failure of a call that reports it only in its return value, which the app may ignore. */
 export function logReturned(call: string, kind: string, advice: string): void {
   console.error(`session-store: ${call} failed and returned "${kind}". ${advice}`);
 }
 
-/** The same for a wrong argument, which a route has usually taken from its request. */
+/** Builds the 400 error for an invalid argument, which a route has usually taken from its request. */
 export function invalidError(code: "bad_name" | "bad_body" | "bad_header", fault: string): Error {
   return problemError({ code, status: 400, title: "Invalid request", detail: `${fault}.` });
 }
 
-/** `outcome` is that of the call. The reply cannot state it for the request: the route may have placed an order before. */
+/**
+ * `outcome` describes only the session call. The response always reports `unknown`, because the route may have done
+ * other work first, such as placing an order.
+ */
 function problemError(problem: Problem, outcome: Outcome = "not_applied"): Error {
   const { status, code, detail: message } = problem;
   const { body, headers } = problemParts({ ...problem, outcome: "unknown" });
@@ -146,9 +150,10 @@ function problemError(problem: Problem, outcome: Outcome = "not_applied"): Error
 }
 
 /**
- * A failure of the store in a route is 503 `store_unavailable`, where the app has no `onError` of its own: Hono asks the error.
+ * Runs `work`, and attaches a 503 `store_unavailable` response to a store failure. Hono sends that response unless the
+ * app has its own `onError`.
  *
- * @param ofRequest the outcome that the reply names. Default: that of `work`
+ * @param requestOutcome the outcome that the response reports. Default: the outcome of `work`
  */
 export async function answeringFailures<Result>(
   work: () => Promise<Result>,

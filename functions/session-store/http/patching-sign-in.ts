@@ -19,13 +19,13 @@ beginWithMiddleware();
 /**
  * Signs a user in. It differs from `signInOrThrow` in three ways:
  *
- * - It logs a rejected sign-in and returns it. Unless `kind` is `created`, no cookie is set and the visitor is still whoever
- *   they were before. Invalid options and an unavailable store throw in both forms.
+ * - It logs a rejected sign-in and returns it. Unless `kind` is `created`, no cookie is set and the visitor keeps their
+ *   previous session. Invalid options and an unavailable store throw in both forms.
  * - It shortens a `device` that is too long, such as a `User-Agent`, and logs that once.
- * - It needs no middleware in front of its route, because importing it gives every Hono app in the isolate a first middleware
- *   that does nothing. That does not reach an app in CommonJS, which has another copy of Hono. It shifts `routeIndex` and
- *   `matchedRoutes()` by one. A bundler drops the patch if you do not use `signIn`; without one, importing
- *   `edge-kv-patterns/session-store` applies it.
+ * - It needs no middleware in front of its route, because importing it gives every Hono app in the isolate a first
+ *   middleware that does nothing. That does not reach an app in CommonJS, which has another copy of Hono. It shifts
+ *   `routeIndex` and `matchedRoutes()` by one. A bundler drops the patch if you do not use `signIn`; without one,
+ *   importing `edge-kv-patterns/session-store` applies it.
  *
  * @deprecated Use `signInOrThrow`, with a middleware in front of its route.
  *

@@ -4,8 +4,8 @@ import { REFUSALS } from "./middleware-problems.ts";
 
 /** Problem responses specific to the session store. */
 export const refuse = problemsOf({
-  // Does not delete the cookie: this can be the late reply to a request from before a login, and the browser would lose
-  // the new cookie.
+  // Does not delete the cookie. This can be a late response to a request from before a sign-in, and the browser would
+  // lose the new cookie.
   no_session: { ...REFUSALS.no_session, outcome: "not_applied" },
   bad_origin: {
     status: 403,
@@ -33,7 +33,7 @@ export const refuse = problemsOf({
   signing_secret_unknown: { ...REFUSALS.signing_secret_unknown, outcome: "applied" },
 });
 
-/** What `signing_secret_unknown` says of a secret that does not come back by itself. */
+/** The details of `signing_secret_unknown` when the secret has been removed, so that a retry cannot help. */
 export const SECRET_REMOVED: ProblemDetails = {
   detail:
     "This session's cookie was signed with a secret that has been removed from SESSION_SECRETS. Retry with a new Idempotency-Key to create another session.",

@@ -5,7 +5,11 @@ import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
 import { LEGACY_TENANT, type LegacyOwner } from "../tenants.ts";
 
-/** What the operations need for this request. @throws NotConfigured when the signing secrets cannot be used */
+/**
+ * Builds the session context for this request.
+ *
+ * @throws NotConfigured if the signing secrets are missing or invalid
+ */
 export function accessOf(call: Pick<Call, "deps">): SessionAccess {
   const { redis, attempts, newId, config, afterReply } = call.deps;
   return {

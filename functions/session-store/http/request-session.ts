@@ -16,14 +16,14 @@ import { isTrusted } from "./csrf.ts";
 import { cookieContextFor, cookieHeaders } from "./domain-cookie.ts";
 import { envOrigins } from "./env-origins.ts";
 
-/** The session that the routes behind `session()` have; null for none. */
+/** The session of each request that has passed through `session()`, or null if it has none. */
 export const currentSessions: WeakMap<Context, CurrentSession | null> = /* @__PURE__ */ isolateWide(
   "current-sessions@1",
   () => new WeakMap(),
 );
 
 export function setCurrent(c: Context, current: CurrentSession | null): void {
-  // Without one, routes must not see the session that a `session()` with other stores has found.
+  // If there is no session, also hide any that an outer `session()` with other stores has found.
   if (current !== null || currentSessions.get(c)) c.set("session", current ?? undefined);
   currentSessions.set(c, current);
 }
@@ -34,7 +34,7 @@ export const admittedOrigins: WeakMap<Context, Origins | undefined> = /* @__PURE
   () => new WeakMap(),
 );
 
-/** The cookie of the session that `signIn` has begun in a request, as the browser will send it. */
+/** The cookie of the session that a sign-in has created during each request, as the browser will send it. */
 export const begunSessions: WeakMap<Context, string> = /* @__PURE__ */ isolateWide(
   "created-sessions@1",
   () => new WeakMap(),
@@ -43,8 +43,9 @@ export const begunSessions: WeakMap<Context, string> = /* @__PURE__ */ isolateWi
 type Origins = readonly string[] | string;
 
 /**
- * Whether the request only reads, or a page of the app or of `origins` has sent it. An app in JavaScript may give one origin as
- * a text, and `includes` would then find parts of it. An entry is undefined when it comes from a variable that is not set.
+ * Whether the request is read-only, or comes from the app's own origin or one of `origins`. The list is normalized
+ * first, because a JavaScript app may pass a single string, in which `includes` would match substrings, or an undefined
+ * entry from an unset variable.
  *
  * @param origins default: `SESSION_ORIGINS`
  */
@@ -61,7 +62,7 @@ export function cookieContextOf(c: Context): CookieContext {
   });
 }
 
-/** The session cookie that counts in this request; null when it has none that is valid. */
+/** Returns the session cookie that applies to this request, or null if there is no valid one. */
 export function presentedCookie(c: Context, access: SessionAccess): SessionCookie | null {
   const begun = begunSessions.get(c);
   if (begun !== undefined) return openCookie(begun, access);
@@ -70,16 +71,20 @@ export function presentedCookie(c: Context, access: SessionAccess): SessionCooki
   );
 }
 
-/** Sends the cookie with the reply, in place of one that was set before. `text`: the value of the header. */
+/**
+ * Sets the session cookie on the response, replacing any that was set earlier.
+ *
+ * @param text the value of the `Set-Cookie` header
+ */
 export function sendCookie(c: Context, text: string): void {
   const others = c.res.headers.getSetCookie().filter((one) => !isOurs(c, one));
   const ours = cookieHeaders(text, cookieContextOf(c), c.req.header("Cookie"));
   c.header("Set-Cookie", undefined);
-  // Which has made the headers writable, if the reply was a Response of the route's own.
+  // `c.header` has made the headers writable, even if the route returned its own Response.
   for (const one of [...others, ...ours]) c.res.headers.append("Set-Cookie", one);
 }
 
-/** Whether the reply sets or deletes the session cookie already. */
+/** Whether the response already sets or deletes the session cookie. */
 export function sendsCookie(c: Context): boolean {
   return c.res.headers.getSetCookie().some((one) => isOurs(c, one));
 }
@@ -91,10 +96,13 @@ function isOurs(c: Context, cookie: string): boolean {
 
 const VARIES = /(?:^|,)\s*(?:cookie|\*)\s*(?:,|$)/i;
 const PRIVATE = /\b(?:private|no-store)\b/i;
-/** They tell a CDN something else than `Cache-Control`. */
+/** Headers that override `Cache-Control` for a CDN. */
 const OF_CDN = /^(?:.+-cache|surrogate)-control$/;
 
-/** A cache may keep the reply only if the route says so, and one with the session cookie never for others. */
+/**
+ * Makes the response uncacheable unless the route has set `Cache-Control`. A response that sets the session cookie is
+ * never stored in a shared cache.
+ */
 export function keepFromCaches(c: Context): void {
   const headers = writableHeaders(c);
   const stated = headers.get("Cache-Control");
@@ -107,8 +115,8 @@ export function keepFromCaches(c: Context): void {
 }
 
 /**
- * What is done after the reply may fail with the store, and the next request does it again. In Node an error that nobody
- * catches would end the process.
+ * Ignores store failures in work that runs after the response, since the next request repeats that work. In Node, an
+ * unhandled rejection would end the process.
  */
 export function withoutLateErrors(access: SessionAccess): SessionAccess {
   return {

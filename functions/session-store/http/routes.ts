@@ -52,9 +52,9 @@ export const sessionStoreRoutes = [
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const presented = presentedCookie(call);
     if (adopt && presented === "bad_origin") return refuse(presented);
-    // Without a trusted `Origin`, the cookie may be another user's, from the cookie jar of the backend.
+    // Without a trusted `Origin`, the cookie may be another user's, from the backend's cookie jar.
     const trusted = presented === "bad_origin" ? null : presented;
-    // An API key has no say over another tenant's sessions.
+    // An API key must not affect another tenant's sessions.
     const isOwn = trusted && visibleTenants(tenant, legacyOwnerOf(call)).includes(trusted.tenant);
     const replaces = isOwn ? trusted : null;
     if (replaces !== null) await migrate(call);
@@ -167,7 +167,7 @@ function unknownSecret({ isRemoved = false }: UnknownSecret): Refusal {
   return refuse("signing_secret_unknown", isRemoved ? SECRET_REMOVED : {});
 }
 
-/** Adds the cookie to the reply, if there is one. */
+/** Sets the new cookie on the response, if there is one. */
 function sendCookie(call: Call, next: Successor): void {
   if (next.cookie === null) return;
   addCookie(call, setCookie(contextOf(call), next.cookie, next.lifeMs));
@@ -183,7 +183,7 @@ const contextOf = (call: Call) => cookieContextFor(call.url, call.deps.config);
 const migrate = (call: Call) =>
   migrateCookie(accessOf(call), contextOf(call), call.header("Cookie"));
 
-/** Also 204 when the session had ended before. Not for a session that is open under a newer cookie. */
+/** Responds with 204 even if the session had already ended, but with 401 if it is still open under a newer cookie. */
 async function signOut(call: Call) {
   await migrate(call);
   const ended = await endSession(accessOf(call), cookieOf(call));
@@ -192,7 +192,10 @@ async function signOut(call: Call) {
   return empty(204);
 }
 
-/** The fields as JSON texts, with their numbers as they stand in the body, or the reply that refuses them. */
+/**
+ * Encodes the fields as JSON, preserving numbers exactly as they appear in the body. Returns a rejection if a number is
+ * too large.
+ */
 function fieldsOf(
   call: Call,
   part: "data" | "set",
@@ -214,7 +217,7 @@ interface UpdateCall {
   readonly caller?: CallerOperation | null;
 }
 
-/** Makes the changes and sets the headers of the reply. Returns what is stored, or the reply that refuses. */
+/** Applies the changes and sets the response headers. Returns the stored version and cart, or a rejection. */
 async function update(
   call: Call,
   wanted: UpdateCall,

@@ -228,7 +228,7 @@ export const UserSessionsReply = z.strictObject({
   sessions: z.array(z.strictObject(listed)).meta(OLDEST_FIRST),
 });
 
-/** A cursor is the digit of a tenant, then the cursor of Redis. */
+/** A cursor is one digit for the tenant's index, followed by the Redis cursor. */
 export const UsersQuery = z.strictObject({
   cursor: pageCursor((cursor) => /^[01]/.test(cursor) && isScanCursor(cursor.slice(1))),
 });

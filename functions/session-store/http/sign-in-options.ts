@@ -91,17 +91,17 @@ export function optionsOf(user: SignIn): ParsedSignInOptions {
 /** @throws TypeError for a mistake in the program; HTTPException 400 for a value that usually comes from the request */
 export function checkOptions(options: ParsedSignInOptions, policy: SessionPolicy): void {
   const { tenant, userId, device, idempotencyKey } = options;
-  // Of whoever has no tenant, so that they do not all share one called "null".
+  // Reject a missing tenant, or all users without one would share a tenant named "null".
   if (typeof tenant !== "string" || !PLAIN_NAME.test(tenant)) {
     throw new TypeError(
       `the tenant "${tenant}" must be a string of 1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -`,
     );
   }
-  // Ids of a database are often numbers, and whoever has none would share the sessions of all others without one.
+  // Database ids are often numbers, and users with a missing id would all share their sessions.
   if (typeof userId !== "string" || userId === "") {
     throw new TypeError(`\`userId\` must be a non-empty string, not ${JSON.stringify(userId)}`);
   }
-  // The string "false" from a form would make a guest session, which anybody's sign-in can adopt.
+  // The string "false" from a form would make a guest session, which any user's sign-in can adopt.
   for (const [name, flag] of Object.entries({ guest: options.isGuest, adopt: options.adopt })) {
     if (typeof (flag ?? false) !== "boolean")
       throw new TypeError(`\`${name}\` must be true or false`);
@@ -115,7 +115,7 @@ export function checkOptions(options: ParsedSignInOptions, policy: SessionPolicy
   }
 }
 
-/** For fields that the app has encoded itself. Responses contain their names and texts unparsed. */
+/** Validates fields that the app has encoded itself, because responses embed their names and JSON unparsed. */
 export function checkEncoded(options: ParsedSignInOptions): ParsedSignInOptions {
   for (const [field, json] of options.data) {
     const parsed = parseJson(json);

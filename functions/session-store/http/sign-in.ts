@@ -70,7 +70,7 @@ export type SignInArguments = readonly [SignIn] | readonly [SessionAccess, Parse
  * await signInOrThrow(c, { userId: "ann", adopt: true });
  */
 export function signInOrThrow(c: Context, user: SignIn): Promise<NewSession>;
-/** The same with stores, secrets and a policy of your own. */
+/** This overload takes your own stores, secrets and policy. */
 export function signInOrThrow(
   c: Context,
   access: SessionAccess,
@@ -88,7 +88,7 @@ export async function signInOrThrow(c: Context, ...given: SignInArguments): Prom
   throw refusalError(result.kind, result.kind === "session_ended" ? "applied" : "not_applied");
 }
 
-/** @param adjust runs before the options are checked */
+/** @param adjust transforms the options before they are validated */
 export async function trySignIn(
   c: Context,
   given: SignInArguments,
@@ -99,7 +99,8 @@ export async function trySignIn(
   const requested = adjust(given.length === 2 ? checkEncoded(given[1]) : optionsOf(given[0]));
   checkOptions(requested, access.policy);
   const { adopt = false, origins = admittedOrigins.get(c), ...options } = requested;
-  // Browsers send no cookie with the form of an identity provider, and then there is nothing to adopt.
+  // Browsers send no cookie with an identity provider's form post. There is then nothing to adopt, so the origin does
+  // not matter.
   const isRisky = adopt && presentedCookie(c, access) !== null;
   if (isRisky && !isFromPageOf(c, origins)) return { kind: "bad_origin" };
   const what = { operation: "session-store.middleware-sign-in", trips: 1 };
@@ -115,16 +116,16 @@ async function begin(
 ): Promise<Created> {
   const access = accessOf();
   const current = currentSessions.get(c);
-  // What the route has changed belongs to the session until now, and may be adopted with it.
+  // Save the route's pending changes first. They belong to the old session, and may be adopted with it.
   const refused = (await current?.save()) ?? null;
   if (refused === "too_large" || refused === "too_many_fields") return { kind: refused };
-  // `session()` has done this already.
+  // Behind `session()`, the cookie has already been migrated.
   if (current === undefined)
     await migrateCookie(access, cookieContextOf(c), c.req.header("Cookie"));
   const replaces = presentedCookie(c, access);
   const adopts = isAdopting ? { adopts: replaces } : {};
   let created = await createSession(access, { ...options, replaces, ...adopts });
-  // Somebody else is still signed in at this browser. Their cart stays theirs.
+  // Another user is still signed in on this browser. Do not adopt their cart.
   if (created.kind === "other_user")
     created = await createSession(access, { ...options, replaces });
   if (created.kind !== "created") return created;
@@ -134,7 +135,7 @@ async function begin(
   const cookie = openCookie(created.cookie, access);
   if (cookie === null) return created;
   begunSessions.set(c, created.cookie);
-  // Without `session()` around the route nobody would store its changes.
+  // Do not expose the session without `session()` around the route, because nothing would store its changes.
   if (current === undefined) return created;
   const session = freshSession(created, options) ?? (await storedSession(access, cookie));
   if (session === null) return created;
@@ -143,7 +144,10 @@ async function begin(
   return created;
 }
 
-/** Saves a round trip. Null if the store may hold more than the sign-in has sent. */
+/**
+ * Builds the new session from the sign-in's options, which saves a round trip. Returns null if the store may hold more
+ * than the sign-in has sent.
+ */
 function freshSession(created: NewSession, options: CreateSessionOptions): Session | null {
   if (created.isAdopted || created.isReplay) return null;
   const { userId, data, isGuest } = options;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks the session cookie of a request before anything else of it is read, without a call to a store.
+ * Verifies a request's session cookie before the rest of the request is read, without calling a store.
  */
 import type { Call, CredentialSpec } from "../../http/endpoint.ts";
 import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
@@ -22,8 +22,8 @@ export const SESSION_COOKIE: CredentialSpec = {
 };
 
 /**
- * The checked cookie of any request; null when it has none that is valid. `bad_origin`: the page that sent the request may
- * not use the cookie.
+ * Returns the request's verified cookie, or null if it has no valid one. Returns `bad_origin` if the page that sent the
+ * request may not use the cookie.
  */
 export function presentedCookie(
   call: Pick<Call, "deps" | "method" | "url" | "header">,
@@ -38,7 +38,7 @@ export function presentedCookie(
   );
 }
 
-/** The checked cookie of the request. */
+/** Returns the verified cookie of a call to an endpoint that requires one. */
 export function cookieOf(call: Call): SessionCookie {
   const admitted = call.credential;
   if (!(admitted instanceof Admitted))
@@ -46,7 +46,7 @@ export function cookieOf(call: Call): SessionCookie {
   return admitted.cookie;
 }
 
-/** A class, so that `cookieOf` can tell it from the credential of another pattern. */
+/** A class, so that `instanceof` can distinguish it from another pattern's credential. */
 class Admitted {
   readonly cookie: SessionCookie;
 

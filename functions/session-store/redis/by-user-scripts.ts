@@ -23,7 +23,7 @@ export interface UserSessionsFound {
   readonly sessions: readonly ListedSession[];
 }
 
-/** Sends one attempt to read the list. */
+/** Sends one attempt to list a user's sessions. */
 export function sendListOfUser(
   redis: RedisPort,
   userKey: string,
@@ -40,7 +40,7 @@ const runList = defineScript<[user: string], [], UserSessionsFound>(
   },
 );
 
-/** Takes the keys of users. */
+/** Counts each user's active sessions. KEYS are the users' keys. */
 export const countOfUsers = defineScript(withClock(countSource), (reply) =>
   list(reply).map((user) => {
     const [count, seen, publicId] = list(user);
@@ -48,7 +48,9 @@ export const countOfUsers = defineScript(withClock(countSource), (reply) =>
   }),
 );
 
-/** Takes the keys of sessions. `userId` is null for one that is gone. */
+/**
+ * Reads the owner of each session. KEYS are the sessions' keys. `userId` is null for a session that no longer exists.
+ */
 export const ownersOf = defineScript(ownersSource, (reply) =>
   list(reply).map((session) => {
     const [userId, guest] = list(session);
@@ -91,7 +93,7 @@ export interface AllEnding {
 export interface AllEnded {
   readonly kind: "ended";
   readonly count: number;
-  /** Their public ids; empty when an earlier attempt ended them. */
+  /** The public ids of the ended sessions. Empty if an earlier attempt ended them. */
   readonly ended: readonly string[];
 }
 

@@ -23,13 +23,13 @@ export interface Creation extends SessionTimeouts {
   readonly data: Fields;
   readonly device: string | null;
   readonly isGuest?: boolean | undefined;
-  /** Of the same tenant, or a legacy session that the tenant can see. */
+  /** The session to adopt. It belongs to the same tenant, or is a legacy session that the tenant can see. */
   readonly adopts: SessionCookie | null;
-  /** Of any tenant. Ignored with `adopts`. */
+  /** The session to end, of any tenant. Ignored if `adopts` is set. */
   readonly replaces?: SessionCookie | null | undefined;
   readonly publicId: string;
   readonly token: string;
-  /** Names the secret that `token` is derived from, if it is. */
+  /** The id of the secret that `token` is derived from. Unused for a random token. */
   readonly kid: string;
   readonly operation: Operation;
   readonly attempt: WriteAttempt;
@@ -38,7 +38,7 @@ export interface Creation extends SessionTimeouts {
 export type CreationReply =
   | (Lifetime & {
       readonly kind: "created";
-      /** These two are of the request that created the session, which may be an earlier one. */
+      /** `nonce` and `kid` come from the request that created the session, which may be an earlier one. */
       readonly nonce: string;
       readonly kid: string;
       readonly isAdopted: boolean;
@@ -47,16 +47,16 @@ export type CreationReply =
       readonly ended: readonly string[];
     })
   | { readonly kind: CreationRefusal; readonly isReplay: boolean }
-  /** An earlier request with the same idempotency key began a session, and that has ended. */
+  /** An earlier request with the same idempotency key created a session, which has since ended. */
   | { readonly kind: "session_ended" }
   | { readonly kind: "idempotency_mismatch" };
 
 type CreationRefusal = (typeof REFUSALS)[number];
 
-/** `too_many_sessions` is only the answer to an earlier request, from a Worker of another version. */
+/** `too_many_sessions` occurs only as the replayed result of an earlier request to a Worker of another version. */
 const REFUSALS = ["too_many_sessions", "other_user", "too_large", "too_many_fields"] as const;
 
-/** Sends one attempt of a creation. */
+/** Sends one attempt to create a session. */
 export function sendCreation(
   { redis, instance, policy }: SessionAccess,
   creation: Creation,
@@ -100,7 +100,7 @@ export function sendCreation(
   );
 }
 
-/** What the session has besides what every session has: names and values. */
+/** Returns the optional fields of the session's hash, as a flat list of names and values. */
 function factsOf({ data, idleMs, isGuest = false }: Creation): string[] {
   return [
     ...data.flatMap(([field, json]) => [`d:${field}`, json]),

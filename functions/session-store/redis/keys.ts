@@ -4,7 +4,7 @@ import { type KeySpace, storeKey } from "../../../shared/redis/keys.ts";
 /** The deployment and the tenant that a session belongs to. */
 export type SessionSpace = Pick<KeySpace, "instance" | "tenant">;
 
-/** What a cookie says about its session. */
+/** The parts of a cookie that identify its session. */
 export interface SessionName {
   readonly userHash: string;
   readonly publicId: string;
@@ -16,7 +16,7 @@ export interface SessionKeys {
   readonly session: string;
   /** Hash: `epoch`, and `s:<public id>` for each session of the user (`list-script.ts`). */
   readonly user: string;
-  /** String: the answer to a write, kept for as long as a copy of the write can arrive. */
+  /** String: the result of a write, retained for as long as a duplicate of the write can arrive. */
   operation(id: string): string;
 }
 
@@ -39,12 +39,12 @@ export function userKeys(space: SessionSpace, userHash: string): Omit<SessionKey
   return { user, operation: (id) => `${user}:operation:${id}` };
 }
 
-/** String: the answer to a creation. The request does not know yet which session it will be. */
+/** String: the result of a creation. It cannot be stored under the session's key, which a retry does not know. */
 export function creationKey(space: SessionSpace, id: string): string {
   return `${storeKey(spaceOf(space), "creation")}:${id}`;
 }
 
-/** Stands for the user in cookies and keys; its length does not depend on the id. */
+/** Returns the fixed-length hash that represents a user in cookies and keys. */
 export function userHashOf(userId: string): string {
   return shortHash(userId);
 }

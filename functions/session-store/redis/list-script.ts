@@ -22,10 +22,10 @@ import type { Life } from "./touch.ts";
 
 export interface ListedSession {
   readonly publicId: string;
-  /** The name that the creator of the session gave to the device. */
+  /** The device name that was given when the session was created. */
   readonly device: string | null;
   readonly createdAtMs: number;
-  /** Too early by a tenth of the idle limit at most, and by no more than a day. */
+  /** Can lag by up to a tenth of the idle timeout, and at most by a day. */
   readonly lastSeenAtMs: number;
   readonly expiresAtMs: number;
 }
@@ -33,11 +33,11 @@ export interface ListedSession {
 export interface SessionsFound extends Life {
   readonly kind: "sessions";
   readonly sessions: readonly ListedSession[];
-  /** As `successorCookie` takes it. */
+  /** The id of the secret for the token's successor, or "" if the token is current. */
   readonly kid: string;
 }
 
-/** Sends one attempt to read the list. */
+/** Sends one attempt to list the sessions of the cookie's user. */
 export function sendList(
   access: SessionAccess,
   cookie: SessionCookie,

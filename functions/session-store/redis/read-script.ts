@@ -11,13 +11,13 @@ export interface SessionFound {
   readonly kind: "session";
   readonly session: Session;
   readonly nowMs: number;
-  /** As `successorCookie` takes it. */
+  /** The id of the secret for the token's successor, or "" if the token is current. */
   readonly kid: string;
-  /** As `touchIfDue` takes it. */
+  /** The session's own idle timeout, or null if the policy's applies. */
   readonly idleMs: number | null;
 }
 
-/** Sends one attempt of a read. */
+/** Sends one attempt to read a session. */
 export function sendRead(
   access: SessionAccess,
   cookie: SessionCookie,

@@ -23,7 +23,7 @@ export interface OthersEnding {
 export interface OthersEndingDone {
   readonly kind: "ended";
   readonly ended: number;
-  /** If the caller's session has the fresh token from now on: for how long the browser must keep its cookie. Else null. */
+  /** How long the browser must retain the new cookie if the session has switched to `freshToken`, otherwise null. */
   readonly freshLifeMs: number | null;
 }
 

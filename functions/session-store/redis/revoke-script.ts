@@ -14,9 +14,9 @@ export interface EndReply {
 }
 
 export interface Ending {
-  /** Of the session to end, which may be the caller's own. */
+  /** The public id of the session to end, which may be the caller's own. */
   readonly publicId: string;
-  /** Its keys in the linked tenant. */
+  /** That session's keys in the linked tenant. */
   readonly linked: SessionKeys | null;
   readonly attempt: WriteAttempt;
 }

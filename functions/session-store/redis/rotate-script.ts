@@ -10,25 +10,27 @@ import { tokenHash } from "../tokens.ts";
 import rotateSource from "./rotate.lua";
 
 export interface Rotation {
-  /** The token that follows the cookie's. */
+  /** The token that replaces the cookie's token. */
   readonly successor: string;
-  /** Names the secret that `successor` is derived from; "" for a random one. */
+  /** The id of the secret that `successor` is derived from, or "" if the successor is random. */
   readonly kid: string;
-  /** How long the old token stays valid; 0 ends it, and all before it, at once. */
+  /** How long the old token stays valid. 0 invalidates it and all its predecessors immediately. */
   readonly graceMs: number;
   readonly attempt: WriteAttempt;
 }
 
 export interface RotationDone extends Omit<Lifetime, "publicId"> {
   readonly kind: "rotated";
-  /** Of the successor that the store knows: another request may have rotated the token first. */
+  /**
+   * The secret id of the stored successor. It can differ from the one sent, if another request rotated the token first.
+   */
   readonly kid: string;
   readonly nowMs: number;
-  /** As `touchIfDue` takes it. */
+  /** The session's own idle timeout, or null if the policy's applies. */
   readonly idleMs: number | null;
 }
 
-/** Sends one attempt of a rotation. */
+/** Sends one attempt to rotate a session's token. */
 export function sendRotation(
   access: SessionAccess,
   cookie: SessionCookie,

@@ -3,19 +3,24 @@ import type { SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { sendUpdate } from "./update-script.ts";
 
-/** How long a session still lives, by the store's clock. */
+/** A session's expiry times and the current time, by the store's clock. */
 export interface Life {
   readonly nowMs: number;
   readonly idleExpiresAtMs: number;
   readonly absoluteExpiresAtMs: number;
-  /** The session's own idle limit; null where the policy decides. */
+  /** The session's own idle timeout, or null if the policy's applies. */
   readonly idleMs: number | null;
 }
 
-/** Use is recorded after this time at the latest, so that long sessions also end when they should. */
+/**
+ * A session in use is renewed at least this often, so that one with a long idle timeout expires at most a day early.
+ */
 const RECORDED_AFTER_MS_MAX = 24 * 60 * 60_000;
 
-/** Whether to record the use: after a tenth of the idle limit, unless the absolute limit ends the session anyway. */
+/**
+ * Whether to renew the session. That is due after a tenth of the idle timeout, unless the absolute timeout ends the
+ * session first.
+ */
 export function isTouchDue(life: Omit<Life, "idleMs">, idleMs: number): boolean {
   const { nowMs, idleExpiresAtMs, absoluteExpiresAtMs } = life;
   const recordedAfterMs = Math.min(idleMs / 10, RECORDED_AFTER_MS_MAX);
@@ -25,8 +30,8 @@ export function isTouchDue(life: Omit<Life, "idleMs">, idleMs: number): boolean 
 }
 
 /**
- * Records after the reply that the session is in use, which moves its idle limit. If that fails, the next call does
- * it.
+ * Renews the session's idle timeout after the response, if that is due. If the renewal fails, the next call tries
+ * again.
  */
 export function touchIfDue(access: SessionAccess, cookie: SessionCookie, life: Life): void {
   if (!isTouchDue(life, life.idleMs ?? access.policy.idleMs)) return;

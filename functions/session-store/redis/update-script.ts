@@ -21,7 +21,7 @@ import updateSource from "./update.lua";
 /** The result of a write, as stored for replays. */
 export type UpdateAnswer =
   | { readonly kind: "done"; readonly version: string; readonly cart: readonly CartLine[] }
-  /** The session has another version than the caller asked for. */
+  /** The session's version differs from the one that the caller expected. */
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: UpdateRefusal };
 
@@ -33,7 +33,7 @@ const REFUSALS = ["too_large", "too_many_fields", "cart_full", "quantity_range"]
 export interface Update {
   readonly changes: readonly Change[];
   readonly operation: Operation;
-  /** Changes the session only if this is its version; null for any. */
+  /** The version that the session must have for the write to apply, or null for any. */
   readonly version: string | null;
   readonly needsCart: boolean;
   readonly attempt: WriteAttempt;
@@ -49,7 +49,7 @@ export type UpdateReply =
   | NoSession
   | Expired;
 
-/** Sends one attempt of a write. */
+/** Sends one attempt to update a session. */
 export function sendUpdate(
   access: SessionAccess,
   cookie: SessionCookie,
