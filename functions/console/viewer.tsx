@@ -11,7 +11,7 @@ import { loadData, useModule } from "./app/panels.ts";
 import { type Answer, Loaded, pendingLoads, refresh } from "./view/data/data-loader.tsx";
 import { ViewedTarget } from "./view/data/viewed-target.ts";
 
-/** In the order of the navigation, and named after what an app keeps there. */
+/** The sections in navigation order, named after what an app stores in each pattern. */
 const SECTIONS: Readonly<Record<PatternId, string>> = {
   "line-streams": "Queues",
   "session-store": "Sessions",
@@ -25,7 +25,7 @@ const SECTIONS: Readonly<Record<PatternId, string>> = {
   "sharding-replica": "Shards",
 };
 
-/** @param token from the link. The command's server replaces it with the API key */
+/** @param token the token from the link, which the command's server replaces with the API key */
 function Viewer({ token }: { readonly token: string }) {
   const kv = useMemo(
     () => exactClient({ url: location.origin + CONSOLE_API_PATH, key: token || "none" }),

@@ -11,13 +11,15 @@ type NodeHarm = Exclude<Harm, "crash">;
 export interface BreakNodeProps {
   readonly faults: Faults;
   readonly nodes: readonly string[];
-  /** The node that the main button breaks. Null: there is none that would show anything. */
+  /** The node that the main button breaks, or null if no node is suitable yet. */
   readonly victim: string | null;
-  /** Default: it kills the victim. */
+  /** The main button's fault and label. By default, it kills the victim. */
   readonly main?: { readonly how: NodeHarm; readonly label: string };
-  /** False: the main button alone. */
+  /** False hides everything but the main button. */
   readonly hasMore?: boolean;
-  /** A node has lost its data and is getting it again. Without a second one, nobody could tell what was stored. */
+  /**
+   * Whether a wiped node is still recovering. Wiping a second node is disabled meanwhile, because data would be lost.
+   */
   readonly isFilling: boolean;
   /** Called before the fault, to show it in the timeline. */
   readonly onHarm: (node: string, what: string) => void;
@@ -47,7 +49,7 @@ export function BreakNode(props: BreakNodeProps) {
   });
   return (
     <>
-      {/* One button for both, so that it keeps the focus. */}
+      {/* A single button both breaks and repairs, so that it keeps the focus. */}
       <Action kind="main" {...(hurt === undefined ? harming(victim, main.how) : repairing(hurt))}>
         {hurt === undefined ? main.label : `Repair ${hurt}`}
       </Action>

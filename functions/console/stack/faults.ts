@@ -7,28 +7,30 @@
 import { type ReadonlySignal, signal } from "@preact/signals";
 
 /**
- * - `kill`: the process is gone until it is repaired.
- * - `crash`: it is killed, and restarts by itself.
- * - `freeze`: it runs, and answers nothing. It goes on when it is repaired.
- * - `cut off`: it runs, and no connection reaches it.
- * - `empty`: it is restarted without its data.
+ * The faults that can be injected into a store:
+ *
+ * - `kill`: the process is stopped until it is repaired.
+ * - `crash`: the process is killed, and restarts by itself.
+ * - `freeze`: the process is paused, and does not respond until it is repaired.
+ * - `cut off`: the process runs, but connections to it are refused.
+ * - `empty`: the process is restarted without its data.
  */
 export type Harm = "kill" | "crash" | "freeze" | "cut off" | "empty";
 
-/** What a store cannot do, by its id: `node-1` is "dead". A store that works is not there. */
+/** The state of each broken store by id, such as "dead" for `node-1`. Healthy stores are omitted. */
 export type Broken = ReadonlyMap<string, string>;
 
 export interface Faults {
-  /** Null until the endpoint has answered. */
+  /** The broken stores, or null until the endpoint has responded. */
   readonly broken: ReadonlySignal<Broken | null>;
   harm(store: string, how: Harm): Promise<void>;
-  /** Ends everything that was done to a store. */
+  /** Removes all faults from a store. */
   repair(store: string): Promise<void>;
   /** Starts and resumes all stores, and removes all faults. */
   repairAll(): Promise<void>;
-  /** Any other fault that the stack knows. */
+  /** Injects any other fault that the stack supports. */
   add(fault: Readonly<Record<string, unknown>> & { readonly target: string }): Promise<void>;
-  /** Reads the state again. */
+  /** Reloads the state of the stores. */
   look(): Promise<void>;
 }
 
@@ -56,7 +58,7 @@ const KINDS: Readonly<Record<string, string>> = {
 /** All panels of a page show the same state. */
 export const broken = signal<Broken | null>(null);
 
-/** The nodes are no processes of their own. */
+/** Whether all nodes share one Redis process, so that they cannot be killed individually. */
 export const isSingleDatabase = signal(false);
 
 /** The address of the endpoint, if the stack has put it into the page. */

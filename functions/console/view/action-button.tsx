@@ -5,7 +5,7 @@ import { useAttempts } from "./use-action.tsx";
 export interface ActionProps {
   readonly children: ComponentChildren;
   readonly run: () => Promise<unknown>;
-  /** `main`: the one that a newcomer should press. `harm`: it breaks or deletes something. */
+  /** `main` marks the button that a newcomer should press, and `harm` one that breaks or deletes something. */
   readonly kind?: "main" | "harm" | undefined;
   readonly disabled?: boolean | undefined;
 }
@@ -17,7 +17,7 @@ export function Action({ children, run, kind, disabled = false }: ActionProps) {
       <button
         type="button"
         class={`action ${kind ?? ""}`}
-        // With `disabled` it would lose the focus.
+        // The `disabled` attribute would make the button lose the focus.
         aria-disabled={disabled || isBusy}
         aria-busy={isBusy}
         onClick={() => disabled || isBusy || attempt(run)}

@@ -2,7 +2,7 @@
 
 const COLOURS = 6;
 
-/** The colour of `name`, by its place in `names`. Grey if it is none of them. */
+/** Returns the colour of `name` by its index in `names`, or grey if it is not in the list. */
 export function colourOf(names: readonly string[], name: string | null): string {
   const index = name === null ? -1 : names.indexOf(name);
   return index === -1 ? "var(--soft)" : `var(--c${(index % COLOURS) + 1})`;

@@ -1,7 +1,7 @@
 /**
  * @module
- * The frame of a demonstration: left the drawing, right what is happening, what one can do, and the numbers; below the
- * timeline. On a phone the sentence and the main button come first.
+ * The layout of a demo. The drawing is on the left, the status message, buttons and figures are on the right, and the
+ * timeline is below. On a phone, the message and the main button come first.
  */
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
@@ -26,18 +26,24 @@ export interface SceneProps {
   readonly drawing: ComponentChildren;
   /** What is happening, in one or two sentences; `**this**` is bold. Screen readers read it out when it changes. */
   readonly says: ComponentChildren;
-  /** How the promise was broken, if it was. This is said instead, in red. */
+  /** A description of how the guarantee was violated, if it was. It replaces the status message, in red. */
   readonly broken?: string | false;
-  /** The first that is there is the main one. A button keeps the focus as long as it keeps its place in the list. */
+  /**
+   * The first entry that is not false is the main button. A button keeps the focus as long as its position in the list
+   * stays the same.
+   */
   readonly buttons?: readonly (Button | false)[];
-  /** In the place of the main button. */
+  /** Custom controls that replace the main button. */
   readonly actions?: ComponentChildren;
-  /** Three or four. */
+  /** Three or four key figures. */
   readonly figures: readonly Figure[];
   readonly timeline?: ComponentChildren;
 }
 
-/** A demonstration: `start` begins its story once, and `show` says how it looks whenever a signal that it reads changes. */
+/**
+ * Defines a demo component. `start` runs once to create its scenario, and `show` builds the scene again whenever a
+ * signal that it reads changes.
+ */
 export function demoOf<Story>(
   start: (stage: Stage) => Story,
   show: (story: Story, stage: Stage) => SceneProps,

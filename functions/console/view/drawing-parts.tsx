@@ -1,12 +1,15 @@
-/** @module What the drawings of demonstrations are made of. A part without a colour is broken: red, and dashed. */
+/**
+ * @module
+ * The SVG components of the demos' drawings. A component whose colour is null is drawn as broken: red and dashed.
+ */
 import type { ComponentChildren } from "preact";
 
-/** Of every drawing. */
+/** The width of every drawing. */
 export const WIDTH = 380;
 
 interface PictureProps {
   readonly height: number;
-  /** What it shows, for screen readers. */
+  /** A description for screen readers. */
   readonly says: readonly string[];
   readonly children: ComponentChildren;
 }
@@ -22,13 +25,13 @@ export function Picture({ height, says, children }: PictureProps) {
 export type Point = readonly [x: number, y: number];
 
 interface ShapeProps {
-  /** Its middle. It moves there. */
+  /** The shape's centre. Changes are animated. */
   readonly at: Point;
   /** The radius of a disc, or the width and the height of a box. */
   readonly size: number | Point;
   readonly colour: string | null;
   readonly text: string | number;
-  /** A second line. */
+  /** A second line of text. */
   readonly small?: string | undefined;
 }
 
@@ -53,7 +56,7 @@ interface FrameProps {
   readonly colour?: string | null;
 }
 
-/** Around what belongs together. */
+/** A box around related shapes. */
 export function Frame({ box: [x, y, width, height], colour = "var(--line)" }: FrameProps) {
   const style = colour === null ? { stroke: "var(--bad)", strokeDasharray: 5 } : { stroke: colour };
   return <rect class="frame" {...{ x, y, width, height, style }} rx={9} />;
@@ -88,15 +91,17 @@ export function Line({ from, to, colour, width = 2, isDashed = false }: LineProp
 }
 
 interface DotsProps {
-  /** The first place of the grid. */
+  /** The position of the first dot. */
   readonly at: Point;
   readonly columns: number;
   readonly step: number;
-  /** So many dots of each colour, one after the other. */
+  /** The number of dots of each colour, in drawing order. */
   readonly runs: readonly (readonly [count: number, colour: string])[];
 }
 
-/** One path for each colour: hundreds of elements would slow down the requests. */
+/**
+ * Draws a grid of dots as one path per colour, because rendering hundreds of elements would delay the page's requests.
+ */
 export function Dots({ at: [x, y], columns, step, runs }: DotsProps) {
   let place = 0;
   const dot = () =>

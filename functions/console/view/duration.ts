@@ -5,7 +5,7 @@ const UNITS = [
   { ms: 1_000, name: "second" },
 ] as const;
 
-/** For people: "15 minutes", "1 hour", "2.5 seconds", "40 ms". */
+/** Formats a duration in words: "15 minutes", "1 hour", "2.5 seconds", "40 ms". */
 export function duration(ms: number): string {
   const unit = UNITS.find((one) => ms >= one.ms);
   if (unit === undefined) return `${ms} ms`;
@@ -14,7 +14,7 @@ export function duration(ms: number): string {
   return `${count} ${unit.name}${count === 1 ? "" : "s"}`;
 }
 
-/** A time for people: "2.5 s". */
+/** Formats a duration in seconds: "2.5 s". */
 export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(1)} s`;
 }

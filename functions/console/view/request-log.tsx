@@ -1,4 +1,7 @@
-/** @module The last requests of a panel, folded away: as curl, and as code with the client. */
+/**
+ * @module
+ * A collapsible list of a panel's recent requests, as curl commands and as client code.
+ */
 import { type ReadonlySignal, useSignal } from "@preact/signals";
 import { asClientCode, asCurl, type Sent, shortened } from "../demo-runtime/request-log.ts";
 

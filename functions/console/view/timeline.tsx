@@ -5,7 +5,7 @@ import type { Mark, Tick, Trace } from "../demo-runtime/timeline-events.ts";
 import { nowMs } from "./clock.ts";
 
 interface TimelineProps {
-  /** Says what a stroke is, and what its colour means. */
+  /** A caption that explains the ticks and their colours. */
   readonly title: string;
   readonly trace: Trace;
   readonly lanes: readonly string[];
@@ -13,10 +13,10 @@ interface TimelineProps {
 
 const SPAN_MS = 20_000;
 const LANE_HEIGHT = 22;
-/** Of the labels above the lanes. */
+/** The height of a row of labels above the lanes. */
 const ROW_HEIGHT = 14;
 const CHARACTER_WIDTH = 7;
-/** Text begins so far left of a lane. */
+/** The width reserved for the lanes' names. */
 const NAMES_WIDTH = 74;
 
 export function Timeline({ title, trace, lanes }: TimelineProps) {
@@ -69,7 +69,10 @@ export function Timeline({ title, trace, lanes }: TimelineProps) {
   );
 }
 
-/** Each label in the first row in which it covers no other. One that would leave the picture stands left of its line. */
+/**
+ * Places each label in the first row where it overlaps no other. A label that would overflow the right edge goes to the
+ * left of its line.
+ */
 function inRows(labels: readonly (Mark & { readonly x: number })[], edge: number) {
   const ends: number[] = [];
   return labels.map((label) => {
@@ -83,7 +86,7 @@ function inRows(labels: readonly (Mark & { readonly x: number })[], edge: number
   });
 }
 
-/** One for each colour: hundreds of elements would slow down the requests. */
+/** Draws the ticks as one path per colour, because rendering hundreds of elements would delay the page's requests. */
 function pathsOf(ticks: readonly Tick[], x: (atMs: number) => number) {
   const paths = new Map<string, string>();
   for (const { atMs, untilMs = atMs, colour } of ticks) {

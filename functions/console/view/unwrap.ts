@@ -8,7 +8,7 @@ interface Answer {
 
 type DataOf<Given extends Answer> = Extract<Given, { readonly error?: undefined }>["data"];
 
-/** The answer's data. Throws what the service says if it refuses. */
+/** Returns the result's data, or throws an error with the problem's detail. */
 export async function unwrap<Given extends Answer>(answer: Promise<Given>): Promise<DataOf<Given>> {
   const { data, error } = await answer;
   if (error !== undefined) throw new Error(error.detail);

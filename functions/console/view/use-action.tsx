@@ -5,7 +5,7 @@ import type { ComponentChildren } from "preact";
 export interface Attempts {
   readonly isBusy: boolean;
   readonly attempt: (work: () => Promise<unknown>) => Promise<void>;
-  /** Why the last one has failed. */
+  /** The error message of the last run, if it failed. */
   readonly failure: ComponentChildren;
 }
 

@@ -1,4 +1,7 @@
-/** @module The store at work: 10,000 orders are written, while one kills the Worker that has them in its memory. */
+/**
+ * @module
+ * The sorted store's demo: writes 10,000 orders, and lets the user kill the Worker that holds them in memory.
+ */
 
 import { demoOf, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
@@ -11,9 +14,9 @@ export const effort =
   "It writes 10,000 keys of 1 KB in 100 requests, and reads them back. They expire after ten minutes.";
 
 const TITLE = `Each tick is ${BATCH} confirmed orders, a new table, or a compaction`;
-/** A full memtable becomes a table. */
+/** The size at which a memtable is flushed to a table. */
 const FULL_BYTES = 2 * 1_024 * 1_024;
-/** 10,000 orders reach no deeper level. */
+/** Captions of the first two levels. 10,000 orders never reach a deeper one. */
 const LEVELS = [
   "A full memtable becomes a sorted table",
   "Four tables are merged into one sorted run",
@@ -70,7 +73,7 @@ function figuresOf(story: Orders): readonly Figure[] {
   ];
 }
 
-/** Where the orders are: in memory and in the log, then in sorted tables on the disk. */
+/** Draws where the orders are: in memory and in the log, then in sorted tables on disk. */
 function Tables({ stats, isDown }: { readonly stats: StoreStats | null; isDown: boolean }) {
   const bytes = (stats?.memtableBytes ?? 0) + (stats?.immutableBytes ?? 0);
   const tank = (x: number, name: string, fill: string | null) => (

@@ -1,6 +1,6 @@
 /**
  * @module
- * The orders that the demonstration writes. Each run changes all of them, so that a read that returns an older value is noticed.
+ * The orders that the demo writes. Each run changes all of them, so that a stale read is detected.
  */
 
 export const ORDERS = 10_000;
@@ -11,7 +11,7 @@ export interface Stored {
   readonly valueBase64: string;
 }
 
-/** Order `index` as the run `run` writes it. */
+/** Builds the key and value of an order for the given run. */
 export function orderOf(index: number, run: number): Stored {
   const text = `order ${index}, changed by run ${run} `;
   return {

@@ -9,23 +9,23 @@ import { countIntact, ORDERS, orderOf, type Stored } from "./orders.ts";
 export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
 
 export const BATCH = 100;
-/** One for all pages: a store cannot be deleted. */
+/** All pages share one store, because a store cannot be deleted. */
 const path = { store: "console-orders" };
-/** The orders expire: a page that is closed has no time to delete so many. */
+/** The orders expire, because a closing page has no time to delete this many keys. */
 const ORDER_TTL_MS = 10 * 60_000;
-/** The Worker is killed while so many orders of a run are acknowledged: not at its very beginning, and not at its end. */
+/** The Worker is killed while the number of acknowledged orders is in this range, so that it dies mid-run. */
 const [KILL_FROM, KILL_UNTIL] = [2_000, 8_000];
-/** So many new tables are merged. */
+/** The number of new tables that triggers a compaction. */
 const MERGED_FROM = 4;
 const STEP_MS = 25;
 
 export class Orders {
   readonly phase = signal<"writing" | "checking" | "checked" | "stopped">("stopped");
   readonly acknowledged = signal(0);
-  /** Acknowledged orders that a read did not return as they were written. Null until all were read. */
+  /** The number of acknowledged orders that were not read back intact. Null until all have been read. */
   readonly lost = signal<number | null>(null);
   readonly wasKilled = signal(false);
-  /** From the last acknowledgement before the Worker was killed to the first one after it. */
+  /** The time between the last acknowledgement before the Worker was killed and the first one after. */
   readonly silenceMs = signal<number | null>(null);
   readonly stats = signal<StoreStats | null>(null);
   /** The peak memory that all stores of the isolate had together. */
@@ -43,7 +43,7 @@ export class Orders {
     return this.phase.value === "writing" || this.phase.value === "checking";
   }
 
-  /** Changes all orders and reads them back, unless that is going on. */
+  /** Rewrites all orders and reads them back, unless a run is already in progress. */
   write(): void {
     if (this.isBusy) return;
     const [run, startMs] = [++this.#runs, performance.now()];
@@ -54,7 +54,7 @@ export class Orders {
         await this.#stage.crowd(ORDERS / BATCH, (batch) => this.#writeBatch(batch, run));
         this.phase.value = "checking";
         const intact = countIntact(await this.#readAll(), run);
-        // While the page was hidden, the first ones have expired.
+        // The first orders may have expired while the page was hidden, so the count is meaningless.
         if (performance.now() - startMs > ORDER_TTL_MS) return;
         [this.lost.value, this.phase.value] = [ORDERS - intact, "checked"];
       } finally {
@@ -96,7 +96,7 @@ export class Orders {
     return page.cursor === null ? stored : [...stored, ...(await this.#readAll(page.cursor))];
   }
 
-  /** Notes when memory becomes a table, and when tables are merged. */
+  /** Polls the statistics, and records flushes and compactions in the timeline. */
   async #look(): Promise<void> {
     const { kv, trace } = this.#stage;
     const tablesOf = ({ levels }: StoreStats) => levels[0]?.tables ?? 0;

@@ -1,4 +1,7 @@
-/** @module Many readers ask the cache, and one of them the database. */
+/**
+ * @module
+ * Draws many readers that call the cache, and a single query to the database.
+ */
 import type { CardProps } from "../../app/panels.ts";
 
 const READERS = [13, 29, 45, 61, 77];

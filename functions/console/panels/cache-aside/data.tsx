@@ -1,4 +1,7 @@
-/** @module The items, and for operators what the cache does. */
+/**
+ * @module
+ * The cache's data view: cached values, items in Postgres, and statistics.
+ */
 import { useContext } from "preact/hooks";
 import { linkTo } from "../../app/hash-route.ts";
 import type { DataProps } from "../../app/panels.ts";

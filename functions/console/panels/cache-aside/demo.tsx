@@ -1,4 +1,7 @@
-/** @module The cache at work: readers look at a price that changes, and 200 of them ask for one that is not cached. */
+/**
+ * @module
+ * The cache's demo: readers poll a changing price, and 200 of them request an uncached price at once.
+ */
 
 import { demoOf, outageOf } from "../../view/demo-layout.tsx";
 import { Dots, Label, Picture } from "../../view/drawing-parts.tsx";
@@ -70,7 +73,7 @@ function whatHappens(rush: Rush | null, asked: number): string {
   }
 }
 
-/** Each reader is a dot: first those that asked the database, then those that the cache answered. */
+/** Draws each reader as a dot: first those that queried the database, then those that the cache served. */
 function Readers({ asked, cached }: Readonly<Record<"asked" | "cached", number>>) {
   const says = [`${asked} queried the database`, `${cached} served by the cache`] as const;
   const runs = [

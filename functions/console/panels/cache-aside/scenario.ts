@@ -9,7 +9,7 @@ import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { READERS, type Rush, sourceOf } from "./stampede.ts";
 
-/** Without the cache, no change is confirmed. */
+/** The deadline of a price change. No change can be confirmed while the cache is down. */
 const CHANGE_MS = 2_000;
 const LANES = {
   cached: ["cache", "var(--c1)"],
@@ -20,9 +20,9 @@ const LANES = {
 
 export function shopWithAPrice(stage: Stage) {
   const { kv, trace } = stage;
-  /** The last confirmed one; 0 before the first. */
+  /** The last confirmed price, or 0 before the first. */
   const price = signal(0);
-  /** The last reader of the changing price has got it. */
+  /** Whether the latest read of the changing price succeeded. */
   const isServed = signal(true);
   const fresh = new InvariantCheck();
   const rush = signal<Rush | null>(null);
@@ -37,7 +37,7 @@ export function shopWithAPrice(stage: Stage) {
   };
 
   stage.every(2_000, async (next) => {
-    // A change that is not confirmed may have taken effect. Then readers see a newer price, never an older one.
+    // An unconfirmed change may still have taken effect. Readers then see a newer price, never an older one.
     if ((await write(changing, next)).error !== undefined) return;
     price.value = next;
     trace.tick("changes", "var(--ink)");
@@ -52,10 +52,10 @@ export function shopWithAPrice(stage: Stage) {
     if (isServed.value || found.isGone) fresh.check(found.price >= atLeast);
   });
 
-  /** Lets many readers request a price that is not in the cache, because it was just changed. */
+  /** Changes a price, which evicts it from the cache, and then sends many readers to it. */
   const sendReaders = async () => {
     const { error } = await write(offer, Math.random());
-    // Without the cache the price is stored all the same, and the readers find it.
+    // If the cache is down, the price is still stored in the database, where the readers find it.
     if (error !== undefined && error.code !== "invalidation_pending") throw new Error(error.detail);
     rush.value = { answers: [] };
     await stage.crowd(READERS, async () => {

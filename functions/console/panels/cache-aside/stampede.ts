@@ -1,14 +1,16 @@
 /** @module A stampede on one uncached price: which readers queried the database, and whether that was correct. */
 
 /**
- * - `cached`: from the cache, perhaps after a moment because another reader was loading it.
- * - `loaded`: from the database, for the cache.
- * - `direct`: from the database, because the cache does not answer.
- * - `failed`: no price.
+ * Where a reader got its price:
+ *
+ * - `cached`: from the cache, possibly after waiting for another reader's load.
+ * - `loaded`: from the database, filling the cache.
+ * - `direct`: from the database, because the cache is unavailable.
+ * - `failed`: the read failed.
  */
 export type Source = "cached" | "loaded" | "direct" | "failed";
 
-/** As the service says in `Cache-Status` (RFC 9211). */
+/** Derives the source from the `Cache-Status` header (RFC 9211). */
 export function sourceOf(cacheStatus: string | null): Source {
   if (cacheStatus === null) return "failed";
   if (cacheStatus.includes("fwd=bypass")) return "direct";
@@ -26,7 +28,7 @@ export interface Rush {
 
 export const READERS = 200;
 
-/** A reader that loads the price has so long. Then the next one may try. */
+/** How long one reader may take to load the price before the next one tries. */
 const LOADING_MS = 1_500;
 
 export function countOf({ answers }: Rush, ...sources: readonly Source[]): number {
@@ -34,15 +36,17 @@ export function countOf({ answers }: Rush, ...sources: readonly Source[]): numbe
 }
 
 /**
- * - `one`: one reader asked the database.
+ * The outcome of a stampede:
+ *
+ * - `one`: exactly one reader queried the database.
  * - `no_price`: some readers got no price.
- * - `no_cache`: the cache did not answer, so readers asked the database themselves.
- * - `slow`: the database needed so long that more readers asked it.
- * - `broken`: more readers than promised asked it.
+ * - `no_cache`: the cache was unavailable, so readers queried the database directly.
+ * - `slow`: the database was so slow that further readers queried it.
+ * - `broken`: the number of queries violates the guarantee.
  */
 export type StampedeOutcome = "one" | "no_price" | "no_cache" | "slow" | "broken";
 
-/** Null until all readers have their answer. */
+/** Returns null until all readers have finished. */
 export function verdictOn(rush: Rush): StampedeOutcome | null {
   if (rush.answers.length < READERS) return null;
   if (countOf(rush, "failed") > 0) return "no_price";

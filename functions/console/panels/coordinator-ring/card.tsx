@@ -1,4 +1,7 @@
-/** @module Three nodes on a ring; one that does not work is hollow. */
+/**
+ * @module
+ * Draws three nodes on a ring. A node that is down is hollow.
+ */
 import type { CardProps } from "../../app/panels.ts";
 
 const NODES = [

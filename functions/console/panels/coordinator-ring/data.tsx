@@ -1,4 +1,7 @@
-/** @module The keys of the ring, and for operators its nodes and what happened to them. */
+/**
+ * @module
+ * The ring's data view: its keys, its nodes and its event log.
+ */
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";

@@ -1,4 +1,7 @@
-/** @module The ring at work: six keys are written all the time, while one kills and empties the databases that store them. */
+/**
+ * @module
+ * The ring's demo: six keys are written continuously while the user kills and wipes the databases that store them.
+ */
 import type { ComponentChildren } from "preact";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
@@ -16,7 +19,7 @@ export const Demo = demoOf(writeAndReadBack, sceneOf);
 const KILL = { how: "kill", label: "Kill a database" } as const;
 const EMPTY = { how: "empty", label: "Empty a database" } as const;
 
-/** Also for the first page, which has no other ways to fail. */
+/** Builds the scene. The home page uses it too, with `hasMore` false to hide the additional faults. */
 export function sceneOf(story: RingStory, { faults, trace }: Stage, hasMore = true): SceneProps {
   const [keys, empty, { checked, lost }] = [story.keys.value, story.empty.value, story.sums.value];
   const { nodes = [], copying = 0, lost: closed = 0 } = story.ring.value ?? {};

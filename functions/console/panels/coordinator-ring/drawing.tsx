@@ -1,13 +1,17 @@
-/** @module The ring in the colours of its leaders, the keys on it, and inside the databases with a line to each key that they lead. */
+/**
+ * @module
+ * Draws the ring in the colours of its leaders, with the keys on it. The databases are inside, each with a line to the
+ * keys that it leads.
+ */
 import { colourOf } from "../../view/colours.ts";
 import type { Ring, WrittenKey } from "./scenario.ts";
 
 export interface RingDrawingProps {
   readonly keys: readonly WrittenKey[];
   readonly nodes: Ring["nodes"];
-  /** What a node cannot do, by its id. */
+  /** The fault of each broken node, by id. */
   readonly broken: ReadonlyMap<string, string>;
-  /** The node that has lost its data and is getting it back. */
+  /** The node that was wiped and is recovering its data. */
   readonly empty: string | null;
   readonly isWriting: boolean;
 }
@@ -88,7 +92,10 @@ export function RingDrawing({ keys, nodes, broken, empty, isWriting }: RingDrawi
   );
 }
 
-/** Each node gets the share of the circle that it leads, as near to itself as it can be. In turns. */
+/**
+ * Gives each node an arc in proportion to the partitions that it leads, as close to the node as possible. Angles are in
+ * turns.
+ */
 function withArcs(nodes: Ring["nodes"]) {
   const all = nodes.reduce((sum, { partitions }) => sum + partitions.leader, 0) || 1;
   let [end, turned] = [0, 0];

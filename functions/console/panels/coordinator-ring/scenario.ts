@@ -16,20 +16,20 @@ export interface WrittenKey {
   readonly name: number;
   /** The node that confirmed the last write. */
   readonly leader: string | null;
-  /** Who led when it was last read back. */
+  /** The leader at the time the key was last read back. */
   readonly readFrom: string | null;
-  /** How long a write has waited for a new leader, at most. */
+  /** The longest time that a write has waited for a new leader. */
   readonly waitedMs: number;
 }
 
-/** The last thing that the user has done to a node. */
+/** The user's latest action on a node. */
 interface Act {
   readonly node: string;
   readonly what: string;
   readonly atMs: number;
-  /** Of the ring, before it. */
+  /** The ring's epoch before the action. */
   readonly epoch: number;
-  /** When an emptied node had its data again. */
+  /** How long a wiped node took to recover its data. */
   readonly filledAfterMs?: number;
 }
 
@@ -38,7 +38,10 @@ const WRITE_EVERY_MS = 250;
 const WRITES_PER_READ = 4;
 const LOOK_EVERY_MS = 250;
 const REST_AFTER_MS = 120_000;
-/** Keys without a leader must not keep the page from learning of the new one: it sends few requests at once. */
+/**
+ * A short deadline. The page has few request slots, and writes to leaderless keys must not block the poll that finds
+ * the new leader.
+ */
 const WITHIN_MS = 2_000;
 
 export function writeAndReadBack(stage: Stage) {
@@ -54,7 +57,7 @@ export function writeAndReadBack(stage: Stage) {
     signal<WrittenKey>({ name: index + 1, leader: null, readFrom: null, waitedMs: 0 }),
   );
 
-  // A page that is left open must not write for ever.
+  // The time of the user's last input. The demo stops writing when the page is left unattended.
   const touchedAtMs = signal(performance.now());
   for (const event of ["pointermove", "click", "keydown"]) {
     addEventListener(event, () => (touchedAtMs.value = nowMs.peek()), { signal: stage.signal });
@@ -69,7 +72,7 @@ export function writeAndReadBack(stage: Stage) {
     if (data === undefined) return;
     ring.value = data;
     const last = empty.value === null ? null : act.value;
-    // One new epoch may only give leaders back to a repaired node. To fill a node takes two or more.
+    // A single new epoch may only have returned leadership to a repaired node. Refilling a node takes at least two.
     if (last === null || data.copying > 0 || data.epoch < last.epoch + 2) return;
     act.value = { ...last, filledAfterMs: performance.now() - last.atMs };
     trace.mark("filled", "good");
@@ -89,7 +92,7 @@ interface Shared {
   readonly isResting: ReadonlySignal<boolean>;
 }
 
-/** Each write replaces only the version before it. So it cannot cover up that the one before was lost. */
+/** Increments one key in a loop. Each write is conditional on the previous version, so it cannot mask a lost write. */
 function countUp(stage: Stage, key: Signal<WrittenKey>, { ring, sums, isResting }: Shared): void {
   const { kv, trace } = stage;
   const asked = { path: { key: `${stage.prefix}/${key.peek().name}` }, deadlineMs: WITHIN_MS };
@@ -116,7 +119,7 @@ function countUp(stage: Stage, key: Signal<WrittenKey>, { ring, sums, isResting 
   const readBack = async () => {
     const { data, error } = await kv.request("GET /coordinator-ring/keys/{key}", asked);
     if (error !== undefined && error.code !== "not_found") return;
-    // A write that failed may have taken effect all the same. Then a read finds more, never less.
+    // A failed write may still have taken effect. A read then finds a higher count, never a lower one.
     const found = Number((await data?.text()) ?? 0);
     const { checked, lost } = sums.value;
     sums.value = { checked: checked + unchecked, lost: lost + Math.max(0, count - found) };

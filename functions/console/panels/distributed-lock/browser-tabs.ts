@@ -1,7 +1,7 @@
 /**
  * @module
- * Each window that shows this wants the same lock. Its holder sends heartbeats. A window that is closed releases nothing,
- * like a process that dies: its lease runs out, and the next in line gets the lock.
+ * Every browser window that shows this demo competes for the same lock, and the holder sends heartbeats. A closed
+ * window releases nothing, like a crashed process: its lease expires, and the next waiter gets the lock.
  */
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
@@ -11,18 +11,18 @@ import { Trace } from "../../demo-runtime/timeline-events.ts";
 import { lockOf } from "./locks.ts";
 
 export const WINDOW_TTL_MS = 3_000;
-/** Of this window, and of the others. */
+/** The timeline's lanes: this window, and all other windows. */
 export const SIDES = ["this one", "another"] as const;
-/** Of two tabs only one is visible. So a hidden one goes on for this long. */
+/** How long a hidden tab keeps running. It cannot pause at once, because only one of two tabs is visible. */
 const UNSEEN_MAX_MS = 120_000;
-/** The local stack keeps a closed window in line until its request ends. */
+/** Kept short, because the local stack leaves a closed window in the queue until its request ends. */
 const WAIT_MS = 8_000;
 
 interface ObservedLock {
   readonly holder: { readonly isMe: boolean; readonly fence: number } | null;
   /** When the lease ends without a further heartbeat. */
   readonly untilMs: number;
-  /** Whether each one who waits is this window, the next one first. */
+  /** The waiters in queue order, with true for this window. */
   readonly line: readonly boolean[];
 }
 
@@ -30,21 +30,21 @@ export class Windows {
   readonly seen = signal<ObservedLock>({ holder: null, untilMs: 0, line: [] });
   /** The lease of this window. */
   readonly mine = signal<{ lease: string; fence: number; isInherited: boolean } | null>(null);
-  /** Each lease of this window has a higher token than all that it has seen before. */
+  /** Checks that each lease of this window has a higher token than any that it has seen before. */
   readonly rising = new InvariantCheck();
   readonly trace = new Trace();
   readonly #stage: Stage;
   readonly #lock: ReturnType<typeof lockOf>;
-  /** The last lease of another window. Its end counts only while this one waits for it. */
+  /** The last lease of another window. Its expiry is tracked only while this window is waiting. */
   #other = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
   #isPolite = false;
   #visibleAtMs = performance.now();
 
-  /** @param isShown it takes part while this is true */
+  /** @param isShown this window competes only while it returns true */
   constructor(stage: Stage, isShown: () => boolean) {
     this.#stage = stage;
     this.#lock = lockOf(stage, "windows", "windows");
-    // With the same id, a request keeps its place in line.
+    // A request that reuses its id keeps its place in the queue.
     let requestId = newId();
     this.#every(20, isShown, async () => {
       if (this.mine.value !== null) return;
@@ -68,10 +68,10 @@ export class Windows {
     this.#every(250, isShown, () => this.#look());
   }
 
-  /** Opens this page again. The new window gets the lock first, so that it is the one to close. */
+  /** Opens this page in a second window, and hands the lock to that window so that the user can close it. */
   openAnother(): void {
     const left = screenX + outerWidth - 480;
-    // It gets a copy of this tab's storage, and with it the API key.
+    // The new window inherits this tab's `sessionStorage`, which includes the API key.
     const opened = open(location.href, "_blank", `popup,width=480,height=860,left=${left}`);
     if (opened === null)
       throw new Error("The browser blocked the window. Allow pop-ups for this site.");

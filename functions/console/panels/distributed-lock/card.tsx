@@ -1,4 +1,7 @@
-/** @module One has the lock, the others wait in line. */
+/**
+ * @module
+ * Draws the lock's holder and a queue of waiters.
+ */
 const LINE = [
   { x: 44, colour: "var(--c2)" },
   { x: 80, colour: "var(--c3)" },

@@ -1,4 +1,7 @@
-/** @module The spaces and their locks: who holds them, who waits, and how to end a lease. */
+/**
+ * @module
+ * The locks' data view: spaces, holders, waiters and forced releases.
+ */
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
@@ -73,7 +76,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
       return kv.request(`DELETE ${SPACE}/locks/{name}`, { path });
     throw new Error("The lock has a new holder and was not released. Cancel to see who holds it.");
   };
-  // The list has a row for each holder, and this name before all longer ones.
+  // The listing has one row per holder, and the exact name sorts before all longer names with that prefix.
   const holders = () =>
     kv.request(`GET ${SPACE}/locks`, { path, query: { prefix: name, limit: 1_000 } });
   return (

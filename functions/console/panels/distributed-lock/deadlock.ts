@@ -9,11 +9,11 @@ import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { lockOf, SPACE } from "./locks.ts";
 
-/** What a worker has to do with a thing. */
+/** A worker's relation to one of the two locks. */
 export type Tie = `${"eva" | "fin"} ${"has" | "wants" | "cannot get"} the ${"pen" | "paper"}`;
 
 const OPTIONS = { ttlMs: 30_000, waitMs: 10_000 };
-/** So that one can read what happens. */
+/** A pause that gives the user time to read. */
 const READING_MS = 1_200;
 const EACH: readonly Tie[] = ["eva has the pen", "fin has the paper"];
 const WAITS: readonly Tie[] = [...EACH, "eva wants the paper"];
@@ -21,14 +21,17 @@ const EVA: readonly Tie[] = ["eva has the pen", "eva has the paper"];
 
 export function penAndPaper(stage: Stage) {
   const [pen, paper] = [lockOf(stage, "pen"), lockOf(stage, "paper")];
-  /** Null while nobody wants to see them. */
+  /** The current step, or null while this scenario is not playing. */
   const shown = signal<{ readonly ties: readonly Tie[]; readonly says: string } | null>(null);
   const refused = new InvariantCheck();
   const show = (readings: number, ties: readonly Tie[], says: string) => {
     shown.value = { ties, says };
     return stage.pause(readings * READING_MS);
   };
-  /** Fails if the request waits no longer, as when the page was hidden for some seconds. */
+  /**
+   * Waits until the request is queued. Throws if the request fails first, as when the page was hidden for several
+   * seconds.
+   */
   const untilInLine = async (asked: Promise<unknown>) => {
     asked.catch(() => undefined);
     while (!(await paper.state())?.waiting) await Promise.race([stage.pause(100), asked]);
@@ -64,7 +67,7 @@ export function penAndPaper(stage: Stage) {
     const says =
       "fin asks for both too, and **waits without holding either**: there is no deadlock.";
     await show(3, [...EVA, "fin wants the pen", "fin wants the paper"], says);
-    // One release counts for all locks of the request.
+    // One release frees all locks of the request.
     await pen.release(evas.lease);
     const fins = await asked;
     const ties = ["fin has the pen", "fin has the paper"] as const;

@@ -1,4 +1,7 @@
-/** @module The lock at work: four workers share a file, two cause a deadlock, and the user's windows compete. */
+/**
+ * @module
+ * The lock's demo: four workers share a file, two cause a deadlock, and the user's windows compete.
+ */
 import { linkTo, place } from "../../app/hash-route.ts";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { demoOf, type SceneProps } from "../../view/demo-layout.tsx";
@@ -13,7 +16,10 @@ export const effort =
 
 const TITLE = "Each bar shows when a worker held the lock";
 
-/** The workers rest meanwhile: all windows of a browser together have six connections to the service. */
+/**
+ * The workers pause while the windows demo is shown, because all windows of a browser share six connections to the
+ * service.
+ */
 const showsWindows = () => place.value[2] === "windows";
 
 const start = (stage: Stage) => ({

@@ -1,4 +1,7 @@
-/** @module Who has the lock and who is next, of workers and of windows; and two workers with a pen and paper. */
+/**
+ * @module
+ * Draws the lock's holder and waiters for the workers and for the windows, and the deadlock over pen and paper.
+ */
 import { nowMs } from "../../view/clock.ts";
 import { colourOf } from "../../view/colours.ts";
 import { Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
@@ -79,7 +82,7 @@ export function WindowsDrawing({ story }: { readonly story: Windows }) {
 }
 
 interface LockProps {
-  /** The share of the lease that is left. */
+  /** The fraction of the lease that is left. */
   readonly left: number;
   readonly colour: string;
   readonly fence: number | undefined;
@@ -97,7 +100,7 @@ function Lock({ left, colour, fence }: LockProps) {
   );
 }
 
-/** A line shows what a worker has; a dashed one what it wants. */
+/** A solid line shows a lock that a worker holds, and a dashed line one that it has requested. */
 export function TiesDrawing({ ties }: { readonly ties: readonly Tie[] }) {
   const at = { eva: [60, 180], fin: [320, 180], pen: [190, 70], paper: [190, 290] } as const;
   const line = (tie: Tie) => {

@@ -1,4 +1,7 @@
-/** @module The locks of the demonstration. All pages use one space, because a space cannot be deleted. */
+/**
+ * @module
+ * The demo's locks. All pages use one space, because a space cannot be deleted.
+ */
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 
 export const SPACE = "console";
@@ -9,13 +12,13 @@ interface AcquireParams {
   readonly requestId?: string;
 }
 
-/** The name that was given to `acquire`. */
+/** Extracts the name that was passed to `acquire` from a lock's owner. */
 export const nameOf = (owner: string) => owner.split(" ")[0] ?? "";
 
-/** Tokens have 13 digits. The last three tell them apart here. */
+/** Formats a fencing token. Tokens have 13 digits, but the last three are enough to distinguish them here. */
 export const token = (fence: number) => `token …${String(fence).slice(-3)}`;
 
-/** @param name by default the lock is this panel's own */
+/** @param name the lock's name. The default is private to this panel */
 export function lockOf({ kv, prefix }: Stage, thing: string, name = `${prefix}-${thing}`) {
   const path = { space: SPACE, name };
   const ownerOf = (who: string) => `${who} ${prefix}`;

@@ -1,7 +1,7 @@
 /**
  * @module
- * Four workers write to one file, and a lock lets them do so one after the other. The user can freeze the one that has the
- * lock: its lease ends, others write, and then its own write comes too late.
+ * Four workers take turns writing to one file, guarded by a lock. The user can freeze the holder: its lease expires,
+ * other workers write, and its own write then arrives too late.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
@@ -15,7 +15,7 @@ export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
 export const TTL_MS = 2_000;
 const WORK_MS = 1_000;
 const STEP_MS = 100;
-/** So that one can read what happens. */
+/** A pause that gives the user time to read. */
 const READING_MS = 1_500;
 
 export class Workers {
@@ -24,22 +24,22 @@ export class Workers {
   );
   /** The latest lease. */
   readonly lease = signal<Lease | null>(null);
-  /** Who is in line, the next one first. */
+  /** The waiters, in queue order. */
   readonly line = signal<readonly string[]>([]);
   /** The lease of the last write that was acknowledged. */
   readonly file = signal<Lease | null>(null);
   readonly frozen = signal<{ lease: Lease; does: "frozen" | "awake" | "refused" } | null>(null);
-  /** A lease begins after the one before, and has a higher token. */
+  /** Checks that each lease starts after the previous one has ended, and has a higher token. */
   readonly alone = new InvariantCheck();
-  /** A write with an outdated token changes nothing. */
+  /** Checks that a write with a stale token changes nothing. */
   readonly fenced = new InvariantCheck();
   readonly #stage: Stage;
   readonly #lock: ReturnType<typeof lockOf>;
   readonly #path: { readonly key: string };
-  /** Set while the user wants the next holder to freeze. Called when that is over. */
+  /** Set while a freeze is pending for the next holder. Called when the freeze is over. */
   #thawed: (() => void) | null = null;
 
-  /** @param isShown they rest while it is false */
+  /** @param isShown the workers pause while it returns false */
   constructor(stage: Stage, isShown: () => boolean) {
     this.#stage = stage;
     this.#lock = lockOf(stage, "file");
@@ -52,7 +52,7 @@ export class Workers {
     });
   }
 
-  /** Freezes whoever has the lock. Ends when its late write was answered. */
+  /** Freezes the lock's holder. Resolves once its late write has received a response. */
   freeze(): Promise<void> {
     return new Promise((resolve) => {
       this.#thawed = resolve;

@@ -1,4 +1,7 @@
-/** @module A ranking: the longer the bar, the better the place. */
+/**
+ * @module
+ * Draws a ranking as bars, with the longest first.
+ */
 const BARS = [
   { y: 12, width: 112, colour: "var(--c1)" },
   { y: 32, width: 86, colour: "var(--c2)" },

@@ -1,4 +1,7 @@
-/** @module The boards: who is on them, and what one can change or remove. */
+/**
+ * @module
+ * The leaderboard's data view: boards and their members, which can be edited or removed.
+ */
 
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
@@ -29,7 +32,7 @@ type Entries = NonNullable<AnswerOf<`GET ${typeof BOARD}/top`>["data"]>["entries
 
 interface Ranking extends Pick<DataProps, "kv"> {
   readonly path: { readonly board: string };
-  /** Without a window: the ranking of all time. */
+  /** Omit `window` for the all-time ranking. */
   readonly query: { readonly window?: Board["windows"][number] };
 }
 

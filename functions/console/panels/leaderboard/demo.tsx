@@ -1,4 +1,7 @@
-/** @module The board at work: fifty players, whose results are sent more than once. */
+/**
+ * @module
+ * The leaderboard's demo: fifty players, whose results are sent more than once.
+ */
 
 import { demoOf } from "../../view/demo-layout.tsx";
 import { Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
@@ -33,7 +36,7 @@ export const Demo = demoOf(
   },
 );
 
-/** The first five, and the user with two neighbours on each side. Who overtakes somebody moves up. */
+/** Draws the top five, and the user with two neighbours on each side. Rows slide when their rank changes. */
 function Board({ entries, myPlace }: { readonly entries: readonly Entry[]; myPlace: number }) {
   const from = Math.max(5, Math.min(myPlace - 3, entries.length - 5));
   const shown = [...entries.slice(0, 5), ...entries.slice(from, from + 5)];

@@ -1,4 +1,7 @@
-/** @module What the board must show: the points of everybody, added up and sorted here. */
+/**
+ * @module
+ * Computes the ranking that the board must show, by adding up and sorting all points locally.
+ */
 
 export interface Entry {
   readonly rank: number;
@@ -12,14 +15,14 @@ export function withResult(points: Points, member: string, won: number): Points 
   return new Map(points).set(member, (points.get(member) ?? 0) + won);
 }
 
-/** The best first. Of equal scores, the member whose name comes first. */
+/** Ranks by descending score. Ties are ordered by name. */
 export function ranked(points: Points): readonly Entry[] {
   return [...points]
     .sort(([a, pointsOfA], [b, pointsOfB]) => pointsOfB - pointsOfA || (a < b ? -1 : 1))
     .map(([member, score], index) => ({ rank: index + 1, member, score }));
 }
 
-/** How many places of the board are not as they must be. */
+/** Counts the positions at which the board differs from the expected ranking. */
 export function wrongPlaces(board: readonly Entry[], points: Points): number {
   const expected = ranked(points);
   const places = Math.max(board.length, expected.length);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Fifty players send their results to a board. After each round the whole board is compared with what their points add up
- * to: a result that counted twice would show.
+ * Fifty players send their results to a board. After each round, the whole board is compared with the locally computed
+ * totals, which would reveal a result that counted twice.
  */
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
@@ -9,7 +9,7 @@ import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { type Entry, type Points, withResult, wrongPlaces } from "./expected-ranking.ts";
 
-/** The player whom the user watches. */
+/** The player who represents the user. */
 export const ME = "You";
 export const PLAYERS = (
   `${ME} Ada Aiko Amir Ana Ben Bo Carla Chen Cleo Dan Dara Eva Emil Fay Finn Gia Hana Hugo Ida Ines Ivan Jana Jay Joy Kai ` +
@@ -24,11 +24,11 @@ const someResult = () => ({ member: PLAYERS[upTo(PLAYERS.length) - 1] ?? ME, sco
 
 export class Players {
   readonly says = signal("The players are joining the board …");
-  /** The best first. Empty until everybody has a first result. */
+  /** The board's entries, best first. Empty until every player has a result. */
   readonly entries = signal<readonly Entry[]>([]);
-  /** How many places are not as the results say. */
+  /** The number of positions that differ from the expected ranking. */
   readonly wrong = signal(0);
-  /** The service did not know the board any more, although it had taken results. */
+  /** Whether the board disappeared after it had accepted results. */
   readonly isLost = signal(false);
   readonly results = signal(0);
   readonly requests = signal(0);
@@ -71,7 +71,7 @@ export class Players {
     });
   }
 
-  /** Everybody brings so many points that one result does not turn the board over. */
+  /** Creates the board. The players start with enough points that a single result does not reshuffle the ranking. */
   async #begin(): Promise<void> {
     const { kv, answered } = this.#stage;
     this.isLost.value = this.results.value > 0;
@@ -104,7 +104,7 @@ export class Players {
     if (data !== undefined) this.wrong.value = wrongPlaces(data.entries, this.#points);
   }
 
-  /** The board is compared while nobody plays. */
+  /** Serializes the rounds, so that no result is in flight while the board is compared. */
   #inTurn(work: () => Promise<void>): Promise<void> {
     const done = this.#lastTurn.then(work);
     this.#lastTurn = done.catch(() => undefined);

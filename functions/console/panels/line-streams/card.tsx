@@ -1,4 +1,7 @@
-/** @module Three partitions with messages, and a worker that takes the first of one. */
+/**
+ * @module
+ * Draws three partitions with messages, and a worker that holds one message.
+ */
 const LANES = [
   { y: 18, messages: 4, colour: "var(--c1)" },
   { y: 45, messages: 2, colour: "var(--c2)" },

@@ -1,4 +1,8 @@
-/** @module Left the partitions with the orders that wait, right the workers with what they hold, below the dead letters. */
+/**
+ * @module
+ * Draws the partitions with their waiting orders on the left, the workers with their orders on the right, and the dead
+ * letters below.
+ */
 import {
   Frame,
   Label,
@@ -12,7 +16,7 @@ import { heldBy, type Order, type Orders, PARTITIONS, waitingIn } from "./orders
 import { WORKERS } from "./scenario.ts";
 
 const STEP = 29;
-/** More do not fit in a row. */
+/** The number of orders that fit in a row. */
 const SHOWN_MAX = 5;
 
 const laneY = (partition: number) => 48 + 54 * partition;
@@ -58,7 +62,7 @@ export function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly 
   );
 }
 
-/** Where the row of an order begins, and the step to its next place. */
+/** Returns the start of the row in which an order is drawn, and the spacing within that row. */
 function rowOf({ at, partition }: Order): readonly [Point, step: number] {
   if (at.kind === "held") return [[240, workerY(WORKERS.indexOf(at.by)) + 42], STEP];
   return at.kind === "dead" ? [[110, 280], STEP] : [[166, laneY(partition ?? 0)], -STEP];

@@ -1,33 +1,33 @@
 /**
  * @module
- * The orders that were sent, and where each of them is. An order that was accepted must be done in the end, or be a dead
+ * Tracks the state of each order that was sent. Every accepted order must eventually be processed or become a dead
  * letter.
  */
 
 export type OrderStatus =
   | { readonly kind: "waiting" }
   | { readonly kind: "held"; readonly by: string }
-  /** `id` is that of the dead letter. */
+  /** `id` is the dead letter's id. */
   | { readonly kind: "dead"; readonly id: string };
 
 export interface Order {
   readonly number: number;
   /** Null until the service has accepted the order. */
   readonly partition: number | null;
-  /** Workers fail on it. */
+  /** Whether this is a poison message, which workers fail to process. */
   readonly isBad: boolean;
-  /** It was a dead letter, so it comes behind later orders. */
+  /** Whether the order was redriven from the dead letters, and so arrives after later orders. */
   readonly isLate: boolean;
   /** How often workers have received it since it was sent. */
   readonly deliveries: number;
   readonly at: OrderStatus;
-  /** From when on the service can deliver it. */
+  /** The earliest time at which the service can deliver the order. */
   readonly dueMs: number;
-  /** Polls since then that did not bring it. */
+  /** The number of polls since `dueMs` that did not return the order. */
   readonly missed: number;
 }
 
-/** By their numbers, without those that are done. */
+/** The unfinished orders, by number. */
 export type Orders = ReadonlyMap<number, Order>;
 
 export interface Poll {
@@ -38,14 +38,14 @@ export interface Poll {
 }
 
 export const PARTITIONS = 4;
-/** How long a worker has an order to itself. */
+/** The visibility timeout. */
 export const VISIBILITY_MS = 4_000;
 export const DELIVERIES_MAX = 3;
-/** Their names are spread evenly over the partitions. */
+/** The number of customers, chosen so that their keys spread evenly over the partitions. */
 const CUSTOMERS = 11;
-/** So many orders wait at most. Then nobody orders more. */
+/** No new orders are sent while this many are waiting. */
 export const WAITING_MAX = 14;
-/** Polls that take all who wait several times over. */
+/** An order counts as lost after this many polls, which is enough to drain the backlog several times. */
 export const MISSED_MAX = 5 * WAITING_MAX;
 
 export const WAITING = { kind: "waiting" } as const;
@@ -64,7 +64,7 @@ export function newOrder(number: number, isBad: boolean): Order {
   };
 }
 
-/** Whose order it is. The orders of one customer must be done in their order. */
+/** Returns an order's customer. Each customer's orders must be processed in sequence. */
 export function customerOf(order: number): string {
   return `customer-${order % CUSTOMERS}`;
 }
@@ -80,7 +80,10 @@ export function without(orders: Orders, number: number): Orders {
   return left;
 }
 
-/** Orders that the poll has brought are held; all others that it could bring were missed once more. */
+/**
+ * Applies a poll's result. The orders that it returned become held, and every other deliverable order counts one more
+ * miss.
+ */
 export function afterPoll(orders: Orders, { by, beganMs, endedMs, got }: Poll): Orders {
   const next = new Map(orders);
   for (const order of orders.values()) {
@@ -102,7 +105,7 @@ export function heldBy(orders: Orders, worker: string): readonly Order[] {
   return [...orders.values()].filter(({ at }) => at.kind === "held" && at.by === worker);
 }
 
-/** Whether it has been delivered for the last time, so that it is a dead letter unless it is done. */
+/** Whether the order has used up its deliveries, and should now be a dead letter. */
 export function isOutOfDeliveries({ at, deliveries, dueMs }: Order, nowMs: number): boolean {
   return at.kind !== "dead" && deliveries >= DELIVERIES_MAX && dueMs < nowMs;
 }

@@ -35,26 +35,26 @@ const numberOf = (payload: unknown) => Number(asRecord(payload)["order"]);
 export class Shop {
   readonly says = signal("The shop opens …");
   readonly orders = signal<Orders>(new Map());
-  /** The workers that were killed. They say nothing any more. */
+  /** The workers that were killed, and no longer send requests. */
   readonly dead = signal<readonly string[]>([]);
   readonly accepted = signal(0);
   readonly done = signal(0);
-  /** Accepted orders that were gone with their topic. */
+  /** The number of accepted orders that disappeared with their topic. */
   readonly vanished = signal(0);
-  /** No order is done after a later one of the same customer. */
+  /** Checks that no order is processed after a later one of the same customer. */
   readonly inOrder = new InvariantCheck();
-  /** From the last kill until others had all orders of that worker. */
+  /** The time from the last kill until other workers had taken over all of that worker's orders. */
   readonly handOverMs = signal<number | null>(null);
   readonly #stage: Stage;
   readonly #path: { readonly topic: string; readonly group: string };
-  /** Who works on an order at this moment. */
+  /** The workers that are currently processing an order. */
   readonly #atWork = new Set<string>();
-  /** By customer. */
+  /** The last processed order of each customer. */
   readonly #lastDone = new Map<string, number>();
   #killed = { worker: "", atMs: 0, left: new Set<number>(), takers: new Set<string>() };
-  /** What was accepted and not done when Redis went down. */
+  /** The orders that were accepted but unfinished when Redis went down. */
   #beforeOutage: readonly number[] | null = null;
-  /** Null while there is no topic. */
+  /** When the topic was created, or null while it does not exist. */
   #openedMs: number | null = null;
   #lastNumber = 0;
 
@@ -71,7 +71,7 @@ export class Shop {
     stage.every(250, async () => this.#followOutage());
   }
 
-  /** @param isBad workers fail on it */
+  /** @param isBad whether to send a poison message */
   async send(isBad: boolean): Promise<void> {
     const number = ++this.#lastNumber;
     this.orders.value = new Map(this.orders.value).set(number, newOrder(number, isBad));
@@ -83,13 +83,13 @@ export class Shop {
     );
     if (data === undefined || !("partition" in data)) return this.#forget(number);
     this.accepted.value += 1;
-    // A worker may have it already.
+    // A worker may already have received the order.
     if (this.orders.value.get(number)?.at !== WAITING) return;
     this.#change(number, { partition: data.partition, dueMs: performance.now() });
     if (isBad) this.says.value = `**Order ${number} always fails.** The other orders continue …`;
   }
 
-  /** Waits until a worker has something in its hands. */
+  /** Waits until a worker is processing an order, and then kills it. */
   async kill(): Promise<void> {
     const { pause, trace } = this.#stage;
     const held = (name: string) => heldBy(this.orders.value, name).map(({ number }) => number);
@@ -109,11 +109,11 @@ export class Shop {
     this.#stage.trace.mark(`${worker} started`, "good");
   }
 
-  /** Sends a dead letter again, to workers that can do the order by now. */
+  /** Redrives a dead letter, which the workers can now process. */
   async sendAgain({ number, at }: Order): Promise<void> {
     this.#change(number, { isBad: false, isLate: true, deliveries: 0 });
     await unwrap(this.#stage.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
-    // A worker may have it already.
+    // A worker may already have received the order.
     if (this.orders.value.get(number)?.at.kind !== "dead") return;
     this.#change(number, { at: WAITING, dueMs: performance.now() });
     this.says.value = `Order ${number} was redriven …`;
@@ -139,14 +139,14 @@ export class Shop {
       "Customers send orders, and three workers process them. Kill a worker while it holds some: the others must take them over.";
   }
 
-  /** Receives up to two orders, works on one after the other, and says when each is done. */
+  /** Receives up to two orders, processes them in sequence, and acknowledges each one. */
   async #work(by: string): Promise<void> {
     const { kv, pause, trace } = this.#stage;
     const [path, beganMs] = [this.#path, performance.now()];
     if (this.#openedMs === null || this.dead.value.includes(by)) return pause(100);
     const poll = { path, body: { consumer: by, max: 2, waitMs: 1_000 } };
     const { data, error } = await kv.request(`POST ${GROUP}/poll`, poll);
-    // The store was emptied.
+    // The store was wiped, so the topic must be created again.
     if (error?.code === "no_such_group" && beganMs > this.#openedMs) this.#openedMs = null;
     if (data === undefined) return pause(500);
     const got = data.messages.map((message) => ({ ...message, number: numberOf(message.payload) }));
@@ -198,7 +198,7 @@ export class Shop {
     this.#lastDone.set(customerOf(number), number);
   }
 
-  /** Looks for the dead letters of orders that nobody gets any more. */
+  /** Looks up the dead letters of orders that have used up their deliveries. */
   async #findLetters(): Promise<void> {
     const all = [...this.orders.value.values()];
     const sought = all.filter((order) => isOutOfDeliveries(order, performance.now()));
@@ -228,7 +228,7 @@ export class Shop {
     }
   }
 
-  /** Of those that are still to be done. */
+  /** Returns the numbers of the accepted orders that are unfinished, except for poison messages. */
   #acceptedNumbers(): readonly number[] {
     const all = [...this.orders.value.values()];
     return all.filter((one) => one.partition !== null && !one.isBad).map(({ number }) => number);

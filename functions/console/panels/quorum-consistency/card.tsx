@@ -1,4 +1,7 @@
-/** @module Three equal nodes; one that does not work is hollow. */
+/**
+ * @module
+ * Draws three equal nodes. A node that is down is hollow.
+ */
 import type { CardProps } from "../../app/panels.ts";
 
 const NODES = [

@@ -1,4 +1,7 @@
-/** @module The keys of the three nodes, and for operators what each node has missed. */
+/**
+ * @module
+ * The quorum's data view: its keys, and the writes that each node has missed.
+ */
 
 import { useSignal } from "@preact/signals";
 import type { DataProps } from "../../app/panels.ts";

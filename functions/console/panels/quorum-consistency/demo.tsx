@@ -1,4 +1,7 @@
-/** @module The quorum at work: four keys are written all the time, while one breaks the nodes that store them. */
+/**
+ * @module
+ * The quorum's demo: four keys are written continuously while the user breaks the nodes that store them.
+ */
 import { BreakNode } from "../../stack/break-node.tsx";
 import { colourOf } from "../../view/colours.ts";
 import { demoOf } from "../../view/demo-layout.tsx";
@@ -10,7 +13,7 @@ export const effort = "It writes and reads four keys, about 30 requests a second
 
 const TITLE =
   "Each tick is an acknowledged write. A bar means that the node has the newest value of every key";
-/** So many writes show that they go on. */
+/** The number of writes after a fault that proves that writes continue. */
 const ENOUGH = 12;
 
 export const Demo = demoOf(
@@ -65,7 +68,7 @@ function whatHappens(story: Quorum): string {
     : "The node is back and catching up …";
 }
 
-/** The three nodes, and what each of them has of each key. */
+/** Draws the three nodes, each with its value of every key. */
 function Nodes({ story }: { readonly story: Quorum }) {
   const nodes = story.nodes.value;
   const column = (node: string, place: number) => {

@@ -11,10 +11,10 @@ import { colourOf } from "../../view/colours.ts";
 export interface Copy {
   readonly key: string;
   readonly node: string;
-  /** The number that the node has, if that is known. */
+  /** The value that the node has, if known. */
   readonly value: number | undefined;
   readonly isCurrent: boolean;
-  /** It has lost its data, and does not vote until it has them again. */
+  /** Whether the node has lost its data. It does not vote until it has recovered. */
   readonly isFilling: boolean;
 }
 
@@ -24,19 +24,19 @@ const VERSIONS_MAX = 2_000;
 export class Quorum {
   readonly nodes = signal<readonly string[]>([]);
   readonly copies = signal<readonly Copy[]>([]);
-  /** How many keys the nodes still have to get. */
+  /** The number of keys that the nodes have yet to catch up on. */
   readonly missed = signal(0);
   readonly writes = signal(0);
-  /** A read returns at least what was acknowledged before it began. */
+  /** Checks that a read returns at least the value that was acknowledged before it began. */
   readonly kept = new InvariantCheck();
-  /** No write is refused while two nodes work. */
+  /** Checks that no write is rejected while two nodes are up. */
   readonly served = new InvariantCheck();
   /** The writes since a node was last broken or repaired, and the slowest one before that. */
   readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
   readonly #stage: Stage;
-  /** By key: the number that was written last and acknowledged. */
+  /** The last acknowledged value of each key. */
   readonly #latest = new Map<string, number>();
-  /** By version: the number that was written with it. */
+  /** The value that was written with each version. */
   readonly #values = new Map<string | null, number>();
 
   constructor(stage: Stage) {
@@ -56,12 +56,12 @@ export class Quorum {
     });
   }
 
-  /** A node is about to be broken or repaired. */
+  /** Restarts the write statistics. Call it before a node is broken or repaired. */
   resetMeasurement(): void {
     this.recent.value = { writes: 0, slowestMs: 0, beforeMs: this.recent.value.slowestMs };
   }
 
-  /** What the user has done to a node. */
+  /** Returns the fault that the user has injected into a node, if any. */
   harmOf(node: string): string | undefined {
     return this.#stage.faults?.broken.value?.get(node);
   }

@@ -1,10 +1,13 @@
-/** @module What became of the requests that one customer sent at once, and whether that was right. */
+/**
+ * @module
+ * Counts the results of one customer's burst of requests, and checks them against the limit.
+ */
 
 /** How many requests a customer sends at once. */
 export const REQUESTS = 200;
-/** How many of them may pass. */
+/** How many requests of a burst are allowed. */
 export const LIMIT = 100;
-/** After so long one more may pass: longer than all requests of a flood take. */
+/** The time in which one unit refills. It is longer than a whole burst takes. */
 const UNIT_MS = 18_000;
 
 export const POLICY = { algorithm: "gcra", limit: LIMIT, windowMs: LIMIT * UNIT_MS } as const;
@@ -13,7 +16,7 @@ export const RULE = `Each customer may send ${LIMIT} requests at once, and then 
 
 export interface RequestResult {
   readonly atMs: number;
-  /** Null: the service did not say. The request may be counted all the same. */
+  /** Null if the check failed. The request may still have been counted. */
   readonly passed: boolean | null;
 }
 
@@ -21,9 +24,9 @@ export interface Flood {
   readonly customer: string;
   readonly startedAtMs: number;
   readonly answers: readonly RequestResult[];
-  /** When the next request may pass, as the service says after the last answer. */
+  /** When the next request will be allowed, as reported by the service after the burst. */
   readonly nextAtMs?: number;
-  /** What became of the request that was sent at that moment. */
+  /** The result of the request that was sent at `nextAtMs`. */
   readonly next?: RequestResult;
 }
 
@@ -34,8 +37,10 @@ export function countOf(answers: readonly RequestResult[]) {
 }
 
 /**
- * - `too_many`: more have passed than the limit allows.
- * - `too_few`: requests were refused although the limit was not reached.
+ * Checks a burst against the limit:
+ *
+ * - `too_many`: more requests were allowed than the limit permits.
+ * - `too_few`: requests were rejected although the limit was not reached.
  */
 export function verdictOn(flood: Flood): "exact" | "too_many" | "too_few" {
   const { passed, refused, unanswered } = countOf(flood.answers);

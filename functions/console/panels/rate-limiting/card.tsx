@@ -1,4 +1,7 @@
-/** @module Dots that pass a gate until the limit is reached; the others are hollow. */
+/**
+ * @module
+ * Draws requests as dots at a gate. Those over the limit are hollow.
+ */
 const COLUMNS = 5;
 const STEP = 13;
 const DOTS = Array.from({ length: 25 }, (_, index) => ({

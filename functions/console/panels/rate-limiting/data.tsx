@@ -1,4 +1,7 @@
-/** @module The policies, who is limited now, and what a key has used. */
+/**
+ * @module
+ * The limiter's data view: the policies, the keys that are limited now, and each key's usage.
+ */
 
 import { useSignal } from "@preact/signals";
 import { useContext } from "preact/hooks";
@@ -21,7 +24,8 @@ type Policy = NonNullable<AnswerOf<`GET ${typeof POLICY}`>["data"]>;
 
 export function Data({ kv }: DataProps) {
   const isViewer = useContext(ViewedTarget) !== null;
-  // Never forgotten: a policy of `kv.limiter` leaves the list when its last caller is reset.
+  // Entries are never removed here, because the service stops listing a `kv.limiter` policy when its last caller is
+  // reset.
   const inline = useSignal<ReadonlyMap<string, Listed>>(new Map());
   const load = async ({ prefix: _, ...query }: Query) => {
     const [stored, inCode] = await Promise.all([
@@ -74,7 +78,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
     if (current.revision !== revision)
       throw new Error("Someone else has changed the policy. Cancel to see the current version.");
     const span = period === undefined ? { windowMs } : { period };
-    // Without a burst the policy gets that of the new limit.
+    // If `burst` is omitted, it follows the new limit.
     const body = { ...rest, ...span, limit, ...(burst !== rest.limit && { burst }) };
     return kv.request(`PUT ${POLICY}`, { path, body });
   };

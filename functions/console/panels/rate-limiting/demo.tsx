@@ -1,4 +1,7 @@
-/** @module The limiter at work: one customer sends twice as much as it may, the others keep to the limit. */
+/**
+ * @module
+ * The limiter's demo: one customer sends twice the limit, while the others stay within it.
+ */
 import { nowMs } from "../../view/clock.ts";
 import { demoOf, type Figure } from "../../view/demo-layout.tsx";
 import { Dots, Label, Line, Picture } from "../../view/drawing-parts.tsx";
@@ -17,7 +20,7 @@ export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
   const { passed, refused } = countOf(flood?.answers ?? []);
   const isOver = flood?.answers.length === REQUESTS;
   const isWrong = isOver && verdictOn(flood) !== "exact";
-  // Without answers nothing was shown.
+  // Requests without a response prove nothing, so the figure turns green only once the limit is reached.
   const tone = isWrong ? "bad" : isOver && passed >= LIMIT ? "good" : undefined;
   const lanes = ["others", ...CUSTOMERS.slice(0, story.floods.value + Number(flood && !isOver))];
   return {
@@ -65,7 +68,7 @@ interface GateProps {
   readonly flood: Flood | null;
 }
 
-/** Each request is a dot. Grey ones are the places that the limit leaves. */
+/** Draws each request as a dot. Grey dots are the unused part of the limit. */
 function Gate({ passed, refused, flood }: GateProps) {
   const grid = { columns: 10, step: 17 };
   const through = [passed, "var(--c1)"] as const;

@@ -6,7 +6,7 @@ interface Span {
   readonly timeZone?: string | undefined;
 }
 
-/** In which time a policy lets its limit pass: "in 15 minutes", "a month (Europe/Berlin)". */
+/** Formats a policy's window or period: "in 15 minutes", "a month (Europe/Berlin)". */
 export function spanOf({ windowMs, period, timeZone }: Span): string {
   return period === undefined ? `in ${duration(windowMs)}` : `a ${period} (${timeZone})`;
 }

@@ -1,4 +1,7 @@
-/** @module The policies that an app defines in code, whom they limit, and a reset. */
+/**
+ * @module
+ * Shows the policies that an app defines in code and the callers that they limit, and can reset a caller.
+ */
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";

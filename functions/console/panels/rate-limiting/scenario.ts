@@ -1,7 +1,7 @@
 /**
  * @module
- * Customers of a service with a limit. Each has a limit of its own. One sends 200 requests at once, while the others send
- * one now and then.
+ * Customers of a service, each with a separate rate limit. One sends 200 requests at once, while the others send
+ * occasional requests.
  */
 import { signal } from "@preact/signals";
 import type { Stage } from "../../demo-runtime/demo-context.ts";
@@ -10,16 +10,16 @@ import { unwrap } from "../../view/unwrap.ts";
 import { type Flood, POLICY, REQUESTS, type RequestResult } from "./burst.ts";
 
 export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
-/** They take turns, so that each of them keeps to the limit. */
+/** The number of other customers. They take turns, so that each stays within the limit. */
 const OTHERS = 20;
 
 export function customersWithALimit(stage: Stage) {
   const { kv, trace } = stage;
   const path = { policy: stage.prefix };
-  /** The latest one. */
+  /** The latest burst. */
   const flood = signal<Flood | null>(null);
   const floods = signal(0);
-  /** Who keeps to the limit is not refused. */
+  /** Checks that customers within the limit are never rejected. */
   const others = new InvariantCheck();
   const body = { ...POLICY, onError: "closed" } as const;
   const create = () => kv.request("PUT /rate-limiting/policies/{policy}", { path, body });
@@ -32,17 +32,20 @@ export function customersWithALimit(stage: Stage) {
   let lastPassed: boolean | null = null;
   stage.atEnd("DELETE /rate-limiting/policies/{policy}", { path });
   stage.every(1_000, async (count) => {
-    // Before the first request, and when the store was emptied.
+    // Create the policy before the first request, and again if the store was wiped.
     if (lastPassed === null) await create();
     lastPassed = (await ask("others", `other-${count % OTHERS}`)).passed;
     if (lastPassed !== null) others.check(lastPassed);
   });
 
   const nextCustomer = () => CUSTOMERS[floods.value % CUSTOMERS.length] ?? "";
-  /** Ends when all requests are answered. The next one is sent at the moment that the service names. */
+  /**
+   * Sends a burst, and resolves when all its requests have finished. One more request follows at the retry time that
+   * the service reports.
+   */
   const send = async () => {
     await unwrap(create());
-    // The name comes back after a while, and its limit shall be whole again.
+    // Customer names are reused, so each burst gets a new key with a full limit.
     const [customer, key] = [nextCustomer(), `customer-${floods.value}`];
     let mine: Flood = { customer, startedAtMs: performance.now(), answers: [] };
     flood.value = mine;

@@ -1,4 +1,7 @@
-/** @module A phone and a laptop with one user. */
+/**
+ * @module
+ * Draws one user's phone and laptop.
+ */
 
 export function Card() {
   return (

@@ -1,4 +1,7 @@
-/** @module Who is signed in, on which devices, and how to end that. */
+/**
+ * @module
+ * The session store's data view: signed-in users and their devices, with buttons that end sessions.
+ */
 import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";

@@ -1,4 +1,7 @@
-/** @module Sessions at work: Ann shops on two devices, in two tabs each, until she signs out everywhere. */
+/**
+ * @module
+ * The session store's demo: Ann shops on two devices, in two tabs each, until she signs out everywhere.
+ */
 
 import { demoOf, outageOf } from "../../view/demo-layout.tsx";
 import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
@@ -50,7 +53,7 @@ export const Demo = demoOf(
   },
 );
 
-/** @param redis what is wrong with it */
+/** @param redis the fault that is injected into Redis, if any */
 function whatHappens({ phone, laptop, visit }: Shopper, redis: string | undefined): string {
   if (phone.value.state === "signed out") {
     return "**Ann has signed out everywhere.** Both devices were signed out at once, and their requests are rejected.";

@@ -1,4 +1,7 @@
-/** @module What the demonstration knows of one device, and whether its cart is right. */
+/**
+ * @module
+ * The demo's record of one device, and the check of its cart.
+ */
 
 export interface Device {
   readonly name: string;
@@ -8,7 +11,7 @@ export interface Device {
   readonly state: "signing in" | "signed in" | "signed out";
   /** Pens in the cart whose edit was acknowledged. */
   readonly pens: number;
-  /** Edits without an answer: their pens may be in the cart or not. */
+  /** The number of edits with an unknown outcome. Their pens may or may not be in the cart. */
   readonly unsure: number;
 }
 

@@ -1,11 +1,11 @@
 /**
  * @module
- * Ann is signed in on two devices. On each, two tabs put pens into the cart at the same moment, and then the cart is compared
- * with what was acknowledged.
+ * Ann is signed in on two devices. On each, two tabs add pens to the cart concurrently, and the cart is then compared
+ * with the acknowledged edits.
  *
- * A browser has one session cookie for this page. So the devices take turns: each gets its own cookie again when it repeats
- * its sign-in with the same idempotency key. A new sign-in would end the session of the cookie that the browser has, so it is
- * sent without cookies.
+ * The browser has only one session cookie for this page, so the devices take turns. Each gets its own cookie back by
+ * replaying its sign-in with the same idempotency key. A new sign-in would end the session of the browser's current
+ * cookie, so it is sent without cookies.
  */
 import { type Signal, signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
@@ -14,7 +14,7 @@ import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { type Device, isRight, newDevice } from "./device.ts";
 
-/** A cart takes 999 of an article. */
+/** Stays below the cart's limit of 999 per item. */
 const PENS_OF_A_KIND = 900;
 const ADD = "POST /session-store/session/cart/{sku}/add";
 
@@ -22,19 +22,19 @@ export class Shopper {
   readonly phone = signal(newDevice("phone", "var(--c1)", newId()));
   readonly laptop = signal(newDevice("laptop", "var(--c2)", newId()));
   readonly edits = signal(0);
-  /** How long a session lives: unused, and at most. */
+  /** The session's idle and absolute timeouts. */
   readonly life = signal<{ readonly idleMs: number; readonly absoluteMs: number } | null>(null);
-  /** What is said of a visitor who signs in. */
+  /** The message about the guest who signs in, while that scenario plays. */
   readonly visit = signal<string | null>(null);
-  /** A cart has each pen once. */
+  /** Checks that each pen is in its cart exactly once. */
   readonly counted = new InvariantCheck();
-  /** After she has signed out, each request is refused. */
+  /** Checks that every request after the sign-out is rejected. */
   readonly out = new InvariantCheck();
   readonly #stage: Stage;
   readonly #path: { readonly userId: string };
   /** The idempotency keys of the sign-ins that have created their session. */
   readonly #created = new Set<string>();
-  /** Until Ann wants to be signed out, no session may end. */
+  /** Whether Ann has signed out. Until then, no session may end. */
   #wantsOut = false;
 
   constructor(stage: Stage) {
@@ -52,7 +52,7 @@ export class Shopper {
         kv.request("DELETE /session-store/users/{userId}/sessions", { path: this.#path }),
       );
       trace.mark("signed out", "good");
-      // With the cookie that was good a moment ago.
+      // Try the cookie that was valid a moment ago.
       const { error } = await kv.request("GET /session-store/session");
       if (!error || error.code === "no_session") this.out.check(error !== undefined);
       for (const one of [this.phone, this.laptop])
@@ -76,7 +76,7 @@ export class Shopper {
     const { userId } = this.#path;
     this.visit.value = "A visitor puts 3 pens into a cart, and then signs in as Ann …";
     const come = async () => {
-      // If the sign-in fails, the session of the visitor ends by itself.
+      // If the sign-in fails, the visitor's session expires by itself.
       const visitor = { userId: `${prefix}-visitor`, guest: true, idleMs: 60_000 };
       await unwrap(this.#signIn({ body: visitor, idempotencyKey: newId() }));
       await unwrap(kv.request(ADD, { path: { sku: "pen" }, body: { quantity: 3 } }));
@@ -87,17 +87,17 @@ export class Shopper {
       this.visit.value =
         "**The cart carried over:** the 3 pens that Ann chose before she signed in are still there.";
     };
-    // The pause is for reading.
+    // The pause gives the user time to read.
     const shown = this.#withCookie(come).then(() => pause(6_000));
     await shown.finally(() => (this.visit.value = null));
   }
 
-  /** Runs `work` while nobody else uses the session cookie of this browser, not even another tab of this page. */
+  /** Runs `work` with exclusive use of this browser's session cookie, even across tabs. */
   async #withCookie(work: () => Promise<void>): Promise<void> {
     await navigator.locks.request("session cookie", { signal: this.#stage.signal }, work);
   }
 
-  /** @param work runs with the cookie of the device. It gets the code with which its sign-in was refused, if it was */
+  /** @param work runs with the device's cookie. It receives the error code if the sign-in was rejected */
   #as(device: Signal<Device>, work: (refusal?: string) => Promise<void>): Promise<void> {
     return this.#withCookie(async () => {
       const { name, signIn: idempotencyKey } = device.value;
@@ -123,7 +123,7 @@ export class Shopper {
         this.out.check(refusal !== undefined);
         this.#stage.trace.tick(`${device.value.name} 1`, "var(--line)");
       } else if (refusal === undefined) await this.#shop(device);
-      // Her cart is gone with her session.
+      // The session ended unexpectedly, and its cart is lost.
       else if (!this.#wantsOut) this.counted.check(false);
     });
   }

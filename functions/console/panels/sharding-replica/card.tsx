@@ -1,4 +1,7 @@
-/** @module Three databases, each with its copy below it. What does not work is hollow. */
+/**
+ * @module
+ * Draws three primaries, each with its replica below. A database that is down is hollow.
+ */
 import type { CardProps } from "../../app/panels.ts";
 
 const SHARDS = ["shard-1", "shard-2", "shard-3"];

@@ -1,4 +1,7 @@
-/** @module The keys of all shards, and for operators the shards with their lag, and the slots that move. */
+/**
+ * @module
+ * The shards' data view: keys, shards with their replication lag, and slot migrations.
+ */
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
@@ -21,7 +24,7 @@ const PHASES: Readonly<Record<Migration["phase"], string>> = {
 };
 const CAN_BE_UNDONE: ReadonlySet<string> = new Set(["dual", "copying", "verifying", "switching"]);
 const MEANWHILE = "Reads and writes continue. You can undo it until the old copies are deleted.";
-/** The service waits until no Worker uses the old primary any more. */
+/** The deadline of a failover. The service waits until no Worker uses the old primary any more. */
 const FAIL_OVER_MS = 20_000;
 
 export function Data({ kv }: DataProps) {
@@ -152,7 +155,7 @@ function Moving({ kv }: Kv) {
       "GET /sharding-replica/migrations/{migration}",
       { path },
     );
-    // A key that may not see migrations still sees the shards.
+    // An API key that may not read migrations can still see the shards.
     return !error || /^(no_such_migration|missing_scope)$/.test(error.code) ? { data } : { error };
   };
   return (

@@ -1,4 +1,7 @@
-/** @module Sharding at work: customers fill their carts, while copies lag and a database joins or leaves. */
+/**
+ * @module
+ * The shards' demo: customers fill their carts while replicas lag and a database joins or leaves.
+ */
 import type { Stage } from "../../demo-runtime/demo-context.ts";
 import { type Button, demoOf } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";

@@ -1,4 +1,7 @@
-/** @module The shards side by side: their slots as dots, the carts that they store, and below each its copy. */
+/**
+ * @module
+ * Draws the shards side by side, each with its slots as dots, its carts, and its replica below.
+ */
 import { colourOf } from "../../view/colours.ts";
 import { Dots, Frame, Label, Line, Picture, Shape, WIDTH } from "../../view/drawing-parts.tsx";
 import type { Cart } from "./scenario.ts";

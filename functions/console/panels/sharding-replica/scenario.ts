@@ -11,9 +11,9 @@ import { isMoving, type Migration, type Shard, withSpare } from "./shards.ts";
 export interface Cart {
   readonly customer: string;
   readonly key: string;
-  /** The shard that answered last. */
+  /** The shard that served the latest read. */
   shard: string | null;
-  /** How many changes the customer has made or seen. No later look may show them fewer. */
+  /** The number of changes that the customer has made or seen. No later read may return fewer. */
   changes: number;
   headers: { readonly "Kv-Session"?: string };
 }
@@ -26,13 +26,13 @@ const colourOfLook = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
 export class Shop {
   readonly carts: readonly Cart[];
   readonly shards = signal<readonly Shard[]>([]);
-  /** The one that runs, or the last one that ran since the panel was opened. */
+  /** The current migration, or the last one since the panel was opened. */
   readonly migration = signal<Migration | null>(null);
-  /** Customers see their own changes. */
+  /** Checks that customers see their own changes. */
   readonly own = new InvariantCheck();
-  /** How often somebody else saw a cart without its latest change. */
+  /** How often the reader without a session saw a stale cart. */
   readonly older = signal(0);
-  /** Of the customers' latest looks: whether a copy answered, not the database itself. */
+  /** For each of the customers' recent reads, whether a replica served it. */
   readonly fromCopies = signal<readonly boolean[]>([]);
   readonly #stage: Stage;
 
@@ -58,7 +58,7 @@ export class Shop {
       "PUT /sharding-replica/keys/{key}",
       put,
     );
-    // A change that failed may have taken effect all the same. Then a look finds more, never less.
+    // A failed change may still have taken effect. A read then finds a higher count, never a lower one.
     if (data === undefined) return;
     keepSession(cart, response);
     cart.changes = change;
@@ -97,7 +97,7 @@ export class Shop {
     const before = this.shards.value;
     const { data } = await kv.request("GET /sharding-replica/shards");
     if (data !== undefined) this.shards.value = LOCAL_STACK ? withSpare(data.shards) : data.shards;
-    // Once more after its end, for the final figures.
+    // `before` is included so that the migration is read once more after it ends, for the final figures.
     if (![...before, ...this.shards.value].some(isMoving)) return;
     const path = { migration: "latest" };
     const latest = await kv.request("GET /sharding-replica/migrations/{migration}", { path });

@@ -11,12 +11,12 @@ export type Migration = NonNullable<
 /** The shard of the local stack that has no slots at first. */
 export const SPARE = "shard-4";
 
-/** From here on a copy is called behind. */
+/** The lag from which a replica is shown as lagging. */
 const BEHIND_MS = 1_000;
-/** Longer than any real lag: a copy that has no change at all is behind since 1970. */
+/** Longer than any real lag. An empty replica reports a lag that dates back to 1970. */
 const EMPTY_MS = 1_000 * 86_400 * 365;
 
-/** The service lists only shards that have or had slots. */
+/** Adds the spare shard, because the service lists only shards that have or had slots. */
 export function withSpare(shards: readonly Shard[]): readonly Shard[] {
   if (shards.length === 0 || shards.some(({ id }) => id === SPARE)) return shards;
   const primary = { state: "up", lagMs: 0 } as const;
@@ -27,7 +27,7 @@ export function isMoving({ state }: Shard): boolean {
   return state === "joining" || state === "leaving";
 }
 
-/** The copy of the shard that lacks most, in milliseconds. */
+/** Returns the lag of the shard's slowest replica, in milliseconds. */
 export function lagOf({ replicas }: Shard): number {
   return Math.max(0, ...replicas.map(({ lagMs }) => lagMs ?? 0));
 }
@@ -36,7 +36,7 @@ export function isBehind(shard: Shard): boolean {
   return lagOf(shard) >= BEHIND_MS;
 }
 
-/** Null is what the service says while the primary does not answer: nobody can tell. */
+/** Formats a replica's lag. The service reports null while the primary is unreachable. */
 export function lagInWords(lagMs: number | null): string {
   if (lagMs === null) return "lag unknown";
   if (lagMs === 0) return "up to date";
@@ -44,7 +44,7 @@ export function lagInWords(lagMs: number | null): string {
   return lagMs > EMPTY_MS ? "still empty" : `${Math.round(lagMs / 1_000)} s behind`;
 }
 
-/** What a promotion can have lost, when the old primary did not answer. */
+/** Describes the writes that a failover may have lost if the old primary was unreachable. */
 export function lossInWords(sinceMs: number): string {
   if (sinceMs > EMPTY_MS) return "All writes may be lost: the replica was empty.";
   return `Writes from the last ${(sinceMs / 1_000).toFixed(1)} s may be lost.`;

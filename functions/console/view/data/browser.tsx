@@ -1,7 +1,7 @@
 /**
  * @module
- * The frame of all data views: a list of names with a search, and beside it the one that is open. That may have a list of its
- * own. Each open name is a part of the address: `#/bloom-sstable/data/<store>/<key>`.
+ * The layout of all data views: a searchable list of names, with the selected entry beside it. That entry may contain
+ * another list. Each selected name is a segment of the URL: `#/bloom-sstable/data/<store>/<key>`.
  */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
@@ -15,9 +15,9 @@ export interface Entry {
   readonly name: string;
   /** Shown instead of the name. */
   readonly label?: string;
-  /** Beside the name. */
+  /** Shown beside the name. */
   readonly note?: string | undefined;
-  /** Below it. */
+  /** Shown below the name. */
   readonly preview?: string | undefined;
   readonly isBad?: boolean;
 }
@@ -28,28 +28,31 @@ export interface Query {
 }
 
 export interface BrowserProps<Page> {
-  /** What it lists: "Keys". */
+  /** The list's heading, such as "Keys". */
   readonly title: string;
-  /** Says what these are while none is open. */
+  /** An explanation that is shown while no entry is selected. */
   readonly about: string;
-  /** May ignore the prefix: then the list is searched here, as far as it is read. */
+  /** Loads one page. It may ignore the prefix, because the loaded entries are also filtered in the browser. */
   readonly load: (query: Query) => Promise<Answer<Page>>;
   readonly entries: (page: Page) => readonly Entry[];
   /** The list resets when this changes. */
   readonly order?: string;
-  /** A part of the address before the open name. */
+  /** An extra URL segment before the selected name. */
   readonly under?: string;
-  /** A name can be opened also if the list does not have it, or not in its first pages. */
+  /** Whether the user can open a name that the list does not contain, or has not loaded yet. */
   readonly opensAnyName?: boolean;
-  /** Listing takes many commands, or sets nodes up. In a deployed service's own console, it waits until somebody searches. */
+  /**
+   * Whether listing takes many commands or initializes nodes. If so, a deployed service's own console loads the list
+   * only after a search.
+   */
   readonly isCostly?: boolean;
   /** Puts a nested list above the open entry, which then has the full width. For short lists. */
   readonly isStacked?: boolean;
-  /** The heading of the open one. Default: its name. */
+  /** Returns the heading of the selected entry. Default: its name. */
   readonly headingOf?: (name: string) => string;
   /** Buttons above the list. */
   readonly tools?: ComponentChildren;
-  /** What is shown of the open one. */
+  /** Renders the selected entry. */
   readonly children: (name: string) => ComponentChildren;
 }
 
@@ -65,7 +68,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const isFound = ({ name }: Entry) => name.startsWith(prefix ?? "");
   const [list, opened] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
   const before = useRef(open);
-  // On a narrow screen only one of the two is shown.
+  // Move the focus, because a narrow screen shows either the list or the selected entry.
   useEffect(() => {
     if (before.current !== open) (open === undefined ? list : opened).current?.focus();
     before.current = open;
@@ -165,7 +168,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
   );
 }
 
-/** A search that has not come to the end must not look like one that has. */
+/** Describes the results, and makes clear whether the search is complete. */
 function howFar({ rows, requests, cursor }: Pages<Entry>, found: number, prefix: string): string {
   const begin = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
   if (cursor === null) return `${found || "None"}${begin || (found > 0 ? " in total" : "")}.`;

@@ -5,12 +5,12 @@ import { useContext, useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { linkTo, place } from "../../app/hash-route.ts";
 import { type Answer, refresh } from "./data-loader.tsx";
 
-/** The place of the list or the open name that a part stands in. */
+/** The route of the enclosing list or selected entry. */
 export const Here = createContext<readonly string[] | null>(null);
 
 export interface Field {
   readonly label: string;
-  /** What it shows at first. */
+  /** The field's initial value. */
   readonly value?: string | undefined;
   readonly kind?: "number" | "lines";
   readonly isOptional?: boolean;
@@ -20,17 +20,17 @@ type Texts<Name extends string> = (name: Name) => string;
 
 export interface CommandProps<Name extends string, Data> {
   readonly label: string;
-  /** What will happen, and whether it can be undone. */
+  /** The dialog's text: what will happen, and whether it can be undone. */
   readonly says?: string;
   readonly fields?: Readonly<Record<Name, Field>>;
-  /** On the button in the dialog. Default: the label. */
+  /** The label of the dialog's submit button. Default: `label`. */
   readonly button?: string;
   readonly isHarmful?: boolean;
-  /** The user reads the problem that it answers, or the error that it throws. */
+  /** Performs the change. A returned problem or a thrown error is shown to the user. */
   readonly run: (text: Texts<Name>) => Promise<Answer<Data>>;
-  /** Tells what has happened. */
+  /** The success message. */
   readonly done?: string | ((data: Data) => string);
-  /** It deletes the open name, so its list is shown next. */
+  /** Whether the command deletes the selected entry. If so, the page returns to the list. */
   readonly closes?: boolean;
   /** The field with the name to open next. */
   readonly opens?: NoInfer<Name>;
@@ -38,7 +38,7 @@ export interface CommandProps<Name extends string, Data> {
 
 const notice = signal("");
 
-/** Says what the last command has done, until the user presses another button or a link. */
+/** Shows the last command's success message, until the user clicks another button or link. */
 export function Notice() {
   useEffect(() => {
     const forget = ({ target }: Event) => {
@@ -59,13 +59,13 @@ export function Notice() {
 
 export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
   const here = useContext(Here) ?? [];
-  // As they were at the click: what is read later must not change what the user agrees to.
+  // A snapshot of the props at the time of the click, so that a reload cannot change what the user is confirming.
   const asked = useSignal<typeof props | null>(null);
   const isBusy = useSignal(false);
   const failure = useSignal<string | null>(null);
   const [button, dialog] = [useRef<HTMLButtonElement>(null), useRef<HTMLDialogElement>(null)];
   useLayoutEffect(() => dialog.current?.showModal(), [asked.value]);
-  // A button that goes with its row leaves the focus nearby.
+  // If the button disappears with its row, move the focus to the enclosing section.
   useLayoutEffect(() => {
     const own = button.current;
     return () => {
@@ -92,7 +92,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     isBusy.value = false;
   };
   const close = () => {
-    // A failure may mean that the page shows something old.
+    // A failure may mean that the page shows stale data.
     if (failure.value !== null) refresh();
     [asked.value, failure.value] = [null, null];
   };
@@ -148,7 +148,7 @@ function question<Name extends string, Data>(
         <button type="submit" class={isHarmful ? "action harm" : "action main"}>
           {button ?? label}
         </button>
-        {/* It has the focus, so that holding Enter on the first button deletes nothing. */}
+        {/* Cancel takes the focus, so that holding Enter on the button that opened the dialog deletes nothing. */}
         <button
           type="button"
           class="action"
@@ -180,7 +180,7 @@ function input([name, { label, value, kind, isOptional }]: readonly [string, Fie
   );
 }
 
-/** At once, so that what was deleted is not read again. */
+/** Updates the route synchronously, so that a deleted entry is not loaded again. */
 function goTo(parts: readonly string[]): void {
   place.value = parts;
   location.hash = linkTo(...parts);

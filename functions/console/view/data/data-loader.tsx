@@ -14,7 +14,7 @@ export interface Answer<Data> {
   readonly error?: Problem | undefined;
 }
 
-/** There is no such thing, or no such list. */
+/** Statuses which only mean that the entry or list does not exist. They are not styled as errors. */
 const NO_TROUBLE: ReadonlySet<number> = new Set([404, 422]);
 
 const changes = signal(0);
@@ -22,17 +22,20 @@ const changes = signal(0);
 /** The number of components that are waiting for data. Polls do not count. */
 export const pendingLoads = signal(0);
 
-/** The code of the error that an enclosing component shows. When a store is down, all those within it get the same one. */
+/**
+ * The code of the error that an enclosing component shows. When a store is down, nested components get the same error
+ * and do not repeat it.
+ */
 const OuterError = createContext<string | undefined>(undefined);
 
-/** Reads everything that the page shows again. */
+/** Reloads all data on the page. */
 export function refresh(): void {
   changes.value += 1;
 }
 
 export interface LoadedProps<Data> {
   readonly load: () => Promise<Answer<Data>>;
-  /** When to read it again by itself, while somebody looks. Undefined: never. */
+  /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden. */
   readonly againInMs?: (data: Data) => number | undefined;
   readonly children: (data: Data) => ComponentChildren;
 }
@@ -45,7 +48,7 @@ export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
     const read = async () => {
       const answer = timer !== undefined && document.hidden ? shown.value : await load();
       if (!isWanted) return;
-      // What is known already helps more than an error alone.
+      // After a retryable error, keep showing the last data.
       const { data } = answer.error?.retryable ? shown.value : answer;
       shown.value = { data, error: answer.error };
       const pauseMs = data === undefined ? undefined : againInMs?.(data);
@@ -77,11 +80,11 @@ export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
   );
 }
 
-/** The pages of a list that are read so far. */
+/** The pages of a list that have been loaded so far. */
 export interface Pages<Row> {
   readonly rows: readonly Row[];
   readonly requests: number;
-  /** Null: the list is complete. */
+  /** Null if the list is complete. */
   readonly cursor: string | null;
 }
 
@@ -91,14 +94,17 @@ export interface PagedProps<Page, Row> {
   readonly rows: (page: Page) => readonly Row[];
   /** Whether the row is shown. Default: all are. */
   readonly isFound?: (row: Row) => boolean;
-  /** @param more a button that reads on, unless the list is complete */
+  /** @param more the "Load more" button, unless the list is complete */
   readonly children: (pages: Pages<Row>, more: ComponentChildren) => ComponentChildren;
 }
 
-/** Pages may have little or nothing of what is wanted. One step reads until it has found enough, or has made so many requests. */
+/**
+ * A page may contain few matches or none. Each step loads pages until it has `found` new matches, or has made
+ * `requestsMax` requests.
+ */
 const STEP = { found: 20, requestsMax: 20 };
 
-/** A list that the service gives page by page. */
+/** Loads a paginated list. */
 export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
   const { load, rows: rowsOf, isFound = () => true, children } = props;
   const later = useSignal<{ readonly first: Pages<Row>; readonly all: Pages<Row> } | null>(null);
@@ -108,7 +114,7 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
     while (cursor !== null && rows.filter(isFound).length < enough) {
       const { data, error } = await load(cursor === "" ? {} : { cursor });
       if (data === undefined) return { error };
-      // Some lists have a row in two pages.
+      // Some lists can return the same row on two pages.
       const known = new Map([...rows, ...rowsOf(data)].map((row) => [JSON.stringify(row), row]));
       rows = [...known.values()];
       cursor = "cursor" in data && typeof data.cursor === "string" ? data.cursor : null;

@@ -7,11 +7,11 @@ export interface Readable {
   readonly text: string;
 }
 
-/** A string, a mark, or another value of JSON. */
+/** Matches one JSON token: a string, a punctuation mark, or another literal. */
 export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]:,]|[^\s{}[\]:,"]+/g;
 const BYTES_SHOWN = 1_024;
 const PREVIEW_BYTES = 90;
-/** Deeper levels are indented no further: the text would grow with the square of the depth. */
+/** The deepest indentation. Without a limit, the text would grow with the square of the depth. */
 const DEPTH_MAX = 20;
 
 export function readable(bytes: Uint8Array, type: string): Readable {
@@ -29,16 +29,16 @@ export function readable(bytes: Uint8Array, type: string): Readable {
 }
 
 /**
- * What to store for the text that a user has made of a value: in the form that the value had.
+ * Converts edited text back to the format of the original value, such as compact JSON or CRLF line endings.
  *
- * @throws Error if the type promises JSON, and this is none
+ * @throws Error if the content type is JSON and the text is not
  */
 export function edited(text: string, before: Uint8Array, type: string): string {
   const old = textIn(before) ?? "";
   const wasJson = readable(before, type).kind === "JSON";
   if (wasJson && /json/i.test(type)) jsonIn(text);
   if (wasJson && isJson(text) && old === compact(old)) return compact(text);
-  // A browser's field turns each end of a line into \n.
+  // A textarea normalizes line endings to \n.
   return old.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
 }
 
@@ -49,7 +49,11 @@ export function previewOf(base64: string): string {
   return textIn(bytes, { stream: bytes.length === PREVIEW_BYTES }) ?? "(bytes)";
 }
 
-/** The JSON value that a user has written, to be sent with all its digits. @throws Error that says how to write one */
+/**
+ * Parses JSON that a user has entered, preserving all digits of its numbers.
+ *
+ * @throws Error with a hint on JSON syntax
+ */
 export function jsonIn(text: string): unknown {
   if (isJson(text)) return parseExactly(text);
   throw new Error(
@@ -66,7 +70,10 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** Null: no UTF-8, or with characters that no text has. With `stream` the last character may be cut in two. */
+/**
+ * Decodes UTF-8. Returns null if the bytes are invalid or contain control characters that suggest binary data. With
+ * `stream`, the last character may be incomplete.
+ */
 function textIn(bytes: Uint8Array, options?: { readonly stream: boolean }): string | null {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes, options);

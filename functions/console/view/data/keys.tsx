@@ -20,9 +20,9 @@ export interface KeysProps {
     | "/quorum-consistency"
     | "/sharding-replica"
     | "/bloom-sstable/stores/{store}";
-  /** Only a store has its keys in order. */
+  /** The name of a sorted store. Only a sorted store lists its keys in order. */
   readonly store?: string;
-  /** One line that says where a key is stored. */
+  /** Renders one line that describes where a key is stored. */
   readonly lives: (key: string) => ComponentChildren;
 }
 
@@ -133,7 +133,7 @@ function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly na
   );
 }
 
-/** A replica may lack what was changed a moment ago. */
+/** Read shards from the primary, because a replica may lack a recent change. */
 function readingOf(of: KeysProps["of"]) {
   return of === "/sharding-replica" ? ({ read: "primary" } as const) : {};
 }

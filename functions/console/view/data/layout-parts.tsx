@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 
-/** Names with their values. Those that are undefined or false are left out. */
+/** A definition list. Entries whose value is undefined or false are omitted. */
 export function Facts({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }) {
   const known = Object.entries(of).filter(([, value]) => value !== undefined && value !== false);
   return (
@@ -21,13 +21,16 @@ export interface TableProps<Row> {
   /** What the table lists, for screen readers. */
   readonly title: string;
   readonly rows: readonly Row[];
-  /** By their headings. */
+  /** The function that renders each column's cells, by heading. */
   readonly columns: Readonly<Record<string, (row: Row) => ComponentChildren>>;
-  /** For rows with buttons, which must stay with their row when others go. */
+  /**
+   * Returns a stable key. Rows with buttons need one, so that each button stays with its row when other rows are
+   * removed.
+   */
   readonly keyOf?: (row: Row) => string;
   /** A row's buttons. */
   readonly actions?: (row: Row) => ComponentChildren;
-  /** Instead of a table without rows. */
+  /** The text to show if there are no rows. */
   readonly empty?: string;
 }
 
@@ -73,7 +76,7 @@ export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: Tabl
   );
 }
 
-/** What it contains is read only while it is open. */
+/** A collapsible section. Its content is rendered, and so loads its data, only while it is open. */
 export function Fold(props: { readonly title: string; readonly children: ComponentChildren }) {
   const isOpen = useSignal(false);
   return (
@@ -84,12 +87,12 @@ export function Fold(props: { readonly title: string; readonly children: Compone
   );
 }
 
-/** A time of the service, on the reader's clock. */
+/** Formats a timestamp in the user's locale and time zone. */
 export function when(atMs: number): string {
   return new Date(atMs).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
 }
 
-/** "1 message", "1,200 messages". */
+/** Formats a count with its noun: "1 message", "1,200 messages". */
 export function counted(count: number, what: string): string {
   return `${count.toLocaleString("en")} ${what}${count === 1 ? "" : "s"}`;
 }

@@ -4,7 +4,11 @@ import type { Answer } from "./data-loader.tsx";
 const PAGE = 1_000;
 const SHOWN = 50;
 
-/** The latest first. @param read gives the page behind `after`, whose `next` is behind its last entry */
+/**
+ * Returns the latest entries, newest first.
+ *
+ * @param read loads the page after position `after`. The page's `next` is the position to continue from
+ */
 export async function latestOf<Page extends { readonly next: number }, Entry>(
   read: (page: { readonly after: number; readonly limit: number }) => Promise<Answer<Page>>,
   entriesOf: (page: Page) => readonly Entry[],

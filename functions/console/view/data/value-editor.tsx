@@ -11,17 +11,17 @@ export interface Value {
   readonly bytes: Uint8Array;
   readonly type: string;
   readonly version: string;
-  /** On the clock of `performance.now()`. */
+  /** The expiry time, by `performance.now()`. */
   readonly expiresAtMs: number | undefined;
 }
 
-/** The value that the service has answered with, just now. */
+/** Builds a value from a response that has just arrived. */
 export function valueIn(bytes: Uint8Array, { headers }: Response): Value {
   const leftMs = headers.get("Kv-Expires-In-Ms");
   return {
     bytes,
     type: headers.get("Content-Type") ?? "application/octet-stream",
-    // An edge that compresses a reply puts `W/` before the quotes.
+    // A proxy that compresses the response puts `W/` before the quotes.
     version: headers.get("ETag")?.split('"')[1] ?? "",
     expiresAtMs: leftMs === null ? undefined : performance.now() + Number(leftMs),
   };
@@ -39,7 +39,7 @@ export interface ShownValueProps {
     query: { readonly ttlMs?: number },
   ) => Promise<Answer<unknown>>;
   readonly remove: (headers: Condition) => Promise<Answer<unknown>>;
-  /** More buttons. */
+  /** Additional buttons. */
   readonly children?: ComponentChildren;
 }
 
@@ -108,10 +108,10 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
   );
 }
 
-/** Says in its own words that the condition of a write does not hold. */
+/** Throws an error with the given message if the write's precondition fails. */
 export async function unless412<Data>(says: string, write: Promise<Answer<Data>>) {
   const answer = await write;
-  // After `unknown`, the other write may be this one.
+  // If the outcome is `unknown`, the conflicting write may be an earlier attempt of this one.
   if (answer.error?.status === 412 && answer.error.outcome !== "unknown") throw new Error(says);
   return answer;
 }
