@@ -6,7 +6,10 @@ import { defineConfig, type Plugin } from "vitest/config";
 import { useInstalledPackage } from "./local/package/test/use-installed-package.ts";
 import { withSubsetChecks } from "./local/testing/lua-subset.ts";
 
-/** Imports a `.lua` or `.sql` file as its text, as wrangler's rules do for the Worker. Lua gets the checks for Upstash. */
+/**
+ * Imports a `.lua` or `.sql` file as text, as Wrangler's rules do for the Worker. Lua scripts also get the Upstash
+ * compatibility checks.
+ */
 const scriptAsText: Plugin = {
   name: "script-as-text",
   enforce: "pre",
@@ -17,13 +20,13 @@ const scriptAsText: Plugin = {
   },
 };
 
-/** The tests of an example run in its own folder, with the installed package. */
+/** The tests of an example run in its own folder, against the installed package. */
 const NOT_OURS = ["**/node_modules/**", "**/.local/**", "examples/**"];
 const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
-  // Drizzle changes what the Postgres driver makes of dates, for everybody in its process.
+  // Drizzle changes how the Postgres driver parses dates for the whole process.
   "**/drizzle.test.ts",
-  // These measure what their process does while nothing happens.
+  // These tests measure what their process does while idle.
   "functions/line-streams/test/cost.redis.test.ts",
   "functions/cache-aside/test/idle.redis.test.ts",
 ];
@@ -36,7 +39,8 @@ const inWorkerd = () =>
   cloudflareTest(({ inject }) => ({
     wrangler: { configPath: "./wrangler.toml" },
     miniflare: {
-      // Each runtime has Durable Objects of its own. On one instance they would take each other's nodes and shards.
+      // Each runtime has its own Durable Objects, which would compete for the same nodes and shards if they shared an
+      // instance.
       bindings: { ...inject("workerBindings"), INSTANCE: `test-${randomUUID().slice(0, 8)}` },
       r2Buckets: ["TEST_TABLES"],
       kvNamespaces: ["TEST_KV"],
@@ -44,15 +48,16 @@ const inWorkerd = () =>
   }));
 
 export default defineConfig({
-  // Here and not in the projects: without plugins of their own they share a server, which transforms each file once.
+  // Declared at the root, because projects without their own plugins share one server, which transforms each file only
+  // once.
   plugins: [scriptAsText],
   test: {
-    // Most tests wait for a store or a process, so that it takes four at once to keep two cores busy.
+    // Most tests wait for a store or a process, so it takes four workers to keep two cores busy.
     maxWorkers: Math.max(4, availableParallelism()),
-    // Of the root: under the Worker's import conditions the stores' own libraries do not load.
+    // Declared at the root, because the stores' client libraries do not load under the Worker's import conditions.
     globalSetup: ["./local/testing/global-setup.ts"],
-    // To start a process for each file takes longer than most of them. Files with stores share theirs with no simulation,
-    // whose pauses would look like a slow store.
+    // Files share processes, because starting one takes longer than most files do. Store tests are kept apart from
+    // simulations, which block the event loop and would make a store look slow.
     projects: [
       {
         test: {

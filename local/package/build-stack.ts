@@ -1,15 +1,15 @@
 /**
  * @module
- * Builds the part of the npm package that runs its commands: `dist/stack/` is the root of a checkout in small, with the code
- * as JavaScript.
+ * Builds the part of the npm package that runs its commands. `dist/stack/` is a minimal checkout, with the code
+ * compiled to JavaScript.
  *
- * | `dist/stack/…` | |
+ * | `dist/stack/…` | Contents |
  * |---|---|
- * | `local/`, `loadtest/`, `shared/`, `functions/` | the modules that the commands need, the SQL schemas, the templates of `init`, what operations cost, and the example report with the pages that it links to |
- * | `worker/`, `wrangler.toml` | the bundled Worker, and how to deploy it |
- * | `console/`, `console-local/` | the pages of the console, for a deployment and for the stack |
- * | `parts/` | manifests and lock files of what is installed at the first use |
- * | `help/`, `build.json` | what a command prints without them |
+ * | `local/`, `loadtest/`, `shared/`, `functions/` | the modules that the commands need, the SQL schemas, the templates of `init`, the cost figures, and the example report with the pages that it links to |
+ * | `worker/`, `wrangler.toml` | the bundled Worker and its deployment configuration |
+ * | `console/`, `console-local/` | the console's pages, for a deployment and for the local stack |
+ * | `parts/` | manifests and lock files of the dependencies that are installed on first use |
+ * | `help/`, `build.json` | help texts and build metadata, which are available without those dependencies |
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -26,13 +26,13 @@ import { compile, packagesOf } from "./compile.ts";
 import { writeParts } from "./dependency-manifests.ts";
 import { type Build, PARTS, PROJECT_PARSERS } from "./on-demand-dependencies.ts";
 
-/** The folder of the package; default: this project. */
+/** The package's folder. Defaults to this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
 const OUT = resolve(PACKAGE, "dist", "stack");
 const JOURNEYS = ["loadtest/journeys/*.ts", "loadtest/journeys/sdk/*.ts", "!**/*.{d,test}.ts"];
-/** The other one installs its part itself. */
+/** The PGlite program is excluded, because it installs its own dependencies. */
 const PROGRAMS_OF_STACK = PROGRAMS.filter((path) => !path.includes("pglite"));
-/** Loaded only where they are used, and from the user's project if it has them. */
+/** These packages are loaded lazily, from the user's project if it has them. */
 const USERS_OWN = ["wrangler", "miniflare"];
 const COUNTS = ["local/costs/counts.json", "local/costs/consumer-counts.json"];
 const TEMPLATES = "local/package/init/templates";
@@ -47,7 +47,7 @@ copy(TEMPLATES);
 await buildWorker();
 await buildConsole(ROOT, { dir: join(OUT, "console"), isLocal: false });
 await buildConsole(ROOT, { dir: join(OUT, "console-local"), isLocal: true });
-// The stack takes it from `console/`.
+// The local stack serves Swagger UI from `console/`.
 rmSync(join(OUT, "console-local", SWAGGER_UI), { recursive: true });
 writeFileSync(join(OUT, "package.json"), JSON.stringify({ type: "module" }));
 const parts = await writeParts(join(OUT, "parts"));
@@ -55,14 +55,17 @@ const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"))
 mkdirSync(join(OUT, "help"));
 for (const { name, module } of COMMANDS) {
   const args = [join(OUT, `${module}.js`), "--help"];
-  // Under npx, PATH tells a command where it was installed from, and its help would name that place.
+  // Under npx, a command reads its install source from PATH, and would print that source in its help.
   const help = execFileSync(process.execPath, args, { env: { ...process.env, PATH: "" } });
   writeFileSync(join(OUT, "help", `${name}.txt`), help);
 }
 const build: Build = { version, ...parts, code: hashOf(OUT) };
 writeFileSync(join(OUT, "build.json"), JSON.stringify(build));
 
-/** In a checkout every import works, so only this shows that a command lacks a part. */
+/**
+ * Throws if a command imports a package that none of its parts installs. Tests in a checkout cannot catch this, because
+ * every import resolves there.
+ */
 function checkParts({ name, module, parts, optionalParts = [] }: PackageCommand): void {
   const started = [...parts, ...optionalParts].includes("miniflare") ? PROGRAMS_OF_STACK : [];
   const files = [module, ...started].map((path) => `${path}.js`);

@@ -1,7 +1,7 @@
 /**
  * @module
- * Builds the part of the npm package that others import: a small file for each entry point, and the code in a few chunks
- * that they share. `library/` makes sure that a Worker gets only what it uses from those.
+ * Builds the importable part of the npm package: a small file for each entry point, and a few shared chunks with the
+ * code. The transforms in `library/` ensure that a Worker bundles only the code that it uses.
  */
 import { join, resolve } from "node:path";
 import { build, type InlineConfig } from "tsdown";
@@ -12,7 +12,7 @@ import { chunkNames } from "./library/chunks.ts";
 import { luaScripts } from "./library/lua-scripts.ts";
 import { lightStart } from "./library/plugin.ts";
 
-/** The folder of the package; default: this project. */
+/** The package's folder. Defaults to this project. */
 const [PACKAGE = ROOT] = process.argv.slice(2);
 
 /** `edge-kv-patterns/testing`, the one entry point that needs Node.js. */
@@ -36,8 +36,8 @@ const common = {
   logLevel: "warn",
 } satisfies InlineConfig;
 
-// One declaration file for each source file, so that "go to definition" shows a short file with its documentation. They are
-// made from annotations alone, which takes seconds instead of half a minute.
+// Emit one declaration file per source file, so that "go to definition" opens a short, documented file. They are
+// generated from type annotations alone, which takes seconds instead of half a minute.
 await build({
   ...common,
   entry: sources,
@@ -46,7 +46,7 @@ await build({
   dts: { generator: "oxc", dtsOnly: true },
 });
 
-// In a file of its own, so that it has no effect on the chunks that Workers import.
+// Build the harness separately, so that it does not affect the chunks that Workers import.
 await build({
   ...common,
   entry: [HARNESS],
@@ -67,13 +67,13 @@ await build({
   clean: false,
   dts: false,
   inputOptions: {
-    // A constant that is written into another file leaves an import behind that does nothing, and bundlers warn of it.
+    // Inlining a constant into another file leaves an unused import behind, which bundlers warn about.
     optimization: { inlineConst: false },
     preserveEntrySignatures: "allow-extension",
   },
   outputOptions: {
     chunkFileNames: "chunks/[name].js",
-    // It would run after the plugin, and remove its annotations.
+    // Minification would run after the plugin, and remove its annotations.
     minify: false,
     codeSplitting: {
       includeDependenciesRecursively: false,
@@ -90,8 +90,8 @@ await build({
   ],
 });
 
-// The client in one file, for pages without a bundler. Bundlers get the modules above instead: a Worker that imports both
-// the client and the objects must have one `KvError`.
+// Build the client as a single file, for pages without a bundler. Bundlers use the modules above instead, so that a
+// Worker that imports both the client and the library has only one `KvError` class.
 await build({
   config: false,
   cwd: ROOT,

@@ -1,23 +1,23 @@
 /**
  * @module
- * The folder outside of any project in which the package keeps what its commands need:
+ * Manages the cache folder, which holds the commands' dependencies outside of any project:
  *
- * | `<cache>/…` | |
+ * | `<cache>/…` | Contents |
  * |---|---|
  * | `<part>/<hash>/` | one version of a part (`on-demand-dependencies.ts`) |
  * | `code/<hash>/` | the code of one build, with links to its parts |
- * | `<hash>/` | everything of an earlier version of the package, 410 MB |
- * | `bin/` | programs that a command has built (k6) |
+ * | `<hash>/` | a complete installation by an earlier version of the package, 410 MB |
+ * | `bin/` | binaries that a command has built (k6) |
  */
 import { existsSync, readdirSync, renameSync, rmSync, statSync, utimesSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join, resolve } from "node:path";
 
-/** Two projects with different versions of the package can take turns without a download. */
+/** Lets a user switch between two projects with different package versions without a download. */
 const VERSIONS_KEPT = 2;
-/** A command that still runs may start a process from its version at any time. */
+/** Recently used versions are retained, because a running command may start a process from its version at any time. */
 const IN_USE_MS = 7 * 24 * 3_600_000;
-/** The name of everything that is a version: the beginning of a hash. */
+/** Version folders are named after a hash prefix. */
 const VERSION_NAME = /^[0-9a-f]{16}$/;
 
 export function cacheDir(
@@ -26,24 +26,30 @@ export function cacheDir(
 ): string {
   const { EDGE_KV_PATTERNS_CACHE: chosen, XDG_CACHE_HOME: xdg, LOCALAPPDATA } = environment;
   if (chosen) return resolve(chosen);
-  // The standard says that a relative path is to be ignored.
+  // The XDG specification requires relative paths to be ignored.
   if (xdg && isAbsolute(xdg)) return join(xdg, "edge-kv-patterns");
   if (platform === "darwin") return join(homedir(), "Library", "Caches", "edge-kv-patterns");
   if (platform === "win32" && LOCALAPPDATA) return join(LOCALAPPDATA, "edge-kv-patterns");
   return join(homedir(), ".cache", "edge-kv-patterns");
 }
 
-/** Remembers that a version is used, for `deleteOldVersions`. Another user's cache may be one that only they can change. */
+/**
+ * Records that a version was used, for `deleteOldVersions`. Never throws, because another user's cache may be
+ * read-only.
+ */
 export function markUsed(version: string): void {
   const now = new Date();
   try {
     utimesSync(version, now, now);
   } catch {
-    // It is only deleted earlier.
+    // At worst, the version is deleted sooner.
   }
 }
 
-/** Keeps the versions in this folder that were used last, and all that were used within a week. Never throws. */
+/**
+ * Deletes all versions in the folder except the most recently used ones and those used within the last week. Never
+ * throws.
+ */
 export function deleteOldVersions(folder: string, kept: number = VERSIONS_KEPT): void {
   try {
     const versions = readdirSync(folder)
@@ -55,11 +61,11 @@ export function deleteOldVersions(folder: string, kept: number = VERSIONS_KEPT):
       .sort((a, b) => b.usedMs - a.usedMs);
     for (const { path, usedMs } of versions.slice(kept)) {
       if (Date.now() - usedMs < IN_USE_MS) continue;
-      // Half of a version would look like a whole one.
+      // Rename first, because a partly deleted version would look complete.
       renameSync(path, `${path}.old`);
       rmSync(`${path}.old`, { recursive: true, force: true });
     }
   } catch {
-    // The cache is another user's, or another command is deleting the same ones.
+    // The cache belongs to another user, or another command is deleting the same versions.
   }
 }

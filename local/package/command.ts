@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 /**
  * @module
- * `npx edge-kv-patterns <command>`: runs the same code as the scripts of a checkout, with the parts that it installs at the
- * first use. This module itself runs on Node 20 and needs no dependency.
+ * The entry point of `npx edge-kv-patterns <command>`. It installs a command's dependencies on first use, then runs the
+ * same code as the corresponding script in a checkout. This module itself runs on Node 20 and has no dependencies.
  */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -30,11 +30,11 @@ else if (command === undefined) {
   process.stderr.write(`${wrongName()}\n\n${helpText()}`);
   process.exitCode = EXIT_USAGE;
 } else if (argv.length === 1 && ["--help", "-h"].includes(argv[0] ?? "")) {
-  // Without an installation.
+  // Print the prebuilt help, so that nothing has to be installed.
   const help = readFileSync(join(ROOT, "help", `${name}.txt`), "utf8");
   process.stdout.write(help.replaceAll("npx edge-kv-patterns", npxText()));
 } else if (command.parts.length === 0) {
-  // As if the module had been started itself.
+  // Remove the command name, as if the module had been started directly.
   process.argv.splice(2, 1);
   await import(pathToFileURL(join(ROOT, `${command.module}.js`)).href);
 } else process.exitCode = await run(command);
@@ -65,7 +65,7 @@ Set EDGE_KV_PATTERNS_CACHE to choose another folder.
 `;
 }
 
-/** Without those that the project has. */
+/** Returns the parts that a command needs, except those that the project already provides. */
 function partsOf({ parts }: PackageCommand): readonly PartName[] {
   const isBun = process.versions["bun"] !== undefined;
   return [...new Set<PartName>([...parts, ...(isBun ? ["node" as const] : [])])].filter((part) => {
@@ -87,7 +87,7 @@ async function run(command: PackageCommand): Promise<number> {
   const node = parts.includes("node") ? installedNode(ROOT) : process.execPath;
   const { PATH = "", NODE_COMPILE_CACHE, npm_lifecycle_event: event } = process.env;
   const forNode = {
-    // For programs that start Node by its name, as wrangler does.
+    // For programs that look up `node` on the PATH, as Wrangler does.
     PATH: parts.includes("node") ? [dirname(node), PATH].join(delimiter) : PATH,
     NODE_COMPILE_CACHE: NODE_COMPILE_CACHE ?? join(code, "compile-cache"),
   };
@@ -96,11 +96,12 @@ async function run(command: PackageCommand): Promise<number> {
     env: {
       ...process.env,
       ...(command.keepsEnvironment ? {} : forNode),
-      // With this variable a stack watches its parent process, and stops if that is killed.
+      // This variable makes a stack watch its parent process, and stop if the parent is killed.
       npm_lifecycle_event: event ?? name,
     },
   });
-  // Ctrl-C reaches the child by itself, a signal to this process alone does not. The child decides when to end.
+  // Forward signals. Ctrl-C reaches the child directly, but a signal sent only to this process does not. The child
+  // decides when to exit.
   for (const signal of STOP_SIGNALS) process.on(signal, () => child.kill(signal));
   whenLauncherGone(() => child.kill("SIGTERM"));
   return new Promise((resolve) => {

@@ -1,16 +1,19 @@
-/** @module The commands of the package, and the modules that are their scripts in a checkout. */
+/**
+ * @module
+ * The package's commands, and the modules that implement them.
+ */
 import type { PartName } from "./on-demand-dependencies.ts";
 
 export interface PackageCommand {
   readonly name: string;
-  /** From the root of the project, without extension. */
+  /** The module's path from the project root, without an extension. */
   readonly module: string;
   readonly summary: string;
-  /** What is installed for it. Without `node` it must run on Node 20. */
+  /** The parts to install first. A command without the `node` part must run on Node 20. */
   readonly parts: readonly PartName[];
-  /** What it installs itself, when the project turns out to need it. */
+  /** The parts that the command installs itself if the project needs them. */
   readonly optionalParts?: readonly PartName[];
-  /** It runs a program of the user, which is to get the user's own Node. */
+  /** The command runs one of the user's programs, which must get the user's own Node. */
   readonly keepsEnvironment?: true;
 }
 

@@ -3,16 +3,19 @@ import { isBuiltin } from "node:module";
 import { build } from "tsdown";
 import { ROOT } from "../command/install-location.ts";
 
-/** The oldest Node that runs the command itself. */
+/** The oldest Node version that the launcher supports. */
 const TARGET = "node20";
-/** The function of the first that names sources runs in a checkout only. The others name those of the user. */
+/**
+ * These modules may mention `.ts` paths. `console-files.js` uses them only in a checkout, and the others refer to the
+ * user's files.
+ */
 const NAMES_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/|project\/)/;
 
 export type Imports = ReadonlyMap<string, readonly string[]>;
 
 /**
- * Returns what each file imports: other files, and npm packages. Throws if a module names a
- * TypeScript file, because the package has none.
+ * Returns each output file's imports, both files and npm packages. Throws if a module refers to a TypeScript file,
+ * because the package ships none.
  */
 export async function compile(entry: readonly string[], outDir: string): Promise<Imports> {
   const found = new Map<string, readonly string[]>();
@@ -50,14 +53,14 @@ export async function compile(entry: readonly string[], outDir: string): Promise
   return found;
 }
 
-/** The npm packages that these files import, themselves or through others. */
+/** Returns the npm packages that these files import, directly or transitively. */
 export function packagesOf(files: readonly string[], imports: Imports): readonly string[] {
   const reached = new Set(files);
   for (const path of reached) for (const next of imports.get(path) ?? []) reached.add(next);
   return [...reached].filter((path) => !imports.has(path) && !isBuiltin(path)).map(packageOf);
 }
 
-/** `@scope/name` of `@scope/name/file`. */
+/** Extracts `@scope/name` from `@scope/name/file`. */
 function packageOf(specifier: string): string {
   return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Copies the code of the commands into the cache, with links to the packages of all parts. Node looks for a package in the
- * folders above a module, and the project's own folders are not ours to change.
+ * Copies the commands' code into the cache, with links to the packages of all parts. Node resolves packages from the
+ * folders above a module, and the folders of the user's project must not be modified.
  */
 import {
   existsSync,
@@ -32,7 +32,7 @@ export function copyToCache(root: string): string {
     renameSync(draft, folder);
   } catch (error) {
     rmSync(draft, { recursive: true, force: true });
-    // Another command may have been faster.
+    // Another command may have created the folder first.
     if (!existsSync(folder)) throw error;
   }
   return folder;
@@ -48,7 +48,10 @@ function copyFolder(from: string, to: string): void {
   }
 }
 
-/** Until the part is installed, its links lead nowhere. They are relative, so that the cache can be moved. */
+/**
+ * Links a part's packages. The links dangle until the part is installed, and are relative so that the cache can be
+ * moved.
+ */
 function linkPart(root: string, part: PartName, code: string): void {
   for (const name of PARTS[part].packages) {
     const link = join(code, "node_modules", name);

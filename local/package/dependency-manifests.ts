@@ -1,7 +1,7 @@
 /**
  * @module
- * Writes a manifest and a lock file for each part that the commands of the package install. Versions and hashes are those
- * of this project.
+ * Writes a manifest and a lock file for each part that the package's commands install. The versions and hashes come
+ * from this project.
  */
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -25,7 +25,7 @@ export async function writeParts(folder: string): Promise<Pick<Build, "parts" | 
   return { parts: Object.fromEntries(await Promise.all(hashes)), tested };
 }
 
-/** Returns the lock file. */
+/** Returns the contents of the lock file. */
 async function writePart(folder: string, packages: readonly string[]): Promise<string> {
   const manifest = {
     name: "edge-kv-patterns-part",
@@ -36,7 +36,7 @@ async function writePart(folder: string, packages: readonly string[]): Promise<s
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
   const lockFile = join(folder, "package-lock.json");
-  // npm takes what is still needed out of the project's own lock file, without network.
+  // npm prunes a copy of the project's lock file to the needed packages, without network access.
   cpSync(join(ROOT, "package-lock.json"), lockFile);
   const args = ["install", "--package-lock-only", "--ignore-scripts", "--offline", "--no-audit"];
   await promisify(execFile)("npm", [...args, "--omit-lockfile-registry-resolved"], { cwd: folder });

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { ROOT } from "../command/install-location.ts";
 
 export interface EntryPoint {
-  /** In the package, such as `./dist/functions/leaderboard/index.js`. */
+  /** The path in the package, such as `./dist/functions/leaderboard/index.js`. */
   readonly file: string;
-  /** In the checkout, such as `functions/leaderboard/index.ts`. */
+  /** The path in the checkout, such as `functions/leaderboard/index.ts`. */
   readonly source: string;
 }
 

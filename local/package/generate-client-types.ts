@@ -1,7 +1,7 @@
 /**
  * @module
- * The types of the client, from the service's OpenAPI document: one line an operation, so that a change of one shows as one
- * line, and editors stay quick.
+ * Generates the client's types from the service's OpenAPI document. Each operation takes one line, which keeps diffs
+ * small and editors fast.
  */
 
 /** The part of the document that the types need. */
@@ -51,11 +51,11 @@ interface Field {
 
 const PROBLEM = "application/problem+json";
 const JSON_TYPE = "application/json";
-/** The client has options of its own for them. */
+/** The client has dedicated options for these headers. */
 const OWN_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
 const NO_CONTENT = new Set(["204", "304"]);
 
-/** @param renew the command that makes the file again */
+/** @param regenerateCommand the command that regenerates the file */
 export function clientTypes({ paths = {} }: ApiDocument, renew: string): string {
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({
@@ -113,7 +113,7 @@ function inputType({ parameters = [], requestBody }: Operation): string {
       name,
       type: typeOf(schema, INPUT),
       isRequired: required,
-      // What a name may consist of is told when one is refused.
+      // Omit the naming rules of path parameters, which the validation error explains.
       description: place === "path" ? undefined : (description ?? schema.description),
     }));
     const takesBytes = place === "header" && requestBody?.content?.["*/*"] !== undefined;
@@ -145,7 +145,7 @@ const IDEMPOTENCY_KEY: Field = {
     "Names the event, so that it counts once however often it is sent. Default: a new one",
 };
 
-/** What `data` is. Replies with a value or a text are the `Response` itself. */
+/** Returns the type of `data`. For a raw value or a text response, that is the `Response` itself. */
 function dataType({ responses }: Operation): string {
   const types = Object.entries(responses).flatMap(([status, { content = {} }]) => {
     const [[type, { schema = {} }] = ["", {}]] = Object.entries(content).filter(
@@ -159,7 +159,7 @@ function dataType({ responses }: Operation): string {
 }
 
 interface Direction {
-  /** Callers may then pass what they must not change, and `undefined` for what they may leave out. */
+  /** Input types accept readonly arrays, and `undefined` for optional fields. */
   readonly isInput: boolean;
 }
 

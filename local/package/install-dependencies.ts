@@ -1,10 +1,10 @@
 /**
  * @module
- * Installs parts with npm and the lock files of the package, into the folder that all projects share.
+ * Installs parts with npm and the package's lock files, into a cache that all projects share.
  *
- * 1. A folder is complete when it has the file `installed`. An interrupted installation starts over.
- * 2. Two commands never install into one folder at the same time: the second one waits.
- * 3. No install script runs.
+ * 1. A folder is complete once it contains the file `installed`. An interrupted installation starts over.
+ * 2. Two commands never install into the same folder concurrently: the second one waits.
+ * 3. Install scripts never run.
  */
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ const PROGRESS_EVERY_MS = process.stderr.isTTY ? 1_000 : 10_000;
 const SAID_MAX_CHARS = 4_000;
 const OFFLINE =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
-/** The last ones overrule what a project may have set for itself. */
+/** The later options override settings in the project's `.npmrc`. */
 const NPM_OPTIONS = [
   "--prefer-offline",
   "--no-audit",
@@ -35,7 +35,12 @@ const NPM_OPTIONS = [
   "--install-strategy=hoisted",
 ];
 
-/** @param root the folder of the code. Throws a sentence for users. */
+/**
+ * Installs the parts that are missing.
+ *
+ * @param root the folder of the commands' code
+ * @throws Error with a user-facing message
+ */
 export async function installParts(
   root: string,
   names: readonly PartName[],
@@ -72,7 +77,7 @@ export function partFolder(root: string, name: PartName): string {
   return join(cacheDir(), name, readBuild(root).parts[name]);
 }
 
-/** The program of the part `node`. */
+/** Returns the path of the Node binary in the `node` part. */
 export function installedNode(root: string): string {
   return join(partFolder(root, "node"), "node_modules", nodePackage(), "bin", "node");
 }
@@ -99,7 +104,7 @@ async function installNode(folder: string, version: string, stop: AbortSignal): 
   rmSync(join(folder, "node_modules"), { recursive: true, force: true });
   writeFileSync(join(folder, "package.json"), "{}");
   await runNpm(["install", `${nodePackage()}@${version}`], folder, stop);
-  // Headers, for compiling add-ons.
+  // The headers are needed only to compile add-ons.
   rmSync(join(folder, "node_modules", nodePackage(), "include"), { recursive: true, force: true });
 }
 
@@ -117,7 +122,7 @@ function makeFolder(folder: string): void {
 
 const isInstalled = (folder: string) => existsSync(join(folder, "installed"));
 
-/** On stderr: the output of a command stays what it is. */
+/** Prints to stderr, so that the command's own output is unaffected. */
 function say(line: string): void {
   process.stderr.write(`${line}\n`);
 }
@@ -155,7 +160,7 @@ async function runNpm(args: readonly string[], folder: string, stop: AbortSignal
   if (code !== 0) throw new Error(failureText(code, said.trim()));
 }
 
-/** The nearest one beside a package.json: in a monorepo that is the root's. */
+/** Finds the nearest `.npmrc` next to a package.json. In a monorepo, that is usually at the root. */
 function projectNpmrc(folder: string): string | null {
   const npmrc = join(folder, ".npmrc");
   if (existsSync(npmrc) && existsSync(join(folder, "package.json"))) return npmrc;

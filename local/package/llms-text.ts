@@ -82,7 +82,7 @@ The package includes these pages. A running service describes its HTTP API at \`
 `;
 }
 
-/** The heading and the prose, without the examples and the comments that test them. */
+/** Extracts a section's heading and prose, without the examples and their test directives. */
 function sectionOf(page: string, title: string): string {
   const section = new RegExp(`^## ${title}\\n.*?(?=^## )`, "ms").exec(page);
   return found(section, `section ${title}`)
@@ -94,13 +94,18 @@ function linkedFromRoot(text: string, path: string): string {
   return text.replace(/\]\(([\w./-]+\.md)/g, (_, target) => `](${join(dirname(path), target)}`);
 }
 
-/** An exported interface or type alias. Each of its lines but the first is indented, or closes it. */
+/**
+ * Matches an exported interface or type alias. Every line after the first is either indented or closes the declaration.
+ */
 const DECLARATION = /^export (?:interface|type) (\w+).*(?:\n[ }>].*)*/gm;
 
 /** Older aliases, and reports that an app rarely reads. Leaving them out keeps the page short. */
 const SECONDARY_TYPE = /Wish$|Stats$|^Limited|^SessionUser/;
 
-/** The exported types and each pattern's part of `Kv`, without examples and without what only the compiler needs. */
+/**
+ * Extracts the exported types and each pattern's part of `Kv`, without examples and without modifiers that only the
+ * compiler needs.
+ */
 function publicTypes(source: string, exported: ReadonlySet<string>): string {
   return Array.from(source.matchAll(DECLARATION))
     .filter(([, name = ""]) => exported.has(name) || name.endsWith("Api"))
@@ -111,7 +116,7 @@ function publicTypes(source: string, exported: ReadonlySet<string>): string {
     .replace(/^export |readonly (?=\w+\??:)| \| undefined/gm, "");
 }
 
-/** The first paragraph, on one line. */
+/** Returns a docstring's first paragraph on one line. */
 function summaryOf(docstring: string): string {
   const [text = ""] = docstring.slice("/**".length, -"*/".length).split(/\n *\*\n|@example/);
   return text

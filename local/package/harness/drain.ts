@@ -11,7 +11,7 @@ export interface DrainOptions {
   readonly group?: string | undefined;
   /** Does not wait for delayed messages that are not due yet. Default: false. */
   readonly skipDelayed?: boolean | undefined;
-  /** Default: 20 s. Keep it below the test's own timeout, because the error says what is left. */
+  /** Default: 20 s. Keep it below the test's own timeout, so that you see the error that lists the remaining work. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -42,7 +42,7 @@ export async function drain<Payload>(
   }
 }
 
-/** Describes what is left to do. Null if nothing is. */
+/** Describes the remaining work, or returns null if there is none. */
 function remainingWork(
   { groups, delayed }: Pick<TopicStats, "groups" | "delayed">,
   only: string | undefined,

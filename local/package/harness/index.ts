@@ -1,7 +1,7 @@
 /**
  * @module
- * `edge-kv-patterns/testing`: Wrangler's test harness, with data of its own and access to it. It runs in Node.js, and
- * adds nothing to the Worker under test.
+ * `edge-kv-patterns/testing`: Wrangler's test harness, extended with isolated data and a client to inspect it. It runs
+ * in Node.js, and adds nothing to the Worker under test.
  */
 import { dirname, resolve } from "node:path";
 import { createTestHarness, type TestHarness, type TestHarnessOptions } from "wrangler";
@@ -24,12 +24,15 @@ type HarnessWorker = Extract<TestHarnessOptions["workers"][number], { configPath
 export interface TestWorker extends Omit<HarnessWorker, "configPath" | "secrets"> {
   /** Default: the project's Wrangler configuration. For a Vite app, build it and pass the `wrangler.json` in its output. */
   readonly configPath?: string | URL | undefined;
-  /** Override `.dev.vars` and the test's own variables. `undefined` unsets one. `INSTANCE` only extends the test's own. */
+  /**
+   * Overrides `.dev.vars` and the variables that the harness sets. `undefined` unsets a variable. `INSTANCE` is
+   * appended to the test's instance name instead of replacing it.
+   */
   readonly secrets?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
 export interface TestAppOptions extends TestWorker {
-  /** The folder that relative paths start from. Default: the current one. */
+  /** The base folder for relative paths. Default: the current folder. */
   readonly root?: string | undefined;
   /** The path of the Worker's tooling mount. Default: `/_kv`. */
   readonly mount?: string | undefined;
@@ -60,9 +63,10 @@ export interface TestApp extends Omit<TestHarness, "update"> {
   signIn(user: TestSignIn): Promise<TestUser>;
   /**
    * Waits until each of a topic's groups has acknowledged or dead-lettered every message, and returns all dead letters.
-   * It cannot know of a message that has not been sent yet, as from `waitUntil`.
+   * It does not wait for messages that have not been sent yet, for example from `waitUntil`.
    *
-   * @throws Error after `timeoutMs`, saying what is left; KvError `no_such_topic` if nothing has created the topic
+   * @throws Error after `timeoutMs`, listing the remaining work; KvError `no_such_topic` if nothing has created the
+   * topic
    * @example
    * expect(await app.drain("orders")).toEqual([]);
    */
@@ -129,7 +133,7 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
   const close = async () => {
     await starting?.catch(() => undefined);
     starting = undefined;
-    // Nothing is deleted: the old keys are out of reach, and go when `exec` removes its stores.
+    // Nothing is deleted. The old keys become unreachable, and disappear when `exec` removes its stores.
     instance = `test-${randomId()}`;
     await harness.close();
   };
@@ -144,7 +148,7 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
     return response;
   };
 
-  // The client caches definitions by URL, so each instance has its own.
+  // The client caches definitions by URL, so each instance gets its own URL.
   const kv = () =>
     clientOf({ url: `http://${instance}${mount}`, key, fetch: mountFetch(mount, fetch, running) });
 

@@ -1,9 +1,9 @@
 /**
  * @module
- * Keeps a test app away from all other data: that of other test files, of `dev` and of deployments.
+ * Isolates a test app from the data of other test files, of `dev` and of deployments.
  *
- * The harness gives each Worker empty Durable Objects. Redis and Postgres are those of the `exec` run, under an
- * `INSTANCE` that nothing else uses. Without `exec` there are none, whatever `.dev.vars` or the shell says.
+ * The harness gives each Worker empty Durable Objects. Redis and Postgres come from the `exec` run, under a unique
+ * `INSTANCE`. Without `exec`, the Worker gets no databases, even if `.dev.vars` or the shell configures some.
  */
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { DATA_DIR_NAME } from "../../command/install-location.ts";
 import { pickStoreVariables, RUN_STORES } from "../../project/store-variables.ts";
 import { keyHash, readSavedSecrets } from "../../supervisor/secrets.ts";
 
-/** Upstash's and Neon's addresses. QStash stores none of the app's data. */
+/** Matches Upstash and Neon hosts, except QStash, which stores none of the app's data. */
 const HOSTED_STORE = /(?<!qstash[\w-]*)\.upstash\.io\b|\.neon\.tech\b/i;
 
 export function isUnderExec(): boolean {
@@ -31,16 +31,16 @@ export function testVariables({ key, tenant }: Record<"key" | "tenant", string>)
   return {
     ...Object.fromEntries(continuations.map((name) => [name, ""])),
     ...stores,
-    // Wrangler may pass the whole environment on.
+    // Wrangler may forward the whole environment to the Worker.
     [RUN_STORES]: "",
     SESSION_SECRETS: JSON.stringify({ test: randomId() }),
-    // The last part of the list, so that the app's own keys keep working.
+    // Use the last part of the list, so that the app's own keys keep working.
     API_KEYS_16: JSON.stringify([{ id: "edge-kv-testing", sha256: keyHash(key), tenant, scopes }]),
   };
 }
 
 /**
- * Catches the stores that an app configures under names of its own.
+ * Detects stores that an app configures under custom variable names.
  *
  * @throws Error if a variable points at a hosted store, or at one that `dev` or `start` runs for this project
  */

@@ -39,7 +39,7 @@ export async function signIn({ kv, fetch, url: appUrl }: App, body: TestSignIn):
     }
   };
   store(response.headers.getSetCookie());
-  // The cookie's name on any host but localhost, for requests with an absolute URL.
+  // Also set the cookie's name for hosts other than localhost, for requests with an absolute URL.
   cookies.set("__Host-sid", [...cookies.values()].join());
   const cookie = () => [...cookies].map((pair) => pair.join("=")).join("; ");
   return {

@@ -39,12 +39,12 @@ export function addExports(code: string, lines: readonly string[]): string {
   return addAfterLast(code, RE_EXPORT, lines) ?? addAtEnd(code, lines);
 }
 
-/** After the last such line, or else after the app's declaration. */
+/** Inserts routes after the last existing route, or else after the app's declaration. */
 export function addRoutes(code: string, lines: readonly string[]): string | null {
   return addAfterLast(code, /^app\.route\(.*\);?$/gm, lines) ?? addFirstRoutes(code, lines);
 }
 
-/** Before any middleware. */
+/** Inserts routes directly after the app's declaration, ahead of any middleware. */
 export function addFirstRoutes(code: string, lines: readonly string[]): string | null {
   return addAfterLast(code, /^(?:export )?const app = new Hono(?:<.*>)?\(\);$/gm, lines);
 }

@@ -1,4 +1,7 @@
-/** @module The command `init`. It runs on the user's Node, from 20 on, and installs nothing. */
+/**
+ * @module
+ * The `init` command. It runs on the user's Node, version 20 or later, and installs nothing.
+ */
 import { resolve } from "node:path";
 import type { PatternId } from "../../../shared/patterns.ts";
 import { nearest, readCommandLine } from "../../command/command-line.ts";
@@ -10,7 +13,7 @@ const EXIT = { failed: 1, usage: 2, byHand: 3 } as const;
 const IDS = Object.keys(REQUESTS);
 
 const { options, operands } = readCommandLine({
-  // Without npx: outside a project that has the package, npx would ask a registry for this name.
+  // Omit npx, which outside a project with the package would download this name from a registry.
   usage: "edge-kv-patterns init",
   summary:
     "Scaffolds a small Worker with a rate limiter, a lock and the tooling mount, or adds them to an existing one. It needs no account and no secrets.",

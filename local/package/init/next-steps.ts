@@ -1,4 +1,8 @@
-/** @module The commands that `init` prints last. None has a comment behind it: zsh and cmd would pass its words to npm. */
+/**
+ * @module
+ * Builds the commands that `init` prints at the end. They have no trailing comments, because zsh and cmd would pass
+ * those to npm as arguments.
+ */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { quoted, withArguments } from "../../command/suggest-command.ts";
@@ -84,7 +88,10 @@ function buildCommand({ project }: Setup): string {
   return isOpenNext ? "npx opennextjs-cloudflare build" : "npm run build";
 }
 
-/** Unless `package.json` already has everything, the package manager adds what is missing. */
+/**
+ * Returns the install commands. If `package.json` does not list all dependencies yet, the commands add the missing
+ * ones.
+ */
 function installs(setup: Setup, isListed: boolean): string[] {
   const [manager = "npm"] =
     Object.entries(LOCK_FILES).find(([, name]) => existsSync(join(setup.project.dir, name))) ?? [];

@@ -9,11 +9,11 @@ import * as files from "./project-files.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
 export interface Setup {
-  /** As it was before this run. */
+  /** The project before this run's changes. */
   readonly project: Project;
   readonly ids: readonly PatternId[];
   readonly worker: WorkerCode;
-  /** How the project depends on this package. */
+  /** The dependency specifier for this package. */
   readonly source: string;
   readonly needsNode: boolean;
   readonly hasNewTest: boolean;
@@ -34,7 +34,7 @@ export function planManifest(plan: Plan, setup: Setup): void {
     );
   const { dependencies, devDependencies } = missingDependencies(setup);
   const scripts = { dev: devScript(setup), deploy: deployScript(setup), test: testScript(setup) };
-  // Without --apply, the next steps have commands that do the same.
+  // Without --apply, the printed next steps include equivalent commands.
   edit(
     [
       ...entries("dependencies", dependencies),
@@ -72,7 +72,10 @@ export function appCommandOf({ project }: Setup): readonly string[] | null {
   return isWrangler ? words : ownDevCommand(project);
 }
 
-/** Undefined if it stays as it is. A framework's own server may run in Node, without the Worker. */
+/**
+ * Returns the new `dev` script, or undefined to leave it unchanged. A framework's dev server may run in Node, without
+ * the Worker.
+ */
 export function devScript(setup: Setup): string | undefined {
   const { dev } = files.SCRIPTS;
   const script = setup.project.manifest?.scripts?.["dev"];
@@ -85,7 +88,7 @@ function deployScript({ project, worker }: Setup): string | undefined {
   const script = project.manifest?.scripts?.["deploy"];
   if (script === undefined)
     return worker.isNew && !usesCf(project) ? files.SCRIPTS.deploy : undefined;
-  // An environment that is chosen for the build is not visible to the check.
+  // `doctor` cannot see an environment that is selected for the build.
   if (/edge-kv-patterns|CLOUDFLARE_ENV|--mode/.test(script)) return undefined;
   return script.replace(/(?<=^|&& )wrangler deploy\b/, files.SCRIPTS.deploy);
 }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Finds out where this package was installed from. It is on no registry, where its name could be a stranger's: a new project
- * must depend on the same tarball, folder or git address.
+ * Determines where this package was installed from. It is not published to a registry, where someone else could claim
+ * its name, so a new project must depend on the same tarball, folder or git URL.
  */
 import { resolve, sep } from "node:path";
 import { getDependency, readManifest } from "../../project/manifest.ts";
@@ -9,11 +9,11 @@ import { getDependency, readManifest } from "../../project/manifest.ts";
 export type Source =
   /** A tarball or a folder on this machine. */
   | { readonly kind: "path"; readonly path: string }
-  /** What is valid anywhere, such as a git address. */
+  /** A specifier that works on any machine, such as a git URL. */
   | { readonly kind: "address"; readonly address: string };
 
 /**
- * Asks the `package.json` above `node_modules`. npx writes one too, in its cache.
+ * Reads the source from the `package.json` above `node_modules`. npx writes such a file too, in its cache.
  *
  * @returns null if there is none, as after a global installation
  */

@@ -6,7 +6,7 @@ import { diffLines, matchLineEndings } from "../../project/config-edit.ts";
 interface Edit {
   readonly before: string;
   readonly after: string;
-  /** What to print above the diff if the edit is not applied. Null to print nothing then. */
+  /** The heading above the diff if the edit is not applied, or null to omit the diff in that case. */
   readonly heading: string | null;
   readonly reasons: readonly string[];
   readonly isRequired: boolean;
@@ -28,7 +28,7 @@ export class Plan {
     this.folder = folder;
   }
 
-  /** The file as it will be. */
+  /** Returns a file's content with the planned changes applied. */
   read(path: string): string | undefined {
     const planned = this.#edits.get(path)?.after ?? this.#newFiles.get(path)?.toString();
     const full = join(this.folder, path);
@@ -55,12 +55,12 @@ export class Plan {
     });
   }
 
-  /** Something that only the user can do. */
+  /** Adds a step that the user must do by hand. */
   leave(text: string, { isRequired = true } = {}): void {
     if (!this.#steps.some((one) => one.text === text)) this.#steps.push({ text, isRequired });
   }
 
-  /** Returns the paragraphs to print, and whether the Worker needs no further change. */
+  /** Writes the files. Returns the paragraphs to print, and whether the Worker needs no further changes. */
   carryOut(appliesEdits: boolean): { readonly paragraphs: string[]; readonly isComplete: boolean } {
     for (const [path, content] of this.#newFiles) {
       mkdirSync(dirname(join(this.folder, path)), { recursive: true });

@@ -1,7 +1,8 @@
 /**
  * @module
- * The files that `init` writes. Each pattern is one file of `templates/`, with its routes and its Durable Object, and
- * one module joins them: `src/index.ts` in a new Worker, or `routes.ts` beside an existing one. So a project gets one more pattern by a new file and a few lines.
+ * The files that `init` writes. Each pattern is one file from `templates/`, with its routes and its Durable Object. One
+ * module connects them: `src/index.ts` in a new Worker, or `routes.ts` next to an existing one. Adding a pattern
+ * therefore takes one new file and a few lines.
  */
 import type { PatternId } from "../../../shared/patterns.ts";
 import { TOOLING_PATH } from "../../../shared/tooling.ts";
@@ -21,18 +22,18 @@ export const REQUESTS: Readonly<Record<PatternId, `${"GET" | "POST"} /${string}`
   "sharding-replica": "POST /shards/visits/home",
 };
 
-/** What every project has. */
+/** The patterns that every project gets. */
 export const ALWAYS: readonly PatternId[] = ["rate-limiting", "distributed-lock"];
 
-/** Not wrangler's own 8787: the local stack has that. */
+/** Wrangler's default port, 8787, is taken by the local stack. */
 export const PORT = 8800;
 
-/** The oldest Node that this wrangler runs on. */
+/** The Wrangler version range, and the oldest Node that it supports. */
 export const WRANGLER = { range: "^4.173.1", node: "22.19" } as const;
 export const NODE_RANGE = "^24.21.0";
 export const HONO_RANGE = "^4.12.0";
 
-/** What `npm test` needs. */
+/** The dependencies of `npm test`. */
 export const TEST_TOOLS = { "@types/node": "^24.19.2", vitest: "^5.1.1" } as const;
 
 export const SCRIPTS = {
@@ -42,14 +43,14 @@ export const SCRIPTS = {
   deploy: "edge-kv-patterns doctor -- wrangler deploy",
 } as const;
 
-/** In an existing Worker the example routes are below this path, so that they replace none of its own. */
+/** In an existing Worker, the example routes are mounted under this path so that they cannot shadow its own routes. */
 export const EXAMPLES_PATH = `${TOOLING_PATH}-examples`;
 
 export const TEST_MODULE = "test/worker.test.ts";
 
 export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
 
-/** Without it, a fetch of another Worker of the same zone fails with Cloudflare's error 1042. */
+/** Without this flag, fetching another Worker in the same zone fails with Cloudflare error 1042. */
 export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
 
 export function objectsOf(ids: readonly PatternId[]): string[] {
@@ -58,7 +59,7 @@ export function objectsOf(ids: readonly PatternId[]): string[] {
 
 interface NewPackage {
   readonly name: string;
-  /** How the project depends on this package. */
+  /** The dependency specifier for this package. */
   readonly source: string;
   readonly ids: readonly PatternId[];
   /** The user's Node is too old for wrangler and vitest, so the project gets its own. */
@@ -78,12 +79,12 @@ export function packageJson({ name, source, ids, needsNode }: NewPackage): strin
     scripts: { dev: SCRIPTS.dev, test: testScript(ids), deploy: SCRIPTS.deploy },
     dependencies: { "edge-kv-patterns": source, hono: HONO_RANGE },
     devDependencies: { ...TEST_TOOLS, ...node, wrangler: WRANGLER.range },
-    // npm warns of install scripts that are not named, or skips them.
+    // npm warns about or skips install scripts that are not listed.
     allowScripts: { esbuild: true, node: true, workerd: true },
   });
 }
 
-/** For the editor. It names no package of types, which would be one more download. */
+/** The tsconfig for editor support. It needs no types package, which saves a download. */
 export const TSCONFIG: string = json({
   compilerOptions: {
     target: "es2024",
@@ -185,7 +186,8 @@ export function withPatterns<Worker extends object>(worker: Worker): Worker {
 }
 
 /**
- * It is JavaScript, because the type check of a framework may run before its Worker has been built.
+ * Generates the wrapper entry. It is JavaScript, because a framework's type check may run before its Worker has been
+ * built.
  *
  * @param generated the import path of the framework's Worker, or null if the project has only static assets
  */
@@ -212,7 +214,7 @@ export default tooling({
 `;
 }
 
-/** The tests that show what a pattern needs beyond a request. */
+/** Additional example tests, for patterns that need more than a single request. */
 const PATTERN_TESTS: Readonly<Partial<Record<PatternId, string>>> = {
   "session-store": `it("recognizes a user until they are signed out", async () => {
   const grace = await app.signIn({ userId: "grace" });

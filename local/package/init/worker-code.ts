@@ -14,7 +14,7 @@ import * as files from "./project-files.ts";
 
 const TEMPLATES_DIR = join(import.meta.dirname, "templates");
 const NEW_ENTRY = "src/index.ts";
-/** The entry that `init` puts in front of a generated one. */
+/** The entry that `init` creates to wrap a generated entry. */
 const WRAPPER_ENTRY = "worker/entry.js";
 const ASTRO_ENTRY = "@astrojs/cloudflare/entrypoints/server";
 const OUTPUT_PATH = /^(?:\.[\w-]+|dist|build|out|node_modules)\/|\b_worker\.js\b/;
@@ -27,7 +27,7 @@ export interface WorkerCode {
   readonly buildOutput: string | null;
   /** False if the user must connect the entry by hand. Until then, declaring its classes would break the Worker. */
   readonly isConnected: boolean;
-  /** What the Worker used before this run. */
+  /** The Worker's use of the package before this run. */
   readonly usage: Usage;
   /** The patterns that have an example. */
   readonly ids: readonly PatternId[];
@@ -68,7 +68,8 @@ export function planCode(
 
   const getsExample = (id: PatternId) => {
     if (isNew || plan.read(`${dir}/${id}.ts`) !== undefined) return true;
-    // An example could write to the app's own topic or board. One that the user has deleted does not come back.
+    // Skip patterns that the app already uses, because an example could write to its topic or board. Examples that the
+    // user deleted are not recreated.
     return !usage.patterns.includes(id) && (!isImported || requested.includes(id));
   };
   const added = ids.filter(
@@ -167,7 +168,10 @@ function findEntry(
   return { entry: WRAPPER_ENTRY, buildOutput, isConnected: obstacle === null };
 }
 
-/** What would overwrite, ignore or fail to bundle an entry of ours. */
+/**
+ * Returns instructions if the project's build would overwrite, ignore or fail to bundle the wrapper entry, and null
+ * otherwise.
+ */
 function obstacleToWrapping(project: Project, main: string): string | null {
   const finish = `Then set main to "${WRAPPER_ENTRY}", and run init again.`;
   if (setting(project, "no_bundle") === true)

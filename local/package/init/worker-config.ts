@@ -49,7 +49,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     plan.leave(step(`Edit ${path} by hand:`, lines), { isRequired });
   }
 
-  // It also changes where the user's own requests go, so it is never applied.
+  // This flag is only suggested, never applied, because it also affects the routing of the user's own requests.
   const flags = [PUBLIC_FETCH_FLAG, "global_fetch_private_origin"];
   if (!flags.some((flag) => plan.read(path)?.includes(flag)))
     plan.leave(

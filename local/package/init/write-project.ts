@@ -14,11 +14,11 @@ import { planCode } from "./worker-code.ts";
 import { planConfig } from "./worker-config.ts";
 
 export interface InitOptions {
-  /** As the user has typed it. */
+  /** The folder as the user typed it. */
   readonly folder: string;
-  /** Beside the limiter and the lock. */
+  /** Patterns in addition to the rate limiter and the lock. */
   readonly patterns: readonly PatternId[];
-  /** `--apply`. Without it, no existing file is changed. */
+  /** Set by `--apply`. If false, existing files are not changed. */
   readonly appliesEdits: boolean;
   /** Where this package is installed. */
   readonly packageDir: string;
@@ -78,7 +78,10 @@ function planIgnored(plan: Plan): void {
   if (lines.length > 0) plan.edit(".gitignore", text.replace(/[^\n]$/, "$&\n") + lines.join(""));
 }
 
-/** Returns how the project depends on this package. A tarball is copied, so that the project also installs elsewhere. */
+/**
+ * Returns the dependency specifier for this package. A tarball is copied into the project, so that it also installs on
+ * other machines.
+ */
 function addSource(plan: Plan, { packageDir }: InitOptions): string {
   const source = sourceOf(packageDir);
   const instead = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
@@ -97,7 +100,7 @@ function addSource(plan: Plan, { packageDir }: InitOptions): string {
   return `file:${basename(source.path)}`;
 }
 
-/** The name of the folder, in the letters that both npm and Cloudflare allow. */
+/** Derives a name from the folder, using only characters that both npm and Cloudflare allow. */
 function workerName(folder: string): string {
   const name = basename(folder)
     .toLowerCase()

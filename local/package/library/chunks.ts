@@ -35,13 +35,13 @@ export function chunkNames(
   return (id, graph) => {
     const path = relative(ROOT, id).replaceAll("\\", "/");
     if (withEffects.has(id)) return /([^/]+)\.ts$/.exec(path)?.[1] ?? null;
-    // In a common chunk, such a module would make two files import each other.
+    // In a shared chunk, such a module would create an import cycle between two files.
     const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;
     if ([...reachedFrom(id, graph)].some(isApart)) return null;
     if (reachedFrom(roots.client, graph).has(id)) return "client";
     const isOfLibrary = roots.library.some((root) => reachedFrom(root, graph).has(id));
     if (path.startsWith("functions/")) return isOfLibrary ? "patterns" : null;
-    // Durable Objects import `shared`, and must not get Hono with it.
+    // Durable Objects import the `shared` chunk, which must therefore not import Hono.
     return isOfLibrary ? "shared" : "objects";
   };
 }

@@ -22,7 +22,7 @@ import {
   wrap,
 } from "./syntax.ts";
 
-/** Module-level names that lead to zod. */
+/** The module-level names that depend on zod. */
 export interface SchemaNames {
   /** Constants that have become functions. */
   readonly lazy: readonly string[];
@@ -35,11 +35,14 @@ export interface LazyModule extends SchemaNames {
 }
 
 export interface LazyOptions {
-  /** By their local names. */
+  /** The imported schemas, by their local names. */
   readonly imported: SchemaNames;
   /** The path of the module that exports `once`. */
   readonly oncePath: string;
-  /** For entry points: the module's constants stay as they are. Its uses of imported ones are still rewritten. */
+  /**
+   * Set for entry points. The module's own constants stay eager, but its uses of imported lazy constants are still
+   * rewritten.
+   */
   readonly isEager: boolean;
 }
 
@@ -61,7 +64,7 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
             `An entry point exports ${name}, which needs a schema. Wrap that use in a function.`,
           );
         }
-        // Importers would not know that it has become a function.
+        // Under another name, importers could not be rewritten to call it.
         if (code.slice(exported.start, exported.end) !== name) {
           throw new Error(`${name} needs a schema, so export it under its own name.`);
         }
@@ -90,7 +93,7 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
   return { code: header + applyEdits(code, edits), lazy, builders };
 }
 
-/** The imported names, and those of the module itself. */
+/** Extends the imported names with the module's own declarations that depend on zod. */
 export function findSchemaNames(program: Program, imported: SchemaNames): SchemaNames {
   const lazy = [...imported.lazy];
   const builders = [...imported.builders];

@@ -40,7 +40,7 @@ export function omitEndpointDocs(code: string, program: Program): string {
   return applyEdits(code, edits);
 }
 
-/** @throws if what is left of a module reads one of those fields, which would be undefined in the package */
+/** @throws if the remaining code reads a documentation field, which would be undefined in the package */
 export function assertNoDocsRead(code: string, program: Program): void {
   walk(program, (node) => {
     if (node.type !== "MemberExpression" || node.computed) return true;
@@ -54,7 +54,7 @@ export function assertNoDocsRead(code: string, program: Program): void {
 /**
  * Removes `.meta({ … })` from each chain of calls that starts at a schema, as in `z.string().meta({ … })`.
  *
- * @param schemas the module-level names that lead to zod
+ * @param schemas the module-level names that depend on zod
  */
 export function omitSchemaDocs(code: string, program: Program, schemas: readonly string[]): string {
   const edits: Edit[] = [];
@@ -72,7 +72,7 @@ export function omitSchemaDocs(code: string, program: Program, schemas: readonly
   return applyEdits(code, edits);
 }
 
-/** `a` of `a.b().c`. */
+/** Returns `a` for the expression `a.b().c`. */
 function rootName(node: Node): string {
   if (node.type === "CallExpression") return rootName(node.callee);
   if (node.type === "MemberExpression") return rootName(node.object);

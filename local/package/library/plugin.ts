@@ -65,14 +65,14 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
   };
 }
 
-/** esbuild also renames every variable that shadows another, which `lazySchemas` relies on. */
+/** Strips the types. esbuild also renames every variable that shadows another, which `lazySchemas` relies on. */
 async function javaScriptOf(source: string): Promise<string> {
   return (
     await transform(source, { loader: "ts", format: "esm", target: "es2023", treeShaking: false })
   ).code;
 }
 
-/** Which of a module's imports lead to zod. */
+/** Finds the module's imports that depend on zod. */
 async function importedNames(
   { body }: Program,
   namesOf: (specifier: string) => Promise<SchemaNames | undefined>,

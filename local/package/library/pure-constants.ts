@@ -12,13 +12,13 @@ export function pureConstants(code: string, program: Program): string {
   return applyEdits(code, edits);
 }
 
-/** Whether every bundler sees by itself that evaluating the node has no effect. */
+/** Whether any bundler can see, without an annotation, that evaluating the node has no side effects. */
 function isPlain(node: Node | null): boolean {
   switch (node?.type) {
     case undefined:
     case "Literal":
     case "Identifier":
-    // It would lose its name.
+    // A wrapped class would lose its inferred name.
     case "ClassExpression":
       return true;
     case "TemplateLiteral":

@@ -1,4 +1,7 @@
-/** @module What the build's transforms share: walking a syntax tree, and editing its source text. */
+/**
+ * @module
+ * Helpers for the build's transforms: walking a syntax tree, and editing its source text.
+ */
 import type { Rolldown } from "tsdown";
 
 export type Program = ReturnType<Rolldown.PluginContext["parse"]>;
