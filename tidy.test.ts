@@ -16,7 +16,7 @@ import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
 /** Objects and protocols that several patterns use. */
-const OF_SEVERAL = ["metrics", "records", "hash-ring", "waiting"];
+const SHARED_FOLDERS = ["metrics", "records", "hash-ring", "waiting"];
 const LINES_USUAL_MAX = 400;
 const FOLDER_ENTRIES_MAX = 25;
 
@@ -129,7 +129,9 @@ const RULES: readonly Rule[] = [
     broken: perFile(
       (path) => /^(?:durable-objects|shared\/protocols)\/[^/]+\//.test(path),
       ({ path }) =>
-        [...PATTERN_IDS, ...OF_SEVERAL].includes(patternOf(path) ?? "") ? null : "is no pattern",
+        [...PATTERN_IDS, ...SHARED_FOLDERS].includes(patternOf(path) ?? "")
+          ? null
+          : "is no pattern",
     ),
     example: [{ path: "durable-objects/lock-server/x.ts", text: "" }],
   },

@@ -21,7 +21,7 @@ const scriptAsText: Plugin = {
 };
 
 /** The tests of an example run in its own folder, against the installed package. */
-const NOT_OURS = ["**/node_modules/**", "**/.local/**", "examples/**"];
+const EXCLUDED = ["**/node_modules/**", "**/.local/**", "examples/**"];
 const WITH_STORES = "**/*.redis.test.ts";
 const ALONE = [
   // Drizzle changes how the Postgres driver parses dates for the whole process.
@@ -64,7 +64,7 @@ export default defineConfig({
           ...TIMEOUTS,
           name: "node",
           include: ["**/*.test.ts"],
-          exclude: [...NOT_OURS, ...ALONE, WITH_STORES, IN_WORKERD],
+          exclude: [...EXCLUDED, ...ALONE, WITH_STORES, IN_WORKERD],
           isolate: false,
         },
       },
@@ -73,12 +73,12 @@ export default defineConfig({
           ...TIMEOUTS,
           name: "stores",
           include: [WITH_STORES],
-          exclude: [...NOT_OURS, ...ALONE],
+          exclude: [...EXCLUDED, ...ALONE],
           isolate: false,
         },
       },
       {
-        test: { ...TIMEOUTS, name: "alone", include: ALONE, exclude: NOT_OURS },
+        test: { ...TIMEOUTS, name: "alone", include: ALONE, exclude: EXCLUDED },
       },
       {
         plugins: [inWorkerd()],
@@ -87,7 +87,7 @@ export default defineConfig({
           name: "workerd",
           include: [IN_WORKERD],
           setupFiles: ["./functions/http/test/load-worker.ts"],
-          exclude: [...NOT_OURS, AGAINST_PACKAGE],
+          exclude: [...EXCLUDED, AGAINST_PACKAGE],
           isolate: false,
         },
       },

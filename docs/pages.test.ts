@@ -10,7 +10,7 @@ import {
 const isPage = ({ path }: SourceFile) => path.endsWith(".md");
 
 /** The links of a page to files of this repository, with the heading that each of them names. */
-const linksOf = ({ path, text }: SourceFile) =>
+const findLinks = ({ path, text }: SourceFile) =>
   [
     ...text.replace(/^```[\s\S]*?^```/gm, "").matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g),
   ].map(([, target = "", heading = ""]) => ({
@@ -19,7 +19,7 @@ const linksOf = ({ path, text }: SourceFile) =>
   }));
 
 /** As GitHub names them in links. */
-const headingsOf = (page: SourceFile | undefined) =>
+const findAnchors = (page: SourceFile | undefined) =>
   [...(page?.text ?? "").matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
     heading
       .toLowerCase()
@@ -61,13 +61,13 @@ const RULES: readonly Rule[] = [
     broken: (files) => {
       const paths = new Set(files.map(({ path }) => path));
       return files.filter(isPage).flatMap((page) =>
-        linksOf(page)
+        findLinks(page)
           .filter(({ path, heading }) => {
             if (!paths.has(path) && !files.some((file) => file.path.startsWith(`${path}/`))) {
               return true;
             }
             const target = files.find((file) => file.path === path);
-            return heading !== "" && !headingsOf(target).includes(heading);
+            return heading !== "" && !findAnchors(target).includes(heading);
           })
           .map(({ path, heading }) => `${page.path}: ${path}${heading && `#${heading}`}`),
       );
@@ -82,7 +82,7 @@ const RULES: readonly Rule[] = [
       files
         .filter((file) => isPage(file) && isPacked(file.path, files))
         .flatMap((page) =>
-          linksOf(page)
+          findLinks(page)
             .filter(({ path }) => !isPacked(path, files))
             .map(({ path }) => `${page.path}: ${path}`),
         ),
@@ -108,7 +108,7 @@ const RULES: readonly Rule[] = [
         .filter((file) => isPage(file) && file.text.includes("npx edge-kv-patterns"))
         .filter(
           (page) =>
-            !linksOf(page).some(
+            !findLinks(page).some(
               ({ path, heading }) => path === INSTALL.path && heading === INSTALL.heading,
             ),
         )

@@ -6,7 +6,7 @@
  */
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, delimiter, extname, join, resolve, sep } from "node:path";
-import { sourceOf } from "../package/init/package-source.ts";
+import { findInstallSource } from "../package/init/package-source.ts";
 import { quoted } from "./suggest-command.ts";
 
 export const CODE_EXTENSION = extname(import.meta.filename);
@@ -85,7 +85,7 @@ export function commandText(name: keyof typeof IN_CHECKOUT): string {
  */
 export function npxText(path: string = process.env["PATH"] ?? ""): string {
   const folder = path.split(delimiter).find((one) => one.includes(`${sep}_npx${sep}`));
-  const source = folder === undefined ? null : sourceOf(folder);
+  const source = folder === undefined ? null : findInstallSource(folder);
   if (source === null) return "npx edge-kv-patterns";
   return `npx ${quoted(source.kind === "path" ? `file:${source.path}` : source.address)}`;
 }

@@ -22,7 +22,7 @@ import { REPORT_FILES } from "../supervisor/control/lab-report.ts";
 import { readSchema } from "../supervisor/schema.ts";
 import { bundleWorker } from "../supervisor/worker/worker-bundle.ts";
 import { COMMANDS, type PackageCommand } from "./commands.ts";
-import { compile, packagesOf } from "./compile.ts";
+import { compile, findImportedPackages } from "./compile.ts";
 import { writeParts } from "./dependency-manifests.ts";
 import { type Build, PARTS, PROJECT_PARSERS } from "./on-demand-dependencies.ts";
 
@@ -33,7 +33,7 @@ const JOURNEYS = ["loadtest/journeys/*.ts", "loadtest/journeys/sdk/*.ts", "!**/*
 /** The PGlite program is excluded, because it installs its own dependencies. */
 const PROGRAMS_OF_STACK = PROGRAMS.filter((path) => !path.includes("pglite"));
 /** These packages are loaded lazily, from the user's project if it has them. */
-const USERS_OWN = ["wrangler", "miniflare"];
+const LAZY_PACKAGES = ["wrangler", "miniflare"];
 const COUNTS = ["local/costs/counts.json", "local/costs/consumer-counts.json"];
 const TEMPLATES = "local/package/init/templates";
 
@@ -59,7 +59,7 @@ for (const { name, module } of COMMANDS) {
   const help = execFileSync(process.execPath, args, { env: { ...process.env, PATH: "" } });
   writeFileSync(join(OUT, "help", `${name}.txt`), help);
 }
-const build: Build = { version, ...parts, code: hashOf(OUT) };
+const build: Build = { version, ...parts, code: hashFolder(OUT) };
 writeFileSync(join(OUT, "build.json"), JSON.stringify(build));
 
 /**
@@ -70,15 +70,15 @@ function checkParts({ name, module, parts, optionalParts = [] }: PackageCommand)
   const started = [...parts, ...optionalParts].includes("miniflare") ? PROGRAMS_OF_STACK : [];
   const files = [module, ...started].map((path) => `${path}.js`);
   const installed = [
-    ...USERS_OWN,
+    ...LAZY_PACKAGES,
     // A command without parts runs where the package is installed.
     ...(parts.length === 0 ? PROJECT_PARSERS : []),
     ...[...parts, ...optionalParts].flatMap((part) => PARTS[part].packages),
   ];
-  const lost = packagesOf(files, imports).find((one) => !installed.includes(one));
-  if (lost !== undefined)
+  const missing = findImportedPackages(files, imports).find((one) => !installed.includes(one));
+  if (missing !== undefined)
     throw new Error(
-      `The command ${name} imports ${lost}, which none of its parts installs. Add the package to a part in local/package/on-demand-dependencies.ts.`,
+      `The command ${name} imports ${missing}, which none of its parts installs. Add the package to a part in local/package/on-demand-dependencies.ts.`,
     );
 }
 
@@ -100,7 +100,7 @@ async function buildWorker(): Promise<void> {
   writeFileSync(join(OUT, "wrangler.toml"), config);
 }
 
-function hashOf(folder: string): string {
+function hashFolder(folder: string): string {
   const hash = createHash("sha256");
   const files = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())

@@ -50,7 +50,7 @@ export function markUsed(version: string): void {
  * Deletes all versions in the folder except the most recently used ones and those used within the last week. Never
  * throws.
  */
-export function deleteOldVersions(folder: string, kept: number = VERSIONS_KEPT): void {
+export function deleteOldVersions(folder: string, keepCount: number = VERSIONS_KEPT): void {
   try {
     const versions = readdirSync(folder)
       .filter((name) => VERSION_NAME.test(name))
@@ -59,7 +59,7 @@ export function deleteOldVersions(folder: string, kept: number = VERSIONS_KEPT):
       .filter((path) => existsSync(join(path, "package.json")))
       .map((path) => ({ path, usedMs: statSync(path).mtimeMs }))
       .sort((a, b) => b.usedMs - a.usedMs);
-    for (const { path, usedMs } of versions.slice(kept)) {
+    for (const { path, usedMs } of versions.slice(keepCount)) {
       if (Date.now() - usedMs < IN_USE_MS) continue;
       // Rename first, because a partly deleted version would look complete.
       renameSync(path, `${path}.old`);

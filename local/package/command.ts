@@ -27,7 +27,7 @@ const command = COMMANDS.find((one) => one.name === name);
 if (["--help", "-h", "help"].includes(name)) process.stdout.write(helpText());
 else if (["--version", "-v"].includes(name)) process.stdout.write(`${build.version}\n`);
 else if (command === undefined) {
-  process.stderr.write(`${wrongName()}\n\n${helpText()}`);
+  process.stderr.write(`${describeUnknownCommand()}\n\n${helpText()}`);
   process.exitCode = EXIT_USAGE;
 } else if (argv.length === 1 && ["--help", "-h"].includes(argv[0] ?? "")) {
   // Print the prebuilt help, so that nothing has to be installed.
@@ -39,7 +39,7 @@ else if (command === undefined) {
   await import(pathToFileURL(join(ROOT, `${command.module}.js`)).href);
 } else process.exitCode = await run(command);
 
-function wrongName(): string {
+function describeUnknownCommand(): string {
   if (name === "") return "No command was given.";
   const near = nearest(
     name,
@@ -66,7 +66,7 @@ Set EDGE_KV_PATTERNS_CACHE to choose another folder.
 }
 
 /** Returns the parts that a command needs, except those that the project already provides. */
-function partsOf({ parts }: PackageCommand): readonly PartName[] {
+function getRequiredParts({ parts }: PackageCommand): readonly PartName[] {
   const isBun = process.versions["bun"] !== undefined;
   return [...new Set<PartName>([...parts, ...(isBun ? ["node" as const] : [])])].filter((part) => {
     if (part === "miniflare") return usedMiniflare() === null;
@@ -75,7 +75,7 @@ function partsOf({ parts }: PackageCommand): readonly PartName[] {
 }
 
 async function run(command: PackageCommand): Promise<number> {
-  const parts = partsOf(command);
+  const parts = getRequiredParts(command);
   let code: string;
   try {
     await installParts(ROOT, parts, stopSignal());

@@ -9,7 +9,7 @@ const TARGET = "node20";
  * These modules may mention `.ts` paths. `console-files.js` uses them only in a checkout, and the others refer to the
  * user's files.
  */
-const NAMES_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/|project\/)/;
+const MAY_MENTION_SOURCES = /^local\/(?:console\/console-files\.js|package\/init\/|project\/)/;
 
 export type Imports = ReadonlyMap<string, readonly string[]>;
 
@@ -41,7 +41,7 @@ export async function compile(entry: readonly string[], outDir: string): Promise
         renderChunk(code, { fileName, imports, dynamicImports }) {
           found.set(fileName, [...imports, ...dynamicImports]);
           const [named] = /"[\w./-]*\.ts"/.exec(code) ?? [];
-          if (named !== undefined && !NAMES_SOURCES.test(fileName)) {
+          if (named !== undefined && !MAY_MENTION_SOURCES.test(fileName)) {
             throw new Error(
               `${fileName} refers to the source file ${named}, but the package ships only JavaScript. Resolve the path with programPath() from local/command/install-location.ts.`,
             );
@@ -54,13 +54,16 @@ export async function compile(entry: readonly string[], outDir: string): Promise
 }
 
 /** Returns the npm packages that these files import, directly or transitively. */
-export function packagesOf(files: readonly string[], imports: Imports): readonly string[] {
+export function findImportedPackages(
+  files: readonly string[],
+  imports: Imports,
+): readonly string[] {
   const reached = new Set(files);
   for (const path of reached) for (const next of imports.get(path) ?? []) reached.add(next);
-  return [...reached].filter((path) => !imports.has(path) && !isBuiltin(path)).map(packageOf);
+  return [...reached].filter((path) => !imports.has(path) && !isBuiltin(path)).map(toPackageName);
 }
 
 /** Extracts `@scope/name` from `@scope/name/file`. */
-function packageOf(specifier: string): string {
+function toPackageName(specifier: string): string {
   return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }

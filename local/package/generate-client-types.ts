@@ -56,12 +56,12 @@ const OWN_HEADERS = new Set(["Idempotency-Key", "Kv-Deadline-Ms"]);
 const NO_CONTENT = new Set(["204", "304"]);
 
 /** @param regenerateCommand the command that regenerates the file */
-export function clientTypes({ paths = {} }: ApiDocument, renew: string): string {
+export function clientTypes({ paths = {} }: ApiDocument, regenerateCommand: string): string {
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({
       route: `${method.toUpperCase()} ${path}`,
       operation,
-      codes: codesOf(operation),
+      codes: getErrorCodes(operation),
     })),
   );
   const [first = [], ...others] = operations.map(({ codes }) => codes);
@@ -77,7 +77,7 @@ export function clientTypes({ paths = {} }: ApiDocument, renew: string): string 
   });
   return `/**
  * @module
- * What each operation takes and answers, from the service's OpenAPI document. Not written by hand: \`${renew}\`
+ * What each operation takes and answers, from the service's OpenAPI document. Not written by hand: \`${regenerateCommand}\`
  */
 
 /** A value of a key: any bytes. */
@@ -92,7 +92,7 @@ ${lines.join("\n")}
 `;
 }
 
-function codesOf(operation: Operation): string[] {
+function getErrorCodes(operation: Operation): string[] {
   return [...new Set(problemsByStatus(operation).map(({ code }) => code))].sort();
 }
 
@@ -107,28 +107,28 @@ export function problemsByStatus({ responses }: Operation): { code: string; stat
 
 function inputType({ parameters = [], requestBody }: Operation): string {
   const fields: Field[] = [];
-  for (const place of ["path", "query", "header"]) {
-    const own = parameters.filter((one) => one.in === place && !OWN_HEADERS.has(one.name));
+  for (const location of ["path", "query", "header"]) {
+    const own = parameters.filter((one) => one.in === location && !OWN_HEADERS.has(one.name));
     const parts = own.map(({ name, required = false, description, schema }) => ({
       name,
-      type: typeOf(schema, INPUT),
+      type: toTypeScript(schema, INPUT),
       isRequired: required,
       // Omit the naming rules of path parameters, which the validation error explains.
-      description: place === "path" ? undefined : (description ?? schema.description),
+      description: location === "path" ? undefined : (description ?? schema.description),
     }));
-    const takesBytes = place === "header" && requestBody?.content?.["*/*"] !== undefined;
+    const takesBytes = location === "header" && requestBody?.content?.["*/*"] !== undefined;
     if (takesBytes) parts.push({ ...CONTENT_TYPE, description: undefined });
     if (parts.length === 0) continue;
     const isRequired = parts.some((part) => part.isRequired);
     fields.push({
-      name: place === "header" ? "headers" : place,
+      name: location === "header" ? "headers" : location,
       type: objectType(parts, INPUT),
       isRequired,
     });
   }
   if (requestBody !== undefined) {
     const { schema } = requestBody.content?.[JSON_TYPE] ?? {};
-    const type = schema === undefined ? "Bytes" : typeOf(schema, INPUT);
+    const type = schema === undefined ? "Bytes" : toTypeScript(schema, INPUT);
     fields.push({ name: "body", type, isRequired: requestBody.required ?? false });
   }
   if (parameters.some(({ name }) => name === "Idempotency-Key")) fields.push(IDEMPOTENCY_KEY);
@@ -151,7 +151,7 @@ function dataType({ responses }: Operation): string {
     const [[type, { schema = {} }] = ["", {}]] = Object.entries(content).filter(
       ([name]) => name !== PROBLEM,
     );
-    if (type === JSON_TYPE) return typeOf(schema, OUTPUT);
+    if (type === JSON_TYPE) return toTypeScript(schema, OUTPUT);
     const hasBody = type !== "" || (Number(status) < 300 && !NO_CONTENT.has(status));
     return hasBody ? "Response" : [];
   });
@@ -166,8 +166,8 @@ interface Direction {
 const INPUT: Direction = { isInput: true };
 const OUTPUT: Direction = { isInput: false };
 
-function typeOf(schema: Schema, direction: Direction): string {
-  const inner = (part: Schema) => typeOf(part, direction);
+function toTypeScript(schema: Schema, direction: Direction): string {
+  const inner = (part: Schema) => toTypeScript(part, direction);
   if ("const" in schema) return JSON.stringify(schema.const);
   if (schema.enum !== undefined) return union(schema.enum.map((value) => JSON.stringify(value)));
   const options = schema.anyOf ?? schema.oneOf;
@@ -196,7 +196,7 @@ function typeOf(schema: Schema, direction: Direction): string {
 }
 
 function recordType(schema: Schema, direction: Direction): string {
-  const inner = (part: Schema) => typeOf(part, direction);
+  const inner = (part: Schema) => toTypeScript(part, direction);
   const { properties = {}, required = [], additionalProperties } = schema;
   const fields = Object.entries(properties).map(([name, part]) => ({
     name,

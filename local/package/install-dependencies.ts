@@ -18,7 +18,7 @@ import { nodePackage, PARTS, type PartName, readBuild } from "./on-demand-depend
 
 const LOCK_POLL_MS = 200;
 const PROGRESS_EVERY_MS = process.stderr.isTTY ? 1_000 : 10_000;
-const SAID_MAX_CHARS = 4_000;
+const STDERR_MAX_CHARS = 4_000;
 const OFFLINE =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
 /** The later options override settings in the project's `.npmrc`. */
@@ -46,11 +46,11 @@ export async function installParts(
   names: readonly PartName[],
   stop: AbortSignal,
 ): Promise<void> {
-  const folderOf = (name: PartName) => partFolder(root, name);
-  const missing = names.filter((name) => !isInstalled(folderOf(name)));
+  const getFolder = (name: PartName) => partFolder(root, name);
+  const missing = names.filter((name) => !isInstalled(getFolder(name)));
   for (const name of names) {
-    markUsed(folderOf(name));
-    deleteOldVersions(dirname(folderOf(name)));
+    markUsed(getFolder(name));
+    deleteOldVersions(dirname(getFolder(name)));
   }
   if (missing.length === 0) return;
   const listed = missing.map((name) => `${PARTS[name].title} (${PARTS[name].sizeMb} MB)`);
@@ -65,11 +65,11 @@ export async function installParts(
   const seconds = () => Math.round((performance.now() - startedAtMs) / 1000);
   const progress = progressLine("installing");
   const timer = setInterval(() => progress.show(`${seconds()} s`), PROGRESS_EVERY_MS);
-  const ends = await Promise.allSettled(missing.map((name) => install(root, name, stop)));
+  const results = await Promise.allSettled(missing.map((name) => install(root, name, stop)));
   clearInterval(timer);
   progress.end();
   if (stop.aborted) throw new Error("Stopped. The next start installs the rest.");
-  for (const end of ends) if (end.status === "rejected") throw end.reason;
+  for (const result of results) if (result.status === "rejected") throw result.reason;
   say(`Installed in ${seconds()} s.`);
 }
 
@@ -85,7 +85,7 @@ export function installedNode(root: string): string {
 async function install(root: string, name: PartName, stop: AbortSignal): Promise<void> {
   const folder = partFolder(root, name);
   makeFolder(folder);
-  const lock = await lockPatiently(folder, stop);
+  const lock = await waitForLock(folder, stop);
   try {
     if (isInstalled(folder)) return;
     if (name === "node") await installNode(folder, readBuild(root).tested.node, stop);
@@ -127,11 +127,11 @@ function say(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-async function lockPatiently(folder: string, signal: AbortSignal): Promise<FolderLock> {
-  for (let hasSaid = false; ; hasSaid = true) {
+async function waitForLock(folder: string, signal: AbortSignal): Promise<FolderLock> {
+  for (let hasNotified = false; ; hasNotified = true) {
     const lock = await tryLockFolder(folder);
     if (lock !== null) return lock;
-    if (!hasSaid) say(`Another command is installing into ${folder}. Waiting for it …`);
+    if (!hasNotified) say(`Another command is installing into ${folder}. Waiting for it …`);
     await sleep(LOCK_POLL_MS, undefined, { signal });
   }
 }
@@ -146,9 +146,9 @@ async function runNpm(args: readonly string[], folder: string, stop: AbortSignal
     cwd: folder,
     stdio: ["ignore", "ignore", "pipe"],
   });
-  let said = "";
+  let stderr = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said = (said + text).slice(-SAID_MAX_CHARS);
+    stderr = (stderr + text).slice(-STDERR_MAX_CHARS);
   });
   exitWithThisProcess(child);
   stop.addEventListener("abort", () => child.kill("SIGTERM"));
@@ -157,7 +157,7 @@ async function runNpm(args: readonly string[], folder: string, stop: AbortSignal
     child.once("close", (exitCode) => resolve(exitCode ?? 1));
   });
   rmSync(link, { force: true });
-  if (code !== 0) throw new Error(failureText(code, said.trim()));
+  if (code !== 0) throw new Error(failureText(code, stderr.trim()));
 }
 
 /** Finds the nearest `.npmrc` next to a package.json. In a monorepo, that is usually at the root. */
@@ -167,14 +167,14 @@ function projectNpmrc(folder: string): string | null {
   return dirname(folder) === folder ? null : projectNpmrc(dirname(folder));
 }
 
-function failureText(code: number | string, said: string): string {
+function failureText(code: number | string, stderr: string): string {
   if (typeof code === "string")
     return `The first start needs npm, which failed to run (${code}). Install npm, or add it to the PATH.`;
   const settings =
     "npm reads the registry and token from .npmrc in the project or your home folder, not from Yarn's or Bun's configuration.";
-  if (OFFLINE.test(said))
-    return `The npm registry cannot be reached. Only the first start needs the network. ${settings} npm reported:\n${said}`;
-  if (/\bE40[13]\b/.test(said))
-    return `The npm registry denied access. ${settings} npm reported:\n${said}`;
-  return `npm could not install the command's dependencies. Fix the cause below, then run the command again.\n${said}`;
+  if (OFFLINE.test(stderr))
+    return `The npm registry cannot be reached. Only the first start needs the network. ${settings} npm reported:\n${stderr}`;
+  if (/\bE40[13]\b/.test(stderr))
+    return `The npm registry denied access. ${settings} npm reported:\n${stderr}`;
+  return `npm could not install the command's dependencies. Fix the cause below, then run the command again.\n${stderr}`;
 }

@@ -53,10 +53,10 @@ export function llmsText(): string {
   };
   const patterns = Object.entries(TYPE_FILES).map(([id, files]) => {
     const path = `functions/${id}/README.md`;
-    const example = found(/^```ts\n.*?^```$/ms.exec(read(path)), `example in ${path}`);
+    const example = requireMatch(/^```ts\n.*?^```$/ms.exec(read(path)), `example in ${path}`);
     return `## [${id}](${path})\n\n${example}\n\n${types(files)}`;
   });
-  const concepts = CONCEPT_SECTIONS.map((title) => sectionOf(read(CONCEPTS), title));
+  const concepts = CONCEPT_SECTIONS.map((title) => extractSection(read(CONCEPTS), title));
   return `# edge-kv-patterns
 
 > Locks, rate limits, sessions, queues, leaderboards, caches and replicated keys for Cloudflare Workers, on Durable Objects, Upstash Redis and Neon Postgres. The package is on no registry, where its name could be a stranger's: install it from its git address or a tarball, never by its name. Only in a project that has it, \`npx edge-kv-patterns init\` writes a Worker, and \`npx edge-kv-patterns dev\` runs it offline.
@@ -83,9 +83,9 @@ The package includes these pages. A running service describes its HTTP API at \`
 }
 
 /** Extracts a section's heading and prose, without the examples and their test directives. */
-function sectionOf(page: string, title: string): string {
+function extractSection(page: string, title: string): string {
   const section = new RegExp(`^## ${title}\\n.*?(?=^## )`, "ms").exec(page);
-  return found(section, `section ${title}`)
+  return requireMatch(section, `section ${title}`)
     .replace(/:\n\n```ts\n.*?\n```(?:\n<!-- [^\n]* -->)*/gs, ".")
     .trim();
 }
@@ -112,12 +112,12 @@ function publicTypes(source: string, exported: ReadonlySet<string>): string {
     .filter(([, name = ""]) => !SECONDARY_TYPE.test(name))
     .map(([declaration]) => declaration)
     .join("\n")
-    .replace(/\/\*\*.*?\*\//gs, (docstring) => `// ${summaryOf(docstring)}`)
+    .replace(/\/\*\*.*?\*\//gs, (docstring) => `// ${extractSummary(docstring)}`)
     .replace(/^export |readonly (?=\w+\??:)| \| undefined/gm, "");
 }
 
 /** Returns a docstring's first paragraph on one line. */
-function summaryOf(docstring: string): string {
+function extractSummary(docstring: string): string {
   const [text = ""] = docstring.slice("/**".length, -"*/".length).split(/\n *\*\n|@example/);
   return text
     .replace(/\n *\*?/g, " ")
@@ -125,7 +125,7 @@ function summaryOf(docstring: string): string {
     .trim();
 }
 
-function found(match: readonly string[] | null, what: string): string {
+function requireMatch(match: readonly string[] | null, what: string): string {
   if (match?.[0] === undefined) throw new Error(`llms.txt needs the ${what}, and there is none.`);
   return match[0];
 }

@@ -25,7 +25,7 @@ describe("the judge of locks", () => {
     grant("l2", 2, 1_500, 1);
     at(1_500);
     grant("l3", 3, 2_000, 2);
-    witness.denied("a", witness.untilOf("a", "l2"), "release");
+    witness.denied("a", witness.heldUntil("a", "l2"), "release");
     expect(breaches).toEqual([]);
   });
 
@@ -35,7 +35,7 @@ describe("the judge of locks", () => {
     const { witness, grant, at, breaches } = newWitness();
     grant("l5", 5, 1_000);
     at(500);
-    witness.denied("a", witness.untilOf("a", "l5"), "heartbeat");
+    witness.denied("a", witness.heldUntil("a", "l5"), "heartbeat");
     grant("l6", 6, 1_500, 5);
     at(2_000);
     grant("l4", 4, 3_000, 6);
@@ -57,7 +57,7 @@ describe("the judge of locks", () => {
     grant("l2", 2, Number.NaN);
     grant("l3", 3, 1_000);
     witness.kept("a", "l3", Number.NaN);
-    grant("l1", 1, 1_000, witness.highestOf("a"));
+    grant("l1", 1, 1_000, witness.highestFence("a"));
     expect(breaches).toEqual([
       "a: the response lacks the fencing token or the end of the lease",
       "a: the response lacks the fencing token or the end of the lease",

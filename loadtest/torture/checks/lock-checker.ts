@@ -15,7 +15,7 @@ export interface Grant {
   readonly lock: string;
   readonly lease: string;
   readonly fence: number;
-  /** The result of `highestOf` when the lock was requested. */
+  /** The result of `highestFence` when the lock was requested. */
   readonly highestBefore: number;
   readonly untilAt: number;
   /** The latest time at which the lease can reach its `maxHoldMs`. */
@@ -50,7 +50,7 @@ export class LockChecker {
   }
 
   /** The highest fencing token of the lock that any client has received. */
-  highestOf(lock: string): number {
+  highestFence(lock: string): number {
     return this.#highest.get(lock) ?? 0;
   }
 
@@ -66,7 +66,7 @@ export class LockChecker {
         `${lock}: fencing token ${fence} was granted after ${highestBefore}, but tokens must rise`,
       );
     }
-    this.#highest.set(lock, Math.max(fence, this.highestOf(lock)));
+    this.#highest.set(lock, Math.max(fence, this.highestFence(lock)));
     // The response arrived after the lease had expired, so the client never held the lock.
     if (untilAt - ROUNDING_MS <= this.#clock()) return;
     const other = this.#held.get(lock);
@@ -106,7 +106,7 @@ export class LockChecker {
   }
 
   /** Returns the time until which the holder may rely on the lease, or 0 if the lease is not held. */
-  untilOf(lock: string, lease: string): number {
+  heldUntil(lock: string, lease: string): number {
     const held = this.#held.get(lock);
     return held?.lease === lease ? held.untilAt : 0;
   }

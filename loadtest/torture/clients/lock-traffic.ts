@@ -109,7 +109,7 @@ class Holder {
     options: Readonly<Record<"ttlMs" | "waitMs" | "maxHoldMs", number> & { owner: string }>,
   ): Promise<{ readonly id: string; readonly fence: number } | "held" | null> {
     const { tally } = this.#settings;
-    const before = locks.map((lock) => ({ lock, highestBefore: this.#checker.highestOf(lock) }));
+    const before = locks.map((lock) => ({ lock, highestBefore: this.#checker.highestFence(lock) }));
     const { acquire, acquireAll } = this.#caller.client.lock(locks[0]);
     const call = locks.length === 1 ? acquire(options) : acquireAll({ ...options, locks });
     const response = await this.#request(call, [200, 423], options.waitMs);
@@ -139,7 +139,7 @@ class Holder {
     );
     for (const lock of locks) {
       if (response?.status === 200) this.#checker.kept(lock, lease, getLeaseEnd(response));
-      const untilAt = this.#checker.untilOf(lock, lease);
+      const untilAt = this.#checker.heldUntil(lock, lease);
       if (response?.status === 409) this.#checker.denied(lock, untilAt, "heartbeat");
     }
   }
@@ -157,7 +157,7 @@ class Holder {
 
   async #release(locks: readonly string[], lease: string): Promise<boolean> {
     const [lock = ""] = locks;
-    const untilAt = this.#checker.untilOf(lock, lease);
+    const untilAt = this.#checker.heldUntil(lock, lease);
     // Another client may acquire a lock before the response to this release arrives.
     for (const one of locks) this.#checker.dropped(one, lease);
     const response = await this.#request(

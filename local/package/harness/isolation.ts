@@ -50,10 +50,10 @@ export function assertNoOtherStores(env: object, projectDir: string): void {
   );
   const devSecrets = Object.values(tokens).concat(postgresPassword);
   // `exec` may reuse the servers of a running stack.
-  const ofRun = Object.values(runStores());
+  const runValues = Object.values(runStores());
   const isOther = (value: string) =>
     HOSTED_STORE.test(value) ||
-    (!ofRun.includes(value) && devSecrets.some((secret) => value.includes(secret)));
+    (!runValues.includes(value) && devSecrets.some((secret) => value.includes(secret)));
   const names = Object.entries(env)
     .filter(([, value]) => typeof value === "string" && isOther(value))
     .map(([name]) => name);

@@ -51,9 +51,9 @@ export async function signIn({ kv, fetch, url: appUrl }: App, body: TestSignIn):
       const headers = new Headers(init?.headers as ConstructorParameters<typeof Headers>[0]);
       if (!headers.has("Cookie")) headers.set("Cookie", cookie());
       if (!headers.has("Origin")) headers.set("Origin", url.origin);
-      const reply = await fetch(url, { redirect: "manual", ...init, headers: [...headers] });
-      store(reply.headers.getSetCookie());
-      return reply;
+      const userResponse = await fetch(url, { redirect: "manual", ...init, headers: [...headers] });
+      store(userResponse.headers.getSetCookie());
+      return userResponse;
     },
   };
 }

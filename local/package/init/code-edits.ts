@@ -11,7 +11,7 @@ const RE_EXPORT = /^export \{[^}]*\} from .*/gm;
 const DIRECTIVES = /^\uFEFF?(?:(?:#!|\/\/\/|\/\/ *@ts-(?:no)?check).*\r?\n)*/;
 
 /** Uses the quotes and semicolons of the file's first import. */
-function inStyleOf(code: string, lines: readonly string[]): string {
+function matchStyle(code: string, lines: readonly string[]): string {
   const [first = '";'] = withoutComments(code).match(IMPORT) ?? [];
   const text = first.includes("'") ? lines.join("\n").replaceAll('"', "'") : lines.join("\n");
   return first.includes(";") ? text : text.replace(/;$/gm, "");
@@ -22,11 +22,11 @@ function addAfterLast(code: string, pattern: RegExp, lines: readonly string[]): 
   const last = [...withoutComments(code).matchAll(pattern)].at(-1);
   if (last === undefined) return null;
   const at = last.index + last[0].length;
-  return `${code.slice(0, at)}\n${inStyleOf(code, lines)}${code.slice(at)}`;
+  return `${code.slice(0, at)}\n${matchStyle(code, lines)}${code.slice(at)}`;
 }
 
 function addAtEnd(code: string, lines: readonly string[]): string {
-  return `${code}${code.endsWith("\n") ? "" : "\n"}\n${inStyleOf(code, lines)}\n`;
+  return `${code}${code.endsWith("\n") ? "" : "\n"}\n${matchStyle(code, lines)}\n`;
 }
 
 export function addImports(code: string, lines: readonly string[]): string {

@@ -10,8 +10,8 @@ import { getOption, readInvocation, viteConfig } from "../../project/invocation.
 import { getDependency } from "../../project/manifest.ts";
 import { setting } from "../../project/project.ts";
 import {
-  appCommandOf,
   devScript,
+  getAppCommand,
   missingDependencies,
   type Setup,
   testScript,
@@ -34,7 +34,7 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
   const { command, port } = devCommand(setup, hasScripts);
   const start = [
     ...(resolve(folder) === resolve() ? [] : [`cd ${quoted(folder)}`]),
-    ...installs(setup, hasScripts),
+    ...installCommands(setup, hasScripts),
     ...(worker.buildOutput === null ? [] : [buildCommand(setup)]),
     command,
   ];
@@ -66,18 +66,18 @@ export function nextSteps({ folder, appliesEdits, nodeVersion }: Run, setup: Set
 function devCommand(setup: Setup, hasScripts: boolean): { command: string; port: unknown } {
   const { project } = setup;
   const { dev } = files.SCRIPTS;
-  const words = appCommandOf(setup);
+  const words = getAppCommand(setup);
   const script = (hasScripts ? devScript(setup) : undefined) ?? project.manifest?.scripts?.["dev"];
   const command = script?.includes(dev)
     ? "npm run dev"
     : [`npx ${dev}`, ...(words === null ? [] : ["--", ...words.map(quoted)])].join(" ");
   const { host, args } = readInvocation(words ?? [], { cwd: project.dir, env: {} });
-  const ofVite = /\bport:\s*(\d+)/.exec(viteConfig(project.dir))?.[1];
+  const vitePort = /\bport:\s*(\d+)/.exec(viteConfig(project.dir))?.[1];
   const isAstro = getDependency(project.manifest, "astro") !== undefined;
   const port =
     getOption(args, "--port") ??
     (host === "vite" || (host === "cf" && viteConfig(project.dir) !== "")
-      ? (ofVite ?? DEFAULT_PORTS[isAstro ? "astro" : "vite"])
+      ? (vitePort ?? DEFAULT_PORTS[isAstro ? "astro" : "vite"])
       : (setting(project, "dev", "port") ?? (words === null ? undefined : DEFAULT_PORTS.wrangler)));
   if (port !== undefined || project.file === null) return { command, port: port ?? files.PORT };
   return { command: withArguments(command, `--port ${files.PORT}`), port: files.PORT };
@@ -92,7 +92,7 @@ function buildCommand({ project }: Setup): string {
  * Returns the install commands. If `package.json` does not list all dependencies yet, the commands add the missing
  * ones.
  */
-function installs(setup: Setup, isListed: boolean): string[] {
+function installCommands(setup: Setup, isListed: boolean): string[] {
   const [manager = "npm"] =
     Object.entries(LOCK_FILES).find(([, name]) => existsSync(join(setup.project.dir, name))) ?? [];
   const add = manager === "npm" ? "npm install" : `${manager} add`;

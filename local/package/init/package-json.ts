@@ -46,9 +46,9 @@ export function planManifest(plan: Plan, setup: Setup): void {
 }
 
 export function missingDependencies({ project, source, needsNode, hasNewTest }: Setup) {
-  const missing = (wanted: Readonly<Record<string, string>>) =>
+  const missing = (required: Readonly<Record<string, string>>) =>
     Object.fromEntries(
-      Object.entries(wanted).filter(
+      Object.entries(required).filter(
         ([name]) => getDependency(project.manifest, name) === undefined,
       ),
     );
@@ -63,7 +63,7 @@ export function missingDependencies({ project, source, needsNode, hasNewTest }: 
 }
 
 /** The command that runs the project's Worker, if that is not plain `wrangler dev`. */
-export function appCommandOf({ project }: Setup): readonly string[] | null {
+export function getAppCommand({ project }: Setup): readonly string[] | null {
   const words = ["npm", "run", "dev"];
   const script = project.manifest?.scripts?.["dev"];
   const isWrangler =
@@ -81,7 +81,7 @@ export function devScript(setup: Setup): string | undefined {
   const script = setup.project.manifest?.scripts?.["dev"];
   if (script === undefined || script === "wrangler dev") return dev;
   if (script.includes("edge-kv-patterns") || NEEDS_SHELL.test(script)) return undefined;
-  return appCommandOf(setup)?.[0] === "npm" ? `${dev} -- ${script}` : undefined;
+  return getAppCommand(setup)?.[0] === "npm" ? `${dev} -- ${script}` : undefined;
 }
 
 function deployScript({ project, worker }: Setup): string | undefined {

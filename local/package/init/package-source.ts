@@ -17,7 +17,7 @@ export type Source =
  *
  * @returns null if there is none, as after a global installation
  */
-export function sourceOf(packageDir: string): Source | null {
+export function findInstallSource(packageDir: string): Source | null {
   const at = packageDir.indexOf(`${sep}node_modules${sep}`);
   // Installed as a link to a checkout.
   if (at === -1) return { kind: "path", path: packageDir };

@@ -53,7 +53,7 @@ export const IGNORED = ["node_modules", ".wrangler", ".dev.vars"] as const;
 /** Without this flag, fetching another Worker in the same zone fails with Cloudflare error 1042. */
 export const PUBLIC_FETCH_FLAG = "global_fetch_strictly_public";
 
-export function objectsOf(ids: readonly PatternId[]): string[] {
+export function getObjectClasses(ids: readonly PatternId[]): string[] {
   return ids.flatMap((id) => OBJECTS[id] ?? []);
 }
 
@@ -129,7 +129,7 @@ bindings = []
 # By default a busy Durable Object keeps its old code and secrets for up to five minutes after a deploy.
 code_update_strategy = { mode = "immediate" }
 
-${objectsOf(ids).map(declaration).join("\n\n")}
+${getObjectClasses(ids).map(declaration).join("\n\n")}
 `;
 }
 
@@ -209,7 +209,7 @@ import { tooling } from "edge-kv-patterns/tooling";
 // It requires an API key: \`npm run dev\` provides one, and a deployment without API_KEYS serves nothing.
 export default tooling({
   path: "${TOOLING_PATH}",
-  patterns: [${ids.map(nameOf).join(", ")}],
+  patterns: [${ids.map(toCamelCase).join(", ")}],
 });
 `;
 }
@@ -259,12 +259,12 @@ ${tests.join("\n\n")}
 `;
 }
 
-export function nameOf(id: string): string {
+export function toCamelCase(id: string): string {
   return id.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 }
 
 export function patternImport(id: PatternId): string {
-  return `import { ${nameOf(id)} } from "edge-kv-patterns/${id}";`;
+  return `import { ${toCamelCase(id)} } from "edge-kv-patterns/${id}";`;
 }
 
 /** `from` is the import path of the templates' folder, and `path` is where their routes are served. */
@@ -273,14 +273,14 @@ export function joiningLines(
   { from, path }: Readonly<Record<"from" | "path", string>>,
 ): Readonly<Record<"imports" | "routes", readonly string[]>> {
   return {
-    imports: ids.map((id) => `import ${nameOf(id)} from "${from}/${id}";`),
-    routes: ids.map((id) => `app.route("${path}", ${nameOf(id)});`),
+    imports: ids.map((id) => `import ${toCamelCase(id)} from "${from}/${id}";`),
+    routes: ids.map((id) => `app.route("${path}", ${toCamelCase(id)});`),
   };
 }
 
 export function objectExports(ids: readonly PatternId[], from: string): string[] {
   return ids.flatMap((id) =>
-    objectsOf([id]).map((name) => `export { ${name} } from "${from}/${id}";`),
+    getObjectClasses([id]).map((name) => `export { ${name} } from "${from}/${id}";`),
   );
 }
 

@@ -58,7 +58,7 @@ export function planCode(
     [...PATTERNS.map(({ id }) => id), "tooling"].some(
       (id) =>
         code.importsFrom(text, `${importPath(entry, "src")}/${id}`) &&
-        new RegExp(String.raw`\bapp\.route\(["']/["'], ${files.nameOf(id)}\)`).test(text),
+        new RegExp(String.raw`\bapp\.route\(["']/["'], ${files.toCamelCase(id)}\)`).test(text),
     );
   const dir = isScaffolded ? "src" : posix.join(posix.dirname(entry), "kv-patterns");
   const from = importPath(entry, dir);
@@ -214,7 +214,7 @@ function extendMount(plan: Plan, { path, ids, sources }: Mount): void {
     (id) => !mounts.some((one) => code.importsFrom(one, `edge-kv-patterns/${id}`)),
   );
   if (missing.length === 0) return;
-  const [names, imports] = [missing.map(files.nameOf), missing.map(files.patternImport)];
+  const [names, imports] = [missing.map(files.toCamelCase), missing.map(files.patternImport)];
   const isSafe = isHere && !names.some((name) => code.mentions(text, name));
   const edited = isSafe ? code.addToPatterns(text, names) : null;
   if (edited !== null) plan.edit(path, code.addImports(edited, imports));
@@ -241,7 +241,7 @@ function addRoutes(plan: Plan, { path, dir, ids, examplesPath, hasMount }: Route
     ...(lacksMount ? [`import tooling from "${from}/tooling";`] : []),
   ];
   const first = lacksMount ? ['app.route("/", tooling);'] : [];
-  const names = [...missing.map(files.nameOf), ...(lacksMount ? ["tooling"] : [])];
+  const names = [...missing.map(files.toCamelCase), ...(lacksMount ? ["tooling"] : [])];
   const routed = names.some((name) => code.mentions(text, name))
     ? null
     : code.addRoutes(text, routes);

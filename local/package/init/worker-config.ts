@@ -7,7 +7,7 @@ import { type ConfigEdit, describeEdit, editConfig, withEdit } from "../../proje
 import { asText } from "../../project/config-file.ts";
 import { environmentNames, type Project, setting, usesCf } from "../../project/project.ts";
 import { type Plan, step } from "./plan.ts";
-import { objectsOf, PUBLIC_FETCH_FLAG } from "./project-files.ts";
+import { getObjectClasses, PUBLIC_FETCH_FLAG } from "./project-files.ts";
 import type { WorkerCode } from "./worker-code.ts";
 
 export function planConfig(plan: Plan, project: Project, worker: WorkerCode): void {
@@ -15,7 +15,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
   const unapplied: ConfigEdit[] = [];
   let isRequired = false;
   let { config } = project;
-  const close = ({ isError, problem, fix }: Gap) => {
+  const applyFix = ({ isError, problem, fix }: Gap) => {
     if (typeof fix === "string") return plan.leave(`${problem} ${fix}`, { isRequired: isError });
     config = fix.reduce(withEdit, config);
     const edited = usesCf(project) ? null : editConfig({ path, text: plan.read(path) ?? "" }, fix);
@@ -28,7 +28,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
   const main = asText(setting(project, "main"));
   if (worker.isConnected && posix.normalize(main ?? "") !== worker.entry) {
     const problem = `${worker.entry} is the Worker's entry, and exports its Durable Objects.`;
-    close({ isError: true, problem, fix: [{ path: ["main"], value: worker.entry }] });
+    applyFix({ isError: true, problem, fix: [{ path: ["main"], value: worker.entry }] });
   }
   for (const environment of [undefined, ...environmentNames(project)]) {
     const current = () => ({ ...project, config, environment });
@@ -37,9 +37,9 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     for (const check of Object.values(CONFIG_CHECKS)) {
       const gap = check(
         current(),
-        needsOf({ before: { ...project, environment }, project: current() }, worker),
+        computeNeeds({ before: { ...project, environment }, project: current() }, worker),
       );
-      if (gap !== null) close(gap);
+      if (gap !== null) applyFix(gap);
     }
   }
   if (unapplied.length > 0) {
@@ -58,7 +58,7 @@ export function planConfig(plan: Plan, project: Project, worker: WorkerCode): vo
     );
 }
 
-function needsOf(
+function computeNeeds(
   { before, project }: Record<"before" | "project", Project>,
   worker: WorkerCode,
 ): Needs {
@@ -71,7 +71,9 @@ function needsOf(
   const hadRedis =
     usage.callsRedis || requiredSecrets(usage, before).includes("UPSTASH_REDIS_REST_URL");
   return {
-    objects: worker.isConnected ? [...new Set([...objectsOf(ids), ...usage.exportedObjects])] : [],
+    objects: worker.isConnected
+      ? [...new Set([...getObjectClasses(ids), ...usage.exportedObjects])]
+      : [],
     movable: movablePatterns(after.patterns).map((id) => ({
       id,
       isInRedis: usage.patterns.includes(id) && hadRedis,

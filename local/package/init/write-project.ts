@@ -7,7 +7,7 @@ import { getDependency, readManifest } from "../../project/manifest.ts";
 import { readProject, setting, unconfiguredProject, usesCf } from "../../project/project.ts";
 import { nextSteps } from "./next-steps.ts";
 import { planManifest } from "./package-json.ts";
-import { sourceOf } from "./package-source.ts";
+import { findInstallSource } from "./package-source.ts";
 import { Plan } from "./plan.ts";
 import * as files from "./project-files.ts";
 import { planCode } from "./worker-code.ts";
@@ -83,7 +83,7 @@ function planIgnored(plan: Plan): void {
  * other machines.
  */
 function addSource(plan: Plan, { packageDir }: InitOptions): string {
-  const source = sourceOf(packageDir);
+  const source = findInstallSource(packageDir);
   const instead = "Run `npx ./FILE.tgz init` or `npx git+https://… init`. Nothing was written.";
   if (source === null)
     throw new Error(

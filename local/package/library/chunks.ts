@@ -28,7 +28,7 @@ export function chunkNames(
 ): (id: string, graph: Graph) => string | null {
   const reached = new Map<string, ReadonlySet<string>>();
   const reachedFrom = (id: string, graph: Graph): ReadonlySet<string> => {
-    const found = reached.get(id) ?? importsOf(id, graph);
+    const found = reached.get(id) ?? collectImports(id, graph);
     reached.set(id, found);
     return found;
   };
@@ -39,15 +39,15 @@ export function chunkNames(
     const isApart = (one: string) => withEffects.has(one) || graph.getModuleInfo(one)?.isEntry;
     if ([...reachedFrom(id, graph)].some(isApart)) return null;
     if (reachedFrom(roots.client, graph).has(id)) return "client";
-    const isOfLibrary = roots.library.some((root) => reachedFrom(root, graph).has(id));
-    if (path.startsWith("functions/")) return isOfLibrary ? "patterns" : null;
+    const isInLibrary = roots.library.some((root) => reachedFrom(root, graph).has(id));
+    if (path.startsWith("functions/")) return isInLibrary ? "patterns" : null;
     // Durable Objects import the `shared` chunk, which must therefore not import Hono.
-    return isOfLibrary ? "shared" : "objects";
+    return isInLibrary ? "shared" : "objects";
   };
 }
 
 /** The module, and all that it imports directly or indirectly. */
-function importsOf(id: string, graph: Graph): ReadonlySet<string> {
+function collectImports(id: string, graph: Graph): ReadonlySet<string> {
   const found = new Set([id]);
   for (const one of found) {
     for (const next of graph.getModuleInfo(one)?.importedIds ?? []) found.add(next);

@@ -12,12 +12,12 @@
  */
 import {
   applyEdits,
-  constantsOf,
-  declarationOf,
   type Edit,
+  findConstants,
   isFunction,
   type Node,
   type Program,
+  unwrapExport,
   walk,
   wrap,
 } from "./syntax.ts";
@@ -51,7 +51,7 @@ export function lazySchemas(code: string, program: Program, options: LazyOptions
   const { lazy, builders } = options.isEager
     ? options.imported
     : findSchemaNames(program, options.imported);
-  const own = constantsOf(program).filter(({ name }) => lazy.includes(name));
+  const own = findConstants(program).filter(({ name }) => lazy.includes(name));
   const edits: Edit[] = [];
   const visit = (node: Node, parent: Node | null): boolean => {
     if (node.type === "ImportDeclaration") return false;
@@ -98,11 +98,11 @@ export function findSchemaNames(program: Program, imported: SchemaNames): Schema
   const lazy = [...imported.lazy];
   const builders = [...imported.builders];
   const functions = program.body
-    .map(declarationOf)
+    .map(unwrapExport)
     .flatMap((node) =>
       node.type === "FunctionDeclaration" && node.id ? { name: node.id.name, init: node } : [],
     );
-  const pending = new Set<{ name: string; init: Node }>([...constantsOf(program), ...functions]);
+  const pending = new Set<{ name: string; init: Node }>([...findConstants(program), ...functions]);
   for (let size = -1; size !== pending.size; ) {
     size = pending.size;
     for (const declaration of pending) {

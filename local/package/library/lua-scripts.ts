@@ -14,13 +14,13 @@ import { compileScript } from "../../../shared/redis/script.ts";
 import { ROOT } from "../../command/install-location.ts";
 import {
   applyEdits,
-  constantsOf,
-  declarationOf,
   type Edit,
+  findConstants,
   isCallOf,
   isFunction,
   type Node,
   type Program,
+  unwrapExport,
   walk,
   wrap,
 } from "./syntax.ts";
@@ -68,7 +68,7 @@ function siteName(path: string, { start }: Node): string {
 /** The first argument of each `defineScript` call that runs exactly once, when the module loads. */
 function sourceArguments(program: Program): Node[] {
   const found: Node[] = [];
-  for (const statement of program.body.map(declarationOf)) {
+  for (const statement of program.body.map(unwrapExport)) {
     if (statement.type !== "VariableDeclaration") continue;
     walk(statement, (node) => {
       if (isCallOf(node, "defineScript")) {
@@ -82,7 +82,7 @@ function sourceArguments(program: Program): Node[] {
 
 /** Marks the constants that the scripts were joined from as pure. Otherwise their calls, and so the fragments, would remain. */
 function dropIfUnused(scripts: readonly Node[], program: Program): Edit[] {
-  const constants = new Map(constantsOf(program).map(({ name, init }) => [name, init]));
+  const constants = new Map(findConstants(program).map(({ name, init }) => [name, init]));
   const parts = new Set(scripts);
   for (const part of parts) {
     walk(part, (node) => {

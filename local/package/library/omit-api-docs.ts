@@ -6,7 +6,15 @@
  * Documentation is recognized by its declared type or by its origin in zod, never by its name alone. Whatever is written in
  * another form stays in the package, which only costs size.
  */
-import { applyEdits, type Edit, isCallOf, keyOf, type Node, type Program, walk } from "./syntax.ts";
+import {
+  applyEdits,
+  type Edit,
+  getPropertyName,
+  isCallOf,
+  type Node,
+  type Program,
+  walk,
+} from "./syntax.ts";
 
 const SPEC_TYPES = ["EndpointSpec", "Partial<EndpointSpec>"];
 const SPEC_FIELDS = ["summary", "example", "replies", "problems"];
@@ -18,7 +26,7 @@ export function omitEndpointDocs(code: string, program: Program): string {
     if (spec?.type === "TSAsExpression") omitFrom(spec.expression);
     if (spec?.type !== "ObjectExpression") return;
     for (const [index, property] of spec.properties.entries()) {
-      if (!SPEC_FIELDS.includes(keyOf(property) ?? "")) continue;
+      if (!SPEC_FIELDS.includes(getPropertyName(property) ?? "")) continue;
       const end = spec.properties[index + 1]?.start ?? spec.end - 1;
       edits.push({ start: property.start, end, text: "" });
     }

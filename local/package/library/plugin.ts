@@ -31,7 +31,7 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
     name: "light-start",
     async transform(source, id) {
       if (!id.endsWith(".ts")) return null;
-      let code = await javaScriptOf(omitEndpointDocs(source, this.parse(source, { lang: "ts" })));
+      let code = await toJavaScript(omitEndpointDocs(source, this.parse(source, { lang: "ts" })));
       if (this.parse(code).body.some(({ type }) => type === "ExpressionStatement"))
         withEffects.add(id);
       // The schemas in `shared/` check the configuration, which every first request reads.
@@ -66,7 +66,7 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
 }
 
 /** Strips the types. esbuild also renames every variable that shadows another, which `lazySchemas` relies on. */
-async function javaScriptOf(source: string): Promise<string> {
+async function toJavaScript(source: string): Promise<string> {
   return (
     await transform(source, { loader: "ts", format: "esm", target: "es2023", treeShaking: false })
   ).code;
@@ -75,7 +75,7 @@ async function javaScriptOf(source: string): Promise<string> {
 /** Finds the module's imports that depend on zod. */
 async function importedNames(
   { body }: Program,
-  namesOf: (specifier: string) => Promise<SchemaNames | undefined>,
+  loadNames: (specifier: string) => Promise<SchemaNames | undefined>,
 ): Promise<SchemaNames> {
   const lazy: string[] = [];
   const builders: string[] = [];
@@ -83,7 +83,7 @@ async function importedNames(
     if (statement.type !== "ImportDeclaration" && statement.type !== "ExportAllDeclaration")
       continue;
     const from = statement.source.value;
-    const names = from.startsWith(".") ? await namesOf(from) : undefined;
+    const names = from.startsWith(".") ? await loadNames(from) : undefined;
     const specifiers = statement.type === "ImportDeclaration" ? statement.specifiers : [];
     const isWhole =
       statement.type === "ExportAllDeclaration" ||

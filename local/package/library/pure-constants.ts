@@ -3,10 +3,10 @@
  * Marks the initializers of a chunk's constants as free of side effects. `"sideEffects": false` lets a bundler drop whole
  * files only, and a chunk holds hundreds of modules: without the marks, every Worker would get all of their constants.
  */
-import { applyEdits, constantsOf, isFunction, type Node, type Program, wrap } from "./syntax.ts";
+import { applyEdits, findConstants, isFunction, type Node, type Program, wrap } from "./syntax.ts";
 
 export function pureConstants(code: string, program: Program): string {
-  const edits = constantsOf(program)
+  const edits = findConstants(program)
     .filter(({ init }) => !isPlain(init) && !isMarked(code, init))
     .flatMap(({ init }) => wrap(init, "/* @__PURE__ */ (() => (", "))()"));
   return applyEdits(code, edits);

@@ -66,15 +66,15 @@ export function isCallOf(
 }
 
 /** The name of a property, unless it is computed or a spread. */
-export function keyOf(property: Property): string | undefined {
+export function getPropertyName(property: Property): string | undefined {
   if (property.type !== "Property" || property.computed) return undefined;
   return property.key.type === "Identifier" ? property.key.name : undefined;
 }
 
 /** The module-level variables that have a plain name and an initializer. */
-export function constantsOf({ body }: Program): { name: string; id: object; init: Expression }[] {
+export function findConstants({ body }: Program): { name: string; id: object; init: Expression }[] {
   return body
-    .map(declarationOf)
+    .map(unwrapExport)
     .flatMap((statement) =>
       statement.type === "VariableDeclaration" ? statement.declarations : [],
     )
@@ -84,7 +84,7 @@ export function constantsOf({ body }: Program): { name: string; id: object; init
 }
 
 /** The statement without its `export`. */
-export function declarationOf(statement: Statement): Statement {
+export function unwrapExport(statement: Statement): Statement {
   return statement.type === "ExportNamedDeclaration"
     ? (statement.declaration ?? statement)
     : statement;
