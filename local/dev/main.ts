@@ -22,9 +22,8 @@ import { tryLockFolder } from "../supervisor/processes/folder-lock.ts";
 import { removeDevVars } from "../supervisor/worker/dev-vars.ts";
 import { type AppCommand, appCommand, commandWords, urlWatcher } from "./app-command.ts";
 import { type AppEnvironment, openEnvironment } from "./app-environment.ts";
-import { clearApp, readApp, writeApp } from "./app-file.ts";
-import { appSummary } from "./app-summary.ts";
-import { commandEnvironment, variablesFile } from "./app-variables.ts";
+import { clearApp, type RunningApp, readApp, writeApp } from "./app-file.ts";
+import { commandEnvironment, type Variables, variablesFile } from "./app-variables.ts";
 import { findMount } from "./find-mount.ts";
 
 const USAGE = commandText("dev");
@@ -249,4 +248,47 @@ async function runApp(
       `The app's command exited with code ${exitCode}, so everything was stopped. Your data is kept.`,
     );
   return exitCode;
+}
+
+// What `dev` prints once the app responds.
+
+export interface Summary {
+  readonly origin: string;
+  readonly app: RunningApp;
+  readonly consoleLink: string;
+  /** Why the console cannot reach the app's data, or null. */
+  readonly mountProblem: string | null;
+  /** The variables that `dev` added to `variablesPath`. */
+  readonly variables: Variables;
+  readonly variablesPath: string;
+  readonly dataDir: string;
+}
+
+function appSummary(summary: Summary): string {
+  const { origin, app, consoleLink, mountProblem, variables, dataDir } = summary;
+  const { UPSTASH_REDIS_REST_URL: redis, DATABASE_URL: postgres, INSTANCE: instance } = variables;
+  const file = relative(".", summary.variablesPath);
+  const rows: readonly (readonly [name: string, value: string | undefined])[] = [
+    ["App", origin],
+    ["Console", consoleLink + (mountProblem === null ? "" : "  (no data yet: see below)")],
+    ["API", mountProblem === null ? `${app.url}  (key: ${app.key})` : undefined],
+    ["Redis", redis && redis + ("REDIS_NODES" in variables ? "  (with nodes and shards)" : "")],
+    ["Postgres", postgres],
+    [
+      "Instance",
+      instance &&
+        `${instance}, which has this project's earlier data. To use another, set INSTANCE in ${file}`,
+    ],
+    ["Variables", `added to ${file} until you stop`],
+    ["Data", `${relative(".", dataDir) || "."} and .wrangler/state`],
+    ["Stop", "Ctrl-C"],
+  ];
+  const lines = rows.flatMap(([name, value]) =>
+    value === undefined ? [] : `  ${name.padEnd(11)}${value}`,
+  );
+  const problem =
+    mountProblem === null
+      ? ""
+      : `\nThe console, export and import cannot reach your data. ${mountProblem}\n`;
+  return `\n${lines.join("\n")}\n${problem}`;
 }

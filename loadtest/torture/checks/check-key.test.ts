@@ -1,7 +1,6 @@
 import { describe, it } from "vitest";
 import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
-import { checkKey, type KeyHistory, type KeyOperation } from "./check-key.ts";
-import { reduceHistory } from "./final-read.ts";
+import { checkKey, type KeyHistory, type KeyOperation, reduceHistory } from "./check-key.ts";
 
 /** Calls that follow each other. Each takes one unit of time. */
 function history(

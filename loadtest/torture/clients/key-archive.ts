@@ -4,8 +4,7 @@
  * check a final read at the end of the run, which detects lost acknowledged writes.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { checkKey, type KeyHistory } from "../checks/check-key.ts";
-import { reduceHistory } from "../checks/final-read.ts";
+import { checkKey, type KeyHistory, reduceHistory } from "../checks/check-key.ts";
 import type { Tally } from "../run-totals.ts";
 import { LiveKey } from "./live-key.ts";
 import type { Caller } from "./retrying-client.ts";

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { it } from "vitest";
-import { LockClient } from "./lock-client.ts";
+import { LockClient } from "./lock-traffic.ts";
 
 it("returns an error whose body is not JSON as an answer", async ({ expect }) => {
   const server = createServer((_, reply) => reply.writeHead(500).end("Internal Server Error"));

@@ -5,8 +5,37 @@
  */
 import type { AdapterOptions } from "../pattern-adapter.ts";
 import { readLines } from "../read-lines.ts";
-import { parseScore } from "./csv-score.ts";
-import { createTotals } from "./csv-totals.ts";
+
+// Parses a score from a spreadsheet, in the digits of any script: `4200`, `４２００`, `٤٢٠٠`.
+
+const DIGIT = /\p{Nd}/u;
+/** Right-to-left locales put these around a number. */
+const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
+
+/** Returns the score, or an error message without a final period. */
+function parseScore(cell: string): number | string {
+  const text = cell
+    .replace(DIRECTION_MARKS, "")
+    .replace(/(?![0-9])\p{Nd}/gu, asciiDigit)
+    .replace(/^[−－]/, "-")
+    .replace(/^＋/, "+");
+  // Allow at most two zero decimals, because three zeros could be a thousands group.
+  const digits = /^([+-]?\d+)(?:[.,．٫]00?)?$/.exec(text)?.[1];
+  if (digits !== undefined) return Number(digits);
+  if (/^[+-]?\d+([.,]\d+)?E[+-]?\d+$/i.test(text)) {
+    return `the score ${cell} is in scientific notation, and a spreadsheet may have rounded it. Format its column as a number`;
+  }
+  const rule = /\d/.test(text) ? "without separators or units" : "written in digits";
+  return `score must be a whole number ${rule}, not ${cell}`;
+}
+
+/** Unicode encodes decimal digits in runs from 0 to 9. Some of these runs are adjacent. */
+function asciiDigit(digit: string): string {
+  const code = digit.codePointAt(0) ?? 0;
+  let first = code;
+  while (DIGIT.test(String.fromCodePoint(first - 1))) first -= 1;
+  return `${(code - first) % 10}`;
+}
 
 const SEPARATORS = [",", ";", "\t", "|"];
 /** How many lines are searched for the header, which may follow a title. */
@@ -119,4 +148,37 @@ function splitCells(row: string, separator: string): string[] | null {
     cells.push(quoted?.replaceAll('""', '"') ?? plain.trim());
     if (end === "") return cells;
   }
+}
+
+// Detects a row of totals by its number alone, because its label can be in any language.
+
+export interface Totals {
+  /** Adds the next row. True if its score is the sum of two or more rows above it. */
+  add(score: number): boolean;
+}
+
+function createTotals(): Totals {
+  /** The running sum before each earlier row that could start a subtotal of two or more rows. */
+  const starts = new Set<bigint>();
+  let rows = 0;
+  let sum = 0n;
+  let previousSum = 0n;
+  /** A grand total leaves the subtotals out. */
+  let sumWithoutTotals = 0n;
+  return {
+    add(number) {
+      // The score is out of range, and the import rejects it later.
+      if (!Number.isSafeInteger(number)) return false;
+      const score = BigInt(number);
+      // A zero is never treated as a subtotal, because many boards end with several zeros.
+      const isSubtotal = score !== 0n && starts.has(sum - score);
+      const isTotal = rows >= 2 && (score === sum || score === sumWithoutTotals || isSubtotal);
+      if (rows >= 1) starts.add(previousSum);
+      rows += 1;
+      previousSum = sum;
+      sum += score;
+      if (!isTotal) sumWithoutTotals += score;
+      return isTotal;
+    },
+  };
 }

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
-import { createWrittenBoards } from "./exported-boards.ts";
+import { createWrittenBoards } from "./board-pages.ts";
 
 it("an entry is written once to a ranking, and a board each time it is read", () => {
   const written = createWrittenBoards();
