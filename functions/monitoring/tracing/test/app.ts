@@ -14,7 +14,7 @@ const MEMBERS = ["private-1", "private-2", "private-3"];
 
 const board = (kv: Kv) => kv.leaderboard("private-board", { mode: "best" });
 
-/** How many overlapping handlers have started. The first waits for the second. */
+/** Number of overlapping handlers that have started. The first handler waits for the second. */
 let started = 0;
 
 export const StreamMonitor = consumers({
@@ -58,7 +58,7 @@ const CALLS: Readonly<Record<string, (kv: Kv) => PromiseLike<unknown>>> = {
   limiter: (kv) => kv.limiter({ ...POLICY, name: "private-calls" }).check("private-user"),
   request: (kv) =>
     kv.request("GET /leaderboard/boards/{board}/top", { path: { board: "private-board" } }),
-  // As a caller without types might.
+  // Simulates a caller without type checking.
   filled: (kv) => Reflect.apply(kv.request, kv, ["GET /leaderboard/boards/private-board/top"]),
   aborted: (kv) => board(kv).top({ signal: AbortSignal.abort(new Error("private reason")) }),
   send: (kv) => kv.topic("private-jobs").send("private value"),

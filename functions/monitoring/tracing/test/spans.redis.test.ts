@@ -26,7 +26,8 @@ beforeAll(async () => {
   const app = {
     name: "app",
     modules: [{ type: "ESModule" as const, path: "index.js", contents }],
-    // The oldest that the library supports. Without `process`, the API has to be imported.
+    // The oldest compatibility date that the library supports. It has no `process`, so the tracing API has to be
+    // imported.
     compatibilityDate: "2024-04-03",
     bindings: {
       SESSION_SECRETS: inject("workerBindings")["SESSION_SECRETS"] ?? "",
@@ -66,7 +67,7 @@ async function select(sql: string): Promise<string[][]> {
   return Object(await response.json()).result.rows;
 }
 
-/** The library's finished spans, each with its name and its attributes without their prefix. */
+/** The library's finished spans, each with its name and its unprefixed attributes. */
 async function spansWhere(condition: string): Promise<Record<string, unknown>[]> {
   const rows = await select(
     `name, json(attributes) FROM spans WHERE ${OURS} AND duration_ms IS NOT NULL AND ${condition} ORDER BY rowid`,
@@ -98,7 +99,7 @@ describe("a library call", () => {
     const requests = await countRoundTrips(redis, async () => {
       spans = await spansOf("/submit");
     });
-    // The definition travels with the score, and Redis has seen neither script yet.
+    // The board's definition is sent with the score, and Redis has not cached either script yet.
     expect(requests).toBe(2);
     expect(spans).toMatchObject([
       { name: "leaderboard.put-board", trips: 2 },
