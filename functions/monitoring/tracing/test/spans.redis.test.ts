@@ -94,7 +94,7 @@ async function visit(path: string, cookie = "") {
 const spansOf = async (path: string, cookie?: string) => (await visit(path, cookie)).spans;
 
 describe("a library call", () => {
-  it("has a span from the first request on, with the round trips that it really took", async () => {
+  it("has a span from the first request on, with its actual round trips", async () => {
     let spans: unknown;
     const requests = await countRoundTrips(redis, async () => {
       spans = await spansOf("/submit");
@@ -110,13 +110,13 @@ describe("a library call", () => {
     ]);
   });
 
-  it("has the code of a rejection", async () => {
+  it("records the error code of a rejection", async () => {
     expect(await spansOf("/missing")).toMatchObject([
       { name: "leaderboard.rank", result: "rejected", error_code: "no_such_member" },
     ]);
   });
 
-  it("still shares its requests with calls that are made together", async () => {
+  it("is still batched with concurrent calls", async () => {
     await visit("/together");
     let spans: unknown;
     const requests = await countRoundTrips(redis, async () => {
@@ -150,20 +150,20 @@ describe("a library call", () => {
     ]);
   });
 
-  it("tells a limited check from an allowed one", async () => {
+  it("distinguishes a rate-limited check from an allowed one", async () => {
     expect((await spansOf("/limiter")).at(-1)).toMatchObject(OK);
     expect(await spansOf("/limiter")).toMatchObject([
       { result: "rejected", error_code: "rate_limited" },
     ]);
   });
 
-  it("is named after its operation by kv.request, and never after a filled-in route", async () => {
+  it("is named after its operation when made with kv.request, never after the concrete path", async () => {
     await visit("/request");
     expect(await spansOf("/request")).toMatchObject([{ name: "leaderboard.top", trips: 1 }]);
     expect(await spansOf("/filled")).toMatchObject([{ name: "unmatched" }]);
   });
 
-  it("throws what it would throw without a span", async () => {
+  it("throws the same error as without tracing", async () => {
     expect(await visit("/aborted")).toMatchObject({
       text: "private reason",
       spans: [{ name: "leaderboard.top", result: "failed", error_code: "exception" }],
@@ -185,7 +185,7 @@ describe("middleware", () => {
     expect(await spansOf("/limited?user=bob")).toMatchObject([LIMITED]);
   });
 
-  it("claims no round trips for the SDK of Upstash", async () => {
+  it("reports no round trips for Upstash's SDK", async () => {
     expect(await spansOf("/upstash")).toEqual([{ ...CHECK, ...OK }]);
     expect(await spansOf("/upstash")).toEqual([LIMITED]);
   });
@@ -219,7 +219,7 @@ describe("a delivery to consumers()", () => {
       return spans;
     }, PATIENT);
 
-  it("contains its handler's calls, and counts those that overlap once", async () => {
+  it("contains its handler's calls, and counts overlapping calls once", async () => {
     for (const path of ["/together", "/request", "/send"]) await visit(path);
     expect(await named("deliver", 1)).toEqual([{ ...DELIVERY, ...OK, trips: 2, object_trips: 0 }]);
     const inside = `parent_id IN (SELECT span_id FROM spans WHERE name = '${DELIVERY.name}')`;
@@ -228,7 +228,7 @@ describe("a delivery to consumers()", () => {
     expect(await named("ack", 1)).toMatchObject([OK]);
   });
 
-  it("says that its handler failed, but not why", async () => {
+  it("records that its handler failed, but not why", async () => {
     await visit("/poison");
     await named("nack", 1);
     expect(await named("deliver", 1)).toContainEqual({
@@ -260,7 +260,7 @@ describe("a delivery to consumers()", () => {
 
 // Last, because it opens the circuit breaker.
 describe("while Redis does not respond", () => {
-  it("a write has one span for all its attempts, with the outcome of them all", async () => {
+  it("a write has one span for all its attempts, with their combined outcome", async () => {
     await visit("/submit");
     redis.faults.add({ target: "main", kind: "drop-response" });
     const { text, spans } = await visit("/submit?deadlineMs=1000");
@@ -269,7 +269,7 @@ describe("while Redis does not respond", () => {
     ]);
   });
 
-  it("a check that lets its request through says so", async () => {
+  it("a check that fails open records that it did", async () => {
     redis.faults.add({ target: "main", kind: "refuse" });
     expect(await visit("/limited?user=cy")).toMatchObject({
       text: "ok",
@@ -277,7 +277,7 @@ describe("while Redis does not respond", () => {
     });
   });
 
-  it("a sign-in names the store", async () => {
+  it("a sign-in records which store is unavailable", async () => {
     redis.faults.add({ target: "main", kind: "refuse" });
     expect(await spansOf("/sign-in")).toMatchObject([
       { result: "failed", error_code: "redis_unavailable", outcome: expect.any(String) },
