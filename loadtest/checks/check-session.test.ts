@@ -15,7 +15,7 @@ const withGenerator = (change: Partial<Resources["generator"]>): Partial<typeof 
   resources: { ...good.resources, generator: { ...good.resources.generator, ...change } },
 });
 
-/** The samples, with the CPU time of a role multiplied; `others` makes only the machine busier. */
+/** Returns the samples with one role's CPU time multiplied. `others` raises only the machine's total. */
 function busier(role: "generator" | "others", factor: number): Partial<typeof good> {
   const { processes, machineCpuMs } = good.resources;
   const own = processes.find((one) => one.role === "generator")?.cpuMs ?? [];
@@ -168,7 +168,7 @@ describe("doubts about a measurement", () => {
       },
     }));
     expect(doubts({ loads })[0]).toMatch(/^k6 was too slow: its caller spent \d+ % of the time/);
-    // A service that answers in 0.3 ms, with pauses of as long.
+    // A service that responds in 0.3 ms, with equally long pauses between requests.
     const [fast] = syntheticRun({ patterns: ["leaderboard"], meanMs: 0.6, plannedMs: 50 }).sessions;
     const alone = (fast?.loads ?? []).slice(0, 1).map(({ requests, ...load }) => ({
       ...load,

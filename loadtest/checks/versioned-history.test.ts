@@ -109,7 +109,7 @@ describe("freshness of reads", () => {
 });
 
 describe("linearizability", () => {
-  // A write is under way from 2 to 20; one reader has seen it, the next one has not.
+  // A write is in progress from 2 to 20. One reader sees it, but the next reader does not.
   const inversion = [
     seen("write", 1, 0, 1),
     seen("write", 2, 2, 20),

@@ -41,7 +41,7 @@ export const meta = {
 } as const satisfies JourneyMeta;
 
 const [ACQUIRE, CONTEND, CHECK, RELEASE] = [0, 1, 2, 3];
-/** The locks that all callers share. Higher numbers are used once. */
+/** Number of locks that all callers share. Locks with higher numbers are used only once. */
 const LOCKS = 400;
 const SPACES = 8;
 /** Long enough that no lease expires while it is in use. */
@@ -76,7 +76,7 @@ export const { options, setup, run, teardown } = defineJourney({
     if (held.next === CONTEND) return contend(service, run, held);
     return held.next === CHECK ? check(service, run, held) : release(service, run, held);
   },
-  // Otherwise a hot lock would stay held throughout the next load.
+  // Release the lock, or a hot lock would stay held throughout the next load.
   leave(service, run) {
     if (held !== null) release(service, run, held);
   },

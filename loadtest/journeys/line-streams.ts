@@ -42,7 +42,7 @@ export const meta = {
   sideCommands: 120_000,
 } as const satisfies JourneyMeta;
 
-/** A nack takes the turn of an acknowledgement whenever a message has failed. */
+/** If a message has failed, a nack is sent in place of the next acknowledgement. */
 const SHARES = [0.5, 0.25, 0.25];
 const [PRODUCE, POLL, ACK, NACK] = [0, 1, 2, 3] as const;
 /** The first delivery of one message in this many fails. */
@@ -83,7 +83,7 @@ function prepare(service: Client, run: Run): Observation[] {
   return [];
 }
 
-/** The receipts that this virtual user has yet to acknowledge, and those that it has yet to return. */
+/** The receipts that this virtual user has yet to acknowledge, and those that it has yet to nack. */
 const pendingReceipts: string[] = [];
 const failed: string[] = [];
 /** The last message that this virtual user received from each partition. */

@@ -52,7 +52,7 @@ describe("resuming a run", () => {
     [{ versions: { node: "24.0.0", k6: "1.9.0" } }, /with k6 1.8.1, and this is 1.9.0/],
     [{ isOwnStack: false }, /on the lab's own stack, and now a local stack is running/],
   ] as const)("needs the same setup: %j", ([change, message], { expect }) => {
-    // A session without loads says nothing about the stack.
+    // A session without loads does not reveal which kind of stack was used.
     const run = { ...empty, sessions: [quiet, { ...quiet, loads: [], isFreshProcess: false }] };
     requireSameSetup(run, same);
     expect(() => requireSameSetup(run, { ...same, ...change })).toThrow(message);

@@ -11,7 +11,10 @@ const LOAD: Schedule = {
   leadMs: 0,
 };
 
-/** Number, start and planned start of each request of a caller. The load begins at 1,000, and each answer takes `answerMs`. */
+/**
+ * Returns the index, start and scheduled start of each of a caller's requests. The load starts at 1,000, and each
+ * response takes `responseMs`.
+ */
 function sent(load: Partial<Schedule>, place: number, answerMs = 10) {
   const requests: (number | null)[][] = [];
   let nowMs = 990;

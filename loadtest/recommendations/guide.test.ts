@@ -11,9 +11,9 @@ const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);
 
 const SURVIVORS = ["coordinator-ring", "quorum-consistency"] as const;
 
-/** A run of both patterns that survive a lost node, in which `slow` takes half as long again. */
+/** A run of the two patterns that survive a lost node, in which `slow` takes 50 % longer. */
 function survivorsOf(slow: PatternId, outages: Readonly<Partial<Record<PatternId, number>>>): Run {
-  // The second pattern of a synthetic run is slower by itself.
+  // The second pattern of a synthetic run is already slower by default.
   const slower = {
     "quorum-consistency": 1 / 1.15,
     [slow]: slow === "quorum-consistency" ? 1.3 : 1.5,
@@ -143,7 +143,7 @@ describe("a pattern that failed", () => {
   });
 });
 
-/** The results of a run of one pattern, with another capacity. */
+/** The results of a single-pattern run, with its capacity overridden. */
 function withCapacity(change: Partial<NonNullable<Results["patterns"][0]["capacity"]>>): Results {
   const results = computeResults(syntheticRun({ patterns: ["leaderboard"] }));
   return {

@@ -5,7 +5,7 @@ import { launchBrowser, RUNS_BROWSER_TESTS } from "../../local/testing/browser.t
 import { syntheticRun } from "../test/synthetic-run.ts";
 import { report } from "./page.ts";
 
-/** What is right is not described: that would take most of the time. */
+/** Skip the details of passing checks, which would take most of the time. */
 const VIOLATIONS =
   'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations.map(({ help }) => help))';
 

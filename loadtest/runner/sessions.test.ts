@@ -8,7 +8,7 @@ const [disturbed, quiet] = syntheticRun(plan).sessions;
 if (disturbed === undefined || quiet === undefined) throw new Error("there are two sessions");
 const failed = { ...disturbed, failures: ["a write was lost"] };
 
-/** What is kept if the attempts give these sessions, and how many were made. */
+/** Returns the session that is kept when the attempts produce these sessions, and the number of attempts. */
 async function kept(timesMax: number, ...sessions: readonly Session[]) {
   let attempts = 0;
   const attempt = async () => sessions[attempts++] ?? quiet ?? failed;

@@ -4,7 +4,7 @@ import { ascending, isShowable, mean, median, quantile } from "./quantile.ts";
 
 const values = fc.array(fc.integer({ min: 0, max: 1_000 }), { minLength: 1, maxLength: 200 });
 
-/** The definition, word for word: the smallest value that at least `p` of all values do not exceed. */
+/** A literal implementation of the definition: the smallest value that at least `p` of all values do not exceed. */
 function bruteForce(list: readonly number[], p: number): number {
   const candidates = list.filter(
     (value) => list.filter((other) => other <= value).length >= p * list.length - 1e-9,

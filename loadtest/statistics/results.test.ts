@@ -8,7 +8,7 @@ import { computeResults } from "./results.ts";
 const patterns = ["coordinator-ring", "leaderboard"] as const;
 const run = syntheticRun({ patterns });
 
-/** The run with changed loads. */
+/** Returns the run with its loads modified. */
 const withLoads = (whole: Run, change: (load: Load) => Load): Run => ({
   ...whole,
   sessions: whole.sessions.map((session) => ({ ...session, loads: session.loads.map(change) })),
@@ -48,7 +48,7 @@ describe("results", () => {
     });
     const rates = (one: Run) =>
       computeResults(one).patterns[0]?.capacity?.levels.map(({ perSecond }) => perSecond.value);
-    // One more answer moves the median, and with it the first answers that count.
+    // One more response shifts the median, and with it the start of the counted window.
     expect(rates(late)).toEqual(rates(run)?.map((rate) => expect.closeTo(rate, 1)));
   });
 

@@ -1,4 +1,7 @@
-/** @module A server for tests that need a target. The tests own its address, and it counts the requests that reach it. */
+/**
+ * @module
+ * A target for tests. It listens on an address that the tests own, and counts the requests that it receives.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -17,7 +17,7 @@ import { asideLine, findingLine, type Observation, requestLine } from "../protoc
 import type { Schedule, Task } from "../protocol/tasks.ts";
 
 const VERSION = "k6 v1.8.1 (stand-in)";
-/** Every load takes as long. */
+/** Every load takes the same time. */
 const LOAD_MS = 100;
 
 const { FAKE_K6, FAKE_K6_PID = "", KV_LAB_TASK = "", KV_LAB_RUN = "" } = process.env;
@@ -50,7 +50,7 @@ async function carryOut(task: Task): Promise<string[]> {
   }
 }
 
-/** One request after the other, all of the same length. */
+/** Sequential requests of equal duration. */
 function linesOf({ first, requests }: Schedule, startMs: number): string[] {
   return Array.from({ length: requests }, (_, place) => {
     const [from, to] = [place, place + 1].map((at) => Math.floor((at * LOAD_MS) / requests));

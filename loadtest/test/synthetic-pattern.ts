@@ -67,7 +67,7 @@ export const REDIS_COMMANDS: Readonly<Record<PatternId, number>> = {
   "line-streams": 8,
 };
 
-/** The description of a pattern as a run contains it. */
+/** A pattern's description as stored in a run. */
 export function syntheticPattern(id: PatternId): MeasuredPattern {
   const known = PATTERNS.find((pattern) => pattern.id === id);
   return {

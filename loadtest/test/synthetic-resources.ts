@@ -7,14 +7,16 @@ export const isServiceRole = (role: Role): boolean =>
   role === "worker" || role === "gateway" || role === "redis" || role === "postgres";
 
 export interface Use {
-  /** CPU time that a request takes from the Worker. */
+  /** Worker CPU time per request. */
   readonly workerMs: number;
-  /** The part of the machine's CPU time that other programs use. */
+  /** Fraction of the machine's CPU time that other programs use. */
   readonly othersPart: number;
   readonly repeat: number;
 }
 
-/** What a sampler saw during the loads: CPU time in proportion to the requests, and slowly growing memory. */
+/**
+ * Simulates a sampler's readings during the loads: CPU time proportional to the requests, and slowly growing memory.
+ */
 export function resourcesOf(
   loads: readonly Load[],
   { workerMs, othersPart, repeat }: Use,
@@ -25,7 +27,7 @@ export function resourcesOf(
   });
   const samples = Math.ceil((spans.at(-1)?.endMs ?? 0) / INTERVAL_MS) + 3;
   const timesMs = Array.from({ length: samples }, (_, place) => (place - 1) * INTERVAL_MS);
-  /** Requests since the sample before. */
+  /** Requests since the previous sample. */
   const requests = timesMs.map((timeMs) =>
     spans.reduce((sum, { startMs, endMs, perMs }) => {
       const insideMs = Math.min(endMs, timeMs) - Math.max(startMs, timeMs - INTERVAL_MS);

@@ -17,13 +17,13 @@ export interface SyntheticPlan {
   readonly tiers?: readonly TierId[];
   /** Mean response time of the first pattern with one caller. Each further pattern takes 15 % longer. */
   readonly meanMs?: number;
-  /** Standard deviation between the repeats of a load, as a part of its value. */
+  /** Relative standard deviation between the repeats of a load. */
   readonly deviation?: number;
-  /** Factor of the response times of some patterns. */
+  /** Multiplier for the response times of specific patterns. */
   readonly slower?: Readonly<Partial<Record<PatternId, number>>>;
-  /** This pattern answers 99 % of its requests with an error. */
+  /** This pattern fails 99 % of its requests. */
   readonly failing?: PatternId;
-  /** Other programs used 30 % of the CPU during the first session of this pattern, also when it was measured again. */
+  /** Other programs used 30 % of the CPU during this pattern's first session, including its retries. */
   readonly disturbed?: PatternId;
   readonly isRemote?: boolean;
   readonly seed?: number;
@@ -33,7 +33,10 @@ export interface SyntheticPlan {
 
 const CALLERS = [2, 4, 8, 16, 32, 64];
 const PARTS = [0.5, 0.7, 0.9];
-/** The part of the response time in which one request keeps the Worker busy. The capacity is the reciprocal. */
+/**
+ * Fraction of the response time for which a request keeps the Worker busy. The capacity is the reciprocal of that busy
+ * time.
+ */
 const BUSY_PART = 0.4;
 const WARMUP_REQUESTS = 200;
 const PAUSE_MS = 50;
@@ -134,7 +137,7 @@ function syntheticSession(plan: SessionPlan): Session {
   };
 }
 
-/** The response loads, then more and more callers, then constant rates, as the lab sends them. */
+/** Builds the loads in the lab's order: response loads, increasing numbers of callers, then constant rates. */
 function syntheticLoads(plan: SessionPlan): Load[] {
   const { random, repeat, tiers = ["light"], plannedMs = 1_000 } = plan;
   const deviation = (plan.deviation ?? 0.03) / Math.SQRT2;
@@ -163,7 +166,7 @@ function syntheticLoads(plan: SessionPlan): Load[] {
   return loads;
 }
 
-/** Answers at an even rate, whose response times are exponential above a fixed part. */
+/** Evenly spaced responses, whose durations are a fixed part plus an exponentially distributed part. */
 function columns(
   { random, pattern, failing }: SessionPlan,
   load: Omit<Load, "startMs" | "requests">,
@@ -193,7 +196,7 @@ function columns(
   return result;
 }
 
-/** Mean response time when callers queue for the one thread of the Worker (mean value analysis of a closed system). */
+/** Mean response time when callers queue for the Worker's single thread (mean value analysis of a closed system). */
 function meanWith(callers: number, oneCallerMs: number): number {
   const busyMs = oneCallerMs * BUSY_PART;
   let queued = 0;
@@ -206,13 +209,13 @@ function meanWith(callers: number, oneCallerMs: number): number {
   return meanMs;
 }
 
-/** Mean response time when requests arrive at random, at this part of the capacity. */
+/** Mean response time when requests arrive at random, at this fraction of the capacity. */
 const meanAt = (part: number, oneCallerMs: number): number =>
   oneCallerMs * (1 - BUSY_PART + BUSY_PART / (1 - part));
 
 const endOf = ({ startMs, requests }: Load): number =>
   requests.endStepMs.reduce((sum, step) => sum + step, startMs);
 
-/** A normal number (G. E. P. Box and M. E. Muller 1958). */
+/** A normally distributed number (Box-Muller transform). */
 export const normal = (random: () => number): number =>
   Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());

@@ -14,7 +14,7 @@ import {
 
 const SHARES = [0.5, 0.25, 0.15, 0.1];
 
-/** The board that must be left, sorted by the dumbest means. */
+/** The expected board, computed with a naive sort. */
 function sortedBoard(scores: readonly number[]): BoardEntry[] {
   return scores
     .map((score, member) => ({ member: memberName(member), score }))

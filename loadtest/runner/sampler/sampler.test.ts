@@ -107,7 +107,7 @@ describe("limits", () => {
 
   it("include GOMAXPROCS from the environment of the process", async ({ expect }) => {
     const child = spawn("cat", { env: { ...process.env, GOMAXPROCS: "1" } });
-    // A process that has only been spawned may not show its environment yet.
+    // A process that has just been spawned may not show its environment yet.
     child.stdin.write("x");
     await once(child.stdout, "data");
     expect(generatorLimits(child.pid ?? 0).allowedCpus).toBeLessThanOrEqual(1);
@@ -136,7 +136,7 @@ describe("the sampler", () => {
   it("measures the CPU time and memory of a busy process, and when it was stopped", async ({
     expect,
   }) => {
-    // When it is told to, it uses 300 ms of CPU time, however long that takes, and says how much it was.
+    // On request, the child uses 300 ms of CPU time, however long that takes, and reports the exact amount.
     const work = `console.log(); process.stdin.on("data", () => {
       const before = process.cpuUsage();
       const usedMs = () => Object.values(process.cpuUsage(before)).reduce((a, b) => a + b) / 1000;

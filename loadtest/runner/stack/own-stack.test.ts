@@ -46,7 +46,7 @@ describe("the lab's own stack", () => {
       ],
       {
         stdio: ["ignore", "pipe", "inherit"],
-        // As from a shell: below npm the stack would look after itself anyway.
+        // Start it as a shell would. Under npm, the stack would stop by itself anyway.
         env: { ...process.env, npm_lifecycle_event: undefined },
       },
     );

@@ -25,7 +25,7 @@ const postgres = (requests: number, commands: number | null): StoreReading => ({
   countedBy: null,
 });
 
-/** A stack of one Redis on that port, whose control address answers these counters. */
+/** A stack with one Redis on the given port, whose control endpoint returns these counters. */
 async function stackOf(port: number, counters: unknown): Promise<StackFile> {
   const control = createServer((_, answer) => answer.end(JSON.stringify({ counters })));
   control.listen(0, "127.0.0.1");
