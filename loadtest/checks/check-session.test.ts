@@ -54,7 +54,7 @@ describe("the failures of a pattern", () => {
     checkResponses({ records, loads: good.loads, findings, history: [], operations });
   const lost = [{ name: "nothing is lost", checked: 9, violations: ["m-1 is missing", "m-2"] }];
 
-  it("are wrong answers, with their codes, and data that does not hold", ({ expect }) => {
+  it("include wrong responses, with their codes, and failed data checks", ({ expect }) => {
     const records = [record(null), record("wrong_score"), record("wrong_score"), record(null)];
     expect(judged(records, lost)).toEqual({
       failures: [
@@ -66,7 +66,7 @@ describe("the failures of a pattern", () => {
     expect(judged([record(null)])).toEqual({ failures: [], unjudged: [] });
   });
 
-  it("are no refused requests of many callers, after which nobody can judge the data", ({
+  it("exclude requests rejected under many callers, which make the data checks inconclusive", ({
     expect,
   }) => {
     const refused = { ...record("too_many_requests"), status: 503 };
@@ -84,7 +84,7 @@ describe("the failures of a pattern", () => {
     expect(both.failures).toEqual(["check failed: no read is stale (key k)"]);
   });
 
-  it("are lost data if only reads were refused, and wrong answers of whatever status", ({
+  it("include lost data if only reads were rejected, and wrong responses with any status", ({
     expect,
   }) => {
     const read = { ...record("deadline"), status: 504, operation: 1 };
@@ -97,7 +97,7 @@ describe("the failures of a pattern", () => {
     ]);
   });
 
-  it("are requests that are refused although there is only one caller", ({ expect }) => {
+  it("include requests that are rejected under a single caller", ({ expect }) => {
     const loads = good.loads.map((load) => ({
       ...load,
       requests: {
@@ -117,14 +117,12 @@ describe("the failures of a pattern", () => {
 });
 
 describe("doubts about a measurement", () => {
-  it("are none if nothing disturbed it", ({ expect }) => {
+  it("do not arise if nothing disturbed it", ({ expect }) => {
     expect(findDoubts(good)).toEqual([]);
     expect(otherProgramsCpuShare(good)).toBeLessThan(0.1);
   });
 
-  it("arise from other programs that use the CPU, however busy the stack itself is", ({
-    expect,
-  }) => {
+  it("arise if other programs use the CPU, however busy the stack itself is", ({ expect }) => {
     expect(doubts(busier("others", 3)).join()).toMatch(
       /^other programs or virtual machines used \d\d % of the CPU/,
     );
@@ -136,7 +134,7 @@ describe("doubts about a measurement", () => {
     expect(doubts({ findings: [] })).toEqual(["the stored data was not verified after the load"]);
   });
 
-  it("arise if k6 had no CPU left for a single caller, also by a limit of its own", ({
+  it("arise if k6 ran out of CPU with a single caller, including because of its own limit", ({
     expect,
   }) => {
     const limits = { machineCpus: 8, allowedCpus: 0.02, limitedBy: "a cgroup quota" };

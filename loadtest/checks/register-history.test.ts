@@ -21,7 +21,7 @@ const violations = (history: readonly Observed[], areWritesComplete = true) =>
 
 const setup = seen("write", 1, 0, 0);
 
-describe("a load on registers", () => {
+describe("linearizability of registers", () => {
   it("is violated by a read that returns an older value than an earlier read", ({ expect }) => {
     const history = [setup, seen("write", 2, 2, 20, 5), seen("read", 2, 5, 6, 6)];
     expect(violations(history)).toEqual([]);
@@ -57,7 +57,7 @@ describe("a load on registers", () => {
     expect(checkRegisters([{ startMs: 0, endMs: 1, history: [] }], true)).toBeNull();
   });
 
-  it("reports no violation that only comes from rounding to milliseconds", ({ expect }) => {
+  it("reports no violation caused only by rounding to milliseconds", ({ expect }) => {
     const request = fc.record({
       isWrite: fc.boolean(),
       key: fc.constantFrom("a", "b"),

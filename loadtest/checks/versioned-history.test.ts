@@ -42,7 +42,7 @@ const endedBefore = (earlier: Drawn, later: Drawn): boolean =>
   earlier.key === later.key && earlier.startMs + earlier.lasts < later.startMs;
 
 describe("freshness of reads", () => {
-  it("finds a read of a version older than one acknowledged before the read began", ({
+  it("finds a read that is older than a write acknowledged before the read started", ({
     expect,
   }) => {
     const history = [seen("write", 1, 0, 1), seen("write", 2, 2, 4), seen("read", 1, 5, 6)];
@@ -51,7 +51,7 @@ describe("freshness of reads", () => {
     ]);
   });
 
-  it("lets a read see either side of a write that is still on its way", ({ expect }) => {
+  it("lets a read return the old or the new value of a write in progress", ({ expect }) => {
     for (const version of [1, 2]) {
       expect(
         violations([seen("write", 1, 0, 1), seen("write", 2, 3, 9), seen("read", version, 4, 5)]),
@@ -65,7 +65,7 @@ describe("freshness of reads", () => {
     ).toEqual([]);
   });
 
-  it("finds a stale read also if a slow older write ended last", ({ expect }) => {
+  it("finds a stale read even if a slow older write ended last", ({ expect }) => {
     const history = [seen("write", 3, 0, 2), seen("write", 2, 0, 8), seen("read", 2, 10, 11)];
     expect(violations(history)).toHaveLength(1);
   });
@@ -79,7 +79,7 @@ describe("freshness of reads", () => {
     expect(violations([seen("write", 1, 0, 1, 7), seen("write", 1, 2, 3, 8)])).toHaveLength(1);
   });
 
-  it("finds a version that no write produced, unless a write was not answered", ({ expect }) => {
+  it("finds a version that no write produced, unless a write got no response", ({ expect }) => {
     const history = [seen("write", 1, 0, 1), seen("read", 5, 2, 3)];
     expect(violations(history)).toEqual([
       "key k: a read returned version 5, which no write produced",
@@ -91,7 +91,9 @@ describe("freshness of reads", () => {
     expect(checkHistory([{ startMs: 0, endMs: 1, history: [] }], "fresh", true)).toBeNull();
   });
 
-  it("agrees with comparing every read with every write, on random histories", ({ expect }) => {
+  it("agrees with a brute-force comparison of reads and writes on random histories", ({
+    expect,
+  }) => {
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 25 }), (drawn) => {
         const stale = drawn.some(
@@ -133,9 +135,7 @@ describe("linearizability", () => {
     expect(violations(overlapping, true, "linearizable")).toEqual([]);
   });
 
-  it("is violated by a write that gets no higher version than one that was read before", ({
-    expect,
-  }) => {
+  it("is violated by a write whose version is not higher than one read earlier", ({ expect }) => {
     const early = [seen("write", 1, 0, 1), seen("read", 2, 3, 4), seen("write", 2, 6, 7)];
     expect(violations(early, true, "linearizable")).toEqual([
       "key k: a write got version 2 after version 2 had been read or acknowledged",
@@ -143,9 +143,7 @@ describe("linearizability", () => {
     expect(violations(early, true, "fresh")).toEqual([]);
   });
 
-  it("agrees with comparing every operation with every other, on random histories", ({
-    expect,
-  }) => {
+  it("agrees with a brute-force comparison of all operations on random histories", ({ expect }) => {
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 25 }), (drawn) => {
         const disordered = drawn.some((later) =>
@@ -162,7 +160,7 @@ describe("linearizability", () => {
     );
   });
 
-  it("is not required of patterns that promise less than fresh reads", ({ expect }) => {
+  it("is not required of patterns that guarantee less than fresh reads", ({ expect }) => {
     const stale = [seen("write", 1, 0, 1), seen("write", 2, 2, 4), seen("read", 1, 5, 6)];
     expect(violations(stale, true, "session")).toEqual([]);
     expect(violations(stale, true, "eventual")).toEqual([]);

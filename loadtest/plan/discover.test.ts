@@ -25,9 +25,7 @@ const META = {
 };
 
 describe("discovering journeys", () => {
-  it("finds every file of the folder, one for each pattern and with its name", async ({
-    expect,
-  }) => {
+  it("finds one journey per pattern, in a file named after the pattern", async ({ expect }) => {
     const journeys = await discoverJourneys();
     const files = readdirSync(JOURNEYS).filter(
       (name) => name.endsWith(".ts") && !name.endsWith(".d.ts"),
@@ -39,7 +37,7 @@ describe("discovering journeys", () => {
     for (const { meta } of journeys) expect(known).toContain(meta.pattern);
   });
 
-  it("finds a new pattern from one new file, whatever modules of k6 it imports", async ({
+  it("finds a new pattern from one new file, whichever k6 modules it imports", async ({
     expect,
   }) => {
     writeFileSync(

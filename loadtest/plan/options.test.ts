@@ -41,7 +41,7 @@ describe("the lab's arguments", () => {
     });
   });
 
-  it("accepts one tier, several or all, and refuses unknown ones", ({ expect }) => {
+  it("accepts one tier, several or all, and rejects unknown tiers", ({ expect }) => {
     expect(parseTiers("all")).toEqual(["light", "medium", "heavy"]);
     expect(parseTiers("light,heavy")).toEqual(["light", "heavy"]);
     expect(() => parseTiers("huge")).toThrow(OptionError);
@@ -53,7 +53,7 @@ describe("the lab's arguments", () => {
     expect(readLabOptions(["--vus", "256"]).vus).toBe(256);
   });
 
-  it("reads the limit for response times, and refuses anything else", ({ expect }) => {
+  it("parses the response time limit, and rejects invalid limits", ({ expect }) => {
     const given = readLabOptions(["--slo", "p95 < 1.5s"]);
     expect(given).toMatchObject({ limit: { quantile: 0.95, ms: 1_500 }, isLimitGiven: true });
     for (const wrong of ["p99", "p98<5ms", "p99<0ms", "p99<5", "p99>5ms", "p99<-5ms"]) {
@@ -63,7 +63,7 @@ describe("the lab's arguments", () => {
     }
   });
 
-  it("fails on worse numbers only if there is a run to compare with", ({ expect }) => {
+  it("accepts --fail-on-worse only with a run to compare with", ({ expect }) => {
     expect(() => readLabOptions(["--fail-on-worse"])).toThrow(/needs --compare/);
     const options = readLabOptions(["--fail-on-worse", "--compare", "earlier"]);
     expect(options).toMatchObject({ failOnWorse: true, compare: "earlier" });
@@ -115,7 +115,7 @@ describe("the lab's arguments", () => {
 });
 
 describe("the cost of a run", () => {
-  it("counts all requests of each run of k6, and store commands by the mix of operations", ({
+  it("counts all requests of each k6 run, and weights store commands by the operation mix", ({
     expect,
   }) => {
     const warmUp = { meta: META, requests: 2_000 };
@@ -167,7 +167,7 @@ describe("a target on this machine", () => {
     });
   });
 
-  it("sends the key of the local stack to no other server", async ({ expect }) => {
+  it("never sends the local stack's key to another server", async ({ expect }) => {
     const options = { key: null, dataDir: folder };
     const stack = await resolveTarget({ ...options, url: "http://localhost:8787" }, say, running);
     expect(stack.key).toBe("stack-key");

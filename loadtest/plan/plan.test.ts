@@ -8,7 +8,7 @@ const journeys = (count: number) =>
 const options = { tiers: ["light" as const], vus: 2, limit: DEFAULT_LIMIT, repeats: null };
 
 describe("the plan of a run", () => {
-  it("repeats a few patterns more often, unless the requests cost money", ({ expect }) => {
+  it("uses more repeats for few patterns, unless the requests cost money", ({ expect }) => {
     const planned = (count: number, isRemote: boolean) =>
       planSessions(journeys(count), options, isRemote).length / count;
     expect([planned(3, false), planned(4, false), planned(3, true)]).toEqual([12, 3, 3]);

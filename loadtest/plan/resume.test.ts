@@ -28,7 +28,7 @@ const empty: Run = { ...old, seed: 9, sessions: [], settings };
 const STEP = { step: 0, name: "leaderboard, repeat 1", isSdk: false };
 
 describe("resuming a run", () => {
-  it("takes its original options, and rejects others", ({ expect }) => {
+  it("restores its original options, and rejects new ones", ({ expect }) => {
     expect(originalOptions(empty, readLabOptions(["--resume", "a", "--key", "k"]))).toMatchObject({
       tiers: ["light", "heavy"],
       vus: 4,
@@ -58,12 +58,12 @@ describe("resuming a run", () => {
     expect(() => requireSameSetup(run, { ...same, ...change })).toThrow(message);
   });
 
-  it("does not replace a running stack with one of its own", ({ expect }) => {
+  it("does not replace a running stack with the lab's own", ({ expect }) => {
     const run = { ...empty, sessions: [{ ...quiet, isFreshProcess: false }] };
     expect(() => requireSameSetup(run, same)).toThrow("Start it and pass its --data");
   });
 
-  it("measures what is missing or disturbed, but never what failed", ({ expect }) => {
+  it("measures missing or disturbed sessions, but never failed ones", ({ expect }) => {
     const failed = { ...disturbed, failures: ["a write was lost"] };
     expect([undefined, disturbed, quiet, failed].map(needsMeasuring)).toEqual([
       true,

@@ -33,8 +33,8 @@ const record: fc.Arbitrary<RequestRecord> = fc.record({
   history: fc.array(observation, { maxLength: 12 }),
 });
 
-describe("lines", () => {
-  it("reads every request as it was written", ({ expect }) => {
+describe("k6 output lines", () => {
+  it("round-trips every request", ({ expect }) => {
     fc.assert(
       fc.property(record, (written) => {
         expect(parseOutput(requestLine(written)).records).toEqual([written]);
@@ -42,7 +42,9 @@ describe("lines", () => {
     );
   });
 
-  it("reads findings, asides and what the setup obtained as they were written", ({ expect }) => {
+  it("round-trips findings, unmeasured reads and writes, and the values from the setup", ({
+    expect,
+  }) => {
     const finding: Finding = { name: "a, b; c", checked: 3, violations: ["x|y\nz"] };
     const history: Observation[] = [{ kind: "write", key: "k", version: 3, token: 4 }];
     const obtained = ["a=b,c", ""];

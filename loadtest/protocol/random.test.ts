@@ -65,7 +65,7 @@ describe("zipf", () => {
     expect(rank(1 - Number.EPSILON)).toBe(9);
   });
 
-  it("picks by share, and the last place for whatever rounding leaves over", ({ expect }) => {
+  it("picks by share, and gives any rounding remainder to the last index", ({ expect }) => {
     const shares = [0.5, 0.3, 0.2];
     expect([0, 0.49, 0.5, 0.79, 0.81, 0.9999999].map((u) => pick(shares, u))).toEqual([
       0, 0, 1, 1, 2, 2,

@@ -30,7 +30,7 @@ function sent(load: Partial<Schedule>, place: number, answerMs = 10) {
 }
 
 describe("the callers of a load", () => {
-  it("begin together, and send each request once", ({ expect }) => {
+  it("start together, and send each request once", ({ expect }) => {
     expect([...sent({}, 0), ...sent({}, 1)]).toEqual([
       [100, 1_000, null],
       [102, 1_010, null],
@@ -40,7 +40,7 @@ describe("the callers of a load", () => {
     ]);
   });
 
-  it("keep the planned starts of a constant rate, also when they are late", ({ expect }) => {
+  it("keep the schedule of a constant rate, even when they are late", ({ expect }) => {
     expect(sent({ perSecond: 10 }, 1)).toEqual([
       [101, 1_100, 1_100],
       [103, 1_300, 1_300],
@@ -48,7 +48,7 @@ describe("the callers of a load", () => {
     expect(sent({ perSecond: 10 }, 1, 700).at(-1)).toEqual([103, 1_800, 1_300]);
   });
 
-  it("stop when their time is over, which each answer may extend", ({ expect }) => {
+  it("stop at their time limit, which each response may extend", ({ expect }) => {
     const long = { callers: 1, requests: 50, withinMs: 30 };
     expect(sent(long, 0)).toHaveLength(3);
     expect(sent({ ...long, moreMsEach: 5 }, 0)).toHaveLength(6);

@@ -32,7 +32,7 @@ function survivorsOf(slow: PatternId, outages: Readonly<Partial<Record<PatternId
 }
 
 describe("the advice for a job", () => {
-  it("exists for every job, and names a pattern that was made for it", ({ expect }) => {
+  it("exists for every job, and names a pattern designed for it", ({ expect }) => {
     const { jobs } = buildGuide(whole);
     expect(jobs.map(({ need, take }) => [need, take])).toEqual([
       ["rankings", "leaderboard"],
@@ -47,7 +47,7 @@ describe("the advice for a job", () => {
     ]);
   });
 
-  it("says what the default deployment lacks, and that writes of the ring can pause", ({
+  it("mentions what the default deployment lacks, and that the ring's writes can pause", ({
     expect,
   }) => {
     for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
@@ -59,7 +59,7 @@ describe("the advice for a job", () => {
     }
   });
 
-  it("changes with the outages if these differ, however fast the patterns are", ({ expect }) => {
+  it("follows the outages if they differ, however fast the patterns are", ({ expect }) => {
     const take = (outages: Readonly<Partial<Record<PatternId, number>>>) =>
       job(buildGuideForRun(survivorsOf("quorum-consistency", outages)), "survival");
     const short = take({ "quorum-consistency": 300, "coordinator-ring": 4_200 });
@@ -71,9 +71,7 @@ describe("the advice for a job", () => {
     expect(flipped?.take).toBe("coordinator-ring");
   });
 
-  it("changes with the response times if the outages are alike, or were not measured", ({
-    expect,
-  }) => {
+  it("follows the response times if the outages are similar or were not measured", ({ expect }) => {
     const alike = { "quorum-consistency": 3_000, "coordinator-ring": 4_200 };
     const short = { "quorum-consistency": 550, "coordinator-ring": 260 };
     for (const outages of [alike, short, {}, { "quorum-consistency": 300 }]) {
@@ -85,9 +83,7 @@ describe("the advice for a job", () => {
     }
   });
 
-  it("leaves out jobs for which nothing was measured, as in a run that was stopped", ({
-    expect,
-  }) => {
+  it("omits jobs for which nothing was measured, as in a stopped run", ({ expect }) => {
     const run = syntheticRun({ patterns: ["line-streams", "leaderboard"] });
     const sessions = run.sessions.filter(({ pattern }) => pattern === "line-streams");
     const { jobs, reliability } = buildGuideForRun({ ...run, sessions });
@@ -99,7 +95,7 @@ describe("the advice for a job", () => {
 describe("a pattern that failed", () => {
   const guide = buildGuideForRun(syntheticRun({ failing: "quorum-consistency" }));
 
-  it("heads the patterns to avoid, and the other nine are ranked", ({ expect }) => {
+  it("comes first among the patterns to avoid, and the other nine are ranked", ({ expect }) => {
     expect(guide.avoid[0]).toEqual({
       pattern: "quorum-consistency",
       when: "",
@@ -111,7 +107,9 @@ describe("a pattern that failed", () => {
     expect(guide.reliability.filter(({ rank }) => rank === 1)).toHaveLength(9);
   });
 
-  it("is named with the load from which it fails, if it answers fewer callers", ({ expect }) => {
+  it("is listed with the load at which it starts to fail, if it handles fewer callers", ({
+    expect,
+  }) => {
     const perSecond = { value: 640, low: 620, high: 660 };
     const levels = [1, 2, 16].map((callers) => ({
       callers,
@@ -133,11 +131,11 @@ describe("a pattern that failed", () => {
     ]);
   });
 
-  it("is replaced where another one does the same job", ({ expect }) => {
+  it("is replaced if another pattern does the same job", ({ expect }) => {
     expect(job(guide, "survival")?.take).toBe("coordinator-ring");
   });
 
-  it("leaves its job without a recommendation if it is the only one", ({ expect }) => {
+  it("leaves its job without a recommendation if there is no other pattern", ({ expect }) => {
     const alone = buildGuideForRun(syntheticRun({ failing: "leaderboard" }));
     expect(job(alone, "rankings")).toMatchObject({ take: null, instead: [] });
   });
@@ -155,12 +153,12 @@ function withCapacity(change: Partial<NonNullable<Results["patterns"][0]["capaci
   };
 }
 
-describe("the patterns to avoid at a load", () => {
-  it("are none if no pattern broke down", ({ expect }) => {
+describe("the patterns to avoid under load", () => {
+  it("are empty if no pattern degraded", ({ expect }) => {
     expect(buildGuide(whole).avoid).toEqual([]);
   });
 
-  it("are those that lose a fifth of their rate, or answer with errors, beyond their capacity", ({
+  it("include those that lose a fifth of their throughput or return errors beyond their capacity", ({
     expect,
   }) => {
     const perSecond = { value: 640, low: 620, high: 660 };
@@ -179,7 +177,7 @@ describe("the patterns to avoid at a load", () => {
     ]);
   });
 
-  it("are those that break the limit with one caller", ({ expect }) => {
+  it("include those that miss the limit with one caller", ({ expect }) => {
     const [one] = buildGuide(withCapacity({ perSecond: null, callers: null })).avoid;
     expect(one?.when).toBe("if you need P99 under 50 ms");
   });
@@ -188,7 +186,7 @@ describe("the patterns to avoid at a load", () => {
 describe("the ranking by need", () => {
   const { needs, reliability } = buildGuide(whole);
 
-  it("is there point by point", ({ expect }) => {
+  it("covers each need", ({ expect }) => {
     expect(needs.map(({ title }) => title)).toEqual([
       "Consistency first",
       "Throughput",
@@ -199,14 +197,14 @@ describe("the ranking by need", () => {
     expect(reliability).toHaveLength(PATTERNS.length);
   });
 
-  it("compares the survivors of a lost database by their speed, and no lock with them", ({
+  it("compares the patterns that survive a lost database by speed, and excludes locks", ({
     expect,
   }) => {
     const ranked = needs[0]?.best.map(({ pattern }) => pattern);
     expect(ranked?.toSorted()).toEqual([...SURVIVORS]);
   });
 
-  it("names no best where the run cannot tell many patterns apart", ({ expect }) => {
+  it("names no winner if many patterns are indistinguishable", ({ expect }) => {
     const response = whole.patterns[0]?.response ?? [];
     const patterns = whole.patterns.map((one) => ({ ...one, response }));
     expect(needs[2]?.best).toHaveLength(3);
@@ -214,8 +212,8 @@ describe("the ranking by need", () => {
   });
 });
 
-describe("what to watch in production", () => {
-  it("has alarm values of the run only if a deployment was measured", ({ expect }) => {
+describe("alert thresholds", () => {
+  it("are derived only from a run against a deployment", ({ expect }) => {
     const results = computeResults(syntheticRun({ isRemote: true }));
     const steady = results.patterns
       .find(({ pattern }) => pattern.id === "leaderboard")
@@ -228,7 +226,7 @@ describe("what to watch in production", () => {
     expect(ofBoard(buildGuide(whole))).toEqual([]);
   });
 
-  it("leaves out operations that wait for a message or a lock", ({ expect }) => {
+  it("exclude operations that wait for a message or a lock", ({ expect }) => {
     const patterns = ["line-streams", "distributed-lock"] as const;
     const { watch } = buildGuideForRun(syntheticRun({ patterns, isRemote: true }));
     const times = watch.flatMap(({ metric }) => (metric.includes("_seconds") ? [metric] : []));

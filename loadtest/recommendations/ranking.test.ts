@@ -31,7 +31,7 @@ describe("ranking", () => {
     );
   });
 
-  it("exchanges two ranks if two measurements are exchanged", ({ expect }) => {
+  it("swaps two ranks if their measurements are swapped", ({ expect }) => {
     fc.assert(
       fc.property(candidates, better, fc.nat(), fc.nat(), (list, by, first, second) => {
         const [a, b] = [list[first % list.length], list[second % list.length]];
@@ -61,7 +61,7 @@ describe("ranking", () => {
     );
   });
 
-  it("never ranks a candidate above one that is certainly better", ({ expect }) => {
+  it("never ranks a candidate above one that is significantly better", ({ expect }) => {
     fc.assert(
       fc.property(candidates, (list) => {
         const ranked = rank(list, "higher");

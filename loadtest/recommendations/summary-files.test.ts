@@ -13,7 +13,7 @@ function filesOf(run: Run, baseline: Run | null = null) {
 }
 
 describe("the summaries of a run", () => {
-  it("say in JSON what the report says, in a few KB for all patterns", ({ expect }) => {
+  it("contain the report's results as JSON, in a few KB for all patterns", ({ expect }) => {
     const json = filesOf(syntheticRun({ failing: "leaderboard" }))("summary.json");
     expect(json.length).toBeLessThan(8_192);
     const summary = JSON.parse(json);
@@ -35,7 +35,7 @@ describe("the summaries of a run", () => {
     });
   });
 
-  it("name what changed since another run", ({ expect }) => {
+  it("list what changed since another run", ({ expect }) => {
     const slower = { "cache-aside": 1.5 };
     const file = filesOf(syntheticRun({ patterns: PATTERNS, slower }), before);
     expect(JSON.parse(file("summary.json")).changes).toMatchObject({ since: before.id, better: 0 });
@@ -55,7 +55,7 @@ describe("the summaries of a run", () => {
     expect(rows[1]).toMatch(/^20260101-000000-test,local stack,leaderboard,true,1,\d/);
   });
 
-  it("contain nothing that Markdown takes for markup", ({ expect }) => {
+  it("contain nothing that Markdown would interpret as markup", ({ expect }) => {
     const target = { kind: "remote", name: "a|b<img>@team" } as const;
     const text = filesOf({ ...before, target })("summary.md");
     expect(text).toContain("a\\|b\\<img\\>@\u200bteam");
@@ -63,7 +63,7 @@ describe("the summaries of a run", () => {
 });
 
 describe("a cell of a CSV file", () => {
-  it("stays text if a spreadsheet would take it for a formula", ({ expect }) => {
+  it("stays text if a spreadsheet would interpret it as a formula", ({ expect }) => {
     expect(["=1+1", "+1", "-1", "@SUM(A1)", "\tx"].map(csvCell)).toEqual([
       "'=1+1",
       "'+1",
@@ -75,7 +75,7 @@ describe("a cell of a CSV file", () => {
     expect(csvCell("\rx")).toBe('"\'\rx"');
   });
 
-  it("stays a number if it is one, and empty if there is none", ({ expect }) => {
+  it("keeps a number as a number, and is empty for null", ({ expect }) => {
     expect([-1.5, 0, null].map(csvCell)).toEqual(["-1.5", "0", ""]);
   });
 });

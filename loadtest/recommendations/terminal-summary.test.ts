@@ -8,7 +8,7 @@ function textOf(plan: SyntheticPlan, before: SyntheticPlan | null = null): strin
 }
 
 describe("the first screen on a terminal", () => {
-  it("says whether to trust the run, what to take, what to avoid and what changed", ({
+  it("shows whether to trust the run, what to use, what to avoid and what changed", ({
     expect,
   }) => {
     const text = textOf({ failing: "leaderboard" }, { seed: 2, slower: { "cache-aside": 1.5 } });

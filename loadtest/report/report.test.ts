@@ -47,7 +47,9 @@ const firstScreenOf = (html: string): string => html.slice(0, html.indexOf("<h2>
 const NO_NUMBER = /NaN|Infinity|undefined|null/;
 
 describe("the report", () => {
-  it("shows a pattern that the reference does not have, without figures of it", ({ expect }) => {
+  it("shows a pattern that the reference does not cover, without reference figures", ({
+    expect,
+  }) => {
     const run = JSON.parse(JSON.stringify(small).replaceAll('"cache-aside"', '"counter"'));
     const { html, svgs } = report(run, null);
     expect(svgs.get("1-throughput.svg")).toContain("counter");
@@ -56,7 +58,9 @@ describe("the report", () => {
     expect(beside.match(/>(leaderboard|counter)</g)).toEqual([">leaderboard<"]);
   });
 
-  it("of the example is up to date: else run loadtest/report.ts on its run.json", ({ expect }) => {
+  it("of the example is up to date (if not, run loadtest/report.ts on its run.json)", ({
+    expect,
+  }) => {
     const example = join(RESULTS_DIR, "example");
     const { html, summaries } = report(readRun(join(example, "run.json")), null);
     const outdated = [["report.html", html], ...summaries]
@@ -65,7 +69,7 @@ describe("the report", () => {
     expect(outdated).toEqual([]);
   });
 
-  it("has the same bytes when it is written again from the run file", ({ expect }) => {
+  it("is byte-identical when regenerated from the run file", ({ expect }) => {
     const [first, second] = [join(folder, "first"), join(folder, "second")];
     writeRun(join(first, "run.json"), small);
     writeReport(first, small, earlier);
@@ -92,7 +96,7 @@ describe("the report", () => {
     expect(statSync(join(out, "report.html")).nlink).toBe(1);
   });
 
-  it("loads nothing from elsewhere: no script, no import, and no address but in links", ({
+  it("loads no external resources: no scripts, no imports, and no URLs except in links", ({
     expect,
   }) => {
     const { html, svgs } = report(small, earlier);
@@ -103,7 +107,7 @@ describe("the report", () => {
     }
   });
 
-  it("contains no path of this machine, no user and no key", ({ expect }) => {
+  it("contains no local paths, user names or keys", ({ expect }) => {
     const { html, svgs } = report(small, null);
     for (const text of [html, ...svgs.values()]) {
       expect(text).not.toMatch(/\/(?:home|root|tmp|Users|work|var|private)\//);
@@ -111,9 +115,7 @@ describe("the report", () => {
     }
   });
 
-  it("draws each chart for wide screens and for phones, with its numbers in words", ({
-    expect,
-  }) => {
+  it("draws each chart for wide screens and for phones, with alt text", ({ expect }) => {
     const { html, svgs } = report(small, null);
     expect([...svgs.keys()]).toEqual([
       "1-throughput.svg",
@@ -154,7 +156,7 @@ describe("the report", () => {
     expect(first).toMatch(/API limits<\/th><td[^>]*><a [^>]*><b>rate-limiting<\/b>/);
   });
 
-  it("links each pattern to its page and its panel, and has the prices of the costs page", ({
+  it("links each pattern to its page and its panel, and shows the same prices as the costs page", ({
     expect,
   }) => {
     const first = firstScreenOf(report(full, null).html);
@@ -187,7 +189,7 @@ describe("the report", () => {
     expect(firstScreenOf(report(small, null).html)).toContain('"Round trips">≥ 1.00<');
   });
 
-  it("shows the SDK beside our limiter, and leaves the patterns' numbers alone", ({ expect }) => {
+  it("compares the SDK with our limiter, without affecting the patterns' numbers", ({ expect }) => {
     const outcomes = [0, 1].map((operation) => ({ operation, status: 200, error: null }));
     const requests = { endStepMs: [1, 3], durationUs: [1_000, 3_000], outcome: [0, 1], outcomes };
     const sdkSessions = small.sessions.map((session) => ({
@@ -201,13 +203,13 @@ describe("the report", () => {
     expect(summaries).toEqual(report(small, null).summaries);
   });
 
-  it("says at the top why its numbers cannot be trusted", ({ expect }) => {
+  it("explains at the top why its numbers cannot be trusted", ({ expect }) => {
     const first = firstScreenOf(report(syntheticRun({ disturbed: "cache-aside" }), null).html);
     expect(first).toContain("NOT TRUSTWORTHY");
     expect(first).toContain("other programs used 30 % of the CPU");
   });
 
-  it("names at the top what is worse than in another run", ({ expect }) => {
+  it("lists at the top what is worse than in another run", ({ expect }) => {
     const first = firstScreenOf(report(small, earlier).html);
     expect(first).toMatch(/Changed<\/b> since [\w-]+: \d worse/);
     expect(first).toMatch(/<li>leaderboard: response time [\d.]+ ms, was [\d.]+ ms \(worse\)/);
@@ -222,7 +224,7 @@ describe("the report", () => {
     expect(html).not.toMatch(NO_NUMBER);
   });
 
-  it("turns no name of a run file into markup", ({ expect }) => {
+  it("escapes all names from the run file", ({ expect }) => {
     const evil = '"><script>alert(1)</script>';
     const patterns = small.patterns.map((pattern) => ({ ...pattern, promise: evil }));
     const { html, svgs } = report({ ...small, patterns }, null);
@@ -242,12 +244,12 @@ describe("the guide below the first screen", () => {
     report(syntheticRun({ patterns, failing }), null).html.split("<section").slice(2);
   const [stores, , uses, cautions, , details] = partsOf("quorum-consistency");
 
-  it("has the uses and the cautions", ({ expect }) => {
+  it("lists the use cases and the cautions", ({ expect }) => {
     expect(uses).toMatch(/Web application.*API gateway.*Games.*Finance.*Distributed database/);
     expect(cautions).toMatch(/fencing token.*noeviction/);
   });
 
-  it("marks a pattern that failed, or takes another one for its job", ({ expect }) => {
+  it("marks a pattern that failed, or recommends another pattern for its job", ({ expect }) => {
     expect(stores?.match(/[\w-]+(?=">try it<\/a><small class="bad">failed)/g)).toEqual([
       "quorum-consistency",
     ]);
@@ -255,15 +257,17 @@ describe("the guide below the first screen", () => {
     expect(partsOf("leaderboard")[2]).toContain('ranks<small class="bad">failed');
   });
 
-  it("gives one time for a lost node, and the measured one only with its cause", ({ expect }) => {
+  it("gives one consistent failover time, and shows the measured outage only with its cause", ({
+    expect,
+  }) => {
     expect(stores).toMatch(/writes wait a few seconds.*until you promote a replica/);
     expect(stores).not.toContain("4.2 s");
     expect(details).toContain('"Outage after a kill">4.2 s<');
   });
 });
 
-describe("a limit in texts", () => {
-  it("is the one that the user gave", ({ expect }) => {
+describe("a formatted limit", () => {
+  it("matches what the user gave", ({ expect }) => {
     expect(limitText({ quantile: 0.5, ms: 2.5 })).toBe("P50 under 2.5 ms");
     expect(limitText({ quantile: 0.99, ms: 1_500 })).toBe("P99 under 1,500 ms");
     expect(limitText({ quantile: 0.95, ms: 12.125 })).toBe("P95 under 12.125 ms");
@@ -271,7 +275,7 @@ describe("a limit in texts", () => {
 });
 
 describe("markup", () => {
-  it("lets neither text nor attributes end early", ({ expect }) => {
+  it("escapes text and attribute values", ({ expect }) => {
     const { markup } = element("p", { title: '"><b a="' }, "<i>&");
     expect(markup).toBe('<p title="&quot;&gt;&lt;b a=&quot;">&lt;i&gt;&amp;</p>');
   });

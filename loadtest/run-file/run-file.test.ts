@@ -46,14 +46,14 @@ describe("the run file", () => {
     expect(readFileSync(path).length).toBeLessThan(requests.length * 10 + 12_000);
   });
 
-  it("refuses columns of different lengths", ({ expect }) => {
+  it("rejects columns of different lengths", ({ expect }) => {
     const columns = toColumns([
       { endMs: 1, durationUs: 2, operation: 0, status: 200, error: null },
     ]);
     expect(() => fromColumns({ ...columns, durationUs: [] })).toThrow(RangeError);
   });
 
-  it("refuses a file that is not a run, and explains what to use instead", ({ expect }) => {
+  it("rejects a file that is not a run, and explains what to use instead", ({ expect }) => {
     expect(() => parseRun("nonsense", "x.json")).toThrow(
       "x.json is not valid JSON at line 1, column 1",
     );
@@ -61,7 +61,7 @@ describe("the run file", () => {
     expect(() => readRun(join(folder, "absent.json"))).toThrow(/There is no file/);
   });
 
-  it("refuses an unknown version and an unknown field", ({ expect }) => {
+  it("rejects an unknown version and an unknown field", ({ expect }) => {
     expect(() => parseRun(JSON.stringify({ ...run, version: 5 }), "x")).toThrow(/version/);
     expect(() => parseRun(JSON.stringify({ ...run, apiKey: "secret" }), "x")).toThrow(/apiKey/);
   });

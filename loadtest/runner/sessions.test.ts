@@ -21,7 +21,7 @@ describe("a session that other programs disturb", () => {
     expect(await kept(2, disturbed, quiet)).toMatchObject({ attempts: 2, doubts: [] });
   });
 
-  it("is kept with its doubts if the run may measure no more", async ({ expect }) => {
+  it("is kept with its doubts if no retries are left", async ({ expect }) => {
     const { doubts } = disturbed;
     expect(await kept(2, disturbed, disturbed, disturbed)).toMatchObject({ attempts: 3, doubts });
     expect(await kept(0, disturbed)).toMatchObject({ attempts: 1, doubts });
@@ -36,7 +36,7 @@ describe("a session that other programs disturb", () => {
     expect(maxRetries({ isLong: false }, { kind: "remote" }, [])).toBe(0);
   });
 
-  it("is kept if the pattern failed in it, and so is a later one", async ({ expect }) => {
+  it("is kept if the pattern failed in it, including on a retry", async ({ expect }) => {
     const { failures } = failed;
     expect(await kept(2, failed)).toMatchObject({ attempts: 1, failures });
     expect(await kept(2, disturbed, failed)).toMatchObject({ attempts: 2, failures });

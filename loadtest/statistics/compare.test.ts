@@ -14,12 +14,12 @@ const named = (now: Results, before: Results) =>
     .map(({ pattern, metric, difference }) => `${pattern} ${metric} ${difference}`);
 
 describe("comparing runs", () => {
-  it("names no difference in 210 comparisons of the same code", ({ expect }) => {
+  it("reports no difference in 210 comparisons of the same code", ({ expect }) => {
     const pairs = runs.flatMap((now, place) => runs.slice(place + 1).map((one) => named(now, one)));
     expect(pairs.flat()).toEqual([]);
   });
 
-  it("finds a pattern that takes half as long again, and blames no other", ({ expect }) => {
+  it("finds a pattern that takes 50 % longer, and flags no other", ({ expect }) => {
     for (const [seed, before] of runs.entries()) {
       const found = named(
         run(seed + 100, { plannedMs: 150, slower: { leaderboard: 1.5 } }),
@@ -30,7 +30,7 @@ describe("comparing runs", () => {
     }
   });
 
-  it("names neither a small difference, nor one that the repeats do not agree on", ({ expect }) => {
+  it("ignores small differences, and those that the repeats disagree on", ({ expect }) => {
     const calm = { deviation: 0.001 };
     expect(named(run(2, { ...calm, slower: { leaderboard: 1.15 } }), run(1, calm))).toEqual([]);
     const { run: usual } = run(1);
@@ -48,7 +48,9 @@ describe("comparing runs", () => {
     expect(compareRuns(run(1), slow).better).toBe(3);
   });
 
-  it("names no difference to a run that other programs disturbed, and says so", ({ expect }) => {
+  it("reports no difference from a run that other programs disturbed, and explains why", ({
+    expect,
+  }) => {
     const plan = { slower: { leaderboard: 4 }, disturbed: "coordinator-ring" } as const;
     const doubtful = computeResults({ ...run(100, plan).run, id: "busy" });
     expect([...named(doubtful, run(1)), ...named(run(1), doubtful)]).toEqual([]);
@@ -56,14 +58,14 @@ describe("comparing runs", () => {
     expect(caveats.join()).toMatch(/the numbers of busy cannot be trusted.*two runs is invalid/);
   });
 
-  it("calls fast errors worse, not faster", ({ expect }) => {
+  it("rates fast errors as worse, not faster", ({ expect }) => {
     const quick = run(100, { failing: "leaderboard", slower: { leaderboard: 0.3 } });
     expect(named(quick, run(1))).toEqual(
       ["response", "capacity", "tail"].map((metric) => `leaderboard ${metric} worse`),
     );
   });
 
-  it("skips a pattern whose workload has changed, and says so", ({ expect }) => {
+  it("skips a pattern whose workload has changed, and explains why", ({ expect }) => {
     const { run: slow } = run(100, { slower: { leaderboard: 4, "coordinator-ring": 4 } });
     const changed = slow.patterns.map((one) =>
       one.id === "leaderboard" ? { ...one, workloadVersion: 2 } : one,

@@ -3,9 +3,9 @@ import { randomStream } from "../protocol/random.ts";
 import { normal } from "../test/synthetic-run.ts";
 import { overRepeats, percentileMs } from "./interval.ts";
 
-describe("numbers over repeats", () => {
+describe("estimates across repeats", () => {
   it.for([2, 3, 12, 20])(
-    "have intervals that contain the truth in 95 of 100 cases, with %i repeats",
+    "have intervals that contain the true value in 95 of 100 cases, with %i repeats",
     (repeats, { expect }) => {
       const random = randomStream(7);
       const hits = Array.from({ length: 4_000 }).filter(() => {
@@ -17,12 +17,12 @@ describe("numbers over repeats", () => {
     },
   );
 
-  it("assume a usual deviation for what was measured once", ({ expect }) => {
+  it("assume a typical deviation for a single repeat", ({ expect }) => {
     const { low, value, high } = overRepeats([10]);
     expect([low, value, high].map(Math.round)).toEqual([8, 10, 12]);
   });
 
-  it("take a percentile from all repeats if each has too few slower requests", ({ expect }) => {
+  it("pool the repeats for a percentile if each has too few slower requests", ({ expect }) => {
     const repeats = [1, 2].map((from) => ({
       durationsUs: Float64Array.from({ length: 500 }, (_, place) => (from + place * 2) * 1_000),
     }));

@@ -13,7 +13,7 @@ function bruteForce(list: readonly number[], p: number): number {
 }
 
 describe("quantile", () => {
-  it("equals the definition counted by hand, on random values", ({ expect }) => {
+  it("matches a literal implementation of the definition on random values", ({ expect }) => {
     fc.assert(
       fc.property(values, fc.constantFrom(0.5, 0.9, 0.95, 0.99, 0.999, 1), (list, p) => {
         expect(quantile(ascending(list), p)).toBe(bruteForce(list, p));
@@ -21,17 +21,17 @@ describe("quantile", () => {
     );
   });
 
-  it("sorts numbers as numbers", ({ expect }) => {
+  it("sorts numerically", ({ expect }) => {
     expect([...ascending([10, 9, 100])]).toEqual([9, 10, 100]);
   });
 
-  it("refuses an empty list", ({ expect }) => {
+  it("rejects an empty list", ({ expect }) => {
     expect(() => quantile([], 0.5)).toThrow(RangeError);
     expect(() => mean([])).toThrow(RangeError);
     expect(() => median([])).toThrow(RangeError);
   });
 
-  it("is shown only with ten values beyond it", ({ expect }) => {
+  it("is shown only with at least ten values above it", ({ expect }) => {
     expect(isShowable(1_000, 0.99)).toBe(true);
     expect(isShowable(999, 0.99)).toBe(false);
     expect(isShowable(10_000, 0.999)).toBe(true);
@@ -40,7 +40,7 @@ describe("quantile", () => {
     expect(isShowable(19, 0.5)).toBe(false);
   });
 
-  it("takes the middle, or the mean of the two in the middle, as the median", ({ expect }) => {
+  it("uses the middle value, or the mean of the two middle values, as the median", ({ expect }) => {
     expect(median([3, 1, 2])).toBe(2);
     expect(median([4, 1, 3, 2])).toBe(2.5);
   });

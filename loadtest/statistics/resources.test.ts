@@ -24,19 +24,19 @@ const resources: Resources = {
   },
 };
 
-describe("use of resources", () => {
-  it("counts the CPU of samples that lie wholly within a load", ({ expect }) => {
+describe("resource usage", () => {
+  it("counts CPU only for samples that lie entirely within a load", ({ expect }) => {
     const used = (fromMs: number, toMs: number) =>
       cpusUsedBy(resources, "generator", [{ fromMs, toMs }]);
     expect([used(0, 200), used(50, 250), used(50, 150)]).toEqual([0.7, 0.8, null]);
   });
 
-  it("adds the processes of a role", ({ expect }) => {
+  it("sums the processes of a role", ({ expect }) => {
     expect(cpusUsedBy(resources, "worker", [{ fromMs: 0, toMs: 200 }])).toBe(0.95);
     expect(rssSeries(resources, "worker")).toEqual([110, 120, 140, 140, 100]);
   });
 
-  it("gives other programs what the machine used beyond that", ({ expect }) => {
+  it("attributes the machine's remaining CPU use to other programs", ({ expect }) => {
     const spans = [{ fromMs: 0, toMs: 200 }];
     const machineCpuMs = [0, 200, 185, 185, 200];
     expect(othersPart({ ...resources, machineCpuMs }, spans)).toBeCloseTo(0.1);

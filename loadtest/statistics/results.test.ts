@@ -19,7 +19,7 @@ describe("results", () => {
     expect(computeResults(run)).toEqual(computeResults(structuredClone(run)));
   });
 
-  it("tell the capacity up to the first level at which the limit breaks", ({ expect }) => {
+  it("report the capacity below the first level that misses the limit", ({ expect }) => {
     const [ring] = computeResults(run).patterns;
     const capacity = ring?.capacity;
     expect(capacity?.levels.map(({ callers, holds }) => [callers, holds])).toEqual([
@@ -34,7 +34,7 @@ describe("results", () => {
     expect(strict).toMatchObject({ perSecond: null, callers: null });
   });
 
-  it("count answers for the rate only within the planned time", ({ expect }) => {
+  it("count only responses within the planned time towards throughput", ({ expect }) => {
     const late = withLoads(run, (load) => {
       if (load.kind !== "capacity") return load;
       const { endStepMs, durationUs, outcome, outcomes } = load.requests;
@@ -52,7 +52,7 @@ describe("results", () => {
     expect(rates(late)).toEqual(rates(run)?.map((rate) => expect.closeTo(rate, 1)));
   });
 
-  it("take lighter tiers from the start of one long load, and count its answers once", ({
+  it("take lighter tiers from the start of one long load, and count its responses once", ({
     expect,
   }) => {
     const heavy = syntheticRun({ patterns: ["leaderboard"], tiers: ["heavy"], repeats: 1 });
@@ -74,7 +74,7 @@ describe("results", () => {
     expect(result?.answers).toBe(computeResults(heavy).trust.answers);
   });
 
-  it("show a pattern that fails, and leave the others as they are", ({ expect }) => {
+  it("show a failing pattern without affecting the others", ({ expect }) => {
     const [ring, board] = computeResults(
       syntheticRun({ patterns, failing: "leaderboard" }),
     ).patterns;
@@ -90,7 +90,7 @@ describe("results", () => {
     });
   });
 
-  it("say whether they can be trusted", ({ expect }) => {
+  it("report whether they can be trusted", ({ expect }) => {
     expect(computeResults(run).trust).toMatchObject({
       isTrustworthy: true,
       repeats: 3,
@@ -105,7 +105,7 @@ describe("results", () => {
     expect(stopped).toMatchObject({ isTrustworthy: false, doubts: reasons });
   });
 
-  it("name k6, the store or another program if these were used up", ({ expect }) => {
+  it("name k6, the store or another program as the bottleneck", ({ expect }) => {
     const bottleneckWith = (role: string, factor: number) => {
       const busy = {
         ...run,
@@ -127,21 +127,21 @@ describe("results", () => {
     expect(bottleneckWith("lab", 1)).toBe("other programs on the machine");
   });
 
-  it("know the price of every operation of the journeys", async ({ expect }) => {
+  it("have a price for every operation of the journeys", async ({ expect }) => {
     for (const { meta } of await discoverJourneys()) {
       const usd = usdPerMillion({ id: meta.pattern, operations: [...meta.operations] }, [], 5);
       expect(usd, meta.pattern).toBeGreaterThan(0.3);
     }
   });
 
-  it("add the time in which Durable Objects work to their price", ({ expect }) => {
+  it("include Durable Object duration in the price", ({ expect }) => {
     const operations = [{ id: "read", label: "Read", kind: "read" as const, share: 1 }];
     const price = (ms: number) => usdPerMillion({ id: "bloom-sstable", operations }, [], ms) ?? 0;
     // A million seconds of 128 MB, for 12.50 dollars a million GB-seconds.
     expect(price(1_000) - price(0)).toBeCloseTo(1.6, 9);
   });
 
-  it("take the price of Redis from the commands of the run, else from the replies", ({
+  it("price Redis by the commands counted in the run, or else by the responses' cost headers", ({
     expect,
   }) => {
     const price = (one: Run) => computeResults(one).patterns[0]?.usdPerMillion;

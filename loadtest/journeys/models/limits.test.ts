@@ -9,7 +9,7 @@ const REQUESTS = 10_000;
 describe("the expected result of the rate-limiting journey", () => {
   const use = finalUsage(1, firstIndexes(REQUESTS), SHARES);
 
-  it("counts every check of the run up to the limit, but no read", ({ expect }) => {
+  it("counts every check up to the limit, and ignores reads", ({ expect }) => {
     const asked = new Map<string, number>();
     for (let index = 0; index < REQUESTS; index += 1) {
       const { operation, kind, key } = step(1, index, SHARES);
@@ -23,7 +23,7 @@ describe("the expected result of the rate-limiting journey", () => {
     }
   });
 
-  it("has callers with and without a used-up limit, for every kind of check", ({ expect }) => {
+  it("has callers both at and below their limit, for every kind of check", ({ expect }) => {
     for (const used of Object.values(use)) {
       expect(used).toContain(LIMIT);
       expect(used.some((units) => units < LIMIT)).toBe(true);

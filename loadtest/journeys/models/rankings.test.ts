@@ -50,13 +50,13 @@ describe("the expected result of the leaderboard journey", () => {
     expect(new Set(best).size).toBeLessThan(MEMBERS * 0.8);
   });
 
-  it("names members uniquely and reads the names back", ({ expect }) => {
+  it("gives members unique names that can be parsed back", ({ expect }) => {
     const names = Array.from({ length: MEMBERS }, (_, member) => memberName(member));
     expect(new Set(names).size).toBe(MEMBERS);
     expect(names.map(parseMemberIndex)).toEqual(names.map((_, member) => member));
   });
 
-  it("accepts the right board", ({ expect }) => {
+  it("accepts a correct board", ({ expect }) => {
     expect(violations(right)).toEqual([]);
   });
 

@@ -13,7 +13,7 @@ describe("the reads of one caller", () => {
     expect(sights.saw(1, 0)).toMatch(/^went_back/);
   });
 
-  it("may not return the value before its own write", ({ expect }) => {
+  it("may not return a value older than the caller's own write", ({ expect }) => {
     const sights = new SessionGuarantees();
     sights.saw(1, 3);
     sights.wrote(1, 4);

@@ -25,7 +25,7 @@ describe("the expected result of the session journey", () => {
     expect(sum(changes)).toBe(patches + adds);
   });
 
-  it("writes to nearly every session, to most fields at most once, and to some more often", ({
+  it("writes to nearly every session, to most fields at most once, and to some fields repeatedly", ({
     expect,
   }) => {
     expect(changes).toHaveLength(SESSIONS);

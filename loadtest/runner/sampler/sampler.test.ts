@@ -114,7 +114,9 @@ describe("limits", () => {
     child.kill("SIGKILL");
   });
 
-  it("include a throttled cgroup whose parent was throttled for longer before", ({ expect }) => {
+  it("detect a throttled cgroup whose parent was throttled for longer in the past", ({
+    expect,
+  }) => {
     const reading = (child: number, parent: number) =>
       new Map([
         ["/sys/fs/cgroup/a/b", child],

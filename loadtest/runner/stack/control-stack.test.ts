@@ -15,8 +15,8 @@ async function silentStack(): Promise<StackFile> {
   return { faults: { url: `http://127.0.0.1:${port}` }, key: "k" } as StackFile;
 }
 
-describe("a call of the control endpoint", () => {
-  it("ends when the stack does not answer, and says so", async ({ expect }) => {
+describe("a call to the control endpoint", () => {
+  it("fails with an explanation when the stack does not respond", async ({ expect }) => {
     const stack = await silentStack();
     const late = AbortSignal.abort(new DOMException("late", "TimeoutError"));
     const timeout = vi.spyOn(AbortSignal, "timeout").mockReturnValue(late);

@@ -16,7 +16,7 @@ function dataDir(): string {
 }
 
 describe("the lab's own stack", () => {
-  it("stops if the run is stopped during its start", async ({ expect }) => {
+  it("stops if the run is stopped during startup", async ({ expect }) => {
     const folder = dataDir();
     await prepareDataDir(folder);
     const stop = new AbortController();

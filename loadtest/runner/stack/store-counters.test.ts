@@ -51,7 +51,7 @@ async function stackOf(port: number, counters: unknown): Promise<StackFile> {
 }
 
 describe("the stores' counters", () => {
-  it("come from Redis itself, and are missing while it does not answer", async ({ expect }) => {
+  it("come from Redis itself, and are missing while it does not respond", async ({ expect }) => {
     const server = await startRedisServer({ args: ["--requirepass", "secret"] });
     onTestFinished(() => server.stop());
     const endpoints = { main: { requests: 7 }, postgres: { requests: 3, statements: 5 } };
@@ -75,7 +75,9 @@ describe("the stores' counters", () => {
     expect((await readStoreCounters(stack))?.[0]?.countedBy).not.toBe(redis?.countedBy);
   });
 
-  it("show the difference of two readings, without stores that got no request", ({ expect }) => {
+  it("are the difference between two readings, omitting stores that received no requests", ({
+    expect,
+  }) => {
     const before = [main(10, 50), postgres(4, 7)];
     expect(countedBetween(before, [main(25, 110), postgres(4, 7)])).toEqual([
       { id: "main", requests: 15, commands: 60 },
@@ -101,7 +103,7 @@ describe("the stores' counters", () => {
     ]);
   });
 
-  it("are unknown if an endpoint was restarted, is missing, or did not answer", ({ expect }) => {
+  it("are unknown if an endpoint restarted, is missing, or did not respond", ({ expect }) => {
     const both = [main(10, 50), postgres(4, 7)];
     expect(countedBetween(both, [main(5, 60), postgres(9, 12)])).toBeNull();
     expect(countedBetween(both, [main(25, 110)])).toBeNull();
