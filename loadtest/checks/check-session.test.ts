@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Resources, Session } from "../run-file/schema.ts";
 import { syntheticRun } from "../test/synthetic-run.ts";
-import { checkResponses, findDoubts, otherProgramsCpuShare } from "./check-session.ts";
+import { checkResponses, disturbance, findDoubts } from "./check-session.ts";
 
 const [session] = syntheticRun({ patterns: ["leaderboard"], repeats: 1 }).sessions;
 if (session === undefined || session.resources === null) throw new Error("there is one session");
@@ -50,29 +50,29 @@ describe("the failures of a pattern", () => {
     error,
   });
 
-  const judged = (records: readonly RequestRecord[], findings: Session["findings"] = []) =>
+  const checked = (records: readonly RequestRecord[], findings: Session["findings"] = []) =>
     checkResponses({ records, loads: good.loads, findings, history: [], operations });
   const lost = [{ name: "nothing is lost", checked: 9, violations: ["m-1 is missing", "m-2"] }];
 
   it("include wrong responses, with their codes, and failed data checks", ({ expect }) => {
     const records = [record(null), record("wrong_score"), record("wrong_score"), record(null)];
-    expect(judged(records, lost)).toEqual({
+    expect(checked(records, lost)).toEqual({
       failures: [
         "errors and wrong responses: 2 of 4 (wrong_score)",
         "check failed: nothing is lost (m-1 is missing)",
       ],
-      unjudged: [],
+      inconclusive: [],
     });
-    expect(judged([record(null)])).toEqual({ failures: [], unjudged: [] });
+    expect(checked([record(null)])).toEqual({ failures: [], inconclusive: [] });
   });
 
   it("exclude requests rejected under many callers, which make the data checks inconclusive", ({
     expect,
   }) => {
     const refused = { ...record("too_many_requests"), status: 503 };
-    expect(judged([record(null), refused], lost)).toEqual({
+    expect(checked([record(null), refused], lost)).toEqual({
       failures: [],
-      unjudged: [
+      inconclusive: [
         expect.stringMatching(
           /^1 requests were rejected, so this check is inconclusive.*nothing is lost/,
         ),
@@ -88,11 +88,11 @@ describe("the failures of a pattern", () => {
     expect,
   }) => {
     const read = { ...record("deadline"), status: 504, operation: 1 };
-    expect(judged([read], lost).failures).toEqual([
+    expect(checked([read], lost).failures).toEqual([
       "check failed: nothing is lost (m-1 is missing)",
     ]);
     const early = { ...record("refused_early"), status: 429 };
-    expect(judged([early]).failures).toEqual([
+    expect(checked([early]).failures).toEqual([
       "errors and wrong responses: 1 of 1 (refused_early)",
     ]);
   });
@@ -119,7 +119,7 @@ describe("the failures of a pattern", () => {
 describe("doubts about a measurement", () => {
   it("do not arise if nothing disturbed it", ({ expect }) => {
     expect(findDoubts(good)).toEqual([]);
-    expect(otherProgramsCpuShare(good)).toBeLessThan(0.1);
+    expect(disturbance(good)).toBeLessThan(0.1);
   });
 
   it("arise if other programs use the CPU, however busy the stack itself is", ({ expect }) => {

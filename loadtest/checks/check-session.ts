@@ -23,7 +23,7 @@ import {
   cpusUsedBy,
   GENERATOR_BUSY_MAX,
   OTHER_PROGRAMS_CPU_MAX,
-  othersPart,
+  otherProgramsShare,
 } from "../statistics/resources.ts";
 
 /**
@@ -71,7 +71,7 @@ const isRejection = ({ status, error }: Pick<RequestRecord, "status" | "error">)
 interface CheckOutcome {
   readonly failures: string[];
   /** Checks that are inconclusive because writes were rejected. */
-  readonly unjudged: string[];
+  readonly inconclusive: string[];
 }
 
 export function checkResponses({
@@ -102,7 +102,7 @@ export function checkResponses({
         (violation) => `check failed: ${violation}`,
       ),
     ],
-    unjudged: describeViolations(isInconclusive ? findings : []).map(
+    inconclusive: describeViolations(isInconclusive ? findings : []).map(
       (violation) =>
         `${rejectedWrites} requests were rejected, so this check is inconclusive: ${violation}`,
     ),
@@ -155,15 +155,15 @@ export function findDoubts({
  * Fraction of the CPU that other programs used during the loads. This is the only doubt that causes a session to be
  * measured again automatically.
  */
-export function otherProgramsCpuShare({ loads, resources }: SampledLoads): number {
-  return resources === null ? 0 : (othersPart(resources, loads.map(loadSpan)) ?? 0);
+export function disturbance({ loads, resources }: SampledLoads): number {
+  return resources === null ? 0 : (otherProgramsShare(resources, loads.map(loadSpan)) ?? 0);
 }
 
 function loadDoubt(load: Load): string | false {
   const { kind, callers, requests } = load;
   if (requests.endStepMs.length === 0)
     return `a load of ${callers} callers (${kind}) has no result`;
-  const { idlePart: idle, meanMs } = singleLoad(load);
+  const { idleShare: idle, meanMs } = singleLoad(load);
   const pauseMs = (meanMs * idle) / (1 - idle);
   return (
     kind === "response" &&
@@ -179,7 +179,7 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
   const { allowedCpus, machineCpus, limitedBy } = limits;
   const limit = limitedBy === null ? "" : ` (limited by ${limitedBy})`;
   const spans = loads.map(loadSpan);
-  const others = otherProgramsCpuShare({ loads, resources });
+  const others = disturbance({ loads, resources });
   const singleCaller = loads.filter(({ kind }) => kind === "response").map(loadSpan);
   const share = (cpusUsedBy(resources, "generator", singleCaller) ?? 0) / allowedCpus;
   const pinnedBusy = allowedCpus < machineCpus ? (allowedCpusBusy ?? 0) : 0;

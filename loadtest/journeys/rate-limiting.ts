@@ -126,12 +126,12 @@ function check(run: Run, { kind, key: number }: Step): Call {
 
 /** Checks one rate-limit decision. `passed` is `null` for a read of the current usage. */
 function checkDecision(
-  verdict: Fields,
+  result: Fields,
   passed: boolean | null,
   kind: CheckKind,
   key: number,
 ): ResponseCheck {
-  const { limit, remaining, retryAfterMs } = verdict;
+  const { limit, remaining, retryAfterMs } = result;
   if (limit !== LIMIT) return { wrong: `wrong_limit: ${limit} instead of ${LIMIT}` };
   if (typeof remaining !== "number" || remaining < 0 || remaining > LIMIT) {
     return { wrong: `wrong_remaining: ${remaining}` };

@@ -15,7 +15,7 @@ const LOAD: Schedule = {
  * Returns the index, start and scheduled start of each of a caller's requests. The load starts at 1,000, and each
  * response takes `responseMs`.
  */
-function sent(load: Partial<Schedule>, place: number, answerMs = 10) {
+function sent(load: Partial<Schedule>, place: number, responseMs = 10) {
   const requests: (number | null)[][] = [];
   let nowMs = 990;
   const wait = (ms: number) => {
@@ -23,7 +23,7 @@ function sent(load: Partial<Schedule>, place: number, answerMs = 10) {
   };
   const send = (index: number, plannedMs: number | null) => {
     requests.push([index, nowMs, plannedMs]);
-    wait(answerMs);
+    wait(responseMs);
   };
   sendShare({ ...LOAD, ...load }, { place, startMs: 1_000, nowMs: () => nowMs, wait, send });
   return requests;

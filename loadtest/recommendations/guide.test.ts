@@ -163,8 +163,9 @@ describe("the patterns to avoid under load", () => {
   }) => {
     const perSecond = { value: 640, low: 620, high: 660 };
     const level = { callers: 64, perSecond, limitMs: 2_100, errorRate: 0, holds: false };
-    const avoid = (errorRate: number, keptBeyond: number) =>
-      buildGuide(withCapacity({ perSecond, keptBeyond, levels: [{ ...level, errorRate }] })).avoid;
+    const avoid = (errorRate: number, retainedThroughput: number) =>
+      buildGuide(withCapacity({ perSecond, retainedThroughput, levels: [{ ...level, errorRate }] }))
+        .avoid;
     expect(avoid(0, 0.8)).toEqual([]);
     expect(avoid(0, 0.5)).toMatchObject([
       {

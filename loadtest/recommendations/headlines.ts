@@ -12,14 +12,14 @@ import type { PatternToAvoid } from "./patterns-to-avoid.ts";
 
 /** `Trustworthy · 3 repeats · 3 % of the CPU used by other programs · 0 wrong responses out of 120,000 · resumed once` */
 export function trustText(trust: Trust): string {
-  const { isTrustworthy, repeats, othersPart, answers, wrongAnswers, violations } = trust;
+  const { isTrustworthy, repeats, otherProgramsShare, answers, wrongAnswers, violations } = trust;
   const { resumed, discarded } = trust;
   return [
     isTrustworthy ? "Trustworthy" : "NOT TRUSTWORTHY",
     `${repeats} ${repeats === 1 ? "repeat" : "repeats"}`,
-    othersPart === null
+    otherProgramsShare === null
       ? "CPU use of other programs unknown"
-      : `${percentText(othersPart)} of the CPU used by other programs`,
+      : `${percentText(otherProgramsShare)} of the CPU used by other programs`,
     `${whole(wrongAnswers)} wrong responses out of ${whole(answers)}`,
     ...(violations === 0 ? [] : [`${whole(violations)} failed checks`]),
     ...(resumed === 0 ? [] : [`resumed ${resumed === 1 ? "once" : `${resumed} times`}`]),

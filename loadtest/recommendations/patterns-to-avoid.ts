@@ -88,7 +88,7 @@ function failsFrom({ capacity, violations }: PatternResult): string {
 
 function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[] {
   if (capacity === null) return [];
-  const { perSecond, levels, keptBeyond } = capacity;
+  const { perSecond, levels, retainedThroughput } = capacity;
   const [first] = levels;
   const quantile = quantileText(limit.quantile);
   if (perSecond === null) {
@@ -107,11 +107,11 @@ function beyondCapacity(capacity: CapacityResult | null, limit: Limit): Reason[]
     return [{ when, reason: `errors ${percentText(worst.errorRate)}${time}` }];
   }
   const last = levels.at(-1);
-  if (last === undefined || keptBeyond >= RETAINED_THROUGHPUT_MIN) return [];
+  if (last === undefined || retainedThroughput >= RETAINED_THROUGHPUT_MIN) return [];
   return [
     {
       when,
-      reason: `with ${last.callers} callers its rate falls to ${percentText(keptBeyond)} of its peak`,
+      reason: `with ${last.callers} callers its rate falls to ${percentText(retainedThroughput)} of its peak`,
     },
   ];
 }

@@ -55,7 +55,7 @@ export class Journal {
     };
   }
 
-  sessionOf({ step }: Step): Session | undefined {
+  getSession({ step }: Step): Session | undefined {
     return this.#sessions.get(step);
   }
 
@@ -103,7 +103,7 @@ export class Journal {
   /** Saves the run. If sessions may be missing, `ending` completes the sentence "the run …". */
   #write(ending: string | null): Run {
     const listSessions = (isSdk: boolean) =>
-      this.#plan.flatMap((step) => (step.isSdk === isSdk && this.sessionOf(step)) || []);
+      this.#plan.flatMap((step) => (step.isSdk === isSdk && this.getSession(step)) || []);
     const [sessions, sdkSessions] = [listSessions(false), listSessions(true)];
     const unfinished =
       ending && `the run ${ending} after ${this.#sessions.size} of ${this.#plan.length} sessions`;

@@ -41,7 +41,7 @@ export class LoadFailedError extends Error {
   override readonly name = "LoadFailedError";
 
   /** Whether the service rejected the setup. Otherwise, k6 or the network may be at fault. */
-  get isRefused(): boolean {
+  get isRejected(): boolean {
     return reportsRejectedSetup(this.message);
   }
 }

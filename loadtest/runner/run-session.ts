@@ -86,7 +86,7 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
   const asides = [...setUp.asides, ...(verified?.asides ?? [])];
   const history = checkConsistency({ records, asides }, journey.meta, repeat);
   const stored = verified?.findings ?? [];
-  const { failures, unjudged } = checkResponses({
+  const { failures, inconclusive } = checkResponses({
     records,
     loads,
     findings: stored,
@@ -113,7 +113,7 @@ async function measure(options: SessionOptions, setUp: Output): Promise<Finished
     evidence: coverage.evidence,
     resources,
     failures,
-    doubts: [...doubts, ...unjudged, ...coverage.doubts],
+    doubts: [...doubts, ...inconclusive, ...coverage.doubts],
   };
   return { session, notes: outputs.flatMap(({ notes }) => notes), pages: history.pages };
 }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Progress, progressLine } from "../../local/command/progress-line.ts";
 import { throwIfStopped } from "../../local/command/stop-signals.ts";
-import { otherProgramsCpuShare } from "../checks/check-session.ts";
+import { disturbance } from "../checks/check-session.ts";
 import { type LoadSpec, type PlannedSession, sendLoads } from "../plan/plan.ts";
 import { needsMeasuring } from "../plan/resume.ts";
 import { TIERS } from "../protocol/tiers.ts";
@@ -53,9 +53,9 @@ export async function measureSessions(
 ): Promise<void> {
   const { journal, target } = context;
   const measured: Session[] = [];
-  const isKept = (planned: PlannedSession) => !needsMeasuring(journal.sessionOf(planned));
-  const isMissing = (planned: PlannedSession) => journal.sessionOf(planned) === undefined;
-  const endsJourney = (planned: PlannedSession) => shouldAbandon(journal.sessionOf(planned));
+  const isKept = (planned: PlannedSession) => !needsMeasuring(journal.getSession(planned));
+  const isMissing = (planned: PlannedSession) => journal.getSession(planned) === undefined;
+  const endsJourney = (planned: PlannedSession) => shouldAbandon(journal.getSession(planned));
   const abandoned = new Set(
     plan
       .filter(isKept)
@@ -96,9 +96,9 @@ async function attemptSession(
   } catch (error) {
     if (!(error instanceof LoadFailedError)) throw error;
     // A deployment without Redis, or of an earlier version, does not serve the route that uses the SDK.
-    const isAbsent = planned.isSdk && error.isRefused && target.stack() === null;
+    const isAbsent = planned.isSdk && error.isRejected && target.stack() === null;
     const empty = withoutLoads(planned, error);
-    if (journal.sessionOf(planned) !== undefined && !error.isRefused)
+    if (journal.getSession(planned) !== undefined && !error.isRejected)
       journal.discard(K6_ENDED_EARLY);
     else journal.keep(planned, isAbsent ? { ...empty, failures: [] } : empty);
     say(
@@ -136,7 +136,7 @@ export async function retryWhileDisturbed(
   for (let retries = 0; ; retries += 1) {
     const session = await attempt();
     if (session === null || session.failures.length > 0 || retries >= retriesMax) return session;
-    if (otherProgramsCpuShare(session) <= OTHER_PROGRAMS_CPU_MAX) return session;
+    if (disturbance(session) <= OTHER_PROGRAMS_CPU_MAX) return session;
     say("    Measuring it again.");
   }
 }
@@ -196,7 +196,7 @@ function progressText(done: number, { kind, callers, requests, perSecond }: Load
  */
 function withoutLoads(
   { journey, repeat }: PlannedSession,
-  { isRefused }: LoadFailedError,
+  { isRejected }: LoadFailedError,
 ): Session {
   return {
     pattern: journey.meta.pattern,
@@ -208,8 +208,8 @@ function withoutLoads(
     stores: null,
     findings: [],
     resources: null,
-    failures: isRefused ? ["it rejected the first requests, so no load could be sent"] : [],
-    doubts: isRefused ? [] : [K6_ENDED_EARLY],
+    failures: isRejected ? ["it rejected the first requests, so no load could be sent"] : [],
+    doubts: isRejected ? [] : [K6_ENDED_EARLY],
   };
 }
 

@@ -37,7 +37,7 @@ export interface CapacityResult {
    * Throughput at the highest number of callers, as a fraction of the peak throughput. Below 0.8, the pattern counts as
    * collapsing.
    */
-  readonly keptBeyond: number;
+  readonly retainedThroughput: number;
   /**
    * The resource that was saturated when the limit was first missed, or at the highest number of callers if it was
    * always met.
@@ -79,7 +79,7 @@ export function computeCapacity(
     perSecond: knee?.perSecond ?? null,
     callers: knee?.callers ?? null,
     levels,
-    keptBeyond: best === 0 ? 0 : (levels.at(-1)?.perSecond.value ?? 0) / best,
+    retainedThroughput: best === 0 ? 0 : (levels.at(-1)?.perSecond.value ?? 0) / best,
     bottleneck: findBottleneck(breaking.repeats),
   };
 }

@@ -21,7 +21,7 @@ export interface SingleLoad {
   readonly perSecond: number;
   readonly meanMs: number;
   /** Fraction of the time that the callers spent between a response and the next request. */
-  readonly idlePart: number;
+  readonly idleShare: number;
   /** Request durations in ascending order. */
   readonly durationsUs: Float64Array;
 }
@@ -89,7 +89,7 @@ export function singleLoad(load: Load): SingleLoad {
     wrong,
     perSecond: (correct / Math.max(1, counted.toMs - counted.fromMs)) * 1_000,
     meanMs: busyMs / durationUs.length,
-    idlePart: 1 - busyMs / (load.callers * Math.max(1, lastEndMs)),
+    idleShare: 1 - busyMs / (load.callers * Math.max(1, lastEndMs)),
     durationsUs,
   };
 }

@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { Resources } from "../run-file/schema.ts";
-import { cpusUsedBy, othersPart, rssSeries } from "./resources.ts";
+import { cpusUsedBy, otherProgramsShare, rssSeries } from "./resources.ts";
 
 const resources: Resources = {
   intervalMs: 100,
@@ -39,7 +39,7 @@ describe("resource usage", () => {
   it("attributes the machine's remaining CPU use to other programs", ({ expect }) => {
     const spans = [{ fromMs: 0, toMs: 200 }];
     const machineCpuMs = [0, 200, 185, 185, 200];
-    expect(othersPart({ ...resources, machineCpuMs }, spans)).toBeCloseTo(0.1);
-    expect(othersPart(resources, spans)).toBeNull();
+    expect(otherProgramsShare({ ...resources, machineCpuMs }, spans)).toBeCloseTo(0.1);
+    expect(otherProgramsShare(resources, spans)).toBeNull();
   });
 });

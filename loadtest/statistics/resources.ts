@@ -62,7 +62,7 @@ function machineUtilization(resources: Resources, spans: readonly Span[]): numbe
 }
 
 /** Returns the fraction of the machine's CPU used by programs outside the measurement, or `null` if unknown. */
-export function othersPart(resources: Resources, spans: readonly Span[]): number | null {
+export function otherProgramsShare(resources: Resources, spans: readonly Span[]): number | null {
   const all = machineUtilization(resources, spans);
   const series = resources.processes.map(({ cpuMs }) => cpuMs);
   const own = (cpusWithin(resources, series, spans) ?? 0) / resources.generator.limits.machineCpus;
@@ -144,11 +144,13 @@ export function findBottleneck(repeats: readonly LoadNumbers[]): string | null {
     };
   const generator: Measure = (resources, { span }) =>
     (cpusUsedBy(resources, "generator", [span]) ?? 0) / resources.generator.limits.allowedCpus;
-  const idle = mean(repeats.map(({ idlePart }) => idlePart));
+  const idle = mean(repeats.map(({ idleShare }) => idleShare));
   if (reaches(GENERATOR_BUSY_MAX, generator) || idle > CALLERS_IDLE_MAX) return "k6";
   if (reaches(PROCESS_BUSY_MAX, busiest("worker"))) return "the Worker's CPU";
   if (reaches(PROCESS_BUSY_MAX, busiest(...STORES))) return "a store's CPU";
-  if (reaches(OTHER_PROGRAMS_CPU_MAX, (resources, { span }) => othersPart(resources, [span])))
+  if (
+    reaches(OTHER_PROGRAMS_CPU_MAX, (resources, { span }) => otherProgramsShare(resources, [span]))
+  )
     return "other programs on the machine";
   const isFull = reaches(MACHINE_BUSY_MAX, (resources, { span }) =>
     machineUtilization(resources, [span]),

@@ -98,7 +98,9 @@ describe("results", () => {
     });
     const disturbed = computeResults(syntheticRun({ patterns, disturbed: "leaderboard" })).trust;
     expect(disturbed.isTrustworthy).toBe(false);
-    expect(disturbed.othersPart).toBeGreaterThan(computeResults(run).trust.othersPart ?? 1);
+    expect(disturbed.otherProgramsShare).toBeGreaterThan(
+      computeResults(run).trust.otherProgramsShare ?? 1,
+    );
     expect(disturbed.discarded).toHaveLength(2);
     const reasons = ["The run was stopped before all patterns were measured."];
     const stopped = computeResults({ ...run, verdict: { valid: false, reasons } }).trust;

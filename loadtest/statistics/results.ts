@@ -89,7 +89,7 @@ export interface SteadyResult extends Percentiles {
   readonly part: number;
   readonly perSecond: number;
   /** Correct responses per second. A value below `perSecond` means that the pattern did not keep up. */
-  readonly answeredPerSecond: Estimate;
+  readonly achievedPerSecond: Estimate;
 }
 
 /** The same run always gives the same numbers. */
@@ -182,7 +182,7 @@ function toSteadyResult({ load: { part }, repeats }: RepeatedLoad): SteadyResult
   return {
     part,
     perSecond: mean(repeats.map(({ load }) => load.perSecond ?? 0)),
-    answeredPerSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
+    achievedPerSecond: overRepeats(repeats.map(({ perSecond }) => perSecond)),
     ...computePercentiles(repeats),
   };
 }

@@ -1,7 +1,7 @@
 import type { Run, Session } from "../run-file/schema.ts";
 import { loadSpan, sumOf } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
-import { othersPart } from "./resources.ts";
+import { otherProgramsShare } from "./resources.ts";
 import { SDK_NAME } from "./sdk-comparison.ts";
 
 /** Whether the numbers can be trusted. */
@@ -10,7 +10,7 @@ export interface Trust {
   /** The lowest number of repeats of any pattern. */
   readonly repeats: number;
   /** Fraction of the machine's CPU time that other programs used during the loads, or `null` if unknown. */
-  readonly othersPart: number | null;
+  readonly otherProgramsShare: number | null;
   readonly answers: number;
   /** Number of errors and wrong responses. */
   readonly wrongAnswers: number;
@@ -29,7 +29,8 @@ type Counts = Pick<Trust, "answers" | "wrongAnswers" | "violations">;
 export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   const { sessions, sdkSessions = [], parts = [], discarded = [], verdict } = run;
   const others = sessions.flatMap(
-    ({ resources, loads }) => (resources && othersPart(resources, loads.map(loadSpan))) ?? [],
+    ({ resources, loads }) =>
+      (resources && otherProgramsShare(resources, loads.map(loadSpan))) ?? [],
   );
   const named = (
     of: readonly Session[],
@@ -52,7 +53,7 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
   return {
     isTrustworthy: doubts.length === 0,
     repeats: fewestRepeats(sessions),
-    othersPart: others.length === 0 ? null : mean(others),
+    otherProgramsShare: others.length === 0 ? null : mean(others),
     answers: sumOf(patterns, ({ answers }) => answers),
     wrongAnswers: sumOf(patterns, ({ wrongAnswers }) => wrongAnswers),
     violations: sumOf(patterns, ({ violations }) => violations),

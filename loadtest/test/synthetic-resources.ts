@@ -10,7 +10,7 @@ export interface Use {
   /** Worker CPU time per request. */
   readonly workerMs: number;
   /** Fraction of the machine's CPU time that other programs use. */
-  readonly othersPart: number;
+  readonly otherProgramsShare: number;
   readonly repeat: number;
 }
 
@@ -19,7 +19,7 @@ export interface Use {
  */
 export function resourcesOf(
   loads: readonly Load[],
-  { workerMs, othersPart, repeat }: Use,
+  { workerMs, otherProgramsShare, repeat }: Use,
 ): Resources {
   const spans = loads.map(({ startMs, requests }) => {
     const spanMs = requests.endStepMs.reduce((sum, step) => sum + step, 0);
@@ -55,7 +55,7 @@ export function resourcesOf(
     machineCpuMs: timesMs.map((_, place) =>
       processes.reduce(
         (sum, { cpuMs }) => sum + (cpuMs[place] ?? 0),
-        othersPart * CPUS * INTERVAL_MS,
+        otherProgramsShare * CPUS * INTERVAL_MS,
       ),
     ),
     generator: {

@@ -105,7 +105,7 @@ function syntheticSession(plan: SessionPlan): Session {
   const isDisturbed = plan.disturbed === pattern && repeat === 0;
   const resources = resourcesOf(loads, {
     workerMs: plan.meanMs * BUSY_PART,
-    othersPart: isDisturbed ? 0.3 : 0.02,
+    otherProgramsShare: isDisturbed ? 0.3 : 0.02,
     repeat,
   });
   return {

@@ -66,8 +66,8 @@ function sendWithRetries(
     sleep(RETRY_PAUSE_S * retry);
     const retried = send(busyIndexes.flatMap((index) => calls[index] ?? []));
     for (const [at, index] of busyIndexes.entries()) {
-      const answer = retried[at];
-      if (answer) replies[index] = answer;
+      const received = retried[at];
+      if (received) replies[index] = received;
     }
   }
   return replies;
@@ -84,7 +84,7 @@ function batch(baseUrl: string, apiKey: string, calls: readonly Call[]): HttpRes
       const headers = { ...prepared.params.headers, "Kv-Deadline-Ms": MAX_DEADLINE_MS };
       return { ...prepared, params: { ...prepared.params, headers } };
     });
-    for (const answer of Object.values(http.batch(requests))) replies.push(reply(answer));
+    for (const received of Object.values(http.batch(requests))) replies.push(reply(received));
   }
   return replies;
 }

@@ -130,11 +130,11 @@ const STEADY = [
 ];
 
 const steadyRows = ({ pattern, steady }: PatternResult): Child[][] =>
-  steady.map(({ part, perSecond, answeredPerSecond, p50Ms, p95Ms, p99Ms }) => [
+  steady.map(({ part, perSecond, achievedPerSecond, p50Ms, p95Ms, p99Ms }) => [
     pattern.id,
     percent(part),
     compact(perSecond),
-    withInterval(answeredPerSecond),
+    withInterval(achievedPerSecond),
     percentile(p50Ms),
     percentile(p95Ms),
     percentile(p99Ms),
