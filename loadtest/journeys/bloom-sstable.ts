@@ -7,8 +7,7 @@
 import { storeCalls, storeKeyCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { Counts } from "../protocol/k6-output.ts";
-import { hash32, unit } from "../protocol/random.ts";
-import { pick } from "../protocol/zipf.ts";
+import { hash32, pick, unit } from "../protocol/random.ts";
 import type { Client } from "./lib/client.ts";
 import { bodyFields, finding, isObject, listIn, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type FinishedRun, type Outcome, type Run } from "./lib/journey.ts";

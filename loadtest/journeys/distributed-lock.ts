@@ -10,8 +10,7 @@
 import exec from "k6/execution";
 import { lockCalls } from "../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../protocol/journey-meta.ts";
-import { unit } from "../protocol/random.ts";
-import { zipf } from "../protocol/zipf.ts";
+import { unit, zipf } from "../protocol/random.ts";
 import type { Client } from "./lib/client.ts";
 import { checkResponse, finding, observed, range, wrongStatus } from "./lib/expect.ts";
 import { defineJourney, type Run } from "./lib/journey.ts";

@@ -1,6 +1,5 @@
 import { describe, it } from "vitest";
-import { hash32, randomStream, unit } from "./random.ts";
-import { pick, zipf } from "./zipf.ts";
+import { hash32, pick, randomStream, unit, zipf } from "./random.ts";
 
 const DRAWS = 20_000;
 

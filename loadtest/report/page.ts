@@ -9,14 +9,16 @@ import { buildCharts } from "./charts/charts.ts";
 import type { Chart } from "./charts/draw.ts";
 import { chartFile, figure } from "./figures.ts";
 import { element, type Markup, trusted } from "./markup.ts";
-import { pageCss } from "./page-css.ts";
-import { discardedSection, partsSection } from "./sections/attempts.ts";
-import { comparisonSection } from "./sections/comparison.ts";
+import { pageCss, themeCss } from "./page-css.ts";
+import {
+  chartsNote,
+  comparisonSection,
+  referenceSection,
+  sdkSection,
+} from "./sections/comparison.ts";
 import { guideSections } from "./sections/guide.ts";
-import { machineSection } from "./sections/machine.ts";
+import { discardedSection, machineSection, partsSection } from "./sections/machine.ts";
 import { numbersSections } from "./sections/numbers.ts";
-import { chartsNote, referenceSection } from "./sections/reference-comparison.ts";
-import { sdkSection } from "./sections/sdk-comparison.ts";
 import { firstScreen } from "./sections/summary.ts";
 import { section } from "./sections/table.ts";
 import {
@@ -25,7 +27,6 @@ import {
   reliabilitySection,
   verificationSection,
 } from "./sections/verification.ts";
-import { themeCss } from "./theme.ts";
 
 export interface Report {
   readonly html: string;

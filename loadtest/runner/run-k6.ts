@@ -10,8 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { exitWithThisProcess } from "../../local/supervisor/processes/exit-with-parent.ts";
 import type { DiscoveredJourney } from "../plan/discover.ts";
-import { type Output, parseOutput } from "../protocol/k6-output.ts";
-import { reportsRejectedSetup } from "../protocol/setup-failure.ts";
+import { type Output, parseOutput, reportsRejectedSetup } from "../protocol/k6-output.ts";
 import type { Task } from "../protocol/tasks.ts";
 import type { Target } from "./target.ts";
 

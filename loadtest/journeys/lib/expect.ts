@@ -3,8 +3,12 @@
  * Response assertions for all journeys. A failure is a message that starts with a code, by which the report groups
  * errors. `null` means that the response is correct.
  */
-import { type Finding, type Observation, VIOLATIONS_MAX } from "../../protocol/k6-output.ts";
-import { SETUP_FAILED } from "../../protocol/setup-failure.ts";
+import {
+  type Finding,
+  type Observation,
+  SETUP_FAILED,
+  VIOLATIONS_MAX,
+} from "../../protocol/k6-output.ts";
 import type { HttpResponse } from "./client.ts";
 
 export type Fields = Record<string, unknown>;

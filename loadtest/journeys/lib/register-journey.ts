@@ -7,8 +7,7 @@
 import type { Call, ValueCalls } from "../../../local/testing/plain-requests.ts";
 import type { JourneyMeta } from "../../protocol/journey-meta.ts";
 import type { Finding, Observation } from "../../protocol/k6-output.ts";
-import { unit } from "../../protocol/random.ts";
-import { pick, zipf } from "../../protocol/zipf.ts";
+import { pick, unit, zipf } from "../../protocol/random.ts";
 import { isValue, valueFor } from "../models/values.ts";
 import type { Client, HttpResponse } from "./client.ts";
 import { finding, type ResponseCheck, range, require, wrongStatus } from "./expect.ts";

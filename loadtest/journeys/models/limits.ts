@@ -4,8 +4,7 @@
  * refill so slowly that nothing is replenished during a run. Each caller's requests must therefore be allowed up to its
  * limit, and rejected from then on.
  */
-import { unit } from "../../protocol/random.ts";
-import { pick, zipf } from "../../protocol/zipf.ts";
+import { pick, unit, zipf } from "../../protocol/random.ts";
 
 /** The limit of every policy that callers can exhaust. */
 export const LIMIT = 20;

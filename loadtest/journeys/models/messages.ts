@@ -3,8 +3,7 @@
  * The messages that the line-streams journey produces, computed from the seed alone, and their verification after the
  * load.
  */
-import { unit } from "../../protocol/random.ts";
-import { pick, zipf } from "../../protocol/zipf.ts";
+import { pick, unit, zipf } from "../../protocol/random.ts";
 
 /** Number of distinct message keys. A few of them are hot. */
 const KEYS = 200;

@@ -6,8 +6,7 @@
  * ties are ordered by name, so the final order is known exactly. On `sum` every submit adds to the score, so a lost submit
  * and one that was applied twice both change the result.
  */
-import { hash32, unit } from "../../protocol/random.ts";
-import { pick, zipf } from "../../protocol/zipf.ts";
+import { hash32, pick, unit, zipf } from "../../protocol/random.ts";
 
 export const MEMBERS = 1_000;
 

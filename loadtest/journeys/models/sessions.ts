@@ -5,8 +5,7 @@
  * Each write stores the index of its request. A session has many fields and few requests write the same field, so a
  * lost update is detected. The cart counts additions, so a lost or duplicated addition is detected too.
  */
-import { unit } from "../../protocol/random.ts";
-import { pick, zipf } from "../../protocol/zipf.ts";
+import { pick, unit, zipf } from "../../protocol/random.ts";
 
 export const SESSIONS = 300;
 export const FIELDS = 100;

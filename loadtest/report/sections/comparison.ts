@@ -1,8 +1,64 @@
 import { changedText, changeText, METRICS } from "../../recommendations/headlines.ts";
 import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
-import { ms, whole } from "../../statistics/format.ts";
+import { callersText, compact, ms, percent, whole } from "../../statistics/format.ts";
+import { callerCount, type PatternResult, type Results } from "../../statistics/results.ts";
+import { SDK_NAME } from "../../statistics/sdk-comparison.ts";
 import { element, join, type Markup } from "../markup.ts";
-import { details, list, number, paragraph, table } from "./table.ts";
+import { findReference, REFERENCE_ERRORS, REFERENCE_SOURCE } from "../reference-figures.ts";
+import { percentile, withInterval } from "./numbers.ts";
+import { details, list, number, paragraph, section, table } from "./table.ts";
+
+// Compares this run with the reference figures.
+
+const ONE_LOAD =
+  "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
+
+/** Explains the reference marks in the charts. */
+export function chartsNote({ run, patterns }: Results): Markup {
+  const callers = callerCount(patterns);
+  const isOneLoad = run.sessions.some(({ loads }) => loads.some(({ firstTiers }) => firstTiers));
+  const text =
+    callers === 1
+      ? `One caller sends each request after the previous response. ◆ and dashed lines are reference figures: published measurements of the same ten patterns, implemented in ${REFERENCE_SOURCE.stack} and run with one caller on another machine. They show the order of magnitude, and are not a like-for-like comparison.`
+      : `${callersText(callers)} share the requests.`;
+  return paragraph(text, isOneLoad ? ` ${ONE_LOAD}` : null);
+}
+
+/** Tabulates the reference figures next to this run's. Returns `null` if the two are not comparable. */
+export function referenceSection(patterns: readonly PatternResult[]): Markup | null {
+  if (callerCount(patterns) !== 1) return null;
+  const { pattern, rate } = REFERENCE_ERRORS;
+  const columns = ["Responses/s", "Mean, ms", "P95, ms", "P99, ms", "Memory, MiB"];
+  return details(
+    "This run compared with the reference figures",
+    paragraph(
+      `Each cell shows the reference figure, followed by this run's. In the reference, ${percent(rate, 1)} of the 50,000 requests to ${pattern} failed. Source: `,
+      element("code", {}, REFERENCE_SOURCE.url.replace("https://", "")),
+    ),
+    table(
+      null,
+      ["Pattern", number("Requests"), ...columns.map(number)],
+      patterns.flatMap(({ pattern: { id }, response }) =>
+        response.flatMap((result) => {
+          const [theirs] = findReference(id, result.tier);
+          if (theirs === undefined) return [];
+          const pairs: [number, number | undefined][] = [
+            [theirs.perSecond, result.perSecond.value],
+            [theirs.meanMs, result.meanMs.value],
+            [theirs.p95Ms, result.p95Ms?.value],
+            [theirs.p99Ms, result.p99Ms?.value],
+            [theirs.memoryMib, result.workerMib ?? undefined],
+          ];
+          const cells = pairs.map(
+            ([reference, run]) =>
+              `${compact(reference)} · ${run === undefined ? "–" : compact(run)}`,
+          );
+          return [[id, whole(result.requests), ...cells]];
+        }),
+      ),
+    ),
+  );
+}
 
 /** Summarizes for the first screen how many metrics changed, and which got worse. */
 export function changes(comparison: Comparison): Markup {
@@ -45,6 +101,31 @@ export function comparisonSection(comparison: Comparison): Markup {
         difference === "none"
           ? "not distinguishable"
           : element("b", { class: difference === "worse" ? "bad" : "good" }, difference),
+      ]),
+    ),
+  );
+}
+
+// Compares our limiter with `@upstash/ratelimit`.
+
+export function sdkSection({ limiters }: Results): Markup | null {
+  if (limiters.length === 0) return null;
+  return section(
+    "limiters",
+    `rate-limiting compared with ${SDK_NAME}`,
+    paragraph(
+      "One caller alternates between two routes of the service: a check of a stored policy, and a route behind the SDK's middleware. Both allow 100 requests per minute in a sliding window, and every request is allowed. The ranges are 95 % confidence intervals.",
+    ),
+    table(
+      null,
+      ["Limiter", ...["Requests", "Mean, ms", "P50, ms", "P99, ms", "Round trips"].map(number)],
+      limiters.map(({ name, requests, meanMs, p50Ms, p99Ms, roundTrips }) => [
+        name,
+        whole(requests),
+        withInterval(meanMs),
+        percentile(p50Ms),
+        percentile(p99Ms),
+        roundTrips === null ? "not counted" : compact(roundTrips),
       ]),
     ),
   );
