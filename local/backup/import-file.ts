@@ -86,7 +86,7 @@ async function* readEntries<Entry>(
 ): AsyncGenerator<HashedLine<Entry>> {
   let number = 0;
   let hash = 0;
-  for await (const line of (adapter.linesOf ?? readLines)(file)) {
+  for await (const line of (adapter.convertLines ?? readLines)(file)) {
     number += 1;
     if (line.trim() === "") continue;
     const parsed = parseJson(line, { isSingleLine: true });
@@ -103,7 +103,7 @@ async function* readEntries<Entry>(
 
 async function* steps<Entry>(
   lines: AsyncIterable<HashedLine<Entry>>,
-  { canSplit = () => true }: Pick<PatternAdapter<Entry>, "mayPart">,
+  { canSplit = () => true }: Pick<PatternAdapter<Entry>, "canSplit">,
   doneLines: number,
 ): AsyncGenerator<HashedLine<Entry>[]> {
   let step: HashedLine<Entry>[] = [];

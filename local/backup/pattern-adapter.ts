@@ -13,7 +13,7 @@ export interface PatternAdapter<Entry> {
   /** Returns the entry in a line, or an error message without a final period. */
   parse(json: unknown, line: string): Entry | string;
   /** Converts a file in another format, such as CSV, into lines of JSON. */
-  linesOf?(file: string): AsyncIterable<string>;
+  convertLines?(file: string): AsyncIterable<string>;
   /**
    * Returns the name and content by which a resumed transfer compares the file with the service, or null for an expired
    * entry. Entries with the same name are the same record. By default, the whole entry is the name.
@@ -82,7 +82,7 @@ export class ServiceFailed extends Error {
 
 /** The service rejected one entry. The message gives the reason. */
 export class EntryRejectedError extends Error {
-  override readonly name = "EntryRefused";
+  override readonly name = "EntryRejectedError";
   readonly line: number;
 
   constructor({ number }: Pick<Line<unknown>, "number">, why: string) {

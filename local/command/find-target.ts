@@ -47,7 +47,8 @@ const TIMEOUT_MS = 15_000;
 const REJECTED = [401, 403, 429];
 
 /**
- * Follows no redirects, so the key goes only to the origin of `url`.
+ * Probes `url` for a tooling mount or the full service. Redirects are not followed, so the key is sent only to the
+ * origin of `url`.
  *
  * @param pathAdvice how the user of this command specifies a mount's path, as the end of a sentence
  * @throws TargetError

@@ -15,8 +15,8 @@ describe("a proxy of the shell", () => {
   it("gets no request to this machine", async ({ expect }) => {
     const [url, proxy] = [await serve("direct"), await serve("proxy")];
     const module = new URL("./shell-environment.ts", import.meta.url).href;
-    const script = `const { askLoopbackDirectly } = await import(${JSON.stringify(module)});
-      askLoopbackDirectly();
+    const script = `const { bypassProxyForLoopback } = await import(${JSON.stringify(module)});
+      bypassProxyForLoopback();
       console.log(await (await fetch(${JSON.stringify(url)})).text());
       const { get } = await import("node:http");
       get(${JSON.stringify(url)}, (reply) => reply.on("data", (data) => console.log(String(data))));`;

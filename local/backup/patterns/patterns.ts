@@ -28,7 +28,7 @@ const OTHERS: Readonly<Record<OtherPattern, (client: Client, target: CopyTarget)
         const { board } = target;
         return {
           ...createBoardsAdapter(client, target),
-          ...(board && { linesOf: (file: string) => csvLines(file, { ...target, board }) }),
+          ...(board && { convertLines: (file: string) => csvLines(file, { ...target, board }) }),
         };
       }),
     "line-streams": (client, target) => toFileTransfer(() => createTopicsAdapter(client, target)),
