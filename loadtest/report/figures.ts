@@ -4,8 +4,8 @@
  */
 import { type Chart, chartSvg } from "./charts/draw.ts";
 import { element, join, type Markup, trusted } from "./markup.ts";
-import { themeCss } from "./page-css.ts";
 import { REFERENCE_SOURCE } from "./reference-figures.ts";
+import { themeCss } from "./styles.ts";
 
 /** Includes both the wide and the narrow drawing. The style sheet decides which is shown. */
 export function figure(chart: Chart): Markup {

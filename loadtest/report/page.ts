@@ -9,7 +9,6 @@ import { buildCharts } from "./charts/charts.ts";
 import type { Chart } from "./charts/draw.ts";
 import { chartFile, figure } from "./figures.ts";
 import { element, type Markup, trusted } from "./markup.ts";
-import { pageCss, themeCss } from "./page-css.ts";
 import {
   chartsNote,
   comparisonSection,
@@ -17,8 +16,8 @@ import {
   sdkSection,
 } from "./sections/comparison.ts";
 import { guideSections } from "./sections/guide.ts";
-import { discardedSection, machineSection, partsSection } from "./sections/machine.ts";
 import { numbersSections } from "./sections/numbers.ts";
+import { discardedSection, machineSection, partsSection } from "./sections/run-details.ts";
 import { firstScreen } from "./sections/summary.ts";
 import { section } from "./sections/table.ts";
 import {
@@ -27,6 +26,7 @@ import {
   reliabilitySection,
   verificationSection,
 } from "./sections/verification.ts";
+import { pageCss, themeCss } from "./styles.ts";
 
 export interface Report {
   readonly html: string;
