@@ -13,7 +13,7 @@ const SANDBOX = "default-src 'none'; style-src 'unsafe-inline'; sandbox";
 
 async function stored(base: string, type: string): Promise<string> {
   const path = `${base}/keys/watched:${crypto.randomUUID()}`;
-  // Long, because the first call creates the ring.
+  // A long deadline, because the first call creates the ring.
   const headers = { "Content-Type": type, "Kv-Deadline-Ms": "10000" };
   await call(path, { method: "PUT", headers, body: PAGE });
   return path;

@@ -108,7 +108,7 @@ describe("a call to a Durable Object", () => {
 });
 
 describe("LOCATION_HINT", () => {
-  /** What the namespace is asked for. */
+  /** The arguments that the namespace receives. */
   const asked = (env: object) =>
     objectsOf({ ...env, ROOM: { getByName: (...given: unknown[]) => given } })(
       objectBinding("ROOM"),

@@ -33,7 +33,7 @@ const problem = (status: number, members: object) =>
   );
 const done = () => Response.json({ rank: 1 });
 
-/** No program can make such a response itself. */
+/** The `Response` constructor cannot create such a response. */
 function withType(type: Response["type"]): Response {
   const [response, status] = [new Response(), 0];
   return Object.defineProperties(response, {
@@ -43,7 +43,7 @@ function withType(type: Response["type"]): Response {
   });
 }
 
-/** A service that answers one after the other, and then always with the last one. */
+/** A service that returns these responses in order, and then repeats the last one. */
 function answering(...answers: readonly (() => Response | Promise<Response>)[]) {
   const asked: { readonly atMs: number; readonly init: RequestInit; readonly url: string }[] = [];
   const service = serviceWith(async (url, init) => {
@@ -56,7 +56,7 @@ function answering(...answers: readonly (() => Response | Promise<Response>)[]) 
 }
 
 const lost = () => Promise.reject(new TypeError("fetch failed"));
-/** As Node tells it: what has happened is in the innermost cause. */
+/** As in Node, the real error is the innermost cause. */
 const failed = (cause: unknown) => () => Promise.reject(new TypeError("fetch failed", { cause }));
 const page = (status: number, title: string) => () =>
   new Response(`<!doctype html><title>\n${title}\n</title>`, {

@@ -7,7 +7,7 @@ const GRANT = { lease: "l", fence: 7, redisKeys: ["k"], waitedMs: 0, expiresInMs
 type Answer = () => unknown;
 const json = (body: unknown, status = 200): Response => Response.json(body, { status });
 
-/** A service that answers each path in order, and then always with the last answer. */
+/** A service that returns each path's responses in order, and then repeats the last one. */
 function serviceWith(answers: Readonly<Record<string, readonly Answer[]>>) {
   const asked: { readonly url: string; readonly body: Record<string, unknown> }[] = [];
   const times = new Map<string, number>();
@@ -31,7 +31,7 @@ function serviceWith(answers: Readonly<Record<string, readonly Answer[]>>) {
 const untilAborted = (signal: AbortSignal) =>
   new Promise((resolve) => signal.addEventListener("abort", () => resolve(signal.reason)));
 
-/** What `fetch` may do instead of answering. */
+/** The ways in which `fetch` may fail to respond. */
 const FAILURES: readonly (readonly [name: string, Answer])[] = [
   [
     "throws",
@@ -276,7 +276,7 @@ describe("`withLock`", () => {
         { ...service, heartbeatThread },
         OPTIONS,
         async ({ signal }) => {
-          // Time passes, and no timer ends. Then the first heartbeat is due.
+          // Time passes without any timer firing. Then the first heartbeat is due.
           vi.setSystemTime(Date.now() + 2 * OPTIONS.ttlMs);
           await new Promise((resolve) => setTimeout(resolve, OPTIONS.ttlMs / 2));
           return signal.aborted;

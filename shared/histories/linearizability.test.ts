@@ -27,7 +27,7 @@ interface Strict {
   readonly told: readonly string[];
 }
 
-/** The model, and no answer gives one write the version that another write was told. */
+/** The model, plus the rule that no response gives one write the version reported for another. */
 function step(
   { register, told }: Strict,
   call: KeyValueCall,
@@ -43,7 +43,7 @@ function step(
 const fits = (history: readonly StoreOperation[]): boolean =>
   someOrderFits(history, { register: registerModel.initial, told: [] }, step);
 
-/** The same history, told as one of a key-value store. */
+/** The same history, expressed as calls to a key-value store. */
 const asStore = (history: readonly RegisterOperation[]): readonly StoreOperation[] =>
   history.map((operation) => {
     const { call, ended } = operation;
@@ -108,7 +108,7 @@ describe("a check of any model", () => {
         if (kind === "undecided") undecided += 1;
       }),
     );
-    // In two of ten thousand histories so many calls are lost that the steps do not suffice.
+    // In about two of ten thousand histories, so many calls are lost that the step limit is reached.
     expect(undecided).toBeLessThanOrEqual(2);
   });
 

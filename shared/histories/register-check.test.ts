@@ -61,7 +61,7 @@ const drawn = fc.array(
   { minLength: 2, maxLength: 6, size: "max" },
 );
 
-/** Any times and any answers: the n-th write writes n, reads find 0 (nothing) to 3. */
+/** Arbitrary times and results: the n-th write writes n, and reads find 0 (nothing) to 3. */
 const anyHistory = drawn.map((calls) => {
   let written = 0;
   return calls.map(({ isWrite, startedAt, lasts, isLost, found }) => {

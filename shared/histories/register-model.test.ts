@@ -12,7 +12,7 @@ import { simulateStore, storeCall } from "./test/simulated-store.ts";
 
 type Step = readonly [call: KeyValueCall, answer: KeyValueAnswer | null];
 
-/** One after the other; an answer that is missing was lost. */
+/** Runs the calls in sequence. A missing result means that the response was lost. */
 const history = (steps: readonly Step[]): Operation<KeyValueCall, KeyValueAnswer>[] =>
   steps.map(([call, answer], place) => ({
     client: "c",

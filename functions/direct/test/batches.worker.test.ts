@@ -19,10 +19,10 @@ import { BOARD, envOf, newName, POLICY } from "./transports.ts";
 type Command = readonly unknown[];
 type Send = (commands: readonly Command[]) => Promise<Response>;
 
-/** What happens to the requests of one test. */
+/** The faults injected into one test's requests. */
 type Network = (commands: readonly Command[], send: Send) => Promise<Response>;
 
-/** By the client name in the address of Redis. */
+/** Keyed by the client name in the Redis URL. */
 const networks = new Map<string, Network>();
 
 beforeAll(() => {
@@ -39,7 +39,7 @@ beforeAll(() => {
 });
 afterAll(() => void vi.restoreAllMocks());
 
-/** Loses the response to the first request that `isHit`. */
+/** Drops the response to the first request that matches `isHit`. */
 function losing(isHit: (commands: readonly Command[]) => boolean): Network {
   let isLost = false;
   return async (commands, send) => {
@@ -63,7 +63,7 @@ const REJECTED = ["EVAL", "return redis.error_reply('NOPERM this key is not allo
 interface Pattern {
   /** Prepares a name, so that `apply` has something to work on. */
   prepare?(kv: Kv, name: string, env: object): Promise<unknown>;
-  /** Has one effect. */
+  /** Performs a write whose effect can be counted. */
   apply(kv: Kv, name: string): Promise<unknown>;
   effects(kv: Kv, name: string): Promise<number | undefined>;
 }
@@ -129,7 +129,7 @@ async function run(
   const hasty = patterns(env, { deadlineMs: 300 });
   const [first = "", ...names] = Array.from({ length: CALLS + 1 }, () => newName());
   await Promise.all([first, ...names].map((name) => pattern.prepare?.(kv, name, env)));
-  // Redis learns the scripts, and the isolate the maps.
+  // Warm-up: loads the scripts into Redis and the maps into the isolate.
   await pattern.apply(kv, first);
   const sizes: number[] = [];
   const network = networkFor(names);

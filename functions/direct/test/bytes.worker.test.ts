@@ -37,7 +37,7 @@ describe.for(Object.entries(TRANSPORTS))("bytes %s", ([, transport]) => {
       listed.map(({ value }) => value),
     ]) {
       expect(read).toStrictEqual(expected);
-      // Callers pass `buffer` on, so it must hold nothing else.
+      // Callers pass `buffer` on, so it must contain only the value.
       expect(read.map((one) => Object(one).buffer.byteLength)).toEqual([2, 3, 3, 3, 0]);
     }
     await values.update<Uint8Array>(`${prefix}0`, (old) => old?.toReversed() ?? DIGITS);
@@ -85,7 +85,7 @@ describe.for(Object.entries(TRANSPORTS))("bytes %s", ([, transport]) => {
 });
 
 it("values have the type Uint8Array only in a store of bytes", () => {
-  // Only compiled.
+  // Only type-checked, never run.
   const use = async <Stored>(kv: Kv, generic: Store<Stored>) => {
     const files = kv.store<Uint8Array>("files");
     const file: Uint8Array | null = await files.get("a");

@@ -12,7 +12,7 @@ async function fill(store: Store, prefix: string, count: number): Promise<void> 
 const keysIn = async (store: Store) =>
   (await all(store.list({ limit: 1_000 }))).map(({ key }) => key);
 
-/** An `env` for one invocation, whose calls to stores fail as on Cloudflare after so many subrequests. */
+/** An `env` for one invocation, whose store calls fail as on Cloudflare once the subrequest limit is reached. */
 function withSubrequests(limit: number): object {
   const namespace: DurableObjectNamespace = Object(env).SSTABLE_STORE;
   let left = limit;

@@ -50,7 +50,7 @@ describe("a board in a cold isolate", () => {
   ];
   const WINDOW_CALLS = WINDOWS.map((window) => (board: Leaderboard) => board.top({ window }));
 
-  /** Stores it as another deployment would, so this process has not seen the definition. */
+  /** Stores the board as another deployment would, so this process has not seen the definition. */
   async function existing({ windows = [], ...definition }: LeaderboardDefinition) {
     const board = crypto.randomUUID();
     const body = { ...definition, windows: [...windows] };
@@ -81,7 +81,7 @@ describe("a board in a cold isolate", () => {
     }
   });
 
-  // At any time, one of them has another date than UTC.
+  // At any time, one of these zones is on a different date than UTC.
   it.for(["Pacific/Kiritimati", "Etc/GMT+12"])(
     "uses the days of %s without a definition too",
     async (timeZone, { expect }) => {

@@ -207,7 +207,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     const body = { policy: { ...POLICY, name: "api", onError: "open" }, key: "ada" } as const;
     const { data } = await away.request("POST /rate-limiting/limiter/check", { body });
     expect(data).toMatchObject({ allowed: true, failedOpen: true });
-    // In a Worker the check travels with its definition, so it may have been counted.
+    // In a Worker the check is sent together with its definition, so it may have been counted.
     await expect(check("closed")).rejects.toMatchObject({
       retryable: true,
       outcome: where === "in a Worker" ? "unknown" : "not_applied",

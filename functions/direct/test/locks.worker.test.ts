@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { HeldLock } from "../../../shared/client/with-lock.ts";
 import { clientOf, newName, TRANSPORTS } from "./transports.ts";
 
-/** Resolves for everybody once `count` callers have arrived. */
+/** A barrier that resolves once `count` callers have arrived. */
 function barrier(count: number) {
   let arrived = 0;
   let open = () => {};

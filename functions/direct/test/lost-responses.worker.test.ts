@@ -1,13 +1,13 @@
 /**
  * @module
- * Redis applies all that it gets, and none of its answers arrives.
+ * Redis applies every command, but all its replies are lost.
  */
 import { afterAll, beforeAll, describe, it, vi } from "vitest";
 import { depsFor } from "../../runtime/deps.ts";
 import type { Kv, KvError, Values } from "../index.ts";
 import { BOARD, envOf, newName, POLICY, TRANSPORTS } from "./transports.ts";
 
-/** By the name of a client in the address of Redis: how many of its answers were lost. */
+/** The number of lost replies, keyed by the client name in the Redis URL. */
 const losing = new Map<string, number>();
 
 beforeAll(() => {
@@ -30,7 +30,7 @@ interface Options {
 }
 
 interface Write {
-  /** Adds one. */
+  /** Increments the counted value by one. */
   write(kv: Kv, name: string, options: Options): Promise<unknown>;
   count(kv: Kv, name: string): Promise<number | undefined>;
 }
@@ -44,7 +44,7 @@ const messages = async (kv: Kv, name: string) =>
       .stats()
       .catch(() => null)
   )?.length ?? 0;
-/** A second copy would be refused. */
+/** A duplicate would be rejected. */
 const key = (of: (kv: Kv) => Values): Write => ({
   write: (kv, name, options) => of(kv).set(name, 1, { ...options, ifAbsent: true }),
   count: async (kv, name) => (await of(kv).get<number>(name)) ?? 0,
@@ -113,7 +113,7 @@ describe.concurrent.for(Object.entries(TRANSPORTS))(
       const own = envOf(name);
       const kv = transport(own);
       await scores(kv, name);
-      // Redis answers again as soon as the endpoint has given up.
+      // Redis recovers as soon as the endpoint has given up.
       const { metrics } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
       const statuses: number[] = [];
       vi.spyOn(metrics, "countReply").mockImplementation((_, { status }) => {

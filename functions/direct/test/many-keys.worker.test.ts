@@ -53,7 +53,7 @@ it("values have the type of their store, or of the call", () => {
     seenAt: Date;
   }
   type Read = { name: string; seenAt: string };
-  // Only compiled.
+  // Only type-checked, never run.
   const use = async (kv: Kv) => {
     const profiles = kv.store<Profile>("profiles");
     expectTypeOf(await profiles.get("a")).toEqualTypeOf<Read | null>();

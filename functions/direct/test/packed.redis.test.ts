@@ -32,7 +32,7 @@ it("loads few files and no Postgres driver, and builds only the schemas that a c
   expect(files).toBeLessThanOrEqual(20);
   expect(packages).toContain("@upstash/redis");
   expect(packages).not.toContain("@neondatabase/serverless");
-  // Those of the configuration.
+  // The configuration's schemas.
   expect(atStart).toBeLessThanOrEqual(180);
   expect(forOneCall).toBeGreaterThan(0);
   expect(forOneCall).toBeLessThanOrEqual(50);
@@ -100,7 +100,7 @@ function inputsFor({ params, query, body, example }: EndpointSpec): unknown[] {
   return [example, ...VALUES, ...changed];
 }
 
-/** Everything of a declaration that decides a response. */
+/** The parts of a declaration that affect a response. */
 function behaviorOf(spec: EndpointSpec, inputs: readonly unknown[]) {
   const { summary, example, replies, problems, params, query, body, headers, ...rest } = spec;
   const results = [params, query, body].map((schema) =>

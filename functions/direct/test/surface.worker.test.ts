@@ -1,7 +1,7 @@
 /**
  * @module
- * Each method of the library, in a Worker and over HTTP. A story says what it expects, and all that its calls have returned and
- * thrown must be the same in both.
+ * Runs each method of the library in a Worker and over HTTP. Each scenario has its own assertions, and all its results
+ * and errors must be the same on both transports.
  */
 import { describe, expect, it } from "vitest";
 import { type Kv, KvError, type Values } from "../index.ts";
@@ -282,17 +282,17 @@ const STORIES = {
   store: values((kv) => kv.store("objects")),
 };
 
-/** Differ from run to run. Only their type is compared. */
+/** These fields differ from run to run, so only their type is compared. */
 const BY_CHANCE =
   /^(id|publicId|version|cursor|fence|proof|highest|holder|reservation|consumer|device|idempotencyKey|\w+(At|Ms))$/;
 
-/** Runs a story. Returns what each call has given, and the names of the methods that there are and that were called. */
+/** Runs a scenario. Returns each call's result, the names of all methods, and the names of those that were called. */
 async function heard(story: Story, kv: Kv) {
   const name = newName();
   const [told, offered, called] = [[] as string[], new Set<string>(), new Set<string>()];
   const tell = (method: string, what: unknown) => {
     const text = JSON.stringify(what, (key, value) => (BY_CHANCE.test(key) ? typeof value : value));
-    // Other tests take fencing tokens and sign in, too. Their keys decide which page of a scan has ours.
+    // Other tests also take fencing tokens and sign in, and their keys affect which page of a scan contains ours.
     const isShared =
       method === "sessionUsers" ||
       (method === "lock" && typeof what === "number") ||

@@ -186,7 +186,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([, transport]) => {
 describe("a plan with a limit of 0 or Infinity", () => {
   const planOf = (limit: number) =>
     ({ name: "exports", algorithm: "gcra", limit, windowMs: 60_000 }) as const;
-  /** Any call to a store fails with it. */
+  /** Any store call fails with this `env`. */
   const NO_STORE = { RATE_LIMIT_STORE: "redis" };
 
   it("needs no store in the library", async ({ expect }) => {

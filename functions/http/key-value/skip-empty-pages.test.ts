@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { DEADLINE_MS, slowWorld } from "../../../shared/kernel/test/manual-clock.ts";
 import { keysUntilFound, type NamesQuery, skipEmptyPages } from "./skip-empty-pages.ts";
 
-/** A list with one entry at `place`, each look at which takes `lookMs`. */
+/** A list with one entry at `place`. Each scan takes `lookMs`. */
 function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
   const { attempts, pass } = slowWorld();
   const looks: number[] = [];

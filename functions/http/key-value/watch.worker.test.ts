@@ -33,7 +33,7 @@ const untilWaiting = (pattern: Pattern, key: string, count = 1) =>
     PATIENT,
   );
 
-/** One wait. Without a wake-up it answers what it has read at first. */
+/** Sends one long poll. Without a wake-up, it returns the result of its first read. */
 async function wait(
   pattern: Pattern,
   key: string,
@@ -166,7 +166,7 @@ describe("many waits for one key", () => {
     const key = newKey();
     const waits = Array.from({ length: 40 }, () => wait(pattern, key, { waitMs: 50_000 }));
     await untilWaiting(pattern, key, 40);
-    // Until none is still queued for its first read.
+    // Wait until none is still queued for its first read.
     const probe = () => monitorOf(pattern).register(key, "probe", "", true);
     await vi.waitUntil(async () => (await probe()) === "registered", PATIENT);
     await monitorOf(pattern).done(key, "probe", false);
@@ -239,7 +239,7 @@ describe.for(Object.entries(TRANSPORTS))("`watch` %s", ([, transport]) => {
         errors.length === 0 ? Promise.reject(new Error("away")) : stub.register(...given),
     }));
     const { quorum } = transport(own);
-    /** As when the time of the wait is over. */
+    /** Simulates the end of the wait. */
     const endWait = async () => {
       await untilWaiting(pattern, key);
       await runInDurableObject(monitorOf(pattern), (object, state) => {

@@ -4,7 +4,7 @@ import { delivery } from "./delivery.ts";
 import { metricsFlush } from "./flush.ts";
 import { metricsRegistry } from "./registry.ts";
 
-/** An isolate whose timers go off, and whose hub answers, when the test says so. */
+/** An isolate whose timers and hub responses are controlled by the test. */
 function isolate({ storesAtOnce = false } = {}) {
   let nowMs = 0;
   const timers: { atMs: number; ring: () => void }[] = [];

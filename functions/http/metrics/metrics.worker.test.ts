@@ -13,7 +13,7 @@ import { startShell } from "../test/app-fixture.ts";
 
 const spec = { summary: "", scope: null, mutates: false, replies: {} } as const;
 
-/** A shell whose operations are named after the test, because all tests of the file share a hub. */
+/** An app whose operations are named after the test, because all tests in this file share a hub. */
 function shellFor(pattern: string) {
   const routes = [
     endpoint("GET /ok", { ...spec, operation: `${pattern}.ok` }, async (call) => {
@@ -145,7 +145,7 @@ describe("/metrics", () => {
   });
 });
 
-/** Rows that the hub has written since it was started, in its storage's own count. */
+/** Rows that the hub has written since it started, as counted by its storage. */
 const writesOf = (stub: ReturnType<typeof hub>) =>
   runInDurableObject(stub, (_, { storage }) =>
     storage.sql.exec<{ rows: number }>("SELECT total_changes() AS rows").one(),

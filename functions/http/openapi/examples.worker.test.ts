@@ -3,7 +3,7 @@ import { describe, inject, it } from "vitest";
 import { startShell, withOwnHub } from "../test/app-fixture.ts";
 import { tryExamples } from "../test/examples.ts";
 
-/** Operations that would change the deployment or delete everybody's data, and what follows them. */
+/** Operations that would change the deployment or delete all tenants' data, and those that depend on them. */
 const REFUSED: Readonly<Record<string, string>> = {
   "coordinator-ring.join": "unknown_node",
   "coordinator-ring.bootstrap": "bad_body",
@@ -19,7 +19,10 @@ const REFUSED: Readonly<Record<string, string>> = {
   "sharding-replica.remove-shard": "unknown_shard",
 };
 
-/** Stores what two examples need and no other one makes: a watched key, and a delayed message with its idempotency key. */
+/**
+ * Stores what two examples need and no other example creates: a watched key, and a delayed message with its idempotency
+ * key.
+ */
 async function prepare(url: string, { headers, body }: RequestInit): Promise<void> {
   const send = async (to: string, method: string, value: object, more = {}) => {
     const init = { method, body: JSON.stringify(value) };

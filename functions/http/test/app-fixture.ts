@@ -9,14 +9,14 @@ import type { Endpoint } from "../endpoint.ts";
 import { honoOf } from "../hono-routes.ts";
 import { ProblemSchema } from "../openapi/responses.ts";
 
-/** So that tests need not wait long until counts are delivered and stored. */
+/** Shortened, so that tests need not wait long until counts are delivered and stored. */
 const briefSleep: Sleep = (ms) => sleep(ms / 20);
 
 export interface Answer {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
-  /** The problem's code; throws when the reply is no well-formed problem. */
+  /** Returns the problem's code. Throws if the response is not a well-formed problem. */
   readonly code: string;
   json(): unknown;
 }
@@ -59,7 +59,7 @@ export function startShell({ env, key, routes, bindings = {} }: ShellOptions): S
   };
 }
 
-/** All test files share one metrics hub, so their failures are alarms in it. */
+/** All test files share one metrics hub, so their failures raise alerts in it. */
 export function withOwnHub(env: Env, name: string = crypto.randomUUID()): Env {
   const METRICS_HUB = { getByName: () => env.METRICS_HUB.getByName(name) };
   return { ...env, METRICS_HUB } as unknown as Env;
@@ -77,7 +77,7 @@ async function answerOf(response: Response): Promise<Answer> {
       if (response.headers.get("Content-Type") !== "application/problem+json") {
         throw new Error(`no problem: ${response.status} ${text}`);
       }
-      // It may have members of its own (RFC 9457 section 3.2).
+      // A problem may have additional members (RFC 9457 section 3.2).
       const problem = ProblemSchema.parse(json());
       if (problem.status !== response.status) throw new Error("the problem has another status");
       return problem.code;

@@ -13,7 +13,7 @@ const post = (body: BodyInit, headers: HeadersInit = JSON_HEADERS) =>
 
 const bodyOf = (sizeBytes: number) => `{"text":"${"x".repeat(sizeBytes - 11)}"}`;
 
-/** A body whose length nobody announces. */
+/** A body without a Content-Length. */
 function chunked(text: string): ReadableStream<Uint8Array> {
   const bytes = new TextEncoder().encode(text);
   return new ReadableStream({

@@ -6,13 +6,13 @@ export type Declared = Pick<Endpoint, "method" | "path" | "spec">;
 
 interface Exchange {
   readonly method: string;
-  /** Without what the routes are mounted at. */
+  /** The path without the mount prefix. */
   readonly path: string;
   readonly status: number;
   readonly body: unknown;
 }
 
-/** Throws when a reply is not one that the endpoint declares. */
+/** Throws if a response is not one that the endpoint declares. */
 export function checkDeclared(routes: readonly Declared[], exchange: Exchange): void {
   const { method, path, status, body } = exchange;
   const spec = specOf(routes, method, path.replace(/\?.*/, ""));

@@ -15,7 +15,7 @@ export interface ExampleAnswer {
   readonly method: string;
   readonly status: number;
   readonly text: string;
-  /** Of a problem. */
+  /** The problem code, if the request failed. */
   readonly code: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export async function tryExamples({
         Authorization: `Bearer ${key}`,
         Origin: ORIGIN,
         Cookie: cookie,
-        // Long, because the first call creates the ring.
+        // A long deadline, because the first call creates the ring.
         "Kv-Deadline-Ms": "10000",
         ...(type === "" ? {} : { "Content-Type": type }),
       },
@@ -76,7 +76,7 @@ async function operationsInOrder(fetch: ExampleCalls["fetch"]): Promise<Placed[]
     .sort((a, b) => a.operation["x-order"] - b.operation["x-order"]);
 }
 
-/** The request with all examples in their places. */
+/** Builds the request, with all example values filled in. */
 function exampleOf({ path, operation }: Placed) {
   const url = new URL(`${ORIGIN}${path}`);
   for (const { in: place, name, example } of operation.parameters) {

@@ -1,6 +1,6 @@
 /**
  * @module
- * For tests of the HTTP shell: endpoints of each kind, and endpoints that fail in the way that their name says.
+ * For tests of the HTTP shell: endpoints of each kind, and endpoints that fail in the way they are named after.
  */
 import * as z from "zod";
 import { type Outcome, UpstreamError, type UpstreamFault } from "../../../shared/kernel/errors.ts";
@@ -9,7 +9,7 @@ import { endpoint } from "../endpoint.ts";
 import { empty, json } from "../reply.ts";
 import { Name } from "../request/names.ts";
 
-/** Part of the text and the cause of every unexpected error. It must never get out. */
+/** Included in the message and cause of every unexpected error. It must never leak. */
 export const CANARY = "canary-81af-secret-value";
 
 const spec = {

@@ -1,11 +1,11 @@
 /**
  * @module
- * Calls the routes of a pattern with JSON, and checks that each endpoint has declared its reply.
+ * Calls the routes of a pattern with JSON, and checks that each response is declared by its endpoint.
  */
 import { checkDeclared, type Declared } from "./check-declared.ts";
 
 export interface CallOptions {
-  /** JSON text as it is, anything else as JSON. */
+  /** A string is sent as it is, and anything else as JSON. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -22,14 +22,14 @@ export interface CalledRoutes {
   readonly routes: readonly Declared[];
 }
 
-/** `path`: without the pattern. */
+/** `path` is relative to the pattern. */
 export function jsonCalls({ worker, key, pattern, routes }: CalledRoutes) {
   return async (method: string, path: string, { body, headers = {} }: CallOptions = {}) => {
     const reply = await worker.fetch(`http://worker/${pattern}${path}`, {
       method,
       headers: {
         Authorization: `Bearer ${key}`,
-        // The longest: these tests are not about how fast the machine is.
+        // The maximum deadline, because these tests are not about the machine's speed.
         "Kv-Deadline-Ms": "10000",
         ...(body === undefined ? {} : { "Content-Type": "application/json" }),
         ...headers,

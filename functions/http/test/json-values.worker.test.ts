@@ -30,7 +30,7 @@ async function call(method: string, path: string, body?: string, headers = {}): 
 
 const textOf = async (...asked: Parameters<typeof call>) => (await call(...asked)).text();
 
-/** Each way by which a caller's JSON is stored and read: it returns the text of what comes back. */
+/** Each way in which a caller's JSON is stored and read back. Each function returns the text that it read. */
 const WAYS: Readonly<Record<string, (value: string, name: string) => Promise<string[]>>> = {
   async "a session"(value, name) {
     const begin = (body: string, headers = {}) =>

@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs before each test file in workerd. A runtime loads the Worker's modules at its first request, which takes seconds: no
- * test must pay for that out of a deadline or a lease.
+ * Runs before each test file in workerd. A runtime loads the Worker's modules on its first request, which takes seconds
+ * that must not count against a test's deadline or lease.
  */
 import { exports } from "cloudflare:workers";
 

@@ -9,7 +9,7 @@ import { type Answer, startShell } from "./app-fixture.ts";
 
 const spec = { summary: "", replies: {} } as const;
 
-/** Reads of large replies that have begun. They end when `open` does. */
+/** The large reads that have started. They finish when `open` resolves. */
 const reads = { now: 0, most: 0, open: Promise.resolve() };
 
 const routes = [
@@ -101,7 +101,7 @@ async function held(characters: number) {
   };
 }
 
-/** Holds large requests until one more is refused. */
+/** Holds large requests open until the next one is rejected. */
 async function filled() {
   const requests: Awaited<ReturnType<typeof held>>[] = [];
   for (;;) {
@@ -163,7 +163,7 @@ describe("large replies", () => {
     const answers = Array.from({ length: 150 }, () => read(10));
     const before = works.length;
     expect((await read(10, 200)).code).toBe("overloaded");
-    // It looked for memory several times, and kept nothing of that.
+    // It polled for memory several times, and those attempts left nothing behind.
     expect(works.length - before).toBeLessThan(3);
     open();
     for (const answer of answers) expect((await answer).status).toBe(200);

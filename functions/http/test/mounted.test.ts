@@ -101,7 +101,7 @@ describe("mounted routes", () => {
 
   it("serve nobody whose tenant the app does not know", async ({ expect }) => {
     const faults: unknown[] = [];
-    // As an app does that has forgotten `session()` in front: its variables have the type `any`.
+    // Like an app that forgot to add `session()` first: its variables have the type `any`.
     const app = mounted(routes, { caller: (c) => ({ tenant: c.get("user")?.shop }) });
     app.onError((error, c) => {
       faults.push(error.message);

@@ -156,7 +156,7 @@ describe("the Worker on a socket", () => {
     });
 
     it("gives the memory for it to others when the client is gone", async ({ expect }) => {
-      // Together they would need more than the isolate gives.
+      // Together they would exceed the isolate's memory budget.
       const gone = Array.from({ length: 100 }, async () => {
         const socket = connect(port, "127.0.0.1");
         socket.on("error", () => undefined);

@@ -1,6 +1,7 @@
 /**
  * @module
- * Several tenants on one deployment. Each operation is tried by its example, so a new one is, too.
+ * Several tenants on one deployment. Each operation is tested through its example, so new operations are covered
+ * automatically.
  */
 import { env } from "cloudflare:workers";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -22,8 +23,9 @@ type Fetch = ExampleCalls["fetch"];
 const SHARED = ["METRICS_HUB", "QUORUM_KEEPER", "RING_COORDINATOR", "SHARD_DIRECTORY"] as const;
 
 /**
- * What any caller may cause them to be asked. An operation that asks anything else needs the scope `operator` or
- * `operator:read`. Add a question here only if its answer and its effect are the same whatever other tenants store and do.
+ * The methods of shared objects that any caller may trigger. An operation that calls any other method needs the scope
+ * `operator` or `operator:read`. Add a method here only if its result and its effect are independent of other tenants'
+ * data and actions.
  */
 const HARMLESS: ReadonlySet<string> = new Set([
   "METRICS_HUB.add",
@@ -43,7 +45,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
 
 type Stub = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
 
-/** The bindings of the test Worker. Any other question is told to `refused`, and not asked. */
+/** The bindings of the test Worker. A call to any other method is reported to `refused` and not forwarded. */
 function guarded(refused: (question: string) => void): object {
   const objects = SHARED.map((binding) => {
     const getByName = (name: string) =>
@@ -79,11 +81,14 @@ function serviceWith(bindings: object): Fetch {
   return async (url, init) => await app.fetch(new Request(url, init), { ...bindings }, context);
 }
 
-/** Of several the last one is always enough. */
+/** If several scopes are listed, the last one is always sufficient. */
 const scopeOf = ({ security }: Operation) =>
   security.flatMap((needed) => needed["apiKey"] ?? []).at(-1) ?? "";
 const isOperators = (operation: Operation) => scopeOf(operation).startsWith("operator");
-/** It takes no key, and tells of the whole deployment. That it names nothing of a tenant is in `alerts.worker.test.ts`. */
+/**
+ * This endpoint takes no key and reports on the whole deployment. `alerts.worker.test.ts` checks that it reveals no
+ * tenant's names.
+ */
 const isReadiness = ({ operationId }: Operation) => operationId === "service.ready";
 const idsOf = (answers: readonly ExampleAnswer[]) =>
   answers.map(({ operation }) => operation.operationId);
@@ -133,7 +138,7 @@ describe("a key with the scopes read, write and admin", () => {
     const lasting = [...first].filter(([id, text]) => second.get(id) === text);
     expect(lasting.length).toBeGreaterThan(20);
 
-    // An example of what deletes everything does not confirm it. This one does.
+    // The example of a destructive operation omits the confirmation. This request includes it.
     const inBody = (body: string) => body.replaceAll(":false", ":true");
     const answers = await tryExamples({
       fetch,
@@ -190,7 +195,7 @@ describe("the header Kv-Tenant", () => {
     expect(await statusOf(keys, "ops", "bob/private")).toBe(400);
     expect(await statusOf(keys, "ops", "bob", "PUT")).toBe(403);
     for (const key of ["ann", "bare", "eye"]) expect(await statusOf(keys, key, "bob")).toBe(403);
-    // Here `admin` includes `operator`, and the data of bob are still there.
+    // Here `admin` includes `operator`, and bob's data is still there.
     expect(await statusOf([ANN], "ann", "bob")).toBe(403);
   });
 

@@ -11,7 +11,7 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 /** Four hours with one operation of each pattern every ten minutes; writes and reads take turns. */
 const TURNS = 24;
 
-/** What a day like that may cost in Redis commands, SQL statements, rows written by objects, and calls of objects. */
+/** The daily budget for such use: Redis commands, SQL statements, and the written rows and calls of Durable Objects. */
 const DAY_MAX = { commands: 12_000, statements: 288, rows: 1_000, calls: 1_300 };
 
 let stack: ObservedStack;
@@ -42,7 +42,7 @@ beforeAll(async () => {
 afterAll(() => stack?.stop());
 
 interface Sent {
-  /** Text as it is, anything else as JSON. */
+  /** A string is sent as it is, and anything else as JSON. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -122,7 +122,7 @@ async function prepare(): Promise<void> {
   await call("PUT", "line-streams/topics/demo/groups/mails", { body: group });
 }
 
-/** What is not done when its caller goes away: a value that expires, a lease, messages that nobody acknowledges, old ones and later ones. */
+/** Leaves work that outlasts its caller: an expiring value, a lease, and unacknowledged, old and delayed messages. */
 async function leaveWork(): Promise<void> {
   for (const path of [
     "bloom-sstable/stores/plants/keys/oak",
@@ -152,7 +152,7 @@ async function leaveWork(): Promise<void> {
 const observe = async (work = ""): Promise<Observation> =>
   (await call("POST", `observed${work}`)).json();
 
-/** Waits until alarms that are due have run, and everything that goes on after replies has ended. */
+/** Waits until due alarms have run and all background work has finished. */
 async function quiet(): Promise<Observation> {
   for (;;) {
     const seen = await observe();
@@ -193,7 +193,7 @@ function add(total: Record<string, number>, more: Readonly<Record<string, number
   for (const [name, count] of Object.entries(more)) total[name] = (total[name] ?? 0) + count;
 }
 
-/** All counts of the turns together, for a whole day. */
+/** The total counts of these rounds, scaled to a whole day. */
 function aDay(counts: Readonly<Record<string, number>>): number {
   const sum = Object.values(counts).reduce((total, count) => total + count, 0);
   return (sum * DAY_MS) / (TURNS * 10 * MINUTE_MS);
@@ -238,7 +238,7 @@ describe("a deployment with data in every pattern", () => {
       rows: aDay(since(rows, first?.rows ?? {})),
       calls: aDay(since(calls, first?.calls ?? {})),
     };
-    // The monitor of the topic looks once after each poll whether its consumer has died.
+    // After each poll, the topic's monitor checks once whether its consumer has died.
     expect(between).toEqual({ hgetall: TURNS });
     for (const [name, most] of Object.entries(DAY_MAX)) {
       expect(day[name as keyof typeof day], name).toBeLessThanOrEqual(most);

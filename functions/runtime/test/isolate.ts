@@ -1,7 +1,7 @@
 /**
  * @module
- * What an isolate of the Worker gives to a pattern on one Redis, in the process of a test. Each call is a request with its
- * own deadline, and the Worker's clock can be wrong. A pattern's `test/fixture.ts` adds its caches.
+ * Simulates an isolate's dependencies for a pattern on one Redis, in the test process. Each call is a request with its
+ * own deadline, and the Worker's clock can be skewed. A pattern's `test/fixture.ts` adds its caches.
  */
 import type { Attempts } from "../../../shared/kernel/attempts.ts";
 import { deadlineAfter } from "../../../shared/kernel/deadline.ts";
@@ -44,7 +44,7 @@ export interface IsolateRequest {
   readonly attempts: Attempts;
   readonly space: Isolate["space"];
   readonly newId: () => string;
-  /** How many requests the adapter has sent for it. */
+  /** The number of requests that the adapter has sent. */
   readonly sent: () => number;
 }
 

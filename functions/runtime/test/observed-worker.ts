@@ -16,7 +16,7 @@ import { createDepsFor } from "../deps.ts";
 export interface Observation {
   /** Objects with an alarm, and in how many milliseconds it is due. */
   readonly alarms: readonly { readonly object: string; readonly inMs: number }[];
-  /** Calls of objects, alarms, and work after replies that have not ended. */
+  /** Object calls, alarms and background work that are still running. */
   readonly running: number;
   /** Rows that objects have written, by class. An alarm that is set counts as one. */
   readonly rows: Readonly<Record<string, number>>;
@@ -27,7 +27,7 @@ export interface Observation {
 const seen = {
   aheadMs: 0,
   running: 0,
-  /** Requests since the start, and those that have no reply yet. */
+  /** Requests since the start, and those that have no response yet. */
   requests: 0,
   open: 0,
   rows: {} as Record<string, number>,
@@ -89,7 +89,7 @@ function observeStorage({ storage }: DurableObjectState, name: string): MachineA
 
 const send = globalThis.fetch;
 Object.assign(globalThis, {
-  /** Scripts read a clock that is put forward with this one. So does this command. */
+  /** Lua scripts read a clock that advances with the test's clock, and so does this command. */
   fetch(to: string, init?: RequestInit) {
     if (init?.body !== '["TIME"]') return send(to, init);
     const aheadS = Math.round(seen.aheadMs / 1_000);
@@ -100,7 +100,7 @@ Object.assign(globalThis, {
 
 type ObjectClass = new (state: DurableObjectState, env: WorkerEnv) => DurableObject<WorkerEnv>;
 
-/** With those that it inherits. */
+/** Includes inherited methods. */
 function methodsOf(prototype: object): string[] {
   if (prototype === Object.prototype) return [];
   const inherited = methodsOf(Object.getPrototypeOf(prototype));
@@ -118,7 +118,7 @@ function observed(Base: ObjectClass, name: string): ObjectClass {
       seen.objects.set(String(state.id), name);
     }
 
-    /** Returns in how many milliseconds the alarm is due; null without one. */
+    /** Returns the milliseconds until the alarm is due, or null if there is none. */
     async observedPass(ms: number): Promise<number | null> {
       const atMs = await this.#alarm.get();
       if (atMs === null) return null;

@@ -6,7 +6,7 @@ import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
 import { callObject } from "../durable-object-call.ts";
 
-/** As the runtime says it instead of sending a request. */
+/** The error that the runtime throws instead of sending a request. */
 const LIMIT = "Too many subrequests by single Worker invocation.";
 
 describe("more subrequests than the plan allows", () => {

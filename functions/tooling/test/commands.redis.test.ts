@@ -149,7 +149,7 @@ describe("a Worker with the tooling mount", () => {
       await page.getByText("banner is saved.").waitFor();
       expect(await (await get("/banner")).json()).toEqual({ text: "Open" });
 
-      // During an outage: a sign of life, and then one error for the list and one for all that is open.
+      // During an outage: a progress message, then one error for the list and one for all open views.
       await open("Queues", "orders", "mails");
       await page.getByText("No dead letters.").waitFor();
       const loading = page.getByRole("banner").getByText("Loading …");

@@ -61,7 +61,7 @@ const bearer = (key: string) => ({
   Origin: ORIGIN,
 });
 
-/** It can be watched. Every other name in a path is `x`. */
+/** This key can be watched. Every other name in a path is `x`. */
 const KEY = "watched:x";
 
 const ENDPOINTS = ALL.flatMap(({ id, endpoints }) =>
@@ -75,7 +75,7 @@ const BACKUP_ROUTES = ["GET /tooling", "GET /tenants", "GET /validate"];
 /** The mount must not have these, because they describe all tenants. */
 const SERVICE_ROUTES = ["GET /metrics", "GET /health/ready", "GET /openapi.json"];
 
-/** A member's score, and with other last digits what is left of a quota. */
+/** A member's score. With different last digits, it is also the remainder of a quota. */
 const SECRET_NUMBER = 424_250;
 /** Lists of keys return values in base64. */
 const SECRET = new RegExp(String.raw`secret|${btoa('"secret"')}|\b4242\d\d\b`);
@@ -127,7 +127,7 @@ async function signIn(userId: string, data: object): Promise<string> {
   return response.headers.get("Set-Cookie")?.split(";", 1)[0] ?? "";
 }
 
-/** Of an event stream, only the first message. */
+/** Reads only the first message of an event stream. */
 async function textOf(response: Response): Promise<string> {
   if (response.headers.get("Content-Type") !== "text/event-stream") return await response.text();
   for await (const text of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {

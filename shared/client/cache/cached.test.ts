@@ -11,7 +11,7 @@ interface Sent {
   readonly body?: unknown;
 }
 
-/** A service that gives these answers, one after the other, and then none. */
+/** A service that returns these responses in order, and then stops responding. */
 function answering(...answers: readonly Answer[]) {
   const left = [...answers];
   const sent: string[] = [];
@@ -159,7 +159,7 @@ describe("the type of a cached value", () => {
     expectTypeOf<Told["raw"]>().toEqualTypeOf<unknown>();
     expectTypeOf<Pick<Told, "note" | "total">>().toEqualTypeOf<Pick<Order, "note" | "total">>();
     expectTypeOf<keyof Told>().toEqualTypeOf<Exclude<keyof Order, "cancel" | "later">>();
-    // What has no such fields keeps its own type.
+    // A type that JSON does not change stays the same.
     type Plain = Omit<Order, "placedAt" | "lines" | "cancel" | "later" | "parent">;
     expectTypeOf<JsonOf<Plain>>().toExtend<Plain>();
     expectTypeOf<JsonOf<Plain | null>>().toExtend<Plain | null>();

@@ -16,7 +16,10 @@ interface Sent {
   readonly body?: { readonly receipts?: readonly string[] };
 }
 
-/** A group with these messages, which are all in the first poll. The service is away for the first `failures` requests. */
+/**
+ * A group with these messages, all delivered in the first poll. The service is unavailable for the first `failures`
+ * requests.
+ */
 function groupWith(messages: number, failures = 0) {
   const asked: string[] = [];
   const request = async (route: string, { signal, body }: Sent) => {
@@ -107,7 +110,7 @@ describe("`consume`", () => {
       worked.push(id);
     });
     await vi.advanceTimersByTimeAsync(100);
-    // No timer fires, and the answer to the poll arrives meanwhile.
+    // No timer fires, and the poll's response arrives meanwhile.
     vi.setSystemTime(Date.now() + 5_000);
     await vi.advanceTimersByTimeAsync(300);
     const messages = ["lost", "kept"].map((id) => ({ id, receipt: id, deliveries: 1 }));

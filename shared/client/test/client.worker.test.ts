@@ -11,7 +11,7 @@ const kv = createClient(SERVICE);
 
 const newName = () => `c-${crypto.randomUUID()}`;
 
-/** Loses the response to the first request whose address ends like this. The service has applied it. */
+/** Drops the response to the first request whose URL has this suffix, after the service has applied it. */
 function losing(end: string) {
   const sent: string[] = [];
   const client = createClient({

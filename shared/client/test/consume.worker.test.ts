@@ -19,7 +19,7 @@ interface Planned {
   readonly payloads: readonly unknown[];
   readonly ordered?: boolean;
   readonly maxDeliveries?: number;
-  /** Of the messages. Default: one for all. */
+  /** The messages' keys. Default: the same key for all. */
   readonly keyOf?: (payload: unknown) => string;
 }
 
@@ -134,7 +134,7 @@ describe("a consumer", () => {
       { deliveries: 2, lastError: expect.stringContaining("timeoutMs") },
       { deliveries: 1, lastError: "PermanentError: no such user", permanent: true },
     ]);
-    // Each by the service, and by the consumer.
+    // Each is logged by both the service and the consumer.
     expect(warn.mock.calls.join().match(/became a dead letter/g)).toHaveLength(4);
     warn.mockRestore();
   });
@@ -256,7 +256,7 @@ describe("a consumer", () => {
   });
 });
 
-/** One empty poll: it makes dead letters of what was delivered too often. */
+/** One empty poll, which dead-letters the messages that were delivered too often. */
 async function consumeNothing(path: { readonly topic: string; readonly group: string }) {
   const body = { consumer: "last", max: 1, waitMs: 100 };
   await kv.request("POST /line-streams/topics/{topic}/groups/{group}/poll", { path, body });

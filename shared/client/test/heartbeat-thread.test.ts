@@ -25,7 +25,7 @@ beforeAll(async () => {
   server.on("connect", (request, socket) => {
     seen.push(`CONNECT ${request.url}`);
     onSeen();
-    // The program may end before it has read the answer.
+    // The program may exit before it has read the response.
     socket.on("error", () => {});
     socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
   });
@@ -40,15 +40,15 @@ beforeEach(() => {
 interface Program {
   readonly options?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** What it does before it holds something. */
+  /** Code that runs before the program holds a lease. */
   readonly before?: string;
-  /** What it does then. Default: it is blocked until a request has arrived here. */
+  /** Code that runs while it holds the lease. Default: block until a request has arrived here. */
   readonly after?: string;
 }
 
 const BLOCKED = 'process.getBuiltinModule("node:fs").readFileSync(0);';
 
-/** Holds something, and says whether there was a thread. */
+/** Runs a program that holds a lease, and reports whether it had a heartbeat thread. */
 async function run({ options = [], env = {}, before = "", after = BLOCKED }: Program) {
   const program = `
     ${before}

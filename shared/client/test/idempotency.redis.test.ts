@@ -8,7 +8,7 @@ import { type Client, createClient } from "../index.ts";
 const INSTANCE = `kept-${crypto.randomUUID()}`;
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-/** The longest deadline of a request. Answers are kept from there. */
+/** The longest deadline of a request. A stored result's retention starts when it ends. */
 const DEADLINE_MS = 10_000;
 
 let workers: WorkerProcesses;
@@ -24,7 +24,7 @@ async function redis(...command: readonly string[]): Promise<unknown> {
   return ((await reply.json()) as { readonly result: unknown }).result;
 }
 
-/** How long each answer is kept that is there now, the shortest first. They are then deleted. */
+/** Returns the retention of each stored result, shortest first, and then deletes the results. */
 async function takeKeptMs(to: "caller" | "worker"): Promise<number[]> {
   const keys = (await redis("KEYS", `${INSTANCE}:*:${to}-*`)) as readonly string[];
   const kept = await Promise.all(keys.map((key) => redis("PTTL", key)));
@@ -51,7 +51,7 @@ const SCORE = { member: "ann", score: 1 };
 const MESSAGES = "POST /line-streams/topics/{topic}/messages";
 const SETTLE = "POST /rate-limiting/policies/{policy}/settle";
 
-/** Writes once of each kind whose answer a user may need for a day. */
+/** Makes one write of each kind whose result a user may need for a day. */
 async function writeAll({ request }: Client, idempotencyKey?: string): Promise<void> {
   const key = { idempotencyKey };
   const [board, topic, later] = [{ board: "a" }, { topic: "t" }, { topic: "later" }];

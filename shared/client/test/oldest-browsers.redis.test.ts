@@ -8,7 +8,7 @@ import {
 } from "../../../local/testing/worker-processes.ts";
 import type * as Module from "../index.ts";
 
-/** As docs/service.md says. `lib` in tsconfig.json has no later edition of JavaScript than they know. */
+/** The browsers listed in docs/service.md. `lib` in tsconfig.json is no newer than what they support. */
 const OLDEST = ["safari15.4", "ios15.4", "chrome100", "edge100", "firefox100", "node20"];
 
 let workers: WorkerProcesses;
@@ -29,7 +29,7 @@ async function bundled(target: string | string[]): Promise<string> {
   return outputFiles[0]?.text ?? "";
 }
 
-/** What the client may take from a page without HTTPS in such a browser. */
+/** The globals that the client may use on a page without HTTPS in such a browser. */
 function oldWebApis() {
   const { fetch, setTimeout, clearTimeout, performance, console } = globalThis;
   class OldUrl extends URL {

@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => workers?.stop());
 
-/** Runs a program that uses the client as somebody else's would. */
+/** Runs a program that uses the client as a third party would. */
 function start(source: string) {
   const program = source.replaceAll('"edge-kv-patterns/client"', JSON.stringify(CLIENT));
   return spawn(process.execPath, ["--input-type=module-typescript", "--eval", program], {

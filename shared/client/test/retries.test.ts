@@ -13,7 +13,7 @@ const PATH = { board: "arena", member: "ann" };
 /** Longer than any attempt waits. */
 const LATE_MS_MAX = 15_000;
 
-/** A service behind a bad network. It takes a write once for each idempotency key, and each time without one. */
+/** A service behind a bad network. It applies a write once per idempotency key, and every time if there is no key. */
 function simulated(random: () => number) {
   const known = new Map<string, () => Response>();
   let effects = 0;
@@ -40,7 +40,7 @@ function simulated(random: () => number) {
         else if (fate < 0.45) resolve(new Response("<h1>Bad gateway</h1>", { status: 502 }));
         else if (fate > 0.5) resolve(answer);
       };
-      // Its caller may have given up by then, or hear at once that the connection is broken.
+      // By then the caller may have given up, or may see a broken connection immediately.
       if (fate > 0.9) lose();
       setTimeout(arrive, random() < 0.7 ? 5 : random() * LATE_MS_MAX);
     });

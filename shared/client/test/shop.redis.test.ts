@@ -18,7 +18,7 @@ const WAIT_MS = 30_000;
 let postgres: TestPostgres;
 let database: ReturnType<typeof neonDatabase>;
 let workers: WorkerProcesses;
-/** Of two Workers. */
+/** The shops of two Workers. */
 let here: Client;
 let there: Client;
 
@@ -44,7 +44,7 @@ function sql(text: string, parameters: readonly (string | readonly string[])[] =
   return port.query(text, parameters, { timeoutMs: WAIT_MS });
 }
 
-/** The prices of each product, with the moment from which on they were seen. */
+/** The prices of each product, each with the time from which it was visible. */
 function timeline() {
   const prices = new Map<string, { readonly price: number; readonly atMs: number }[]>();
   return {
@@ -80,7 +80,7 @@ describe("a shop with tables `items` and `products` of its own", () => {
     };
     const read = async (id: string, kv: Client) => {
       const atMs = performance.now();
-      // The price may change between its reading and its arrival.
+      // The price may change between the read and its response.
       const slowly = "SELECT price FROM products, pg_sleep(0.02) WHERE id = $1";
       const load = () => priceOf(slowly, id);
       const price = await kv.cached(id, load, { ttlMs: TTL_MS });
@@ -106,7 +106,7 @@ describe("a shop with tables `items` and `products` of its own", () => {
     const shown = () => Promise.all(PRODUCTS.map((id) => read(id, here)));
     expect(await shown()).toEqual(PRODUCTS.map(() => each));
 
-    // What nobody announces is seen when the old price has expired.
+    // A change without an invalidation becomes visible when the old price expires.
     await Promise.all(PRODUCTS.map(change));
     while ((await shown()).includes(each));
     expect(wrong).toEqual([]);

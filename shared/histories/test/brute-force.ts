@@ -5,9 +5,9 @@
 import type { Operation } from "../history.ts";
 
 /**
- * Is there an order of the calls on one key in which `step` allows each answer, and in which no call comes after
- * one that began when it had already ended? A call of unknown outcome may take part or not. Takes n! steps, so it is for
- * fewer than ten operations. `step` returns the states that a call may lead to, none if its answer is impossible.
+ * Whether the calls on one key have an order in which `step` allows each result, and no call comes after one that began
+ * when it had already ended. A call with an unknown outcome is optional. This takes n! steps, so use it for fewer than
+ * ten operations. `step` returns the states that a call may lead to, or none if its result is impossible.
  */
 export function someOrderFits<State, Call, Answer>(
   operations: readonly Operation<Call, Answer>[],

@@ -1,7 +1,7 @@
 /**
  * @module
- * Random histories of a register that concurrent clients read and write. Each call takes effect at one moment between its
- * start and its end. On request some calls are answered wrongly.
+ * Random histories of a register that concurrent clients read and write. Each call takes effect at one moment between
+ * its start and its end. Optionally, some calls get a wrong result.
  */
 import fc from "fast-check";
 import type { RegisterAnswer, RegisterOperation } from "../register-check.ts";
@@ -10,7 +10,7 @@ export interface SimulatedCall {
   readonly client: number;
   readonly key: number;
   readonly kind: "read" | "write";
-  /** Since the client's last call ended. */
+  /** The time since the client's last call ended. */
   readonly after: number;
   readonly lasts: number;
   /** When it takes effect: 0 at its start, 1 at its end. */

@@ -1,7 +1,7 @@
 /**
  * @module
- * Random histories of one key of a key-value store with conditional writes and refusals. Each call takes effect at one
- * moment between its start and its end. On request some answers are wrong.
+ * Random histories of one key of a key-value store with conditional writes. Each call takes effect at one moment
+ * between its start and its end. Optionally, some results are wrong.
  */
 import fc from "fast-check";
 import type { Operation } from "../history.ts";
@@ -14,9 +14,9 @@ export interface StoreCall {
   /** When it takes effect: 0 at its start, 1 at its end. */
   readonly effect: number;
   readonly isLost: boolean;
-  /** The answer ignores the last change. */
+  /** The result ignores the last change. */
   readonly isWrong: boolean;
-  /** Which parts of the record the answer names. */
+  /** Which parts of the record the result reports. */
   readonly tells: { readonly value: boolean; readonly version: boolean };
 }
 
@@ -39,7 +39,7 @@ const call: fc.Arbitrary<KeyValueCall> = fc.oneof(
   fc.record({ kind: fc.constant("delete"), only: condition } as const),
 );
 
-/** `span`: the latest start. `wrong`: one in so many calls gets a wrong answer; 0: none. */
+/** `span` is the latest start time. One in `wrong` calls gets a wrong result, or none if it is 0. */
 export const storeCall = ({
   span,
   wrong,

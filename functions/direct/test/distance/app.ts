@@ -99,7 +99,7 @@ export const app = new Hono<{ Bindings: object }>()
   })
   .post("/terminated", async (c) => {
     void patterns(c.env).forget("terminated");
-    // Long enough for the call to join a batch, and too short for the batch to leave.
+    // Long enough for the call to join a batch, but too short for the batch to be sent.
     for (let passed = 0; passed < QUIET_MICROTASKS / 2; passed += 1) await null;
     // Like the CPU limit, this stops JavaScript at once and discards its pending microtasks.
     return Reflect.get(c.executionCtx, "abort").call(c.executionCtx);

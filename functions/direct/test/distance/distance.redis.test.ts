@@ -1,4 +1,7 @@
-/** What a user's Worker waits for when it is far from its stores, through the library and the middleware. */
+/**
+ * The round trips that a user's Worker waits for when it is far from its stores, through the library and the
+ * middleware.
+ */
 import { join } from "node:path";
 import { type BuildOptions, build } from "esbuild";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
@@ -121,7 +124,7 @@ beforeAll(async () => {
 
 describe("round trips and subrequests, in a cold isolate and in a warm one", () => {
   it.for(COSTS)("%s: %j, then %j", async ([operation, cold, warm], { expect }) => {
-    // Another isolate has stored the data, and Redis knows the scripts.
+    // Another isolate has stored the data, and Redis has cached the scripts.
     await post(`${operation}?near`);
     await post(`${operation}?near`);
     expect([await costOf(`${operation}?cold`), await costOf(operation)]).toEqual([cold, warm]);

@@ -43,7 +43,7 @@ function hold<Result>(result: Promise<Result>, isFetch: boolean): Promise<Result
   });
 }
 
-/** With its body in memory, so that reading it needs no further I/O. */
+/** Buffers the body, so that reading it needs no further I/O. */
 async function fetchWhole(url: string, init: RequestInit): Promise<Response> {
   const response = await fetch(url, init);
   return new Response(await response.text(), response);

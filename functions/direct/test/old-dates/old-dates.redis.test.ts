@@ -30,7 +30,7 @@ beforeAll(async () => {
   code = outputFiles[0]?.text ?? "";
 });
 
-/** Returns what the Worker responds for each of `uses`. */
+/** Returns the Worker's response for each of `uses`. */
 async function resultsAt(compatibilityDate: string, uses: readonly string[]) {
   const worker = {
     name: "app",
