@@ -68,7 +68,7 @@ describe("a stored value", () => {
     expect(guardsOf(read)).toEqual([SANDBOX, disposition, "nosniff"]);
   });
 
-  it("is served for every purpose but running it", async ({ expect }) => {
+  it("is served for every purpose except execution", async ({ expect }) => {
     const path = await stored(STORE, "text/javascript");
     const statusOf = async (name: string, value: string) =>
       (await call(path, { headers: { [name]: value } })).status;
@@ -81,7 +81,9 @@ describe("a stored value", () => {
     }
   });
 
-  it("is no page in an app that replaces the security policy", async ({ expect }) => {
+  it("is not rendered as a page even if the app replaces the security policy", async ({
+    expect,
+  }) => {
     const app = new Hono()
       .use(secureHeaders({ contentSecurityPolicy: { defaultSrc: ["'self'"] } }))
       .route("/bloom-sstable", bloomSstable());

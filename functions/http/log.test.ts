@@ -10,8 +10,8 @@ const REQUEST = {
 };
 const CANARY = "canary-2c8d";
 
-describe("the line of a failure", () => {
-  it("names request, operation, code and, of a dependency, what went wrong", ({ expect }) => {
+describe("the log line of a failure", () => {
+  it("names the request, operation and code, and a dependency's fault", ({ expect }) => {
     const error = new UpstreamError({
       dependency: "redis",
       fault: "refused",

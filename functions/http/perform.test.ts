@@ -64,7 +64,7 @@ describe("a call without HTTP", () => {
     }
   });
 
-  it("that fails keeps its headers, and has an outcome only if it mutates", async ({ expect }) => {
+  it("keeps its headers on failure, and has an outcome only if it mutates", async ({ expect }) => {
     const error = new UpstreamError({ dependency: "redis", fault: "refused", outcome: "unknown" });
     const handle = (call: Call) => {
       call.setHeader("Kv-Node", "a");
@@ -87,7 +87,7 @@ describe("a call without HTTP", () => {
 });
 
 describe("the compiler", () => {
-  it("refuses JSON that the declaration does not have", () => {
+  it("rejects JSON that does not match the declaration", () => {
     // @ts-expect-error `sum` is missing
     endpoint("POST /{name}", ADD, () => json({ name: "ada" }, 200));
     // @ts-expect-error 201 is not declared

@@ -12,7 +12,7 @@ async function answer(path: string, env: object, method = "GET"): Promise<string
 }
 
 describe("the pages of the console", () => {
-  it("stand before the API, which answers all else", async ({ expect }) => {
+  it("take precedence over the API, which serves everything else", async ({ expect }) => {
     expect(await answer("/", { ASSETS })).toBe("page");
     expect(await answer("/llms.txt", { ASSETS: { fetch: async () => new Response("text") } })).toBe(
       "text",

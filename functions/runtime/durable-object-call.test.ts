@@ -34,7 +34,9 @@ describe("a call to a Durable Object", () => {
     expect(parts.traffic.spent()).toMatchObject({ trips: 0, requests: 0 });
   });
 
-  it("says that the Free plan is used up, and that nothing was applied", async ({ expect }) => {
+  it("reports that the Free plan's quota is exhausted, and that nothing was applied", async ({
+    expect,
+  }) => {
     for (const amount of ["rows written", "volume of requests", "duration"]) {
       const message = `Exceeded allowed ${amount} in Durable Objects free tier.`;
       const refused = () => Promise.reject(new Error(message));
@@ -46,7 +48,9 @@ describe("a call to a Durable Object", () => {
     }
   });
 
-  it("blames the token, not the object, if Redis rejected the object's", async ({ expect }) => {
+  it("blames the token, not the object, if Redis rejected the object's token", async ({
+    expect,
+  }) => {
     const thrown = {
       dependency: "redis",
       fault: "refused",
@@ -96,7 +100,7 @@ describe("a call to a Durable Object", () => {
     });
   });
 
-  it("has the outcome that its caller names when it fails, and nothing of the error's text", async ({
+  it("fails with the outcome that its caller specified, and without the error's message", async ({
     expect,
   }) => {
     for (const outcome of ["unknown", "not_applied"] as const) {
@@ -114,12 +118,12 @@ describe("LOCATION_HINT", () => {
       objectBinding("ROOM"),
     )?.("a");
 
-  it("goes with every request for an object", ({ expect }) => {
+  it("is passed with every request for an object", ({ expect }) => {
     expect(asked({ LOCATION_HINT: "weur" })).toEqual(["a", { locationHint: "weur" }]);
     expect(asked({})).toEqual(["a", undefined]);
   });
 
-  it("lets no object be created while it is malformed", ({ expect }) => {
+  it("prevents objects from being created while it is malformed", ({ expect }) => {
     expect(() => asked({ LOCATION_HINT: "europe" })).toThrow("LOCATION_HINT is malformed");
   });
 });

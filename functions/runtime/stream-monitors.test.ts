@@ -5,7 +5,7 @@ import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
 import { objectsOf } from "./durable-object-call.ts";
 import { streamMonitor } from "./stream-monitors.ts";
 
-it("does not take a long poll for a slow round trip, which would lengthen later timeouts", async ({
+it("does not mistake a long poll for a slow round trip, which would lengthen later timeouts", async ({
   expect,
 }) => {
   const { clock, after, sleep, advance } = virtualTime();

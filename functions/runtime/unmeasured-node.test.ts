@@ -12,7 +12,7 @@ function limitAfter(responses: Readonly<Record<string, number>>): number {
 }
 
 describe("a node that has never responded", () => {
-  it("gets as long as the other nodes need", ({ expect }) => {
+  it("gets the same timeout as the other nodes", ({ expect }) => {
     expect([limitAfter({ "node/b": 2 }), limitAfter({ "node/b": 250 })]).toEqual([300, 750]);
   });
 

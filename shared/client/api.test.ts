@@ -36,13 +36,13 @@ async function operations() {
   );
 }
 
-describe("what the client knows of the service", () => {
-  it("has the types of today's OpenAPI document", async ({ expect }) => {
+describe("the client's description of the service", () => {
+  it("has the types of the current OpenAPI document", async ({ expect }) => {
     const types = clientTypes(await published(), RENEW);
     await expect(types, `api.ts is outdated. Run: ${RENEW}`).toMatchFileSnapshot("./api.ts");
   });
 
-  it("has today's library in llms.txt, which is short enough to be read whole", async ({
+  it("has the current library in llms.txt, which is short enough to be read whole", async ({
     expect,
   }) => {
     const text = llmsText();
@@ -57,7 +57,7 @@ describe("what the client knows of the service", () => {
     await expect(page, `errors.md is outdated. Run: ${RENEW}`).toMatchFileSnapshot(path);
   });
 
-  it("knows which writes take an Idempotency-Key", async ({ expect }) => {
+  it("lists the writes that take an Idempotency-Key", async ({ expect }) => {
     const all = await operations();
     const declared = all.filter(({ operation: { parameters = [] } }) =>
       parameters.some(({ name }) => name === "Idempotency-Key"),
@@ -66,7 +66,7 @@ describe("what the client knows of the service", () => {
     expect(known.map(({ route }) => route)).toEqual(declared.map(({ route }) => route));
   });
 
-  it("knows which POST requests only read", async ({ expect }) => {
+  it("lists the POST requests that only read", async ({ expect }) => {
     const posts = (await operations()).filter(({ route }) => route.startsWith("POST "));
     for (const { route, operation } of posts) {
       const isReading = operation.security.some(({ apiKey }) => apiKey?.[0] === "read");
@@ -74,7 +74,7 @@ describe("what the client knows of the service", () => {
     }
   });
 
-  it("repeats only these POST requests, beside those that read or take a key", async ({
+  it("retries only these POST requests, besides those that read or take a key", async ({
     expect,
   }) => {
     const posts = (await operations()).filter(({ route }) => route.startsWith("POST "));
@@ -95,7 +95,7 @@ describe("what the client knows of the service", () => {
     ]);
   });
 
-  it("knows which answers are no JSON", async ({ expect }) => {
+  it("lists the responses that are not JSON", async ({ expect }) => {
     for (const { route, operation } of await operations()) {
       const types = Object.entries(operation.responses)
         .filter(([status]) => Number(status) < 300 && status !== "204")

@@ -45,5 +45,5 @@ async function methodCalls(invoke: Invoke, options: { limit?: number; limits?: n
 describe("the types of the client", () => {
   it("reject unknown options of a method", ({ expect }) =>
     expect(methodCalls).toBeTypeOf("function"));
-  it("refuse wrong paths and fields", ({ expect }) => expect(calls).toBeTypeOf("function"));
+  it("reject wrong paths and fields", ({ expect }) => expect(calls).toBeTypeOf("function"));
 });

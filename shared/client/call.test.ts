@@ -74,21 +74,21 @@ describe("a call", () => {
     expect(keys[0]).toMatch(/^kv-minute-[0-9-]{7,43}$/);
   });
 
-  it("uses the caller's idempotency key, and tells it with a problem", async ({ expect }) => {
+  it("uses the caller's idempotency key, and includes it in a problem", async ({ expect }) => {
     const { service, header } = answering(() => problem(409, { outcome: "not_applied" }));
     const { error } = await run(service, SUBMIT, { idempotencyKey: "match-1" });
     expect(header("Idempotency-Key")).toEqual(["match-1"]);
     expect(error).toMatchObject({ outcome: "not_applied", idempotencyKey: "match-1" });
   });
 
-  it("waits as long as the service says before it asks again", async ({ expect }) => {
+  it("waits for the service's retry delay before retrying", async ({ expect }) => {
     const busy = () => problem(503, { outcome: "not_applied", retryAfterMs: 3_000 });
     const { service, asked } = answering(busy, done);
     expect(await run(service, DELETE_BOARD)).toMatchObject({ data: { rank: 1 } });
     expect((asked[1]?.atMs ?? 0) - (asked[0]?.atMs ?? 0)).toBe(3_000);
   });
 
-  it("ends at once if the service wants a longer pause than there is time", async ({ expect }) => {
+  it("fails at once if the retry delay exceeds the remaining time", async ({ expect }) => {
     const busy = () => problem(503, { outcome: "not_applied", retryAfterMs: 60_000 });
     const { service, asked } = answering(busy);
     const { error } = await run(service, SUBMIT);
@@ -114,12 +114,14 @@ describe("a call", () => {
     });
   }
 
-  it("does not say `not_applied` after a response was lost", async ({ expect }) => {
+  it("does not report `not_applied` after a lost response", async ({ expect }) => {
     const { service } = answering(lost, () => problem(409, { outcome: "not_applied" }));
     expect((await run(service, SUBMIT)).error).toMatchObject({ status: 409, outcome: "unknown" });
   });
 
-  it("says `not_applied` after a lost response if the service knows it", async ({ expect }) => {
+  it("reports `not_applied` after a lost response if the service confirms it", async ({
+    expect,
+  }) => {
     const refused = () => problem(412, { outcome: "not_applied", neverApplied: true });
     const { error } = await run(answering(lost, refused).service, SUBMIT);
     expect(error).toMatchObject({ status: 412, outcome: "not_applied" });
@@ -137,7 +139,7 @@ describe("a call", () => {
     expect(later).toMatchObject({ data: { rank: 1 } });
   });
 
-  it("ends at its deadline, and tells the service how long it waits", async ({ expect }) => {
+  it("ends at its deadline, and sends that deadline to the service", async ({ expect }) => {
     const { service, asked, header } = answering(() => new Promise(() => {}));
     const startedMs = Date.now();
     const { error } = await run(service, SUBMIT, { deadlineMs: 6_000 });
@@ -147,7 +149,7 @@ describe("a call", () => {
     expect(header("Kv-Deadline-Ms")).toEqual(["2250", "3175"]);
   });
 
-  it("tells what is wrong, and not that its last attempt had no time", async ({ expect }) => {
+  it("reports the real error, not a timeout of its last attempt", async ({ expect }) => {
     const { service, asked } = answering(async () => {
       await new Promise((resolve) => setTimeout(resolve, 10));
       return await lost();
@@ -167,7 +169,7 @@ describe("a call", () => {
     expect(header("Kv-Deadline-Ms")).toEqual(["1750"]);
   });
 
-  it("begins no further wait for which there is no time", async ({ expect }) => {
+  it("does not start another wait without enough time for it", async ({ expect }) => {
     const late = () =>
       new Promise<Response>((resolve) => setTimeout(() => resolve(problem(503, {})), 30_000));
     const { service, header } = answering(late);
@@ -222,7 +224,7 @@ describe("a call", () => {
     expect(header("Idempotency-Key")).toEqual(["from-a-file", "42"]);
   });
 
-  it("does not take a field of a stored item for a wait", async ({ expect }) => {
+  it("does not mistake a field of a stored item for `waitMs`", async ({ expect }) => {
     const { service } = answering(() => new Promise(() => {}));
     const startedMs = Date.now();
     const input = { path: { id: "job" }, body: { waitMs: 600_000 } };
@@ -246,7 +248,7 @@ describe("a call", () => {
   }
 });
 
-describe("whatever comes back", () => {
+describe("an unusual response", () => {
   const cases: readonly [
     what: string,
     answer: () => Response | Promise<Response>,
@@ -324,7 +326,7 @@ describe("whatever comes back", () => {
     expect([error?.code, error?.outcome, asked.length]).toEqual(["not_the_service", undefined, 1]);
   });
 
-  it("is not taken for a value if it is the sign-in page of a network", async ({ expect }) => {
+  it("is not mistaken for a value if it is a captive portal's sign-in page", async ({ expect }) => {
     const { service } = answering(page(200, "Guest Wi-Fi"));
     const { error } = await run(service, "GET /quorum-consistency/keys/{key}", {
       path: { key: "a" },
@@ -335,14 +337,14 @@ describe("whatever comes back", () => {
     });
   });
 
-  it("is passed on if it is how a framework learns that a page is dynamic", async ({ expect }) => {
+  it("is rethrown if it is a framework's signal that a page is dynamic", async ({ expect }) => {
     const error = Object.assign(new Error("no-store fetch"), { digest: "DYNAMIC_SERVER_USAGE" });
     const { service, asked } = answering(() => Promise.reject(error));
     await expect(run(service, TOP)).rejects.toBe(error);
     expect(asked.map(({ init }) => init.cache)).toEqual(["no-store"]);
   });
 
-  it("is the verdict of a limiter that refuses", async ({ expect }) => {
+  it("is returned as data if it is a limiter's rejection", async ({ expect }) => {
     const verdict = { allowed: false, retryAfterMs: 100 };
     const { service, asked } = answering(() =>
       Response.json(verdict, { status: 429, headers: { "Kv-Request-Id": "r" } }),
@@ -364,7 +366,7 @@ describe("whatever comes back", () => {
 });
 
 describe("the path of a call", () => {
-  it("has each value in one part", async ({ expect }) => {
+  it("encodes each value as one segment", async ({ expect }) => {
     const { service, asked } = answering(done);
     const input = { path: { board: "a/b?c#d e+ä" }, query: { cursor: "a+b c", limit: undefined } };
     await run(service, TOP, input);
@@ -374,7 +376,7 @@ describe("the path of a call", () => {
   });
 
   for (const board of ["", ".", "..", undefined, "\ud800"]) {
-    it(`is not made with ${JSON.stringify(board)}`, async ({ expect }) => {
+    it(`rejects ${JSON.stringify(board)}`, async ({ expect }) => {
       const { service, asked } = answering(done);
       const { error } = await run(service, DELETE_BOARD, { path: { board } });
       expect([error?.code, asked.length]).toEqual(["bad_path", 0]);

@@ -3,20 +3,20 @@ import { type ClientOptions, createClient } from "./index.ts";
 
 describe("a client", () => {
   for (const url of [undefined, "", "localhost:8787", "ftp://x", "http://", "https://x?a=1"]) {
-    it(`is not made with the address ${url}`, ({ expect }) => {
+    it(`rejects the URL ${url}`, ({ expect }) => {
       const make = () => createClient({ url, key: "k" } as ClientOptions);
       expect(make).toThrow(/^url must be the address of the service, such as https:.*It is /);
     });
   }
 
   for (const key of ["", "two words", "key\n"]) {
-    it(`is not made with the key ${JSON.stringify(key)}`, ({ expect }) => {
+    it(`rejects the key ${JSON.stringify(key)}`, ({ expect }) => {
       const make = () => createClient({ url: "http://x", key } as ClientOptions);
       expect(make).toThrow(/^key must be an API key of the service/);
     });
   }
 
-  it("asks for a lease of 10 s, unless ttlMs says otherwise", async ({ expect }) => {
+  it("requests a lease of 10 s unless ttlMs is set", async ({ expect }) => {
     const asked: unknown[] = [];
     const fetch = async (_: string, { body }: RequestInit) => {
       asked.push(JSON.parse(String(body)));

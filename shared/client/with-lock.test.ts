@@ -62,7 +62,7 @@ describe("a wait with a limit", () => {
   };
   const lost = () => Promise.reject(new TypeError("fetch failed"));
 
-  it("asks for no more than is left of it", async ({ expect }) => {
+  it("requests no more than the remaining time", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [held(30_000), held(15_000)] });
     await expect(withLock(service, OPTIONS, () => {}, 45_000)).rejects.toMatchObject({
       code: "held",
@@ -70,13 +70,13 @@ describe("a wait with a limit", () => {
     expect(asked.map(({ body }) => body["waitMs"])).toEqual([30_000, 15_000]);
   });
 
-  it("of 0 still learns of a lock whose answer was lost", async ({ expect }) => {
+  it("of 0 still gets a lock whose grant was lost in transit", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [lost, () => json(GRANT)] });
     expect(await withLock(service, OPTIONS, ({ proof }) => proof, 0)).toBe("garden/hose/7");
     expect(asked[1]?.body).toEqual(asked[0]?.body);
   });
 
-  it("ends when the service stays away, however long it is", async ({ expect }) => {
+  it("ends if the service stays unavailable, however long the limit is", async ({ expect }) => {
     const { service, asked } = serviceWith({ acquire: [lost] });
     await expect(withLock(service, OPTIONS, () => {}, Infinity)).rejects.toMatchObject({
       code: "no_answer",
@@ -155,7 +155,7 @@ describe("`withLock`", () => {
   });
 
   for (const [name, fails] of FAILURES) {
-    it(`tells the work that the lease is lost when \`fetch\` ${name}`, async ({ expect }) => {
+    it(`aborts the work's signal when \`fetch\` ${name}`, async ({ expect }) => {
       const acquire = [() => json(GRANT)];
       const { service } = serviceWith({ acquire, heartbeat: [fails], release: [fails] });
       const reason = await withLock(service, OPTIONS, ({ signal }) => untilAborted(signal));
@@ -163,7 +163,7 @@ describe("`withLock`", () => {
     });
   }
 
-  it("asks again after answers that it cannot use", async ({ expect }) => {
+  it("retries after unusable responses", async ({ expect }) => {
     const answers = FAILURES.filter(([name]) => !name.startsWith("never")).map(
       ([, fails]) => fails,
     );
@@ -172,7 +172,7 @@ describe("`withLock`", () => {
     expect(asked).toHaveLength(answers.length + 2);
   });
 
-  it("sends the same request again after a wait in vain", async ({ expect }) => {
+  it("resends the same request after a wait times out", async ({ expect }) => {
     const held = () => json({ code: "held", retryable: true, retryAfterMs: 1 }, 423);
     const { service, asked } = serviceWith({ acquire: [held, held, () => json(GRANT)] });
     await withLock(service, OPTIONS, async () => {});
@@ -189,7 +189,9 @@ describe("`withLock`", () => {
     expect(asked.map(({ url }) => url)).toEqual(urls);
   });
 
-  it("asks for several locks together, and names the first one afterwards", async ({ expect }) => {
+  it("requests several locks together, and then addresses them by the first name", async ({
+    expect,
+  }) => {
     const acquire = [() => json({ ...GRANT, redisKeys: ["k", "other"] })];
     const { service, asked } = serviceWith({ acquire });
     const held = await withLock(service, { ...OPTIONS, name: ["b", "a"] }, async (told) => told);
@@ -199,7 +201,7 @@ describe("`withLock`", () => {
     expect(asked[0]?.body["locks"]).toEqual(["b", "a"]);
   });
 
-  it("tells why the service refuses, also when a proxy does", async ({ expect }) => {
+  it("reports the reason for a rejection by the service or a proxy", async ({ expect }) => {
     const refused = {
       code: "bad_body",
       detail: "body.ttlMs must be at least 100.",
@@ -249,7 +251,7 @@ describe("`withLock`", () => {
     expect(listeners(removed)).toEqual(listeners(added));
   });
 
-  it("has nobody extend the lease when the work ends during a heartbeat", async ({ expect }) => {
+  it("stops renewing the lease if the work ends during a heartbeat", async ({ expect }) => {
     let beats = () => {};
     const beating = new Promise<void>((resolve) => {
       beats = resolve;
@@ -265,7 +267,7 @@ describe("`withLock`", () => {
     expect(heldMs).toEqual([OPTIONS.ttlMs, 0]);
   });
 
-  it("tells a work that has blocked for longer than the lease, unless another thread has extended it", async ({
+  it("aborts work that blocked for longer than the lease, unless the heartbeat thread renewed it", async ({
     expect,
   }) => {
     vi.spyOn(console, "warn").mockReturnValue(undefined);

@@ -24,12 +24,12 @@ function judged(...reads: readonly (readonly [at: number, value: string | null])
 }
 
 describe("a value that expires, in a history", () => {
-  it("may be gone from its end on, within the difference of the clocks", ({ expect }) => {
+  it("may disappear from its expiry on, within the clock skew", ({ expect }) => {
     expect(judged([50, "a"], [96, null], [200, null])).toBe("linearizable");
     expect(judged([50, "a"], [105, "a"], [106, null])).toBe("linearizable");
   });
 
-  it("must not be gone earlier, come back, or stay", ({ expect }) => {
+  it("must not disappear earlier, reappear, or remain afterwards", ({ expect }) => {
     expect(judged([90, null])).toBe("violation");
     expect(judged([98, null], [104, "a"])).toBe("violation");
     expect(judged([107, "a"])).toBe("outlived");

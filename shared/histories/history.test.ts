@@ -10,7 +10,7 @@ function ticking() {
 }
 
 describe("a history", () => {
-  it("keeps when a call began, and when and how it ended", ({ expect }) => {
+  it("records when a call began, and when and how it ended", ({ expect }) => {
     const history = ticking();
     const first = history.begin("a", "k", "one");
     const second = history.begin("b", "k", "two");
@@ -35,7 +35,7 @@ describe("a history", () => {
     ]);
   });
 
-  it("refuses a second outcome for the same call", ({ expect }) => {
+  it("rejects a second outcome for the same call", ({ expect }) => {
     const call = ticking().begin("a", "k", "one");
     call.unknown();
     expect(() => call.ended(1)).toThrow("was reported twice");

@@ -129,7 +129,7 @@ describe("a check of any model", () => {
     expect([...kinds].toSorted()).toEqual(["linearizable", "violation"]);
   });
 
-  it("gives the same verdict for a model without `trace`, only slower", ({ expect }) => {
+  it("gives the same result for a model without `trace`, only more slowly", ({ expect }) => {
     const { initial, step, key } = registerModel;
     const call = fc.tuple(workingCall, fc.nat({ max: 8 })).map(([working, side]) => ({
       ...working,
@@ -144,7 +144,7 @@ describe("a check of any model", () => {
     );
   });
 
-  it("tells apart two writes of the same value by their versions", ({ expect }) => {
+  it("distinguishes two writes of the same value by their versions", ({ expect }) => {
     const showing = (version: string, from: number, to: number): StoreOperation => ({
       ...during(from, to, { kind: "found", record: { value: "a", version } }),
       call: reading,

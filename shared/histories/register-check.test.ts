@@ -137,7 +137,7 @@ describe("a check of registers", () => {
     expect(checkRegister(history)).toMatchObject({ kind: "violation" });
   });
 
-  it("refuses a history in which two writes have the same value", ({ expect }) => {
+  it("rejects a history in which two writes have the same value", ({ expect }) => {
     const twice = [write("a", "1", 0, 1), write("b", "1", 2, 3)];
     expect(() => checkRegister(twice)).toThrow("two writes have the value 1");
   });
@@ -169,7 +169,7 @@ describe("a check of registers", () => {
     );
   });
 
-  it("finds the only wrong answer among 200,000", ({ expect }) => {
+  it("finds the only wrong result among 200,000", ({ expect }) => {
     const sample = fc.sample(workingCall, { numRuns: 1_000, seed: 1 });
     const calls = Array.from({ length: 200 }, () => sample).flat();
     const history = simulate(calls);

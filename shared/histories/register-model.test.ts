@@ -94,7 +94,7 @@ describe("a key-value register", () => {
     expect(verdictOf(steps)).toMatchObject({ kind: "violation", operations: history(steps) });
   });
 
-  it("learns the version of a write whose answer was lost, and keeps it", ({ expect }) => {
+  it("learns and remembers the version of a write whose response was lost", ({ expect }) => {
     const steps: Step[] = [
       [write("a"), done("1")],
       [write("b", ifVersion("1")), null],
@@ -118,7 +118,7 @@ describe("a key-value register", () => {
     expect(verdictOf(steps.slice(1)).kind).toBe("violation");
   });
 
-  it("allows exactly the answers of a simple store that is called sequentially", ({ expect }) => {
+  it("allows exactly the results of a simple store that is called sequentially", ({ expect }) => {
     const call = storeCall({ span: 0, wrong: 6 }).map((drawn) => ({
       ...drawn,
       isLost: false,

@@ -51,7 +51,9 @@ describe("a timeline", () => {
     expect(barOf(page, "stale").area).toBe("2/4/auto/6");
   });
 
-  it("marks contradicting calls, and leaves the box of an unanswered call open", ({ expect }) => {
+  it("marks contradicting calls, and leaves the box of a call without a response open", ({
+    expect,
+  }) => {
     expect(barOf(page, "stale").classes).toEqual(["call", "marked"]);
     expect(barOf(page, "slow").classes).toEqual(["call"]);
     expect(barOf(page, "lost")).toEqual({ classes: ["call", "open"], area: "4/4/auto/-1" });

@@ -25,7 +25,7 @@ describe.for(Object.entries(TRANSPORTS))("an option that cannot be sent, %s", ([
     expect([Object(error).outcome, await store.get(key)]).toEqual([undefined, null]);
   });
 
-  it.for([0, -0.5])("is a deadline that has passed: %d", async (deadlineMs, { expect }) => {
+  it.for([0, -0.5])("treats a deadline of %d as already passed", async (deadlineMs, { expect }) => {
     await expect(store.set("late", 1, { deadlineMs })).rejects.toMatchObject({
       code: "deadline",
       outcome: "not_applied",
@@ -33,13 +33,13 @@ describe.for(Object.entries(TRANSPORTS))("an option that cannot be sent, %s", ([
     });
   });
 
-  it("is not a fractional or huge deadline", async ({ expect }) => {
+  it("accepts a fractional or huge deadline", async ({ expect }) => {
     for (const deadlineMs of [9_999.5, 1e300, Number.POSITIVE_INFINITY]) {
       expect(await store.get("missing", { deadlineMs })).toBeNull();
     }
   });
 
-  it("is a wait for a lock that is NaN", async ({ expect }) => {
+  it("rejects a lock wait of NaN", async ({ expect }) => {
     await expect(kv.lock(newName(), () => {}, { waitMs: Number.NaN })).rejects.toMatchObject({
       code: "bad_body",
     });
@@ -47,7 +47,7 @@ describe.for(Object.entries(TRANSPORTS))("an option that cannot be sent, %s", ([
 });
 
 it.for([Number.NaN, Number.POSITIVE_INFINITY, -1e12])(
-  "a wait of %d is rejected as such",
+  "a wait of %d is rejected as invalid",
   async (waitMs, { expect }) => {
     const client = clientOf();
     const input = { path: { key: "watched:a" }, query: { waitMs } };

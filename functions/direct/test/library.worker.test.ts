@@ -23,7 +23,7 @@ const untilWaiting = (name: string) =>
 afterEach(() => void vi.restoreAllMocks());
 
 describe("`patterns`", () => {
-  it("has the data of the API keys of its tenant, and no other", async ({ expect }) => {
+  it("sees the same data as its tenant's API keys, and no other", async ({ expect }) => {
     const name = newName();
     await kv.leaderboard(name, BOARD).submit("ada", 7);
     expect(await client.leaderboard(name).rank("ada")).toMatchObject({ score: 7 });
@@ -31,7 +31,7 @@ describe("`patterns`", () => {
     expect(await patterns(env).leaderboard(name, BOARD).rank("ada")).toBeNull();
   });
 
-  it("refuses a tenant that is unknown", ({ expect }) => {
+  it("rejects an unknown tenant", ({ expect }) => {
     for (const tenant of [undefined, "", "a/b"]) {
       expect(() => patterns(env, { tenant } as never)).toThrow(/^the tenant must be/);
     }
@@ -43,7 +43,7 @@ describe("`patterns`", () => {
     expect(await board.submit("ada", 1, { idempotencyKey: "7" })).toMatchObject({ score: 1 });
   });
 
-  it("says which secret is missing", async ({ expect }) => {
+  it("names the missing secret", async ({ expect }) => {
     vi.spyOn(console, "error").mockImplementation(() => {});
     await expect(patterns({}).leaderboard("a").top()).rejects.toThrow(
       /^not_configured: UPSTASH_REDIS_REST_URL is not set/,
@@ -75,8 +75,8 @@ describe("`patterns`", () => {
   });
 });
 
-describe("a caller in a Worker who stops waiting as the lock is granted", () => {
-  it("gives it back", async ({ expect }) => {
+describe("a caller in a Worker that stops waiting just as the lock is granted", () => {
+  it("releases the lock", async ({ expect }) => {
     const [own, name, wait] = [{ ...env }, newName(), new AbortController()];
     const { metrics } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
     vi.spyOn(metrics, "countReply").mockImplementation(() => wait.abort(new Error("no more")));
@@ -106,7 +106,7 @@ describe("`patternsOf`", () => {
 });
 
 describe("a definition in the code", () => {
-  it("is sent at its first use alone", async ({ expect }) => {
+  it("is sent only on first use", async ({ expect }) => {
     const name = newName();
     const own = { ...env };
     const { metrics } = depsFor(own, { deadlineMs: 1, waitUntil() {} }).isolate;
@@ -120,7 +120,7 @@ describe("a definition in the code", () => {
     ]);
   });
 
-  it("replaces within a minute what an old isolate has stored after a deletion", async ({
+  it("replaces, within a minute, a definition that an old isolate stored after a deletion", async ({
     expect,
   }) => {
     const policy = newName();
@@ -152,7 +152,7 @@ describe("a definition in the code", () => {
     expect(await use()).toMatchObject(first);
   });
 
-  it("replaces only one with a lower revision, and warns when that was forgotten", async ({
+  it("replaces only a lower revision, and warns if the revision was not raised", async ({
     expect,
   }) => {
     const name = newName();
@@ -188,9 +188,7 @@ describe("a definition in the code", () => {
 describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
   const kv = transport();
 
-  it("a limiter without Redis does what `onError` says, also at its first use", async ({
-    expect,
-  }) => {
+  it("a limiter without Redis follows `onError`, even on first use", async ({ expect }) => {
     vi.spyOn(console, "error").mockImplementation(() => {});
     const real = globalThis.fetch;
     vi.spyOn(globalThis, "fetch").mockImplementation((url, init) =>
@@ -225,7 +223,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     await expect(byDefault.check("ada", soon)).rejects.toMatchObject({ retryable: true });
   });
 
-  it("updates at the same time all count", async ({ expect }) => {
+  it("concurrent updates are all applied", async ({ expect }) => {
     const [keys, key] = [kv.store("objects"), newName()];
     await Promise.all(
       Array.from({ length: 10 }, () => keys.update<number>(key, (n) => (n ?? 0) + 1)),
@@ -233,7 +231,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     expect(await keys.get(key)).toBe(10);
   });
 
-  it("a key refuses who has held the lock before its last writer", async ({ expect }) => {
+  it("a key rejects a write from an earlier holder of the lock", async ({ expect }) => {
     const name = newName();
     const late = await kv.lock(name, (held) => held);
     await kv.lock(name, (held) => kv.ring.set(name, "new", { held }));
@@ -242,7 +240,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     });
   });
 
-  it("a key expires, and one that is no JSON is text", async ({ expect }) => {
+  it("a key expires, and a value that is not JSON is returned as text", async ({ expect }) => {
     const key = newName();
     await kv.shards.set(key, 1, { ttlMs: 60_000 });
     const { data } = await client.request("POST /sharding-replica/mget", { body: { keys: [key] } });
@@ -251,7 +249,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     expect(await kv.shards.get(key, { read: "any" })).toBe("hello");
   });
 
-  it("`waitMs` ends the wait for a lock, and the signal of a wait does not end the work", async ({
+  it("`waitMs` ends the wait for a lock, and the wait's signal does not abort the work", async ({
     expect,
   }) => {
     const name = newName();
@@ -264,7 +262,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
     expect(await kv.lock(name, work, { signal: wait.signal })).toBe(false);
   });
 
-  it("who stops waiting for a lock does not get it", async ({ expect }) => {
+  it("a caller that stops waiting for a lock does not get it", async ({ expect }) => {
     const name = newName();
     const work = vi.fn();
     await kv.lock(name, async () => {
@@ -279,7 +277,7 @@ describe.for(Object.entries(TRANSPORTS))("%s", ([where, transport]) => {
   });
 });
 
-it("`update` writes nothing if the version is lost on the way", async ({ expect }) => {
+it("`update` writes nothing if the version is lost in transit", async ({ expect }) => {
   const key = newName();
   await kv.ring.set(key, 1);
   const stripping = createClient({

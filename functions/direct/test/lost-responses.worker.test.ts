@@ -81,7 +81,7 @@ const WRITES: Record<string, Write> = {
 };
 
 describe.concurrent.for(Object.entries(TRANSPORTS))(
-  "while all answers of Redis are lost, %s",
+  "while all Redis replies are lost, %s",
   ([, transport]) => {
     it.concurrent.for(Object.entries(WRITES))(
       "%s counts once",
@@ -108,7 +108,7 @@ describe.concurrent.for(Object.entries(TRANSPORTS))(
       },
     );
 
-    it.concurrent("a call whose own repeat finds Redis again counts once", async ({ expect }) => {
+    it.concurrent("a call counts once if Redis recovers before its retry", async ({ expect }) => {
       const name = newName().slice(0, 20);
       const own = envOf(name);
       const kv = transport(own);

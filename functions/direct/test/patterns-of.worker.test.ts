@@ -8,7 +8,7 @@ import { patterns, patternsOf } from "../index.ts";
 
 const request = new Request("https://example.com");
 
-describe("what is passed instead of env", () => {
+describe("a value passed instead of env", () => {
   it.for<[what: string, value: unknown, got: string]>([
     ["Hono's context", new Context(request, { env }), "a request context"],
     ["SvelteKit's platform", { env, ctx: createExecutionContext() }, "a request context"],
@@ -28,14 +28,14 @@ describe("what is passed instead of env", () => {
     expect(() => createLimiter({ env: value as never })).toThrow(message);
   });
 
-  it("is not an env without settings, or with a variable named env", ({ expect }) => {
+  it("accepts an env without settings, or with a variable named env", ({ expect }) => {
     for (const value of [env, {}, new Proxy({}, {}), { env: "production" }, { ...env, env: {} }]) {
       expect(() => patterns(value)).not.toThrow();
     }
   });
 
   it.for(["platform", "cloudflare", "request", "req", "env", "tenant"])(
-    "is not an env with a variable named %s",
+    "accepts an env with a variable named %s",
     (name, { expect }) => {
       for (const variable of [{ name: "shop", env: "production", url: "https://a.test" }, "shop"]) {
         expect(() => patterns({ [name]: variable, REGION: "eu" })).not.toThrow();
@@ -43,7 +43,7 @@ describe("what is passed instead of env", () => {
     },
   );
 
-  it.for([undefined, null])("is not %s, which has no settings", async (value, { expect }) => {
+  it.for([undefined, null])("accepts %s, which has no settings", async (value, { expect }) => {
     const top = patterns(value).leaderboard("arena").top();
     await expect(top).rejects.toMatchObject({ code: "not_configured" });
   });

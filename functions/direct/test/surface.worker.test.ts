@@ -337,7 +337,7 @@ describe("the library's methods", () => {
     },
   );
 
-  it("have no method that these stories leave out", () => {
+  it("are all covered by these scenarios", () => {
     expect(offered.size).toBeGreaterThan(45);
     expect([...offered].filter((method) => !called.has(method))).toEqual([]);
   });

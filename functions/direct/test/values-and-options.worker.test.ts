@@ -90,7 +90,7 @@ describe("an unknown option", () => {
     expect(await store.get("a")).toBeNull();
   });
 
-  it("is otherwise logged once, as it is beside our own", async ({ expect }) => {
+  it("is otherwise logged once, also if the equivalent option is set", async ({ expect }) => {
     const name = newName();
     const options: object = { [name]: 1, ttl: 60, ttlMs: 60_000 };
     for (const key of ["b", "c"]) await store.set(key, 1, options);

@@ -37,20 +37,23 @@ function withWrongTokens(): object {
 }
 
 describe("a wrong Redis token", () => {
-  it.for(Object.entries(CALLS))("makes %s throw, and says so", async ([, call], { expect }) => {
-    await expect(call(patterns(withWrongTokens()))).rejects.toMatchObject({
-      retryable: false,
-      detail: expect.stringContaining("rejected the token"),
-    });
-  });
+  it.for(Object.entries(CALLS))(
+    "makes %s throw an error that names the cause",
+    async ([, call], { expect }) => {
+      await expect(call(patterns(withWrongTokens()))).rejects.toMatchObject({
+        retryable: false,
+        detail: expect.stringContaining("rejected the token"),
+      });
+    },
+  );
 
-  it("is found although the ring could not be created", async ({ expect }) => {
+  it("is reported even if the ring could not be created", async ({ expect }) => {
     const RING_COORDINATOR = { getByName: () => ({ map: async () => ({ texts: [], down: [] }) }) };
     const kv = patterns({ ...withWrongTokens(), RING_COORDINATOR });
     await expect(kv.ring.get("a")).rejects.toThrow("rejected the token");
   });
 
-  it("closes a middleware that fails open, and is logged", async ({ expect }) => {
+  it("makes a fail-open middleware reject requests, and is logged", async ({ expect }) => {
     const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
     const error = "NOAUTH Authentication required.";
     const fetch = vi

@@ -58,7 +58,7 @@ describe("a key", () => {
     expect((await put(path, "4", under("a", "9"))).status).toBe(200);
   });
 
-  it("can be guarded by four locks, and refuses the fifth", async ({ expect }) => {
+  it("can be guarded by four locks, and rejects a fifth", async ({ expect }) => {
     const path = newKey();
     const under = (lock: string) => ({ "Kv-Fence": `jobs/${lock}/1` });
     for (const lock of ["a", "b", "c", "d"]) {
@@ -69,7 +69,7 @@ describe("a key", () => {
     expect((await put(path, "2", under("d"))).status).toBe(200);
   });
 
-  it("refuses a malformed Kv-Fence", async ({ expect }) => {
+  it("rejects a malformed Kv-Fence", async ({ expect }) => {
     for (const fence of [
       "7",
       "a/7",
@@ -85,7 +85,9 @@ describe("a key", () => {
     }
   });
 
-  it("answers HEAD like GET, and 304 for the version in If-None-Match", async ({ expect }) => {
+  it("handles HEAD like GET, and returns 304 for the version in If-None-Match", async ({
+    expect,
+  }) => {
     const path = newKey();
     const version = versionOf(await put(path, "1"));
     const head = await call(path, { method: "HEAD" });
@@ -128,7 +130,7 @@ describe("a key", () => {
     expect([both.status, both.code]).toEqual([400, "bad_header"]);
   });
 
-  it("gives a repeat the first reply, and refuses another body with the same Idempotency-Key", async ({
+  it("replays the first response to a retry, and rejects a different body with the same Idempotency-Key", async ({
     expect,
   }) => {
     const path = newKey();
@@ -143,7 +145,7 @@ describe("a key", () => {
     expect(otherType.code).toBe("idempotency_mismatch");
   });
 
-  it("tells how long a value still exists; each write decides anew", async ({ expect }) => {
+  it("reports the remaining TTL, which each write replaces", async ({ expect }) => {
     const path = newKey();
     const lifeOf = async () => (await call(path)).headers.get("Kv-Expires-In-Ms");
     expect((await put(`${path}?ttlMs=60000`, "1")).status).toBe(201);
@@ -160,9 +162,7 @@ describe("a key", () => {
     }
   });
 
-  it("judges a refused write again when it is repeated with another condition", async ({
-    expect,
-  }) => {
+  it("re-evaluates a rejected write that is retried with another condition", async ({ expect }) => {
     const path = newKey();
     const { version } = (await put(path, "1")).json() as { version: string };
     const once = { "Idempotency-Key": "once" };
@@ -177,9 +177,7 @@ describe("a key", () => {
     }
   });
 
-  it("tells the condition that something is stored from the one that nothing is", async ({
-    expect,
-  }) => {
+  it('distinguishes the conditions "exists" and "absent"', async ({ expect }) => {
     const path = newKey();
     const once = { "Idempotency-Key": "once" };
     expect((await put(path, "1", { ...once, "If-Match": "*" })).status).toBe(412);
@@ -196,7 +194,7 @@ describe("a key", () => {
     ["bytes that are no UTF-8", "%ff", 400],
   ];
   for (const [name, segment, status] of names) {
-    it(`of ${name} is answered with ${status}`, async ({ expect }) => {
+    it(`of ${name} gets status ${status}`, async ({ expect }) => {
       const answer = await put(`/t/keys/${segment}`, "1");
       expect(answer.status).toBe(status);
       if (status === 400) expect(answer.code).toBe("bad_key");

@@ -16,13 +16,13 @@ function listWith({ place = 0, end = 1_000, lookMs = 100 }) {
 }
 
 describe("a list", () => {
-  it("looks once where it finds something", async ({ expect }) => {
+  it("scans once if it finds something", async ({ expect }) => {
     const { deadline, look, looks } = listWith({ place: 0 });
     expect(await skipEmptyPages(deadline, look)).toEqual({ items: ["entry"], next: 1 });
     expect(looks).toEqual([0]);
   });
 
-  it("goes on behind what it does not show, to the entry or to its end", async ({ expect }) => {
+  it("skips hidden entries until it finds one or reaches the end", async ({ expect }) => {
     const found = listWith({ place: 9 });
     expect(await skipEmptyPages(found.deadline, found.look)).toEqual({
       items: ["entry"],
@@ -32,13 +32,13 @@ describe("a list", () => {
     expect(await skipEmptyPages(none.deadline, none.look)).toEqual({ items: [], next: null });
   });
 
-  it("says how far it came when a quarter of its time is left", async ({ expect }) => {
+  it("returns its cursor when a quarter of its time is left", async ({ expect }) => {
     const { deadline, look } = listWith({ place: 500 });
     expect(await skipEmptyPages(deadline, look)).toEqual({ items: [], next: 15 });
     expect(deadline.remainingMs()).toBe(DEADLINE_MS / 4);
   });
 
-  it("says how far it came when a further look fails, but not when the first does", async ({
+  it("returns its cursor if a follow-up scan fails, but throws if the first one does", async ({
     expect,
   }) => {
     const { deadline, look } = listWith({ place: 500 });
@@ -53,7 +53,7 @@ describe("a list", () => {
 });
 
 describe("a list of names, most of which are deleted", () => {
-  it("takes many at once after it has found nothing, and returns as many keys as were asked for", async ({
+  it("fetches many names after an empty scan, but returns only the requested number of keys", async ({
     expect,
   }) => {
     const { deadline } = slowWorld().attempts;

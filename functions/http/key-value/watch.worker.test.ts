@@ -66,7 +66,7 @@ function envWith(replaced: (stub: ReturnType<typeof monitorOf>) => Calls): objec
 
 describe("a wait for a change", () => {
   it.for(PATTERNS)(
-    "ends for everybody with a write, and with a deletion: %s",
+    "ends for all waiters on a write, and on a deletion: %s",
     async ([name, pattern], { expect }) => {
       const key = newKey();
       // The first call may have to create the ring.
@@ -126,7 +126,9 @@ describe("a wait for a change", () => {
     expect(ends).toBe("not_found");
   });
 
-  it("is refused for other keys, for too long, and beyond the limit", async ({ expect }) => {
+  it("is rejected for an unwatched key, an excessive wait, or too many waiters", async ({
+    expect,
+  }) => {
     expect(await wait("quorum-consistency", "flags")).toBe("bad_key");
     expect(await wait("quorum-consistency", newKey(), { waitMs: 50_001 })).toBe("bad_query");
     const client = clientOf(envWith(() => ({ register: async () => "too_many_waiters" })));
@@ -135,7 +137,7 @@ describe("a wait for a change", () => {
     );
   });
 
-  it("tells a change also if the monitor is full or away", async ({ expect }) => {
+  it("reports a change even if the monitor is full or unavailable", async ({ expect }) => {
     const key = newKey();
     await kv.quorum.set(key, 1);
     const full: Calls = { register: async () => "too_many_waiters" };
@@ -146,7 +148,7 @@ describe("a wait for a change", () => {
     }
   });
 
-  it("costs writes of other keys nothing, and wakes no other tenant", async ({ expect }) => {
+  it("adds no cost to writes of other keys, and wakes no other tenant", async ({ expect }) => {
     const key = newKey();
     const getByName = vi.fn((name: string) => env.STREAM_MONITOR.getByName(name));
     const { quorum } = patterns({ ...env, STREAM_MONITOR: { getByName } }, { tenant: "other" });
@@ -206,7 +208,9 @@ describe("many waits for one key", () => {
     expect(seen).toEqual(["waits after 0 reads", "waits after 1 reads", "leaves after 2 reads"]);
   });
 
-  it("come back with jitter, by their number, when the monitor restarts", async ({ expect }) => {
+  it("reconnect with jitter proportional to their number when the monitor restarts", async ({
+    expect,
+  }) => {
     const [group, topic, delays] = [newKey(), "/restarted", [] as number[]];
     const recorded: After = (ms, work) => {
       delays.push(ms);
@@ -227,7 +231,7 @@ describe("many waits for one key", () => {
 });
 
 describe.for(Object.entries(TRANSPORTS))("`watch` %s", ([, transport]) => {
-  it("survives a failure and a lost wake-up, tells each value once, and leaves when it is stopped", async ({
+  it("survives a failure and a lost wake-up, reports each value once, and deregisters when stopped", async ({
     expect,
   }) => {
     vi.spyOn(console, "error").mockImplementation(() => {});

@@ -26,7 +26,7 @@ describe("delivering counts", () => {
     expect([second?.sequence, countOf(second)]).toEqual([2, 2]);
   });
 
-  it("sends with new counts all earlier ones that may not be stored", ({ expect }) => {
+  it("resends all unconfirmed batches with the new counts", ({ expect }) => {
     const { registry, deliver } = isolate();
     for (const times of [1, 5, 7]) {
       registry.countEvent("a", "x", times);
@@ -40,7 +40,9 @@ describe("delivering counts", () => {
     expect(deliver.next(1)).toEqual(batch);
   });
 
-  it("keeps a bounded number of batches, and then asks the hub to store them", ({ expect }) => {
+  it("retains a bounded number of batches, and then requires the hub to store them", ({
+    expect,
+  }) => {
     const { registry, deliver } = isolate();
     const next = () => {
       registry.countEvent("a", "x");
@@ -54,7 +56,7 @@ describe("delivering counts", () => {
     expect(countOf(deliver.next(0))).toBe(1);
   });
 
-  it("gives up a batch that was never stored, and counts it as lost", ({ expect }) => {
+  it("drops a batch that was never stored, and counts it as lost", ({ expect }) => {
     const { registry, deliver } = isolate();
     registry.countEvent("a", "x");
     deliver.next(0);

@@ -64,7 +64,7 @@ describe("flushing counts", () => {
     expect([seen.calls, seen.writes, timers.length]).toEqual([2, 1, 0]);
   });
 
-  it("leaves that to the next flush while requests go on", async ({ expect }) => {
+  it("leaves storing to the next flush while requests continue", async ({ expect }) => {
     const { request, pass, seen, counted } = isolate();
     for (let times = 0; times < 100; times += 1) {
       request();
@@ -81,7 +81,7 @@ describe("flushing counts", () => {
     expect([seen.calls, seen.writes, timers.length]).toEqual([1, 1, 0]);
   });
 
-  it("tries a hub that fails once more, and then with growing pauses", async ({ expect }) => {
+  it("retries a failing hub once, and then with backoff", async ({ expect }) => {
     const { request, pass, seen, counted } = isolate();
     seen.isHubDown = true;
     request();
@@ -96,7 +96,9 @@ describe("flushing counts", () => {
     expect([seen.calls, counted()]).toEqual([3, 2]);
   });
 
-  it("plans a new flush when the request of the planned one was cut off", async ({ expect }) => {
+  it("schedules a new flush if the request of the scheduled one was cancelled", async ({
+    expect,
+  }) => {
     const { request, pass, timers, counted } = isolate();
     request();
     timers.splice(0);

@@ -50,7 +50,7 @@ const hub = () => env.METRICS_HUB.getByName("metrics");
 const batchOf = (source: string, sequence: number, delta: Totals) => ({ source, sequence, delta });
 
 describe("/metrics", () => {
-  it("includes all requests that the isolate has answered, failed ones too", async ({ expect }) => {
+  it("includes all requests that the isolate has served, even failed ones", async ({ expect }) => {
     vi.spyOn(console, "error").mockImplementation(() => undefined);
     const { call } = shellFor("counted");
     for (let i = 0; i < 3; i += 1) await call("/t/ok");
@@ -114,7 +114,7 @@ describe("/metrics", () => {
     expect(await hub().read()).toMatchObject({ "stopped.ok": { "status:200": 1 } });
   });
 
-  it("counts events and what happens after replies", async ({ expect }) => {
+  it("counts events and background work", async ({ expect }) => {
     const { call, works } = shellFor("later");
     await call("/t/later");
     await works[0];
@@ -133,7 +133,7 @@ describe("/metrics", () => {
     expect(answer.code).toBe("unauthorized");
   });
 
-  it("says so when the hub is not bound", async ({ expect }) => {
+  it("reports that the hub is not bound", async ({ expect }) => {
     vi.spyOn(console, "error").mockImplementation(() => undefined);
     const { METRICS_HUB: _, ...unbound } = env;
     const { call } = startShell({ env: unbound as Env, key: inject("apiKey") });
@@ -152,7 +152,7 @@ const writesOf = (stub: ReturnType<typeof hub>) =>
   ).then(({ rows }) => rows);
 
 describe("the metrics hub", () => {
-  it("adds a batch once, however often it comes and however late", async ({ expect }) => {
+  it("adds a batch once, however often or late it arrives", async ({ expect }) => {
     const first = batchOf("isolate-a", 1, { "once.get": { "status:200": 2 } });
     const second = batchOf("isolate-a", 2, { "once.get": { "status:200": 5 } });
     for (const batch of [first, first, second, first, second]) await hub().add(batch);
@@ -168,7 +168,7 @@ describe("the metrics hub", () => {
     expect(await hub().read()).toMatchObject({ "kept.get": { "status:200": 3, "le:0.01": 3 } });
   });
 
-  it("writes one row a minute, whatever is counted, and says what is stored", async ({
+  it("writes one row a minute regardless of traffic, and reports what is stored", async ({
     expect,
   }) => {
     const busy = env.METRICS_HUB.getByName("busy");
@@ -191,7 +191,7 @@ describe("the metrics hub", () => {
     expect((await writesOf(busy)) - before).toBe(2);
   });
 
-  it("gets again what it had not stored before a restart", async ({ expect }) => {
+  it("receives unstored batches again after a restart", async ({ expect }) => {
     const restarted = env.METRICS_HUB.getByName("restarted");
     const counted = (sequence: number) => ({
       sequence,
@@ -204,9 +204,7 @@ describe("the metrics hub", () => {
     expect(await restarted.read()).toEqual({ "again.get": { trips: 6 } });
   });
 
-  it("continues with the rows of an earlier version, also after that has run again", async ({
-    expect,
-  }) => {
+  it("reads the rows of an earlier version, even after a rollback to it", async ({ expect }) => {
     const old = env.METRICS_HUB.getByName("old");
     const oldVersionCounts = (trips: number, sequence: number) =>
       runInDurableObject(old, (_, { storage }) => {

@@ -37,7 +37,7 @@ async function prepare(url: string, { headers, body }: RequestInit): Promise<voi
 }
 
 describe("the examples of the OpenAPI document", () => {
-  it("work one after another, and change nothing that they did not make", async ({ expect }) => {
+  it("work in sequence, and change only what they created", async ({ expect }) => {
     const answers = await tryExamples({
       async fetch(url, init) {
         await prepare(url, init);

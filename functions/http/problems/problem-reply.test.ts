@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { problemParts } from "./problem-reply.ts";
 
-describe("a problem that says when to ask again", () => {
+describe("a problem with a retry delay", () => {
   it("has milliseconds in the body and, rounded up, seconds in the header", ({ expect }) => {
     for (const [retryAfterMs, seconds] of [
       [0, "1"],

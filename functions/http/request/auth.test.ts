@@ -52,7 +52,7 @@ describe("authentication", () => {
     expect(authenticate(ring, header, VERIFIED_TTL_MS).kind).toBe("known");
   });
 
-  it("says what is wrong with a malformed header, without the key", ({ expect }) => {
+  it("explains a malformed header without quoting the key", ({ expect }) => {
     for (const [header, advice] of [
       ["Bearer", "Was a variable empty?"],
       [`Bearer Bearer ${KEY}`, "Bearer twice"],

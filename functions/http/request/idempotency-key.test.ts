@@ -4,7 +4,7 @@ import { opOf } from "./idempotency-key.ts";
 const put = { method: "PUT", idempotencyKey: "k", body: "1" } as const;
 const newId = () => "id";
 
-describe("op of a write", () => {
+describe("the operation ID of a write", () => {
   it("is the same for the same key and method, and has 32 hex digits", ({ expect }) => {
     const { nonce, ...op } = opOf(put, newId);
     expect(opOf({ ...put }, () => "other")).toEqual({ ...op, nonce: "other" });
@@ -21,7 +21,7 @@ describe("op of a write", () => {
     expect(opOf({ ...put, body: "2" }, newId).body).not.toBe(body);
   });
 
-  it("has a mark of the condition, which differs for each condition", ({ expect }) => {
+  it("includes a hash of the condition in its nonce", ({ expect }) => {
     const [first, second] = ['"1"', '"2"'].map((condition) => opOf({ ...put, condition }, newId));
     expect(first).toEqual({ ...opOf(put, newId), nonce: expect.stringMatching(/^id\.[0-9a-z]+$/) });
     expect(second?.nonce).not.toBe(first?.nonce);

@@ -13,7 +13,7 @@ describe("a name", () => {
 describe("an id of another system", () => {
   const isTaken = (id: string) => ForeignId.safeParse(id).success;
 
-  it("may be what identity providers and mail systems give", ({ expect }) => {
+  it("accepts ids from identity providers and mail systems", ({ expect }) => {
     for (const good of [
       "auth0|62c1d7f0",
       "ann+shop@example.com",
@@ -26,9 +26,7 @@ describe("an id of another system", () => {
     }
   });
 
-  it("has at most 256 bytes, no control characters, and is not folded away by URL parsers", ({
-    expect,
-  }) => {
+  it("has at most 256 bytes, no control characters, and is not . or ..", ({ expect }) => {
     for (const bad of [
       "",
       ".",

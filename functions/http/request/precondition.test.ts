@@ -38,7 +38,7 @@ describe("a precondition", () => {
 describe("a read with If-None-Match", () => {
   const isKnown = (header: string) => isUnchanged(callWith({ "If-None-Match": header }), "7");
 
-  it("is answered with 304 if one of the tags has the version, weak or not", ({ expect }) => {
+  it("returns 304 if one of the tags matches the version, weak or not", ({ expect }) => {
     for (const known of [
       "*",
       '"7"',
@@ -57,7 +57,7 @@ describe("a read with If-None-Match", () => {
     }
   });
 
-  it("is refused when the header is no list of tags", ({ expect }) => {
+  it("is rejected if the header is not a list of tags", ({ expect }) => {
     for (const bad of ["7", '"7', '"6" "7"', '*, "7"', '"a b"', `${" ,".repeat(10_000)}x`]) {
       expect([bad, IF_NONE_MATCH.pattern.test(bad)]).toEqual([bad, false]);
     }

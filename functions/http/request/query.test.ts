@@ -24,14 +24,14 @@ describe("a query", () => {
     );
   });
 
-  it("refuses a parameter that is given twice", ({ expect }) => {
+  it("rejects a duplicate parameter", ({ expect }) => {
     expect(valuesOf("a=1&b=2&%61=3")).toEqual({
       kind: "malformed",
       error: { at: "query.a", message: "must be given once" },
     });
   });
 
-  it("refuses percent-encoding that is not UTF-8", ({ expect }) => {
+  it("rejects percent-encoding that is not UTF-8", ({ expect }) => {
     for (const query of ["a=%", "a=%zz", "a=%ff", "%=1", "a=%E2%82"]) {
       expect(valuesOf(query).kind, query).toBe("malformed");
     }

@@ -15,7 +15,7 @@ function said(body: unknown): string[] {
   return (error?.issues ?? []).map(({ path, message }) => [...path, message].join(" "));
 }
 
-describe("the message of a field that is wrong", () => {
+describe("the message for an invalid field", () => {
   const cases: readonly [body: object, message: string][] = [
     [{}, "name is missing"],
     [{ name: 1 }, "name must be a string"],

@@ -11,8 +11,8 @@ async function sha256Of(key: string): Promise<string> {
   return [...new Uint8Array(digest)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-describe("every reply", () => {
-  it("has an id of its own, what it cost, and its timing", async ({ expect }) => {
+describe("every response", () => {
+  it("has its own id, its cost and its timing", async ({ expect }) => {
     const { call } = shell();
     const replies = [await call("/t/things/a"), await call("/nowhere"), await call("/t/redis/a")];
     const ids = replies.map(({ headers }) => headers.get("Kv-Request-Id"));
@@ -37,7 +37,7 @@ describe("every reply", () => {
     expect(put.headers.get("Cache-Control")).toBe("private, max-age=5");
   });
 
-  it("says when nothing survives the loss of one database", async ({ expect }) => {
+  it("reports when all data is in a single database", async ({ expect }) => {
     const database = { url: "https://x.test", token: "t" };
     const bindings = {
       REDIS_NODES: JSON.stringify([{ id: "n", role: "voter", ...database }]),
@@ -63,7 +63,7 @@ describe("a caller", () => {
     ["a token too long", `Bearer ${"x".repeat(513)}`],
   ];
   for (const [name, authorization] of refused) {
-    it(`with ${name} is told how to call`, async ({ expect }) => {
+    it(`with ${name} gets instructions for authenticating`, async ({ expect }) => {
       const answer = await shell().call("/t/things/a", {
         headers: { Authorization: authorization },
       });
@@ -72,13 +72,13 @@ describe("a caller", () => {
     });
   }
 
-  it("with two valid keys is refused", async ({ expect }) => {
+  it("with two valid keys is rejected", async ({ expect }) => {
     const headers = new Headers();
     for (let i = 0; i < 2; i += 1) headers.append("Authorization", `Bearer ${inject("apiKey")}`);
     expect((await shell().call("/t/things/a", { headers })).code).toBe("unauthorized");
   });
 
-  it("without the right to call learns nothing about its request", async ({ expect }) => {
+  it("without permission learns nothing about the validity of its request", async ({ expect }) => {
     const answer = await shell().call("/t/things/not%20valid?x=1", {
       headers: { Authorization: "" },
     });
@@ -116,8 +116,8 @@ describe("a caller", () => {
   });
 });
 
-describe("a request that no endpoint takes", () => {
-  it("to a path that does not exist is told where to look", async ({ expect }) => {
+describe("a request that matches no endpoint", () => {
+  it("to an unknown path is pointed to the documentation", async ({ expect }) => {
     const { call } = shell();
     for (const [method, path] of [
       ["GET", "/"],
@@ -132,7 +132,7 @@ describe("a request that no endpoint takes", () => {
     }
   });
 
-  it("with a method the path does not take is told which it takes", async ({ expect }) => {
+  it("with an unsupported method gets the allowed methods", async ({ expect }) => {
     const { call } = shell();
     for (const [method, path, allow] of [
       ["POST", "/t/things/a", "GET, PUT, DELETE, HEAD, OPTIONS"],
@@ -146,7 +146,7 @@ describe("a request that no endpoint takes", () => {
     }
   });
 
-  it("with OPTIONS is told which methods there are, without a key", async ({ expect }) => {
+  it("with OPTIONS gets the allowed methods, without a key", async ({ expect }) => {
     const answer = await shell().call("/t/things/a", {
       method: "OPTIONS",
       headers: { Authorization: "" },

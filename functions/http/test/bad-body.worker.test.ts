@@ -72,7 +72,7 @@ describe("a body", () => {
     });
   }
 
-  it("that is malformed is refused with the place and the cause", async ({ expect }) => {
+  it("that is malformed is rejected with the position and the cause", async ({ expect }) => {
     for (const [body, detail] of [
       [
         '{\n  "text": "a",\n}',
@@ -100,7 +100,7 @@ describe("a body", () => {
     ['"text"', "body"],
   ];
   for (const [body, at] of wrong) {
-    it(`${body} is refused at ${at}`, async ({ expect }) => {
+    it(`${body} is rejected at ${at}`, async ({ expect }) => {
       const answer = await post(body);
       expect([answer.status, answer.code]).toEqual([400, "bad_body"]);
       expect(answer.json()).toMatchObject({ errors: [{ at }] });
@@ -135,14 +135,14 @@ describe("a body", () => {
     ["", 415],
   ];
   for (const [type, status] of types) {
-    it(`of the type "${type}" is answered with ${status}`, async ({ expect }) => {
+    it(`of the type "${type}" gets status ${status}`, async ({ expect }) => {
       const answer = await post('{"text":""}', { "Content-Type": type });
       expect(answer.status).toBe(status);
       if (status === 415) expect(answer.code).toBe("unsupported_media_type");
     });
   }
 
-  it("sent by curl -d without a type is refused with the header to add", async ({ expect }) => {
+  it("sent by curl -d without a type is rejected with the header to add", async ({ expect }) => {
     const type = "application/x-www-form-urlencoded";
     const answer = await post('{"text":""}', { "Content-Type": type });
     expect(answer.text).toContain("-H 'Content-Type: application/json'");

@@ -33,7 +33,7 @@ describe("a path", () => {
     );
   });
 
-  it("with a broken percent-encoding is refused", async ({ expect }) => {
+  it("with invalid percent-encoding is rejected", async ({ expect }) => {
     for (const bad of ["%", "%2", "%zz", "%ff", "%C3", "a%E2%82b", "%2F%", "%25%ff", "ü%ff"]) {
       expect([bad, (await call(`/t/names/${bad}`)).code]).toEqual([bad, "bad_name"]);
       expect([bad, (await call(`/t/keys/${bad}`)).code]).toEqual([bad, "bad_key"]);
@@ -50,7 +50,7 @@ describe("a path", () => {
     }
   });
 
-  it("and a query take ids of other systems, percent-encoded", async ({ expect }) => {
+  it("accepts percent-encoded ids of other systems, as does a query", async ({ expect }) => {
     for (const id of ["auth0|62c1", "ann+shop@example.com", "CN=Ann Müller,O=A/B", "é", "100%"]) {
       const encoded = encodeURIComponent(id);
       const answer = await call(`/t/people/${encoded}?friend=${encoded}`);
@@ -91,20 +91,20 @@ describe("a query", () => {
     ["=1", 400],
   ];
   for (const [query, status] of cases) {
-    it(`?${query} is answered with ${status}`, async ({ expect }) => {
+    it(`?${query} gets status ${status}`, async ({ expect }) => {
       const answer = await call(`/t/names/a?${query}`);
       expect(answer.status).toBe(status);
       if (status === 400) expect(answer.code).toBe("bad_query");
     });
   }
 
-  it("is refused where the endpoint has none", async ({ expect }) => {
+  it("is rejected if the endpoint takes none", async ({ expect }) => {
     expect((await call("/t/keys/a?x=1")).code).toBe("bad_query");
   });
 });
 
 describe("the deadline header", () => {
-  it("may say 1 to 10,000 milliseconds", async ({ expect }) => {
+  it("accepts 1 to 10,000 milliseconds", async ({ expect }) => {
     const remaining = async (ms?: number) => {
       const headers = ms === undefined ? {} : { "Kv-Deadline-Ms": String(ms) };
       const { remainingMs } = (await call("/t/names/a", { headers })).json() as {
@@ -118,7 +118,7 @@ describe("the deadline header", () => {
     expect(await remaining(DEADLINE_MS_MAX)).toBeGreaterThan(9_000);
   });
 
-  it("is refused when it says anything else, or comes twice", async ({ expect }) => {
+  it("is rejected for any other value, or if sent twice", async ({ expect }) => {
     for (const bad of ["0", "10001", "-1", "1e3", "0x10", "1.5", "", "x", "5, 5", " 5 5"]) {
       const answer = await call("/t/names/a", { headers: { "Kv-Deadline-Ms": bad } });
       expect([bad, answer.status, answer.code]).toEqual([bad, 400, "bad_header"]);
@@ -126,7 +126,7 @@ describe("the deadline header", () => {
   });
 });
 
-describe("a header with a meaning", () => {
+describe("a declared header", () => {
   const cases: readonly [name: string, value: string, status: number][] = [
     ["Idempotency-Key", "x".repeat(128), 200],
     ["Idempotency-Key", "x".repeat(129), 400],
@@ -141,7 +141,7 @@ describe("a header with a meaning", () => {
     ["If-Match", `"${"v".repeat(129)}"`, 400],
   ];
   for (const [name, value, status] of cases) {
-    it(`${name}: ${value.slice(0, 20)} (${value.length}) is answered with ${status}`, async ({
+    it(`${name}: ${value.slice(0, 20)} (${value.length}) gets status ${status}`, async ({
       expect,
     }) => {
       const answer = await post({ ...JSON_HEADERS, [name]: value });
@@ -150,7 +150,7 @@ describe("a header with a meaning", () => {
     });
   }
 
-  it("is refused when it comes twice", async ({ expect }) => {
+  it("is rejected if sent twice", async ({ expect }) => {
     for (const [name, value] of [
       ["Idempotency-Key", "k"],
       ["If-Match", '"v"'],
@@ -163,8 +163,8 @@ describe("a header with a meaning", () => {
   });
 });
 
-describe("whatever is wrong", () => {
-  it("is never answered with a 5xx", async ({ expect }) => {
+describe("an invalid request", () => {
+  it("never gets a 5xx", async ({ expect }) => {
     const anything = fc.string({ unit: "binary", maxLength: 30 });
     const headerText = fc.string({ unit: fc.constantFrom(...'a1,;="*/ ~'), maxLength: 12 });
     const requests = fc.record({

@@ -64,7 +64,7 @@ describe("a compressed body", () => {
     expect(await statusOf(30_000_000)).toBe(413);
   });
 
-  it("that is broken or cut off is refused", async ({ expect }) => {
+  it("that is corrupt or truncated is rejected", async ({ expect }) => {
     const whole = await compressed(text, "gzip");
     const changed = whole.slice();
     changed[whole.length - 8] = 0;
@@ -75,7 +75,7 @@ describe("a compressed body", () => {
     }
   });
 
-  it("in another encoding is refused with those that are taken", async ({ expect }) => {
+  it("in another encoding is rejected with the supported encodings", async ({ expect }) => {
     for (const encoding of ["br", "zstd", "gzip, gzip", "constructor"]) {
       const answer = await post(text, encoding);
       expect([answer.status, answer.code]).toEqual([415, "unsupported_encoding"]);

@@ -62,7 +62,7 @@ describe("browsers of other origins", () => {
     }
   });
 
-  it("may read replies, errors, and the headers of this service", async ({ expect }) => {
+  it("may read responses, errors, and the headers of this service", async ({ expect }) => {
     const { call } = allowing(ORIGIN);
     for (const path of ["/t/things/a", "/nowhere", "/t/raised/x"]) {
       const { headers } = await call(path, { headers: { Origin: ORIGIN } });
@@ -83,7 +83,7 @@ describe("browsers of other origins", () => {
     }
   });
 
-  it("of an origin that is not configured get no CORS headers, and the reply has Vary", async ({
+  it("of an origin that is not configured get no CORS headers, and the response has Vary", async ({
     expect,
   }) => {
     const { call } = allowing(ORIGIN);

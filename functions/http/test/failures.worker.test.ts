@@ -36,13 +36,13 @@ describe("a failure", () => {
       expect(answer.headers.get("Retry-After")).toBe(status === 503 ? "1" : null);
     });
 
-    it(`${raised} of a write tells its outcome`, async ({ expect }) => {
+    it(`${raised} of a write reports its outcome`, async ({ expect }) => {
       const answer = await shell().call(`/t/raised/${raised}`, { method: "POST" });
       expect(answer.json()).toMatchObject({ status, code, outcome: raised.split("~")[2] });
     });
   }
 
-  it("to answer in time is 504 deadline only where the deadline leaves no time to ask again", async ({
+  it("to respond in time is 504 deadline only if the deadline leaves no time for a retry", async ({
     expect,
   }) => {
     const [spent, left] = [`${RETRY_TIME_MIN_MS}`, `${RETRY_TIME_MIN_MS + 1_000}`];
@@ -85,9 +85,7 @@ describe("a failure", () => {
     expect(await told("OOM")).toMatchObject({ detail: expect.stringContaining("is full") });
   });
 
-  it("leaves one line in the log, that names the request and the dependency", async ({
-    expect,
-  }) => {
+  it("logs one line that names the request and the dependency", async ({ expect }) => {
     const answer = await shell().call("/t/raised/upstream~pg-refused~unknown~57P01");
     expect(logLines()).toEqual([
       {
@@ -126,7 +124,7 @@ describe("a failure", () => {
     expect(JSON.stringify(logged.mock.calls)).not.toContain(CANARY);
   });
 
-  it("of the caller leaves no line in the log", async ({ expect }) => {
+  it("caused by the caller is not logged", async ({ expect }) => {
     const { call } = shell();
     await call("/nowhere");
     await call("/t/things/not%20valid");
@@ -134,7 +132,9 @@ describe("a failure", () => {
     expect(logLines()).toEqual([]);
   });
 
-  it("after the reply is logged and counted, and changes no reply", async ({ expect }) => {
+  it("after the response is logged and counted, and does not affect the response", async ({
+    expect,
+  }) => {
     const { call, works } = shell();
     const answer = await call("/t/later/upstream~timeout~unknown");
     await works[0];
@@ -167,7 +167,7 @@ describe("a deployment that is not configured", () => {
     ["DATABASE_URL", `mysql://${CANARY}@h/d`, "/t/postgres/a", "DATABASE_URL is malformed"],
   ];
   for (const [binding, value, path, said] of cases) {
-    it(`says: ${said} (${value.slice(0, 12)})`, async ({ expect }) => {
+    it(`reports: ${said} (${value.slice(0, 12)})`, async ({ expect }) => {
       const answer = await shell({ bindings: { [binding]: value } }).call(path);
       expect([answer.status, answer.code]).toEqual([503, "not_configured"]);
       expect(answer.json()).toMatchObject({

@@ -112,7 +112,7 @@ async function filled() {
 }
 
 describe("requests with large bodies", () => {
-  it("are refused when they use up the memory of the isolate, and small ones are not", async ({
+  it("are rejected when they exhaust the isolate's memory, and small ones are not", async ({
     expect,
   }) => {
     const { requests, refusal } = await filled();
@@ -124,7 +124,7 @@ describe("requests with large bodies", () => {
     expect((await post(bodyOf(LARGE))).status).toBe(200);
   });
 
-  it("leave their memory to the next ones, however they end", async ({ expect }) => {
+  it("release their memory however they end", async ({ expect }) => {
     const before = (await filled()).requests;
     for (const request of before) request.breakOff();
     await Promise.all(before.map(({ answer }) => answer));
@@ -137,7 +137,7 @@ describe("requests with large bodies", () => {
     for (const request of after) await request.finish();
   });
 
-  it("run to their end when their clients are gone", async ({ expect }) => {
+  it("run to completion when their clients disconnect", async ({ expect }) => {
     const { finish } = await held(LARGE);
     const [last] = works.slice(-1);
     let isOver = false;
@@ -155,7 +155,7 @@ describe("large replies", () => {
   const read = (size: number, deadlineMs = 10_000) =>
     call(`/t/replies/${size}`, { headers: { "Kv-Deadline-Ms": `${deadlineMs}` } });
 
-  it("are expected until the first reply shows that it is small", async ({ expect }) => {
+  it("are assumed until the first reply turns out to be small", async ({ expect }) => {
     let open = () => {};
     reads.open = new Promise((resolve) => {
       open = resolve;

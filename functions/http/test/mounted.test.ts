@@ -37,7 +37,7 @@ const SCORE = '{"score": 9007199254740993}';
 const post = { method: "POST", body: SCORE, headers: { "Content-Type": "application/json" } };
 
 describe("mounted routes", () => {
-  it("get the body that the app around them has already read", async ({ expect }) => {
+  it("get the body even if the host app has already read it", async ({ expect }) => {
     const app = new Hono()
       .use(async (c, next) => {
         await c.req.json();
@@ -75,7 +75,7 @@ describe("mounted routes", () => {
     expect(problem).toContain("the scopes from the `caller` option");
   });
 
-  it("send their headers beside those of the app around them", async ({ expect }) => {
+  it("send their headers in addition to the host app's", async ({ expect }) => {
     const own = new Hono<AppEnv>().post("/in", (c) =>
       c.text("in", 200, { "Set-Cookie": "sid=1", "Kv-Session": "a" }),
     );
@@ -99,7 +99,7 @@ describe("mounted routes", () => {
     }
   });
 
-  it("serve nobody whose tenant the app does not know", async ({ expect }) => {
+  it("reject a caller whose tenant is unknown to the app", async ({ expect }) => {
     const faults: unknown[] = [];
     // Like an app that forgot to add `session()` first: its variables have the type `any`.
     const app = mounted(routes, { caller: (c) => ({ tenant: c.get("user")?.shop }) });
@@ -111,7 +111,7 @@ describe("mounted routes", () => {
     expect(faults).toEqual([expect.stringContaining("the tenant must be a string of 1 to 128")]);
   });
 
-  it("say what is wrong with options that no compiler has seen", async ({ expect }) => {
+  it("explain invalid options from JavaScript callers", async ({ expect }) => {
     const tenant = { tenant: "shop" };
     expect(() => mounted(routes, { caller: tenant as never })).toThrow(
       "`caller` must be a function",

@@ -10,8 +10,8 @@ const detailOf = async (path: string, method = "GET") => {
   return (answer.json() as { detail: string }).detail;
 };
 
-describe("a path with a slash too many", () => {
-  it("is served when nothing can be missing there", async ({ expect }) => {
+describe("a path with an extra slash", () => {
+  it("is served if the slash cannot mark a missing parameter", async ({ expect }) => {
     for (const path of ["http://shell.test//health/live", "/health/live/", "/docs/"]) {
       expect([path, (await call(path)).status]).toEqual([path, 200]);
       expect([path, (await call(path, { method: "HEAD" })).status]).toEqual([path, 200]);
@@ -21,7 +21,7 @@ describe("a path with a slash too many", () => {
     expect(answer.status).toBe(204);
   });
 
-  it("is refused when a parameter may be missing there, or a key may end with it", async ({
+  it("is rejected if a parameter may be missing, or a key may end with the slash", async ({
     expect,
   }) => {
     for (const [method, path, detail] of [
@@ -37,7 +37,7 @@ describe("a path with a slash too many", () => {
 });
 
 describe("a path that no endpoint has", () => {
-  it("is refused with the place of the documentation", async ({ expect }) => {
+  it("is rejected with a pointer to the documentation", async ({ expect }) => {
     for (const path of [
       "/",
       "/favicon.ico",

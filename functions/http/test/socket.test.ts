@@ -123,14 +123,14 @@ describe("the Worker on a socket", () => {
       );
     };
 
-    it("takes as many bytes as the bound says, announced or not", async ({ expect }) => {
+    it("accepts bytes up to the limit, with or without Content-Length", async ({ expect }) => {
       for (const send of [announced, chunked]) {
         const reply = await send(json(BODY_BYTES_MAX));
         expect([reply.status, reply.body]).toEqual([200, `{"length":${BODY_BYTES_MAX - 2}}`]);
       }
     });
 
-    it("decodes it when it is compressed: the runtime has not done so", async ({ expect }) => {
+    it("decompresses it, which the runtime does not do", async ({ expect }) => {
       const packed = gzipSync(json(BODY_BYTES_MAX));
       const head = [...POST, "Content-Encoding: gzip", `Content-Length: ${packed.length}`];
       const reply = await speak(head, packed);
@@ -139,14 +139,14 @@ describe("the Worker on a socket", () => {
       expect([broken.status, codeOf(broken)]).toEqual([400, "bad_encoding"]);
     });
 
-    it("answers 413 to one byte more, announced or not", async ({ expect }) => {
+    it("returns 413 for one byte more, with or without Content-Length", async ({ expect }) => {
       for (const send of [announced, chunked]) {
         const reply = await send(json(BODY_BYTES_MAX + 1));
         expect([reply.status, codeOf(reply)]).toEqual([413, "too_large"]);
       }
     });
 
-    it("answers 413 to a Content-Length that is too large, and to a body that is far too large", async ({
+    it("returns 413 for a Content-Length that is too large, and for a body that is far too large", async ({
       expect,
     }) => {
       const alone = await speak([...POST, `Content-Length: ${2 ** 30}`]);
@@ -155,7 +155,7 @@ describe("the Worker on a socket", () => {
       expect([large.status, codeOf(large)]).toEqual([413, "too_large"]);
     });
 
-    it("gives the memory for it to others when the client is gone", async ({ expect }) => {
+    it("releases its memory when the client disconnects", async ({ expect }) => {
       // Together they would exceed the isolate's memory budget.
       const gone = Array.from({ length: 100 }, async () => {
         const socket = connect(port, "127.0.0.1");
@@ -173,7 +173,7 @@ describe("the Worker on a socket", () => {
     });
   });
 
-  it("refuses headers that come twice", async ({ expect }) => {
+  it("rejects duplicate headers", async ({ expect }) => {
     const twice = (header: string, ...more: readonly string[]) =>
       get("/t/names/a", header, header, ...more);
     const deadline = await twice("Kv-Deadline-Ms: 500");
@@ -200,7 +200,7 @@ describe("the Worker on a socket", () => {
     expect((await get(`/t/names/a?${"x".repeat(40_000)}`)).status).toBe(414);
   });
 
-  it("refuses a path whose encoding is broken", async ({ expect }) => {
+  it("rejects a path with invalid encoding", async ({ expect }) => {
     for (const bad of ["%", "%zz", "%ff", "a%C3"]) {
       const reply = await get(`/t/names/${bad}`);
       expect([bad, reply.status, codeOf(reply)]).toEqual([bad, 400, "bad_name"]);
@@ -209,13 +209,13 @@ describe("the Worker on a socket", () => {
     expect((await get("/t/keys/a%2Fb%25%3F%23%20")).body).toBe('{"key":"a/b%?# "}');
   });
 
-  it("answers HEAD as GET, without a body", async ({ expect }) => {
+  it("handles HEAD like GET, without a body", async ({ expect }) => {
     const reply = await speak(["HEAD /t/names/a HTTP/1.1", KEY]);
     expect([reply.status, reply.body]).toEqual([200, ""]);
     expect(reply.head).toMatch(/content-type: application\/json/i);
   });
 
-  it("names the methods of a path to one it does not know", async ({ expect }) => {
+  it("lists a path's allowed methods in response to an unknown one", async ({ expect }) => {
     for (const method of ["PUT", "PATCH", "PROPFIND"]) {
       const reply = await speak([`${method} /t/names/a HTTP/1.1`, KEY, "Content-Length: 0"]);
       expect([method, reply.status]).toEqual([method, 405]);
@@ -223,7 +223,7 @@ describe("the Worker on a socket", () => {
     }
   });
 
-  it("answers with the documented headers", async ({ expect }) => {
+  it("responds with the documented headers", async ({ expect }) => {
     const { head } = await get("/t/names/a");
     for (const name of ["kv-request-id", "kv-cost", "server-timing", "x-content-type-options"]) {
       expect(head.toLowerCase()).toContain(`\r\n${name}: `);

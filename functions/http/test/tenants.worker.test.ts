@@ -199,7 +199,7 @@ describe("the header Kv-Tenant", () => {
     expect(await statusOf([ANN], "ann", "bob")).toBe(403);
   });
 
-  it("has no effect where the app says who calls", async ({ expect }) => {
+  it("has no effect if the host app identifies the caller", async ({ expect }) => {
     const caller = () => ({ tenant: "ann", scopes: ["read", "operator"] as const });
     const spec = {
       operation: "service.who",
@@ -236,7 +236,7 @@ describe("a key with the scope operator", () => {
     expect(await allowed("eye")).toEqual(new Set(["operator:read"]));
   });
 
-  it("gets 400 for a cursor of the tenants that Redis would refuse", async ({ expect }) => {
+  it("gets 400 for a tenants cursor that Redis would reject", async ({ expect }) => {
     const fetch = serviceWith({ ...env, API_KEYS: JSON.stringify([keyOf("ops", "operator")]) });
     const statusOf = async (scan: bigint) => {
       const headers = { Authorization: "Bearer ops" };

@@ -200,7 +200,7 @@ function aDay(counts: Readonly<Record<string, number>>): number {
 }
 
 describe("a deployment with data in every pattern", () => {
-  it("does nothing while nobody uses it", async ({ expect }) => {
+  it("does nothing while idle", async ({ expect }) => {
     for (const use of [...Object.values(WRITES), ...Object.values(READS)]) await use();
     await leaveWork();
     expect(await settle(7 * DAY_MS)).toEqual([]);
@@ -213,7 +213,7 @@ describe("a deployment with data in every pattern", () => {
     expect(await stack.costs()).toEqual(costs);
   });
 
-  it("costs a day of light use what its operations cost", async ({ expect }) => {
+  it("costs no more than its operations for a day of light use", async ({ expect }) => {
     const used: Record<string, number> = {};
     const between: Record<string, number> = {};
     let first: Observation | null = null;

@@ -10,7 +10,9 @@ import { callObject } from "../durable-object-call.ts";
 const LIMIT = "Too many subrequests by single Worker invocation.";
 
 describe("more subrequests than the plan allows", () => {
-  it("are nobody's failure: each store stays in use for other requests", async ({ expect }) => {
+  it("do not count as a store failure, so each store stays in use for other requests", async ({
+    expect,
+  }) => {
     onTestFinished(() => void vi.unstubAllGlobals());
     const refuse = () => Promise.reject(new Error(LIMIT));
     vi.stubGlobal("fetch", refuse);

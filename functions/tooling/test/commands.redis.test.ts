@@ -74,7 +74,7 @@ describe("a Worker with the tooling mount", () => {
     expect(bundled.filter((path) => unused.test(path))).toEqual([]);
   });
 
-  it("is found by its URL or by the mount's, and a mistake is named", async ({ expect }) => {
+  it("is found by its own URL or the mount's, and a wrong URL is explained", async ({ expect }) => {
     for (const given of [`${url}/`, `${url}/_kv`]) {
       expect((await findTarget({ url: given, key })).url).toBe(`${url}/_kv`);
     }

@@ -38,7 +38,7 @@ describe("`cached`", () => {
     return () => warn.mockRestore();
   });
 
-  it("gives whoever loads what all others get: what JSON makes of it", async ({ expect }) => {
+  it("gives the loader the same JSON round-tripped value as other callers", async ({ expect }) => {
     const { request, sent } = answering(GRANTED, STORED);
     const order = await cached(request, "a", async () => ({
       date,
@@ -49,7 +49,7 @@ describe("`cached`", () => {
     expect(sent).toEqual(["GET", `PUT g 60000 ${JSON.stringify({ value: order })}`]);
   });
 
-  it("also while there is no service, or an older one", async ({ expect }) => {
+  it("does so even if the service is unavailable or older", async ({ expect }) => {
     for (const answer of [{ error: { retryable: true } }, refusal("no_such_endpoint")]) {
       const { request, sent } = answering(answer);
       expect(await cached(request, "a", async () => date)).toBe("2026-03-29T01:30:00.000Z");
@@ -80,7 +80,7 @@ describe("`cached`", () => {
     }
   });
 
-  it("keeps nothing as an answer: `undefined` and `null`", async ({ expect }) => {
+  it("caches `undefined` and `null`", async ({ expect }) => {
     for (const value of [undefined, null]) {
       const { request, sent } = answering(GRANTED, STORED);
       expect(await cached(request, "a", async () => value, { ttlMs: 50_000 })).toBe(value);
@@ -98,7 +98,7 @@ describe("`cached`", () => {
     }
   });
 
-  it("throws what `load` has thrown, even if the service cannot be told", async ({ expect }) => {
+  it("throws the error of `load`, even if the service cannot be notified", async ({ expect }) => {
     const deadlines: unknown[] = [];
     const request = (async (route: string, { deadlineMs }: { deadlineMs?: number }) => {
       deadlines.push(deadlineMs);
@@ -111,13 +111,13 @@ describe("`cached`", () => {
     expect(deadlines).toEqual([500, 500]);
   });
 
-  it("lets nobody wait for a value that the service does not take", async ({ expect }) => {
+  it("releases waiters if the service rejects the value", async ({ expect }) => {
     const { request, sent } = answering(GRANTED, refusal("too_large"), STORED);
     expect(await cached(request, "a", async () => "long")).toBe("long");
     expect(sent.at(-1)).toBe('PUT g 60000 {"grant":null}');
   });
 
-  it("says when the service refuses how long to keep it", async ({ expect }) => {
+  it("throws if the TTL is invalid", async ({ expect }) => {
     const { request } = answering(GRANTED, refusal("bad_query"), refusal("bad_query"));
     const reading = cached(request, "a", async () => 1, { ttlMs: 1e9 });
     await expect(reading).rejects.toBeInstanceOf(Refused);
@@ -138,7 +138,7 @@ describe("`forget`", () => {
 });
 
 describe("the type of a cached value", () => {
-  it("says what JSON makes of it", () => {
+  it("is the type after a JSON round trip", () => {
     interface Order {
       readonly id: string & { readonly brand: "order" };
       placedAt: Date;

@@ -3,7 +3,7 @@ import type { TypedCall } from "../call-types.ts";
 import { acknowledger } from "./acknowledge.ts";
 import { MessageLost } from "./held-messages.ts";
 
-it("acknowledges together what becomes ready while a request is on its way", async ({ expect }) => {
+it("batches receipts that become ready while a request is in flight", async ({ expect }) => {
   const sent: (readonly string[])[] = [];
   const request = (async (_: string, { body }: { body: { receipts: readonly string[] } }) => {
     sent.push(body.receipts);

@@ -42,7 +42,7 @@ function groupWith(messages: number, failures = 0) {
 }
 
 describe("`consume`", () => {
-  it("waits for a service that is away when it begins", async ({ expect }) => {
+  it("waits for a service that is unavailable at the start", async ({ expect }) => {
     const { service } = groupWith(1, 3);
     const stop = new AbortController();
     const told: unknown[] = [];
@@ -69,7 +69,7 @@ describe("`consume`", () => {
     expect([asked.at(-1), asked.length]).toEqual(["{consumer}", before]);
   });
 
-  it("hands over all its messages before the first work begins, which may block", async ({
+  it("hands all messages to the heartbeat thread before the first handler runs", async ({
     expect,
   }) => {
     const { service } = groupWith(3);
@@ -93,7 +93,7 @@ describe("`consume`", () => {
     expect(heartbeatThread.mock.lastCall?.[1]).toBe(0);
   });
 
-  it("works on no message that it has lost while it was blocked", async ({ expect }) => {
+  it("skips messages that it lost while the event loop was blocked", async ({ expect }) => {
     vi.spyOn(console, "warn").mockReturnValue(undefined);
     const answers: ((data: object) => void)[] = [];
     const request = async (route: string, { body }: Sent) => {
@@ -123,7 +123,7 @@ describe("`consume`", () => {
     expect(worked).toEqual(["kept"]);
   });
 
-  it("has nobody extend what it has not begun when it stops", async ({ expect }) => {
+  it("stops extending unstarted messages when it stops", async ({ expect }) => {
     vi.spyOn(console, "warn").mockReturnValue(undefined);
     const answers: ((data: object) => void)[] = [];
     const request = async (route: string, { signal }: Sent) => {
@@ -151,7 +151,7 @@ describe("`consume`", () => {
     expect(heartbeatThread.mock.lastCall?.[1]).toBe(0);
   });
 
-  it("ends at once when it is stopped before the service has answered", async ({ expect }) => {
+  it("ends at once if it is stopped before the service has responded", async ({ expect }) => {
     const request = ((_: string, { signal }: Sent) =>
       new Promise((_resolve, reject) =>
         signal?.addEventListener("abort", () => reject(signal.reason)),
@@ -163,7 +163,7 @@ describe("`consume`", () => {
     await expect(consumed).resolves.toBeUndefined();
   });
 
-  it("tells when the service refuses to take a message back", async ({ expect }) => {
+  it("reports a rejected nack", async ({ expect }) => {
     const { service } = groupWith(1);
     const stop = new AbortController();
     const request = (async (route: string, input: Sent) => {
@@ -182,7 +182,7 @@ describe("`consume`", () => {
     expect(told).toEqual(["Error: bad", "Refused: bad_body: body.delayMs"]);
   });
 
-  it("asks for no further messages when a poll fails after the stop", async ({ expect }) => {
+  it("does not poll again if a poll fails after the stop", async ({ expect }) => {
     const { service, asked } = groupWith(0);
     const stop = new AbortController();
     const request = (async (route: string, input: Sent) => {
@@ -198,7 +198,9 @@ describe("`consume`", () => {
     expect(asked).toEqual(["{group}", "poll", "{consumer}"]);
   });
 
-  it("keeps its messages apart from those of a consumer with its name", async ({ expect }) => {
+  it("keeps its messages apart from those of another consumer with the same name", async ({
+    expect,
+  }) => {
     const heartbeatThread = vi.fn((_id: string, _heldMs: number) => true);
     const stop = new AbortController();
     const options = { ...GROUP, consumer: "a", signal: stop.signal };
@@ -228,7 +230,7 @@ describe("`consume`", () => {
     await consumed;
   });
 
-  it("says which `parallel` it takes", async ({ expect }) => {
+  it("rejects an invalid `parallel` with the valid range", async ({ expect }) => {
     for (const parallel of [0, 101, Number.NaN]) {
       const consumed = consume(groupWith(0).service, { ...GROUP, parallel }, async () => {});
       await expect(consumed).rejects.toThrow(`between 1 and 100. It is ${parallel}.`);

@@ -37,9 +37,7 @@ function setUp() {
 }
 
 describe("a limiter that fails open", () => {
-  it("waits as long as its calls have taken, and generously while it does not know", async ({
-    expect,
-  }) => {
+  it("adapts its deadline to past calls, and starts with a generous one", async ({ expect }) => {
     const [near, far] = [setUp(), setUp()];
     expect((await near(2, ALLOWED)).deadlineMs).toBe(2_200);
     expect((await near(2, ALLOWED)).deadlineMs).toBe(1_006);

@@ -55,7 +55,7 @@ describe("the client of a real service", () => {
     expect(data?.headers.get("ETag")).toMatch(/^"/);
   });
 
-  it("tells what is wrong with the key and with the body", async () => {
+  it("explains an invalid API key and an invalid body", async () => {
     const path = { board: newName() };
     const stranger = createClient({ ...SERVICE, key: "wrong" });
     const top = "GET /leaderboard/boards/{board}/top";
@@ -73,7 +73,7 @@ describe("the client of a real service", () => {
 describe("a cached value", () => {
   const never = () => Promise.reject(new Error("was loaded again"));
 
-  it("is loaded once, for all who ask at the same time and later", async () => {
+  it("is loaded once for all concurrent and later callers", async () => {
     const id = newName();
     let loads = 0;
     const load = async () => {
@@ -93,14 +93,14 @@ describe("a cached value", () => {
     expect(await kv.cached(id, async () => 1)).toBe(1);
   });
 
-  it("is forgotten, however many others are at the same time", async () => {
+  it("is invalidated, however many ids are passed with it", async () => {
     const id = newName();
     await kv.cached(id, async () => "old");
     await kv.forget([...Array.from({ length: 1_500 }, (_, at) => `${id}-${at}`), id]);
     expect(await kv.cached(id, async () => "new")).toBe("new");
   });
 
-  it("is not what the service has as an item of that id", async () => {
+  it("is separate from the item with the same id", async () => {
     const path = { id: newName() };
     await kv.request("PUT /cache-aside/items/{id}", { path, body: "item" });
     expect(await kv.cached(path.id, async () => "loaded")).toBe("loaded");
@@ -132,7 +132,7 @@ describe("a cached value", () => {
     expect(await kv.cached(id, never)).toBe("new");
   });
 
-  it("is also one that is too large to be stored, and nobody waits for it", async () => {
+  it("is returned even if it is too large to store, without blocking other callers", async () => {
     const id = newName();
     const load = async () => "x".repeat(300_000);
     expect(await kv.cached(id, load)).toHaveLength(300_000);
@@ -141,7 +141,7 @@ describe("a cached value", () => {
     expect(await kv.cached(id, load)).toHaveLength(300_000);
   });
 
-  it("is loaded after one quick retry while the service does not answer", async () => {
+  it("is loaded after one quick retry if the service does not respond", async () => {
     let asked = 0;
     const fetch = () => {
       asked += 1;
@@ -152,7 +152,7 @@ describe("a cached value", () => {
     expect(asked).toBe(2);
   });
 
-  it("is not loaded if the service refuses the caller", async () => {
+  it("is not loaded if the service rejects the caller", async () => {
     const stranger = createClient({ ...SERVICE, key: "wrong" });
     await expect(stranger.cached("a", never)).rejects.toBeInstanceOf(Refused);
   });

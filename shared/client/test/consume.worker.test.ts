@@ -112,7 +112,7 @@ describe("a consumer", () => {
     },
   );
 
-  it("leaves why a message failed in its dead letter: a timeout, or a permanent error", async ({
+  it("records the failure in the dead letter: a timeout, or a permanent error", async ({
     expect,
   }) => {
     const { path } = await groupWith({
@@ -150,7 +150,9 @@ describe("a consumer", () => {
     expect(seen.map((line) => line[0])).toEqual(["1", "2", "2", "3"]);
   });
 
-  it("uses up no delivery of a message that is on its way when it stops", async ({ expect }) => {
+  it("does not count a delivery for a message that is in flight when it stops", async ({
+    expect,
+  }) => {
     const { path } = await groupWith({ payloads: [1], maxDeliveries: 1 });
     const stop = new AbortController();
     const fetch: typeof SERVICE.fetch = async (url, init) => {
@@ -171,7 +173,7 @@ describe("a consumer", () => {
     expect(seen).toEqual([1]);
   });
 
-  it("leaves a poison message to the dead letters, and tells each failure", async ({ expect }) => {
+  it("dead-letters a poison message, and reports each failure", async ({ expect }) => {
     const { path, stats } = await groupWith({ payloads: ["poison"], maxDeliveries: 2 });
     const told: unknown[] = [];
     const stop = new AbortController();
@@ -204,7 +206,7 @@ describe("a consumer", () => {
     expect(await stats()).toMatchObject({ dead: 1, pending: 0 });
   });
 
-  it("keeps a message for longer than the group's time", async ({ expect }) => {
+  it("holds a message for longer than the group's visibility timeout", async ({ expect }) => {
     const { path } = await groupWith({ payloads: ["slow"], maxDeliveries: 5 });
     const seen: unknown[] = [];
     const stop = new AbortController();
@@ -218,9 +220,7 @@ describe("a consumer", () => {
     expect(seen).toEqual([[1, false]]);
   });
 
-  it("continues when the service was away, and ends a waiting poll when it stops", async ({
-    expect,
-  }) => {
+  it("continues after an outage, and cancels a waiting poll when it stops", async ({ expect }) => {
     const { path } = await groupWith({ payloads: ["a"] });
     const polls: RequestInit[] = [];
     const stop = new AbortController();
@@ -246,7 +246,7 @@ describe("a consumer", () => {
     expect(polls.map(({ signal }) => signal?.aborted)).toEqual([false, false, true]);
   });
 
-  it("refuses to begin without its group", async ({ expect }) => {
+  it("fails to start if its group does not exist", async ({ expect }) => {
     const options = { topic: `c-${crypto.randomUUID()}`, group: "g" };
     const gone = kv.consume(options, async () => {});
     await expect(gone).rejects.toBeInstanceOf(Refused);

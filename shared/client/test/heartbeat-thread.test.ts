@@ -75,8 +75,8 @@ async function run({ options = [], env = {}, before = "", after = BLOCKED }: Pro
 
 const HEARTBEAT = "POST /distributed-lock/s/locks/n/heartbeat";
 
-describe("the thread that extends what a blocked program holds", () => {
-  it("sends to the service alone, and lets the process end", async ({ expect }) => {
+describe("the heartbeat thread", () => {
+  it("sends only to the service, and lets the process exit", async ({ expect }) => {
     expect(await run({})).toEqual({ printed: "true", errors: "", code: 0 });
     expect(new Set(seen)).toEqual(new Set([HEARTBEAT]));
   });
@@ -104,7 +104,7 @@ describe("the thread that extends what a blocked program holds", () => {
     await rm(folder, { recursive: true });
   });
 
-  it("is missing in an older Node, which is no error", async ({ expect }) => {
+  it("is absent in an older Node, without an error", async ({ expect }) => {
     const before = "delete process.getBuiltinModule;";
     expect(await run({ before, after: "" })).toEqual({ printed: "false", errors: "", code: 0 });
     expect(seen).toEqual([]);

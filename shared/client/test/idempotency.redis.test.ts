@@ -74,8 +74,8 @@ async function writeAll({ request }: Client, idempotencyKey?: string): Promise<v
   if (faults.length > 0) throw new Error(JSON.stringify(faults));
 }
 
-describe("an answer in Redis", () => {
-  it("is kept for a minute for repeats by the client, and for a day for those by its user", async ({
+describe("a stored result in Redis", () => {
+  it("is retained for a minute for the client's own retries, and for a day for the user's", async ({
     expect,
   }) => {
     const kv = newClient();

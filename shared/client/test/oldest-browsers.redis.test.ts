@@ -59,7 +59,7 @@ function oldWebApis() {
 }
 
 describe("the client in the oldest browsers", () => {
-  it("has no syntax that they do not know", async ({ expect }) => {
+  it("uses no syntax that they do not support", async ({ expect }) => {
     expect(await bundled(OLDEST)).toBe(await bundled("esnext"));
   });
 

@@ -32,7 +32,7 @@ function start(source: string) {
 }
 
 describe("a program with the client", () => {
-  it("prints what its comments say", async ({ expect }) => {
+  it("prints the output given in its comments", async ({ expect }) => {
     const said = [...CLIENT_TOUR.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)];
     const child = start(CLIENT_TOUR);
     const [[code], printed, errors] = await Promise.all([
@@ -45,7 +45,7 @@ describe("a program with the client", () => {
     expect(said.length).toBeGreaterThan(3);
   });
 
-  it("keeps its message and its lock while it computes for longer than their time", async ({
+  it("keeps its message and its lock while it computes for longer than their leases", async ({
     expect,
   }) => {
     // The heartbeat thread must use the escaped names.

@@ -70,7 +70,7 @@ const TRUE_EFFECTS = { applied: [1], not_applied: [0], unknown: [0, 1] };
 
 describe("a write through a bad network", () => {
   for (const route of [KEYED, UNKEYED]) {
-    it(`takes effect once or never, and its outcome is true: ${route}`, async ({ expect }) => {
+    it(`takes effect at most once, and reports a correct outcome: ${route}`, async ({ expect }) => {
       const seen = new Set<string>();
       for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
         const { outcome = "none", effects, tookMs } = await outcomeOf(seed, route);

@@ -71,7 +71,7 @@ it("logs a long wait for a load without its id, which may be a secret", async ({
   expect(String(deadlock)).not.toContain("secret");
 });
 
-it("names the setting before that date", async ({ expect }) => {
+it("names the setting to raise if the date is older", async ({ expect }) => {
   const uses = ["store", "ring", "shards", "lock", "limiter"];
   const error = expect.stringMatching(/^not_configured: .*compatibility_date to 2024-04-03/);
   expect(await resultsAt("2024-04-02", uses)).toEqual(

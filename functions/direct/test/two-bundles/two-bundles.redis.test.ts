@@ -152,7 +152,7 @@ describe("two copies of the package in one isolate", () => {
     expect(statuses).toEqual([200, 200, 200, 429, 429]);
   });
 
-  it("list a policy once that both apply", async ({ expect }) => {
+  it("list a policy only once if both apply it", async ({ expect }) => {
     const { headers } = await worker.get("/site/nested");
     expect(headers.get("RateLimit-Policy")?.match(/"nested"/g)).toHaveLength(1);
   });
