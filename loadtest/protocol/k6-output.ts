@@ -1,13 +1,13 @@
 /**
  * @module
- * The lines that a journey prints while k6 runs. The lab reads them.
+ * The lines that a journey prints while k6 runs, and that the lab parses.
  *
  * ```
  * r,index,startMs,elapsedMs,durationUs,operation,status,error,trips,storeRequests,objectTrips,history,event
  * f,{"name":…,"checked":…,"violations":[…]}             a result of the verification
  * c,{"tables":3}        evidence that the verification counted
- * o,atMs,history        writes before the load, acknowledged by atMs; or reads after it, begun at atMs
- * s,["…"]               what the setup obtained from the service
+ * o,atMs,history        writes before the load (acknowledged by atMs), or reads after it (started at atMs)
+ * s,["…"]               values that the setup obtained from the service
  * ```
  *
  * `index` is the number of the request in the load, and `operation` its index in the operations of the journey. `error` is empty
@@ -15,8 +15,7 @@
  * `Kv-Object-Trips`. `history` lists what the request read or wrote: `w|key|version|token` or `r|…`, joined by `;`.
  */
 
-// The marker with which a journey reports a failed setup. The lab looks for it in k6's output.
-
+/** The marker with which a journey reports a failed setup. The lab looks for it in k6's output. */
 export const SETUP_FAILED = "Setup failed";
 
 /**

@@ -4,14 +4,40 @@
  * verification can derive the same requests again.
  */
 
-// Chooses keys from a Zipf distribution, in which a few keys are hot, as in real traffic. The probability of rank r is
-// proportional to 1 / r^0.99, as in YCSB. With 1,000 keys, the hottest key gets 13 % of the requests, and the hottest
-// tenth get 69 %.
+/**
+ * Mixes three 32-bit numbers into one, like MurmurHash3. It uses no loops and no arrays, because the JavaScript engine of k6 is an
+ * interpreter, and every request needs several draws.
+ */
+export function hash32(seed: number, index: number, salt = 0): number {
+  let hash = seed ^ Math.imul(index, 0xcc9e2d51);
+  hash = Math.imul((hash << 13) | (hash >>> 19), 5) + 0xe6546b64;
+  hash ^= Math.imul(salt + 1, 0x1b873593);
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
+
+/** Returns a uniform number in [0, 1), always the same for the same seed, index and salt. */
+export const unit = (seed: number, index: number, salt = 0): number =>
+  hash32(seed, index, salt) / 4_294_967_296;
+
+/** Returns a stream of numbers in [0, 1): the n-th call gives `unit(seed, n)`. */
+export function randomStream(seed: number): () => number {
+  let draws = 0;
+  return () => {
+    draws += 1;
+    return unit(seed, draws);
+  };
+}
 
 /** YCSB's `ZIPFIAN_CONSTANT` (brianfrankcooper/YCSB, ZipfianGenerator). */
 const ZIPF_EXPONENT = 0.99;
 
-/** Returns a function from a uniform number in [0, 1) to a rank in [0, size). */
+/**
+ * Returns a function that maps a uniform number in [0, 1) to a Zipf-distributed rank in [0, size), so that a few keys
+ * are hot, as in real traffic. By default, the probability of rank r is proportional to 1 / r^0.99. With 1,000 keys,
+ * the hottest key gets 13 % of the requests, and the hottest tenth get 69 %.
+ */
 export function zipf(size: number, exponent: number = ZIPF_EXPONENT): (uniform: number) => number {
   const cumulative: number[] = [];
   let total = 0;
@@ -40,30 +66,4 @@ export function pick(shares: readonly number[], uniform: number): number {
     if (rest < 0) return index;
   }
   return shares.length - 1;
-}
-
-/**
- * Mixes three 32-bit numbers into one, like MurmurHash3. It uses no loops and no arrays, because the JavaScript engine of k6 is an
- * interpreter, and every request needs several draws.
- */
-export function hash32(seed: number, index: number, salt = 0): number {
-  let hash = seed ^ Math.imul(index, 0xcc9e2d51);
-  hash = Math.imul((hash << 13) | (hash >>> 19), 5) + 0xe6546b64;
-  hash ^= Math.imul(salt + 1, 0x1b873593);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
-}
-
-/** Returns a uniform number in [0, 1), always the same for the same seed, index and salt. */
-export const unit = (seed: number, index: number, salt = 0): number =>
-  hash32(seed, index, salt) / 4_294_967_296;
-
-/** Returns a stream of numbers in [0, 1): the n-th call gives `unit(seed, n)`. */
-export function randomStream(seed: number): () => number {
-  let draws = 0;
-  return () => {
-    draws += 1;
-    return unit(seed, draws);
-  };
 }

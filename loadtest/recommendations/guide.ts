@@ -22,9 +22,6 @@ import { buildAdvice } from "./advice.ts";
 import { patternsToAvoid } from "./patterns-to-avoid.ts";
 import { rankNeeds, rankReliability } from "./ranking.ts";
 
-// Alert thresholds derived from a run against a deployment. `docs/on-call.md` lists the thresholds that apply to every
-// deployment.
-
 /** Alert when the P99 is this many times the measured value. Smaller changes are normal variation. */
 const ALERT_FACTOR = 2;
 
@@ -33,25 +30,6 @@ const BLOCKING_OPERATIONS: Readonly<Partial<Record<PatternId, readonly string[]>
   "line-streams": ["poll", "subscribe"],
   "distributed-lock": ["acquire"],
 };
-
-/** Returns the metrics of `GET /metrics` to monitor for a pattern, with their alert conditions. */
-function alertThresholds(result: PatternResult): { metric: string; alarm: string }[] {
-  const steady = atTargetUtilization(result);
-  if (steady === null || result.failures.length > 0) return [];
-  const { id } = result.pattern;
-  const rate = {
-    metric: `rate of edge_kv_requests_total{pattern="${id}"}`,
-    alarm: `above ${rateText(steady.perSecond)} for 5 minutes: 70 % of capacity`,
-  };
-  if (steady.p99Ms === null) return [rate];
-  const waiting = BLOCKING_OPERATIONS[id];
-  const without = waiting === undefined ? "" : `,operation!~"${waiting.join("|")}"`;
-  const p99 = {
-    metric: `P99 of edge_kv_request_duration_seconds{pattern="${id}"${without}}`,
-    alarm: `above ${timeText(ALERT_FACTOR * steady.p99Ms.value)} for 5 minutes: twice this run's value`,
-  };
-  return [rate, p99];
-}
 
 export type Guide = ReturnType<typeof buildGuide>;
 
@@ -77,4 +55,26 @@ export function buildGuide(results: Results, baseline: Results | null = null) {
     // Times and rates measured on a local stack do not apply to production.
     watch: results.isDeployment ? patterns.flatMap(alertThresholds) : [],
   };
+}
+
+/**
+ * Returns the metrics of `GET /metrics` to monitor for a pattern, with alert conditions derived from the run.
+ * `docs/on-call.md` lists the thresholds that apply to every deployment.
+ */
+function alertThresholds(result: PatternResult): { metric: string; alarm: string }[] {
+  const steady = atTargetUtilization(result);
+  if (steady === null || result.failures.length > 0) return [];
+  const { id } = result.pattern;
+  const rate = {
+    metric: `rate of edge_kv_requests_total{pattern="${id}"}`,
+    alarm: `above ${rateText(steady.perSecond)} for 5 minutes: 70 % of capacity`,
+  };
+  if (steady.p99Ms === null) return [rate];
+  const waiting = BLOCKING_OPERATIONS[id];
+  const without = waiting === undefined ? "" : `,operation!~"${waiting.join("|")}"`;
+  const p99 = {
+    metric: `P99 of edge_kv_request_duration_seconds{pattern="${id}"${without}}`,
+    alarm: `above ${timeText(ALERT_FACTOR * steady.p99Ms.value)} for 5 minutes: twice this run's value`,
+  };
+  return [rate, p99];
 }

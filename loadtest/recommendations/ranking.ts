@@ -1,9 +1,6 @@
 /**
  * @module
- * Ranks measurements by their confidence intervals.
- *
- * A candidate's rank is 1 plus the number of candidates whose entire interval is better than its own. Candidates that
- * are statistically indistinguishable therefore share a rank. The order of the input does not matter.
+ * Ranks the patterns for five needs, and by reliability. A ranking is not a recommendation; `advice.ts` makes those.
  */
 import type { PatternId } from "../../shared/patterns.ts";
 import { rateText, timeText } from "../statistics/format.ts";
@@ -14,8 +11,6 @@ import {
   proportion,
 } from "../statistics/interval.ts";
 import type { PatternResult } from "../statistics/results.ts";
-
-// Ranks the patterns by five needs, and by reliability. A ranking is not a recommendation.
 
 interface Measure {
   readonly name: string;
@@ -115,7 +110,13 @@ export interface Candidate {
   readonly estimate: Estimate;
 }
 
-/** Returns the candidates, best first. Candidates of equal rank are sorted by value, then by ID. */
+/**
+ * Ranks candidates by their confidence intervals, and returns them best first.
+ *
+ * A candidate's rank is 1 plus the number of candidates whose entire interval is better than its own, so candidates
+ * that are statistically indistinguishable share a rank. Those are sorted by value and then by ID, which makes the
+ * result independent of the input order.
+ */
 export function rank<Item extends Candidate>(
   candidates: readonly Item[],
   better: Better,

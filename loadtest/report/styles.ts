@@ -1,6 +1,8 @@
-/** @module Style sheet of the page. It uses system fonts only, so nothing is loaded from elsewhere. */
-
-// Light and dark colours for the page and its charts. No information is conveyed by colour alone.
+/**
+ * @module
+ * The styles of the page and its charts, in a light and a dark theme. Only system fonts are used, so the page loads no
+ * external resources. No information is conveyed by colour alone.
+ */
 
 const LIGHT = {
   ink: "#1c2128",

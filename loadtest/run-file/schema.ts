@@ -5,8 +5,8 @@
  *
  * 1. It contains no absolute paths, keys, tokens or stored values.
  * 2. It contains every request, in columns (see `requests`), so any statistic can be computed later.
- * 3. Every format change increments `version`. Version 2 lacks the fields marked "Since version 3". Version 1 runs are
- *    converted when they are read (`version-1.ts`).
+ * 3. Every format change increments `version`. Earlier versions lack the fields marked "Since version …". Version 1
+ *    runs are converted when they are read (`version-1.ts`).
  */
 import * as z from "zod";
 import { PATTERNS } from "../../shared/patterns.ts";

@@ -1,14 +1,14 @@
 /**
  * @module
  * A replacement for k6 in tests of the lab. It sends no request: it reads its task, and writes the lines of a
- * journey with right answers. `FAKE_K6` selects what goes wrong.
+ * journey with correct responses. `FAKE_K6` selects what goes wrong.
  *
  * | `FAKE_K6` | |
  * |---|---|
- * | `wrong` | one answer of each load is wrong |
+ * | `wrong` | one response of each load is wrong |
  * | `goes-back` | a read returns an older version than an earlier read, while the write is still in progress |
  * | `no-ranks` | no request reads a rank, which the leaderboard's journey requires as evidence |
- * | `fails` | ends at once, without a request |
+ * | `fails` | exits immediately, without a request |
  * | `hangs` | from the second session on, no load ends; its pid is in `FAKE_K6_PID`, and a file beside it shows the clean-up |
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,3 +1,5 @@
+/** @module The sections that compare this run with the reference figures, an earlier run, and `@upstash/ratelimit`. */
+
 import { changedText, changeText, METRICS } from "../../recommendations/headlines.ts";
 import type { ComparedMetric, Comparison } from "../../statistics/compare.ts";
 import { callersText, compact, ms, percent, whole } from "../../statistics/format.ts";
@@ -7,8 +9,6 @@ import { element, join, type Markup } from "../markup.ts";
 import { findReference, REFERENCE_ERRORS, REFERENCE_SOURCE } from "../reference-figures.ts";
 import { percentile, withInterval } from "./numbers.ts";
 import { details, list, number, paragraph, section, table } from "./table.ts";
-
-// Compares this run with the reference figures.
 
 const ONE_LOAD =
   "The series of 50,000 requests ran once, and the figures for 10,000 come from its first 10,000.";
@@ -106,8 +106,7 @@ export function comparisonSection(comparison: Comparison): Markup {
   );
 }
 
-// Compares our limiter with `@upstash/ratelimit`.
-
+/** Compares our limiter with `@upstash/ratelimit`. Returns `null` if the run did not measure both. */
 export function sdkSection({ limiters }: Results): Markup | null {
   if (limiters.length === 0) return null;
   return section(

@@ -1,3 +1,5 @@
+/** @module The sections on how the run was made: its parts if it was resumed, discarded attempts, and the machine. */
+
 import { commandText } from "../../../local/command/install-location.ts";
 import { allSessions } from "../../run-file/journal.ts";
 import type { Run } from "../../run-file/schema.ts";
@@ -5,8 +7,6 @@ import { percent, whole } from "../../statistics/format.ts";
 import type { Results } from "../../statistics/results.ts";
 import { element, type Markup } from "../markup.ts";
 import { details, list, number, paragraph, table } from "./table.ts";
-
-// The run's history: its parts, if it was resumed, and the attempts that were discarded.
 
 const formatTime = (iso: string): string => iso.slice(0, 19).replace("T", " ");
 
