@@ -134,7 +134,8 @@ describe("a target on this machine", () => {
   const folder = mkdtempSync(join(tmpdir(), "kv-target-"));
   afterAll(() => rmSync(folder, { recursive: true }));
   const say = () => {};
-  const targetOf = (url: string) => resolveTarget({ url, key: "k", dataDir: folder }, say, running);
+  const resolveUrl = (url: string) =>
+    resolveTarget({ url, key: "k", dataDir: folder }, say, running);
 
   it("is the local stack under any host name of the machine, but only on the port of the stack", async ({
     expect,
@@ -152,16 +153,16 @@ describe("a target on this machine", () => {
       faults: { url: "http://127.0.0.1:1" },
     });
     for (const url of ["http://localhost:8787", "http://127.0.0.1:8787/x", "http://[::1]:8787"]) {
-      const target = await targetOf(url);
+      const target = await resolveUrl(url);
       expect(target).toMatchObject({ kind: "local", name: "local stack" });
       expect(target.stack()?.pid).toBe(process.pid);
     }
-    const beside = await targetOf("http://localhost:8788");
+    const beside = await resolveUrl("http://localhost:8788");
     expect(beside).toMatchObject({ kind: "local", name: "localhost:8788" });
     expect(beside.stack()).toBeNull();
-    const secure = await targetOf("https://localhost:8787");
+    const secure = await resolveUrl("https://localhost:8787");
     expect(secure.stack()).toBeNull();
-    expect(await targetOf("https://kv.example.com:8443")).toMatchObject({
+    expect(await resolveUrl("https://kv.example.com:8443")).toMatchObject({
       kind: "remote",
       name: "kv.example.com:8443",
     });

@@ -12,7 +12,10 @@ const job = ({ jobs }: Guide, id: string) => jobs.find((one) => one.id === id);
 const SURVIVORS = ["coordinator-ring", "quorum-consistency"] as const;
 
 /** A run of the two patterns that survive a lost node, in which `slow` takes 50 % longer. */
-function survivorsOf(slow: PatternId, outages: Readonly<Partial<Record<PatternId, number>>>): Run {
+function replicatedRun(
+  slow: PatternId,
+  outages: Readonly<Partial<Record<PatternId, number>>>,
+): Run {
   // The second pattern of a synthetic run is already slower by default.
   const slower = {
     "quorum-consistency": 1 / 1.15,
@@ -52,7 +55,7 @@ describe("the advice for a job", () => {
   }) => {
     for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
       if (slow === undefined) continue;
-      const advice = job(buildGuideForRun(survivorsOf(slow, {})), "survival");
+      const advice = job(buildGuideForRun(replicatedRun(slow, {})), "survival");
       expect(advice?.take).toBe(fast);
       expect(advice?.reason).toContain("three independent databases in REDIS_NODES");
       expect(advice?.reason.includes("wait a few seconds")).toBe(fast === "coordinator-ring");
@@ -61,7 +64,7 @@ describe("the advice for a job", () => {
 
   it("follows the outages if they differ, however fast the patterns are", ({ expect }) => {
     const take = (outages: Readonly<Partial<Record<PatternId, number>>>) =>
-      job(buildGuideForRun(survivorsOf("quorum-consistency", outages)), "survival");
+      job(buildGuideForRun(replicatedRun("quorum-consistency", outages)), "survival");
     const short = take({ "quorum-consistency": 300, "coordinator-ring": 4_200 });
     expect(short?.take).toBe("quorum-consistency");
     expect(short?.instead[0]?.difference).toMatch(
@@ -77,7 +80,7 @@ describe("the advice for a job", () => {
     for (const outages of [alike, short, {}, { "quorum-consistency": 300 }]) {
       for (const [slow, fast] of [SURVIVORS, SURVIVORS.toReversed()]) {
         if (slow === undefined) continue;
-        const advice = job(buildGuideForRun(survivorsOf(slow, outages)), "survival");
+        const advice = job(buildGuideForRun(replicatedRun(slow, outages)), "survival");
         expect(advice?.take).toBe(fast);
       }
     }

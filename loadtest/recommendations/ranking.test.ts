@@ -19,7 +19,7 @@ const candidates: fc.Arbitrary<readonly Candidate[]> = fc
 
 const better = fc.constantFrom<Better>("higher", "lower");
 
-const ranksOf = (list: readonly Candidate[], by: Better) =>
+const computeRanks = (list: readonly Candidate[], by: Better) =>
   new Map(rank(list, by).map((one) => [one.pattern, one.rank]));
 
 describe("ranking", () => {
@@ -44,8 +44,12 @@ describe("ranking", () => {
           ...one,
           estimate: other.get(one.pattern) ?? one.estimate,
         }));
-        expect(ranksOf(flipped, by).get(a.pattern)).toBe(ranksOf(list, by).get(b.pattern));
-        expect(ranksOf(flipped, by).get(b.pattern)).toBe(ranksOf(list, by).get(a.pattern));
+        expect(computeRanks(flipped, by).get(a.pattern)).toBe(
+          computeRanks(list, by).get(b.pattern),
+        );
+        expect(computeRanks(flipped, by).get(b.pattern)).toBe(
+          computeRanks(list, by).get(a.pattern),
+        );
       }),
     );
   });

@@ -7,14 +7,14 @@ import { csvCell, summaryFiles } from "./summary-files.ts";
 const PATTERNS = ["leaderboard", "cache-aside"] as const;
 const before = syntheticRun({ patterns: PATTERNS, seed: 2 });
 
-function filesOf(run: Run, baseline: Run | null = null) {
+function renderFiles(run: Run, baseline: Run | null = null) {
   const files = summaryFiles(buildGuideForRun(run, baseline));
   return (name: string) => files.get(name) ?? "";
 }
 
 describe("the summaries of a run", () => {
   it("contain the report's results as JSON, in a few KB for all patterns", ({ expect }) => {
-    const json = filesOf(syntheticRun({ failing: "leaderboard" }))("summary.json");
+    const json = renderFiles(syntheticRun({ failing: "leaderboard" }))("summary.json");
     expect(json.length).toBeLessThan(8_192);
     const summary = JSON.parse(json);
     expect(summary).toMatchObject({
@@ -37,27 +37,27 @@ describe("the summaries of a run", () => {
 
   it("list what changed since another run", ({ expect }) => {
     const slower = { "cache-aside": 1.5 };
-    const file = filesOf(syntheticRun({ patterns: PATTERNS, slower }), before);
+    const file = renderFiles(syntheticRun({ patterns: PATTERNS, slower }), before);
     expect(JSON.parse(file("summary.json")).changes).toMatchObject({ since: before.id, better: 0 });
     expect(file("summary.md")).toMatch(/\*\*Changed since .*: [123] worse, 0 better/);
     expect(file("summary.md")).toMatch(/- cache-aside: response time .* ms, was .* ms \(worse\)/);
   });
 
   it("give the reason for each recommendation in Markdown", ({ expect }) => {
-    expect(filesOf(before)("summary.md")).toMatch(
+    expect(renderFiles(before)("summary.md")).toMatch(
       /^\| rankings \| leaderboard \| Ranks are exact.* \| [\d.]+ ms \| \d+\/s \| \$/m,
     );
   });
 
   it("have one row for each pattern in CSV, with the same number of cells", ({ expect }) => {
-    const rows = filesOf(before)("summary.csv").trimEnd().split("\r\n");
+    const rows = renderFiles(before)("summary.csv").trimEnd().split("\r\n");
     expect(rows.map((row) => row.split(",").length)).toEqual([16, 16, 16]);
     expect(rows[1]).toMatch(/^20260101-000000-test,local stack,leaderboard,true,1,\d/);
   });
 
   it("contain nothing that Markdown would interpret as markup", ({ expect }) => {
     const target = { kind: "remote", name: "a|b<img>@team" } as const;
-    const text = filesOf({ ...before, target })("summary.md");
+    const text = renderFiles({ ...before, target })("summary.md");
     expect(text).toContain("a\\|b\\<img\\>@\u200bteam");
   });
 });

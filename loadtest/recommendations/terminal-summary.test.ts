@@ -3,7 +3,7 @@ import { type SyntheticPlan, syntheticRun } from "../test/synthetic-run.ts";
 import { buildGuideForRun } from "./guide.ts";
 import { COLUMNS_MAX, guideText } from "./terminal-summary.ts";
 
-function textOf(plan: SyntheticPlan, before: SyntheticPlan | null = null): string {
+function renderText(plan: SyntheticPlan, before: SyntheticPlan | null = null): string {
   return guideText(buildGuideForRun(syntheticRun(plan), before && syntheticRun(before)));
 }
 
@@ -11,7 +11,10 @@ describe("the first screen on a terminal", () => {
   it("shows whether to trust the run, what to use, what to avoid and what changed", ({
     expect,
   }) => {
-    const text = textOf({ failing: "leaderboard" }, { seed: 2, slower: { "cache-aside": 1.5 } });
+    const text = renderText(
+      { failing: "leaderboard" },
+      { seed: 2, slower: { "cache-aside": 1.5 } },
+    );
     expect(text).toMatch(
       /^Trustworthy · 3 repeats · 2 % of the CPU used by other programs · [\d,]+ wrong/m,
     );
@@ -26,13 +29,13 @@ describe("the first screen on a terminal", () => {
   });
 
   it("gives the reason before the numbers if the run cannot be trusted", ({ expect }) => {
-    const text = textOf({ disturbed: "cache-aside" });
+    const text = renderText({ disturbed: "cache-aside" });
     expect(text.indexOf("NOT TRUSTWORTHY")).toBeLessThan(text.indexOf("I need"));
     expect(text).toContain("  cache-aside, repeat 1: other programs used 30 % of the CPU");
   });
 
   it("fits into the width of a terminal", ({ expect }) => {
-    const text = textOf({ failing: "cache-aside", disturbed: "leaderboard" }, { seed: 2 });
+    const text = renderText({ failing: "cache-aside", disturbed: "leaderboard" }, { seed: 2 });
     for (const line of text.split("\n")) expect(line.length).toBeLessThanOrEqual(COLUMNS_MAX);
   });
 });

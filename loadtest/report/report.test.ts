@@ -42,7 +42,7 @@ const files = (path: string): Record<string, string> =>
   );
 
 /** The part of the page before the second heading. */
-const firstScreenOf = (html: string): string => html.slice(0, html.indexOf("<h2>"));
+const extractFirstScreen = (html: string): string => html.slice(0, html.indexOf("<h2>"));
 
 const NO_NUMBER = /NaN|Infinity|undefined|null/;
 
@@ -151,7 +151,7 @@ describe("the report", () => {
   });
 
   it("begins with a pattern that failed, and still recommends the others", ({ expect }) => {
-    const first = firstScreenOf(report(syntheticRun({ failing: "leaderboard" }), null).html);
+    const first = extractFirstScreen(report(syntheticRun({ failing: "leaderboard" }), null).html);
     expect(first).toMatch(/Avoid<\/b><ul><li><b>leaderboard<\/b>: 99 % of the requests failed/);
     expect(first).toMatch(/API limits<\/th><td[^>]*><a [^>]*><b>rate-limiting<\/b>/);
   });
@@ -159,7 +159,7 @@ describe("the report", () => {
   it("links each pattern to its page and its panel, and shows the same prices as the costs page", ({
     expect,
   }) => {
-    const first = firstScreenOf(report(full, null).html);
+    const first = extractFirstScreen(report(full, null).html);
     const costs = readFileSync(join(ROOT, "docs", "costs.md"), "utf8");
     for (const { id } of PATTERNS) {
       const page = first.match(new RegExp(`href="([^"]*/${id}/[^"]*)"`))?.[1] ?? "none";
@@ -182,11 +182,11 @@ describe("the report", () => {
         requests: { ...load.requests, durationUs: load.requests.durationUs.map(() => 2_000) },
       })),
     }));
-    expect(firstScreenOf(report({ ...small, sessions }, null).html)).toMatch(
+    expect(extractFirstScreen(report({ ...small, sessions }, null).html)).toMatch(
       /"Round trips">1.50<.*?"Calculated: stores 5 \/ 100 ms away">9.5 \/ 152 ms</,
     );
     // Earlier runs did not count calls to Durable Objects.
-    expect(firstScreenOf(report(small, null).html)).toContain('"Round trips">≥ 1.00<');
+    expect(extractFirstScreen(report(small, null).html)).toContain('"Round trips">≥ 1.00<');
   });
 
   it("compares the SDK with our limiter, without affecting the patterns' numbers", ({ expect }) => {
@@ -204,13 +204,13 @@ describe("the report", () => {
   });
 
   it("explains at the top why its numbers cannot be trusted", ({ expect }) => {
-    const first = firstScreenOf(report(syntheticRun({ disturbed: "cache-aside" }), null).html);
+    const first = extractFirstScreen(report(syntheticRun({ disturbed: "cache-aside" }), null).html);
     expect(first).toContain("NOT TRUSTWORTHY");
     expect(first).toContain("other programs used 30 % of the CPU");
   });
 
   it("lists at the top what is worse than in another run", ({ expect }) => {
-    const first = firstScreenOf(report(small, earlier).html);
+    const first = extractFirstScreen(report(small, earlier).html);
     expect(first).toMatch(/Changed<\/b> since [\w-]+: \d worse/);
     expect(first).toMatch(/<li>leaderboard: response time [\d.]+ ms, was [\d.]+ ms \(worse\)/);
     expect(first).not.toMatch(/<li>cache-aside/);

@@ -46,12 +46,12 @@ async function carryOut(task: Task): Promise<string[]> {
     case "load":
       if (hangs && !existsSync(FAKE_K6_PID)) writeFileSync(FAKE_K6_PID, String(process.pid));
       await sleep(hangs ? 1e9 : LOAD_MS);
-      return linesOf(task.load, Date.now() - LOAD_MS);
+      return requestLines(task.load, Date.now() - LOAD_MS);
   }
 }
 
 /** Sequential requests of equal duration. */
-function linesOf({ first, requests }: Schedule, startMs: number): string[] {
+function requestLines({ first, requests }: Schedule, startMs: number): string[] {
   return Array.from({ length: requests }, (_, place) => {
     const [from, to] = [place, place + 1].map((at) => Math.floor((at * LOAD_MS) / requests));
     const index = first + place;

@@ -17,7 +17,7 @@ export interface Use {
 /**
  * Simulates a sampler's readings during the loads: CPU time proportional to the requests, and slowly growing memory.
  */
-export function resourcesOf(
+export function syntheticResources(
   loads: readonly Load[],
   { workerMs, otherProgramsShare, repeat }: Use,
 ): Resources {

@@ -8,7 +8,7 @@ import { hash32, randomStream } from "../protocol/random.ts";
 import { TIERS, type TierId } from "../protocol/tiers.ts";
 import { type Load, RUN_FORMAT, RUN_VERSION, type Run, type Session } from "../run-file/schema.ts";
 import { REDIS_COMMANDS, syntheticPattern } from "./synthetic-pattern.ts";
-import { isServiceRole, resourcesOf } from "./synthetic-resources.ts";
+import { isServiceRole, syntheticResources } from "./synthetic-resources.ts";
 
 export interface SyntheticPlan {
   /** All ten if omitted. */
@@ -103,7 +103,7 @@ function syntheticSession(plan: SessionPlan): Session {
   const sent = loads.reduce((sum, load) => sum + load.requests.endStepMs.length, WARMUP_REQUESTS);
   const isFailing = plan.failing === pattern;
   const isDisturbed = plan.disturbed === pattern && repeat === 0;
-  const resources = resourcesOf(loads, {
+  const resources = syntheticResources(loads, {
     workerMs: plan.meanMs * BUSY_PART,
     otherProgramsShare: isDisturbed ? 0.3 : 0.02,
     repeat,

@@ -12,7 +12,7 @@ function soundMessages(): Message[] {
     .map(({ index, key }) => ({ id: `${1_000 + index}-0-1`, partition: 1, key, index }));
 }
 
-function violationsOf(change: (messages: Message[]) => void): string {
+function findViolations(change: (messages: Message[]) => void): string {
   const messages = soundMessages();
   change(messages);
   return messageViolations(RUN, messages).join("\n");
@@ -20,15 +20,15 @@ function violationsOf(change: (messages: Message[]) => void): string {
 
 describe("the check of the line-streams journey", () => {
   it("accepts every message once and in order", ({ expect }) => {
-    expect(violationsOf(() => {})).toBe("");
+    expect(findViolations(() => {})).toBe("");
   });
 
   it("finds a message that is lost, duplicated, out of order or unknown", ({ expect }) => {
     const hot = (messages: Message[]) => messages.filter(({ key }) => key === "key-0");
-    expect(violationsOf((messages) => messages.pop())).toMatch(/exists 0 times/);
-    expect(violationsOf((messages) => messages.push(...messages.slice(-1)))).toMatch(/2 times/);
+    expect(findViolations((messages) => messages.pop())).toMatch(/exists 0 times/);
+    expect(findViolations((messages) => messages.push(...messages.slice(-1)))).toMatch(/2 times/);
     expect(
-      violationsOf((messages) => {
+      findViolations((messages) => {
         const [first, second] = hot(messages);
         if (!first || !second) throw new Error("a hot key has two messages");
         const [at, behind] = [messages.indexOf(first), messages.indexOf(second)];
@@ -37,10 +37,12 @@ describe("the check of the line-streams journey", () => {
       }),
     ).toMatch(/came after/);
     expect(
-      violationsOf((messages) => messages.push({ id: "9-0-1", partition: 1, key: "x", index: 0 })),
+      findViolations((messages) =>
+        messages.push({ id: "9-0-1", partition: 1, key: "x", index: 0 }),
+      ),
     ).toMatch(/has the key x|which produced none/);
     expect(
-      violationsOf((messages) => {
+      findViolations((messages) => {
         const last = hot(messages).at(-1);
         if (last) messages[messages.indexOf(last)] = { ...last, partition: 2 };
       }),

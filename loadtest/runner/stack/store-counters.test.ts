@@ -26,7 +26,7 @@ const postgres = (requests: number, commands: number | null): StoreReading => ({
 });
 
 /** A stack with one Redis on the given port, whose control endpoint returns these counters. */
-async function stackOf(port: number, counters: unknown): Promise<StackFile> {
+async function fakeStack(port: number, counters: unknown): Promise<StackFile> {
   const control = createServer((_, answer) => answer.end(JSON.stringify({ counters })));
   control.listen(0, "127.0.0.1");
   await once(control, "listening");
@@ -55,7 +55,7 @@ describe("the stores' counters", () => {
     const server = await startRedisServer({ args: ["--requirepass", "secret"] });
     onTestFinished(() => server.stop());
     const endpoints = { main: { requests: 7 }, postgres: { requests: 3, statements: 5 } };
-    const stack = await stackOf(server.port, endpoints);
+    const stack = await fakeStack(server.port, endpoints);
     const client = new Redis({ port: server.port, password: "secret" });
     await client.set("k", "v");
     client.disconnect();
