@@ -1,7 +1,7 @@
 /**
  * @module
- * What the client and the commands need to know to work with an older service. Each entry names the last release that needs
- * it, and can go when that release is no longer supported.
+ * Compatibility with older services, for the client and the commands. Each entry names the last release that needs it,
+ * and can be removed once that release is no longer supported.
  */
 import type { Problem } from "./problem.ts";
 
@@ -9,15 +9,15 @@ import type { Problem } from "./problem.ts";
 const REJECTIONS = {
   /** 0.1.0: its first two releases have no endpoints for `kv.cached`. */
   cachedValues: "no_such_endpoint",
-  /** 0.1.0 takes no `token` when reading a cached value, and waits within the request. */
+  /** 0.1.0 does not accept `token` when reading a cached value, and waits within the request. */
   cachePolling: "bad_query",
-  /** 0.1.0 takes no `withTtl`, and reports no TTL. */
+  /** 0.1.0 does not accept `withTtl`, and reports no TTL. */
   cacheTtl: "bad_query",
-  /** 0.1.0 takes no `loadMs` when storing a cached value. */
+  /** 0.1.0 does not accept `loadMs` when storing a cached value. */
   cacheLoadTime: "bad_query",
-  /** 0.1.0 takes no `ifAbsent` when creating a consumer group. */
+  /** 0.1.0 does not accept `ifAbsent` when creating a consumer group. */
   groupIfAbsent: "bad_query",
-  /** 0.1.0 takes no description of the failure in a nack. */
+  /** 0.1.0 does not accept a description of the failure in a nack. */
   nackFailure: "bad_body",
 } as const;
 
