@@ -5,7 +5,7 @@ import { cacheAsideRoutes, itemTenants } from "./cache-aside/http/routes.ts";
 import { coordinatorRingRoutes } from "./coordinator-ring/http/routes.ts";
 import { distributedLockRoutes } from "./distributed-lock/http/routes.ts";
 import { baseApp } from "./http/base-app.ts";
-import { honoOf } from "./http/hono-routes.ts";
+import { toHono } from "./http/hono-routes.ts";
 import { openApiRoutes } from "./http/openapi/routes.ts";
 import { leaderboardRoutes } from "./leaderboard/http/routes.ts";
 import { lineStreamsRoutes } from "./line-streams/http/routes.ts";
@@ -21,21 +21,21 @@ import { shardingReplicaRoutes } from "./sharding-replica/http/routes.ts";
 export function createApp(depsFor: DepsFor) {
   const app = baseApp(depsFor);
   return app
-    .route("/", honoOf(openApiRoutes(() => app.routes)))
-    .route("/", honoOf(monitoringRoutes({ needsApiKeys: true })))
+    .route("/", toHono(openApiRoutes(() => app.routes)))
+    .route("/", toHono(monitoringRoutes({ needsApiKeys: true })))
     .route(
       "/",
-      honoOf(backupRoutes(() => app.routes, { stores: storeTenants, items: itemTenants })),
+      toHono(backupRoutes(() => app.routes, { stores: storeTenants, items: itemTenants })),
     )
-    .route("/bloom-sstable", honoOf(bloomSstableRoutes))
-    .route("/cache-aside", honoOf(cacheAsideRoutes))
-    .route("/coordinator-ring", honoOf(coordinatorRingRoutes))
-    .route("/distributed-lock", honoOf(distributedLockRoutes))
-    .route("/leaderboard", honoOf(leaderboardRoutes))
-    .route("/line-streams", honoOf(lineStreamsRoutes))
-    .route("/quorum-consistency", honoOf(quorumConsistencyRoutes))
+    .route("/bloom-sstable", toHono(bloomSstableRoutes))
+    .route("/cache-aside", toHono(cacheAsideRoutes))
+    .route("/coordinator-ring", toHono(coordinatorRingRoutes))
+    .route("/distributed-lock", toHono(distributedLockRoutes))
+    .route("/leaderboard", toHono(leaderboardRoutes))
+    .route("/line-streams", toHono(lineStreamsRoutes))
+    .route("/quorum-consistency", toHono(quorumConsistencyRoutes))
     .route("/rate-limiting", routesWithProtected())
     .route("/rate-limiting", upstashRoute())
-    .route("/session-store", honoOf(sessionStoreRoutes))
-    .route("/sharding-replica", honoOf(shardingReplicaRoutes));
+    .route("/session-store", toHono(sessionStoreRoutes))
+    .route("/sharding-replica", toHono(shardingReplicaRoutes));
 }

@@ -8,11 +8,11 @@ import { attemptRead } from "../shared/kernel/attempts.ts";
 import { parseJson } from "../shared/kernel/json/parse-json.ts";
 import { PLAIN_NAME } from "../shared/kernel/name-rule.ts";
 import { isScanCursor, SCAN_START, scanKeys } from "../shared/redis/scan.ts";
-import { type Arrival, type Endpoint, endpoint } from "./http/endpoint.ts";
-import { endpointOf } from "./http/hono-routes.ts";
-import { fieldErrors, PLAIN } from "./http/perform.ts";
+import { type Endpoint, endpoint, type IncomingCall } from "./http/endpoint.ts";
+import { getEndpointSpec } from "./http/hono-routes.ts";
+import { fieldErrors, PARSE_OPTIONS } from "./http/perform.ts";
 import { invalid } from "./http/problems/common-problems.ts";
-import { Refusal } from "./http/problems/problem.ts";
+import { ErrorReply } from "./http/problems/problem.ts";
 import { empty, json } from "./http/reply.ts";
 import { NextNames } from "./http/request/names.ts";
 import { TENANT_PAGE_KEYS, type TenantSource } from "./runtime/tenant-source.ts";
@@ -54,7 +54,8 @@ const VALIDATE = {
   operation: "service.validate",
   summary: "Validate a JSON body against an operation's schema, without storing anything",
   scope: "write",
-  onBehalfOf: ({ query }: Arrival) => (query instanceof Refusal ? undefined : query["operation"]),
+  onBehalfOf: ({ query }: IncomingCall) =>
+    query instanceof ErrorReply ? undefined : query["operation"],
   mutates: false,
   query: z.strictObject({
     operation: z.string().meta({ examples: ["line-streams.put-topic"] }),
@@ -85,7 +86,7 @@ export const backupRoutes = (
   }),
   endpoint("GET /validate", VALIDATE, ({ query }) => {
     const spec = routes()
-      .map(endpointOf)
+      .map(getEndpointSpec)
       .find((one) => one?.operation === query.operation);
     const parsed = parseJson(query.body);
     if (!spec?.body || parsed.kind !== "json") {
@@ -93,13 +94,13 @@ export const backupRoutes = (
         "must have `operation`, the name of an operation that takes a JSON body, and `body`, the JSON to validate";
       return invalid("bad_query", [{ at: "query", message }]);
     }
-    const { error } = spec.body.safeParse(parsed.value, PLAIN);
+    const { error } = spec.body.safeParse(parsed.value, PARSE_OPTIONS);
     return error ? invalid("bad_body", fieldErrors("body", error)) : empty(204);
   }),
 ];
 
 /** Captures the tenant in the `storeKey` of a board, a topic, or a tenant's rate-limit policies. */
-const OF_TENANT =
+const TENANT_IN_KEY =
   /^[^:]+:(?:(?:leaderboard|line-streams):-:|rate-limiting:-:(?=[^:]+:policies$))([^:]+)/;
 
 /**
@@ -114,6 +115,9 @@ const COMMON_SOURCES: readonly TenantSource[] = [
     const { keys, next } = await attemptRead(deps.attempts, (timeoutMs) =>
       scanKeys(deps.redis, scan, { timeoutMs }),
     );
-    return { names: keys.map((key) => decodeURIComponent(OF_TENANT.exec(key)?.[1] ?? "")), next };
+    return {
+      names: keys.map((key) => decodeURIComponent(TENANT_IN_KEY.exec(key)?.[1] ?? "")),
+      next,
+    };
   },
 ];

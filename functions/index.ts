@@ -1,6 +1,6 @@
 import type { WorkerEnv } from "../shared/config/read-binding.ts";
 import { createApp } from "./app.ts";
-import { pageOr } from "./http/static-assets.ts";
+import { servePageOr } from "./http/static-assets.ts";
 import { consumers } from "./line-streams/consumers/index.ts";
 import { depsFor } from "./runtime/deps.ts";
 
@@ -24,7 +24,8 @@ type Handlers = ExportedHandler<WorkerEnv>;
 const app = createApp(depsFor);
 
 const service: Required<Pick<Handlers, "fetch" | "scheduled">> = {
-  fetch: (request, env, context) => pageOr(() => app.fetch(request, env, context), request, env),
+  fetch: (request, env, context) =>
+    servePageOr(() => app.fetch(request, env, context), request, env),
   /** There are no scheduled jobs. Earlier versions had a cron trigger, which may fire until a deployment is complete. */
   scheduled: () => {},
 };

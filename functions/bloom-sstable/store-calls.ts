@@ -12,7 +12,7 @@ import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { after } from "../../shared/kernel/time.ts";
 import type { Deps } from "../runtime/deps.ts";
 import {
-  askObject,
+  callNamedObject,
   type ObjectCallOptions,
   objectBinding,
 } from "../runtime/durable-object-call.ts";
@@ -67,7 +67,7 @@ export async function callStore<Result>(
   const scope = { traffic, deadline: attempts.deadline, after };
   const name = `${config.instance}/${tenant}/${store}`;
   const object = { of: SSTABLE_STORE, objects: isolate.objects, name };
-  const result = await askObject(scope, object, options, send);
+  const result = await callNamedObject(scope, object, options, send);
   if (result.kind === "corrupt") throw new CorruptStore(result);
   return result.answer;
 }
@@ -85,7 +85,9 @@ export async function listStores(
   const object = { of: SSTABLE_STORE, objects: isolate.objects, name: config.instance };
   const query = { prefix: page.prefix, start: `${page.after}\0`, end: null, limit: page.limit };
   const reply = await attemptRead(attempts, (timeoutMs) =>
-    askObject(scope, object, { outcome: "not_applied", timeoutMs }, (stub) => stub.list(query)),
+    callNamedObject(scope, object, { outcome: "not_applied", timeoutMs }, (stub) =>
+      stub.list(query),
+    ),
   );
   if (reply.kind === "corrupt") throw new CorruptStore(reply);
   const { items = [], next = null } = reply.answer ?? {};

@@ -9,8 +9,8 @@ import type { ApiRequest } from "../../shared/client/request.ts";
 import type { Answer, ResponseLike } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { outliving } from "../http/client-disconnect.ts";
-import type { Arrival, ArrivedBody, Endpoint } from "../http/endpoint.ts";
-import { account, type Performed, perform } from "../http/perform.ts";
+import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
+import { type CallResult, perform, recordMetrics } from "../http/perform.ts";
 import { tooLarge } from "../http/problems/common-problems.ts";
 import { type Problem, problemParts } from "../http/problems/problem-reply.ts";
 import type { ContentReply, ReplyHeaders } from "../http/reply.ts";
@@ -56,25 +56,25 @@ export async function callEndpoint(
   const startedAtMs = performance.now();
   const { operation, takesBytes = false } = endpoint.spec;
   const deps = depsFor(env, { deadlineMs, waitUntil, operation: () => operation });
-  const arrival = new DirectArrival(request, { deps, principal, takesBytes, signal });
-  const answer = perform(endpoint, arrival).then((performed) => {
+  const incoming = new DirectCall(request, { deps, principal, takesBytes, signal });
+  const pending = perform(endpoint, incoming).then((outcome) => {
     const durationMs = performance.now() - startedAtMs;
-    const report = () => account(deps, operation, performed, durationMs);
+    const report = () => recordMetrics(deps, operation, outcome, durationMs);
     // The method keeps waiting if its deadline allows, and a stall that ends in time must not count as a failure.
-    if (performed.code === "stalled") return { ...answerFrom(performed), report };
+    if (outcome.code === "stalled") return { ...toApiResult(outcome), report };
     report();
     // Release a lock or messages that arrived after the caller stopped waiting.
-    if (performed.reply.kind === "late" && signal?.aborted) performed.reply.giveBack();
-    const result = answerFrom(performed);
+    if (outcome.reply.kind === "late" && signal?.aborted) outcome.reply.giveBack();
+    const result = toApiResult(outcome);
     return registering === undefined ? result : registering.then(() => result);
   });
-  if (signal === undefined) return await answer;
+  if (signal === undefined) return await pending;
   return await new Promise((resolve, reject) => {
     const unlisten = onAbort(signal, () => {
-      waitUntil(answer);
+      waitUntil(pending);
       reject(signal.reason);
     });
-    answer.then(resolve, reject).finally(unlisten);
+    pending.then(resolve, reject).finally(unlisten);
   });
 }
 
@@ -84,10 +84,10 @@ export async function outlivingRequest<Result>(work: () => Promise<Result>): Pro
   return await outliving({ waitUntil }, work());
 }
 
-function answerFrom({ reply, headers }: Performed): Answer {
+function toApiResult({ reply, headers }: CallResult): Answer {
   switch (reply.kind) {
     case "problem":
-      return errorOf(reply.problem);
+      return toErrorResult(reply.problem);
     case "json":
       return { data: reply.inProcess ?? JSON.parse(JSON.stringify(reply.data)) };
     case "late":
@@ -121,7 +121,7 @@ function responseLike(body: ContentReply["content"], headers: ReplyHeaders): Res
   };
 }
 
-function errorOf(problem: Problem): Answer {
+function toErrorResult(problem: Problem): Answer {
   return { error: JSON.parse(problemParts(problem).body) };
 }
 
@@ -132,14 +132,14 @@ interface CallContext {
   readonly signal: AbortSignal | undefined;
 }
 
-class DirectArrival implements Arrival {
+class DirectCall implements IncomingCall {
   readonly deps: Deps;
   readonly method: string;
   readonly url: string;
-  readonly params: Arrival["params"];
-  readonly query: Arrival["query"];
+  readonly params: IncomingCall["params"];
+  readonly query: IncomingCall["query"];
   readonly isByKey = false;
-  readonly definition: Arrival["definition"];
+  readonly definition: IncomingCall["definition"];
   readonly #request: ApiRequest;
   readonly #context: CallContext;
 
@@ -148,8 +148,8 @@ class DirectArrival implements Arrival {
     this.deps = context.deps;
     this.method = request.method;
     this.url = request.url;
-    this.params = textsOf(input.path, (name) => route.includes(`{${name}}`));
-    this.query = textsOf(input.query);
+    this.params = toStrings(input.path, (name) => route.includes(`{${name}}`));
+    this.query = toStrings(input.query);
     this.definition = input.definition;
     this.#request = request;
     this.#context = context;
@@ -168,7 +168,7 @@ class DirectArrival implements Arrival {
     return this.#context.signal ?? new AbortController().signal;
   }
 
-  body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody {
+  body(bytesMax: number, hasRoomFor: HasRoomFor): IncomingBody {
     const { body } = this.#request;
     if (body instanceof Uint8Array) {
       if (body.length > bytesMax) return tooLarge({ what: "body", bytesMax });
@@ -183,7 +183,7 @@ class DirectArrival implements Arrival {
 }
 
 /** Converts parameter values to the strings that a URL would carry. */
-function textsOf(
+function toStrings(
   values: Readonly<Record<string, unknown>> = {},
   isTaken: (name: string) => boolean = () => true,
 ): Record<string, string> {

@@ -34,11 +34,11 @@ export function missingPattern(id: string | undefined): Problem {
 export function missingMembers(givenIds: readonly string[]): object {
   const missing = Object.entries(PATTERN_OF_MEMBER).filter(([, id]) => !givenIds.includes(id));
   if (missing.length === 0) return Object.prototype;
-  return Object.fromEntries(missing.map(([member, id]) => [member, standIn(id)]));
+  return Object.fromEntries(missing.map(([member, id]) => [member, failingStub(id)]));
 }
 
 /** Accepts any chain of properties and calls, such as `topic("orders").send(1)`. Awaiting or iterating the result rejects. */
-function standIn(id: string): object {
+function failingStub(id: string): object {
   const reject = () => Promise.reject(new KvError(missingPattern(id)));
   const chain: object = new Proxy(() => {}, {
     apply: () => chain,

@@ -16,7 +16,7 @@ import { traced } from "../../shared/kernel/trace-hook.ts";
 import type { Endpoint } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
 import { isSubrequestProblem } from "../http/problems/store-limits.ts";
-import { type Caller, principalOf } from "../http/request/principal.ts";
+import { type Caller, toPrincipal } from "../http/request/principal.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
 import { callEndpoint, findEndpoint, outlivingRequest } from "./call-endpoint.ts";
 import { missingMembers } from "./missing-patterns.ts";
@@ -43,7 +43,7 @@ export function patternsOf<Id extends keyof PatternMembers>(
     const service = serviceIn(env, options);
     const apis = given.map(({ methods }) => methods(service as never));
     const { lock, ...kv }: Partial<Kv> = Object.assign({}, ...apis);
-    const caller = callerOf(options);
+    const caller = toCaller(options);
     const request = requester(routeDispatcher(service, { patterns: given, env, caller }));
     return { ...kv, ...(lock && { lock: outlivingLock(lock) }), request };
   };
@@ -83,7 +83,7 @@ export function serviceOf(
 ): (env: unknown, options: PatternsOptions) => Service {
   const endpoints = new Map(given.map(endpointsById));
   return (env, options) => {
-    const principal = principalOf(callerOf(options));
+    const principal = toPrincipal(toCaller(options));
     const scope = { endpoints, env: (env ?? {}) as WorkerEnv, principal };
     return {
       // Identifies the data set, so that the client can track which definitions it has already stored there.
@@ -105,7 +105,7 @@ export function serviceOf(
 }
 
 /** Code that has `env` has full access to the databases anyway. */
-function callerOf(options: PatternsOptions): Caller {
+function toCaller(options: PatternsOptions): Caller {
   return { ...options, scopes: ["read", "write", "admin"] };
 }
 

@@ -38,13 +38,13 @@ export function routeDispatcher(
     const fetch: Fetch = async (url, init) => {
       const request = new Request(url, init);
       callers.set(request, caller);
-      return await appOf(pattern).fetch(request, env, context);
+      return await getApp(pattern).fetch(request, env, context);
     };
     return await call({ ...service, url: ORIGIN, fetch }, route, input);
   };
 }
 
-function appOf(pattern: Pattern<string>): Hono {
+function getApp(pattern: Pattern<string>): Hono {
   const app =
     apps.get(pattern) ??
     new Hono().route(`/${pattern.id}`, pattern({ caller: (c) => callers.get(c.req.raw) ?? null }));

@@ -1,7 +1,7 @@
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { Call, EndpointSpec } from "./endpoint.ts";
-import type { Performed } from "./perform.ts";
+import type { CallResult } from "./perform.ts";
 import type { Authentication } from "./request/auth.ts";
 
 /** The variables that the middleware and the routes store in Hono's context. Endpoint handlers get a `Call` instead. */
@@ -12,7 +12,7 @@ export interface AppVariables {
   /** The endpoint that serves the request; unset while no route has matched. */
   endpoint?: EndpointSpec;
   /** The result from which the response was built. */
-  performed?: Performed;
+  performed?: CallResult;
   /** The caller, if the host app identifies it (`mountable-routes.ts`). Otherwise the API key identifies the caller. */
   caller?: Authentication;
   /** Set only for handlers that run after `validationMiddleware`. */

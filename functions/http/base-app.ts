@@ -4,9 +4,9 @@ import type { DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { unmatched } from "./not-found.ts";
 import { normalizePath } from "./paths/normalize-path.ts";
-import { problemOf } from "./problems/common-problems.ts";
+import { toProblem } from "./problems/common-problems.ts";
 import { requestMiddleware } from "./request-middleware.ts";
-import { refused, respond } from "./respond.ts";
+import { respond, toErrorResult } from "./respond.ts";
 
 /**
  * Creates an app with no routes yet, but with everything that routes share: the deadline, stores, cost headers and
@@ -22,6 +22,6 @@ export function baseApp(
   });
   return app
     .use(requestMiddleware(depsFor))
-    .onError((error, c) => respond(c, refused(c, problemOf(error, c.get("deps")))))
+    .onError((error, c) => respond(c, toErrorResult(c, toProblem(error, c.get("deps")))))
     .notFound((c) => unmatched(c, app.router, app.routes));
 }

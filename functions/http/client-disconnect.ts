@@ -20,7 +20,7 @@ export const PROBES = 3;
  * Whether the client may have disconnected unnoticed. That is possible after any wait, however short, because a
  * deployment can stop consumers at any moment. A client that was served immediately is assumed to be connected.
  */
-export function mayHaveGone({
+export function mayHaveDisconnected({
   hasWaited,
   tookMs,
 }: {
@@ -31,7 +31,7 @@ export function mayHaveGone({
 }
 
 /** Whether the client is still connected. Call this after writing each probe. */
-export async function isStillThere(signal: AbortSignal): Promise<boolean> {
+export async function isStillConnected(signal: AbortSignal): Promise<boolean> {
   // The runtime detects the disconnect in one turn of its event loop, and aborts the signal in the next. Waiting longer
   // would slow down a contended lock, and give clients more time to disconnect.
   await sleep(0);
@@ -52,7 +52,7 @@ const ENCODER = new TextEncoder();
 const SPACE = 0x20;
 
 /** Streams the body of a `LateReply`: the probes, then the JSON if the client is still connected. */
-export function sendUnlessGone(
+export function sendIfConnected(
   { json, giveBack }: LateReply,
   signal: AbortSignal,
   { waitUntil }: Pick<Deps, "waitUntil">,
@@ -61,14 +61,14 @@ export function sendUnlessGone(
   const bytes = ENCODER.encode(" ".repeat(PROBES) + announced);
   const { readable, writable } = new FixedLengthStream(bytes.length);
   const writer = writable.getWriter();
-  const isThere = (probe: number) =>
+  const sendProbe = (probe: number) =>
     writer.write(bytes.subarray(probe, probe + 1)).then(
-      () => isStillThere(signal),
+      () => isStillConnected(signal),
       () => false,
     );
   const send = async () => {
     for (let probe = 0; probe < PROBES; probe += 1) {
-      if (await isThere(probe)) continue;
+      if (await sendProbe(probe)) continue;
       giveBack();
       return await writer.abort();
     }

@@ -8,7 +8,7 @@ import type { CarriedDefinition } from "../../shared/client/request.ts";
 import type { Scope } from "../../shared/config/scopes-and-tenants.ts";
 import { once } from "../../shared/kernel/once.ts";
 import type { Deps } from "../runtime/deps.ts";
-import type { Refusal } from "./problems/problem.ts";
+import type { ErrorReply } from "./problems/problem.ts";
 import type { JsonReply, OtherReply, Reply } from "./reply.ts";
 import type { Principal } from "./request/auth.ts";
 import type { HasRoomFor } from "./request/body.ts";
@@ -25,7 +25,7 @@ export interface Endpoint {
   /** Must only be given a call that has been validated against `spec`. */
   readonly handle: (call: Call) => Reply | Promise<Reply>;
   /** Maps a pattern-specific error to a problem. Returns null for any other error. */
-  readonly explain?: ((error: unknown, spec: EndpointSpec) => Refusal | null) | undefined;
+  readonly explain?: ((error: unknown, spec: EndpointSpec) => ErrorReply | null) | undefined;
 }
 
 /**
@@ -44,13 +44,13 @@ export function endpoint<const Spec extends EndpointSpec>(
   handle: (call: CallOf<Spec>) => NoInfer<ReplyOf<Spec> | Promise<ReplyOf<Spec>>>,
 ): Endpoint {
   const [method, path] = route.split(" ") as [Method, string];
-  const specOf = typeof spec === "function" ? once(spec) : () => spec;
-  return withSpec({ method, path, handle: handle as Endpoint["handle"] }, specOf);
+  const getSpec = typeof spec === "function" ? once(spec) : () => spec;
+  return withSpec({ method, path, handle: handle as Endpoint["handle"] }, getSpec);
 }
 
 function withSpec(
   { method, path, handle, explain }: Omit<Endpoint, "spec">,
-  specOf: () => EndpointSpec,
+  getSpec: () => EndpointSpec,
 ): Endpoint {
   return {
     method,
@@ -58,60 +58,63 @@ function withSpec(
     handle,
     explain,
     get spec() {
-      return specOf();
+      return getSpec();
     },
   };
 }
 
 /** Copies an endpoint with a transformed declaration, which is computed on first use. */
-export function mapSpec(one: Endpoint, map: (spec: EndpointSpec) => EndpointSpec): Endpoint {
+export function mapSpec(original: Endpoint, map: (spec: EndpointSpec) => EndpointSpec): Endpoint {
   return withSpec(
-    one,
-    once(() => map(one.spec)),
+    original,
+    once(() => map(original.spec)),
   );
 }
 
 /** Copies an endpoint with some changes. Unlike a spread, this does not evaluate the `spec` getter. */
-function changed(one: Endpoint, change: Partial<Pick<Endpoint, "path" | "explain">>): Endpoint {
-  const { method, path, handle, explain } = one;
-  return withSpec({ method, path, handle, explain, ...change }, () => one.spec);
+function copyWith(
+  original: Endpoint,
+  change: Partial<Pick<Endpoint, "path" | "explain">>,
+): Endpoint {
+  const { method, path, handle, explain } = original;
+  return withSpec({ method, path, handle, explain, ...change }, () => original.spec);
 }
 
 /** Copies the endpoints with a prefix added to their paths. */
-export function below(path: `/${string}`, endpoints: readonly Endpoint[]): Endpoint[] {
-  return endpoints.map((one) => changed(one, { path: `${path}${one.path}` }));
+export function withPrefix(path: `/${string}`, endpoints: readonly Endpoint[]): Endpoint[] {
+  return endpoints.map((original) => copyWith(original, { path: `${path}${original.path}` }));
 }
 
 /** Copies the endpoints with a handler that maps pattern-specific errors to problems. */
-export function explaining(
+export function withErrorHandler(
   explain: NonNullable<Endpoint["explain"]>,
   endpoints: readonly Endpoint[],
 ): Endpoint[] {
-  return endpoints.map((one) => changed(one, { explain }));
+  return endpoints.map((original) => copyWith(original, { explain }));
 }
 
 /** A call as received from its transport, before any validation. */
-export interface Arrival {
+export interface IncomingCall {
   readonly deps: Deps;
   /** `method` and `url` are needed only for the session cookie. */
   readonly method: string;
   readonly url: string;
   readonly params: Readonly<Record<string, string>>;
   /** A rejection if the query string cannot be parsed. */
-  readonly query: Readonly<Record<string, string>> | Refusal;
+  readonly query: Readonly<Record<string, string>> | ErrorReply;
   /** Whether the caller is identified by an API key rather than by the host app. */
   readonly isByKey: boolean;
   /** Set only for calls made through the library. */
   readonly definition?: CarriedDefinition | undefined;
   /** Authenticates the caller. Called only if the endpoint requires a scope. */
-  caller(): Principal | Refusal;
+  caller(): Principal | ErrorReply;
   /** @param name spelled as in the declarations, such as `Idempotency-Key` */
   header(name: string): string | undefined;
   /**
    * Reads the body: bytes if the endpoint has `takesBytes`, otherwise JSON text. Called after all other checks have
    * passed.
    */
-  body(bytesMax: number, hasRoomFor: HasRoomFor): ArrivedBody | Promise<ArrivedBody>;
+  body(bytesMax: number, hasRoomFor: HasRoomFor): IncomingBody | Promise<IncomingBody>;
   /**
    * Returns a signal that is aborted when the caller disconnects. This is a method because accessing a request's signal
    * is expensive.
@@ -119,11 +122,11 @@ export interface Arrival {
   signal(): AbortSignal;
 }
 
-export type ArrivedBody = string | Uint8Array<ArrayBuffer> | Refusal;
+export type IncomingBody = string | Uint8Array<ArrayBuffer> | ErrorReply;
 
 /** The argument of a handler: a call that has been validated against the endpoint's declaration. */
 export interface Call<Params = unknown, Query = unknown, Body = unknown>
-  extends Pick<Arrival, "deps" | "method" | "url" | "definition" | "header" | "signal"> {
+  extends Pick<IncomingCall, "deps" | "method" | "url" | "definition" | "header" | "signal"> {
   readonly spec: EndpointSpec;
   /** The caller. If the endpoint requires no scope, this is an anonymous principal with an empty tenant. */
   readonly principal: Principal;
@@ -184,7 +187,7 @@ export interface CredentialSpec {
    * Checks the credential without calling a store, and returns the value for `call.credential` or a rejection. If
    * `tenant` is given, only that tenant's credentials are accepted.
    */
-  readonly admit: (arrival: Arrival, tenant?: string) => object | Refusal;
+  readonly admit: (incoming: IncomingCall, tenant?: string) => object | ErrorReply;
 }
 
 /** A credential that opens one endpoint to callers without an API key. */
@@ -195,7 +198,9 @@ export interface GuestSpec {
    * Checks the credential without calling a store, and returns the caller or a rejection. Returns null if the request
    * has no such credential, in which case it needs an API key.
    */
-  readonly admit: (arrival: Arrival) => Pick<Call, "principal" | "credential"> | Refusal | null;
+  readonly admit: (
+    incoming: IncomingCall,
+  ) => Pick<Call, "principal" | "credential"> | ErrorReply | null;
 }
 
 /**
@@ -215,7 +220,7 @@ export interface EndpointSpec {
    * Returns the operation that this call acts for. A key that is limited to certain patterns needs `scope` for that
    * operation's pattern.
    */
-  readonly onBehalfOf?: (arrival: Arrival) => string | undefined;
+  readonly onBehalfOf?: (incoming: IncomingCall) => string | undefined;
   /** The credential that the endpoint requires instead of an API key. */
   readonly credential?: CredentialSpec;
   /** A credential that the endpoint accepts as an alternative to an API key. */

@@ -10,8 +10,8 @@ import type { SettingFault } from "../../shared/config/read-binding.ts";
 import { PLAIN_NAME, PLAIN_NAME_RULE } from "../../shared/kernel/name-rule.ts";
 import type { Deps } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
-import type { Arrival, ArrivedBody, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
-import { type Performable, type Performed, perform } from "./perform.ts";
+import type { Call, Endpoint, EndpointSpec, IncomingBody, IncomingCall } from "./endpoint.ts";
+import { type CallResult, perform, type RunnableEndpoint } from "./perform.ts";
 import {
   badHeader,
   badPath,
@@ -24,21 +24,23 @@ import {
   unsupportedMediaType,
 } from "./problems/common-problems.ts";
 import { NotConfigured } from "./problems/not-configured.ts";
-import { Refusal } from "./problems/problem.ts";
+import { ErrorReply } from "./problems/problem.ts";
 import { empty } from "./reply.ts";
 import { authenticate, type Principal } from "./request/auth.ts";
 import { type HasRoomFor, readBytes, readText } from "./request/body.ts";
 import { decodedRequest } from "./request/content-encoding.ts";
 import { jsonTypeFault } from "./request/media-type.ts";
 import { isDecodable, parseQuery } from "./request/query.ts";
-import { refused, respond } from "./respond.ts";
+import { respond, toErrorResult } from "./respond.ts";
 
 /** Converts endpoints to Hono routes, to be mounted in an app created by `baseApp`. */
-export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
+export function toHono(endpoints: readonly Endpoint[]): Hono<AppEnv> {
   const app = new Hono<AppEnv>();
   for (const endpoint of endpoints) {
     const { method, path } = endpoint;
-    const handler = declared(endpoint, async (c) => respond(c, await performOver(c, endpoint)));
+    const handler = attachSpec(endpoint, async (c) =>
+      respond(c, await performRequest(c, endpoint)),
+    );
     app.on(method, path.replace(/\{(\w+)\}/g, ":$1"), handler);
   }
   return app;
@@ -48,14 +50,14 @@ export function honoOf(endpoints: readonly Endpoint[]): Hono<AppEnv> {
  * Validates a request against a declaration that has no body, so that ordinary Hono middleware can follow and read
  * `c.get("call")`.
  */
-export function checksOf(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
-  return declared({ spec }, async (c, next) => {
+export function validationMiddleware(spec: EndpointSpec): MiddlewareHandler<AppEnv> {
+  return attachSpec({ spec }, async (c, next) => {
     const handle = (call: Call) => {
       c.set("call", call);
       return empty(204);
     };
-    const checked = await performOver(c, { spec, handle });
-    return checked.reply instanceof Refusal ? respond(c, checked) : await next();
+    const checked = await performRequest(c, { spec, handle });
+    return checked.reply instanceof ErrorReply ? respond(c, checked) : await next();
   });
 }
 
@@ -64,7 +66,7 @@ const ENDPOINT: unique symbol = Symbol("endpoint");
 
 type Declared = Pick<Endpoint, "spec">;
 
-function declared(
+function attachSpec(
   endpoint: Declared,
   handler: MiddlewareHandler<AppEnv>,
 ): MiddlewareHandler<AppEnv> {
@@ -72,27 +74,30 @@ function declared(
 }
 
 /** The declaration that a route carries; null for plain middleware. */
-export function endpointOf(route: Pick<RouterRoute, "handler">): EndpointSpec | null {
+export function getEndpointSpec(route: Pick<RouterRoute, "handler">): EndpointSpec | null {
   return (route.handler as { readonly [ENDPOINT]?: Declared })[ENDPOINT]?.spec ?? null;
 }
 
-function performOver(c: Context<AppEnv>, endpoint: Performable): Performed | Promise<Performed> {
+function performRequest(
+  c: Context<AppEnv>,
+  endpoint: RunnableEndpoint,
+): CallResult | Promise<CallResult> {
   c.set("endpoint", endpoint.spec);
   // Hono has already decoded the path. A remaining `%` is either an encoded separator or invalid encoding.
   if (!c.req.path.includes("%") || isDecodable(new URL(c.get("url")).pathname)) {
-    return perform(endpoint, new HttpArrival(c, endpoint.spec));
+    return perform(endpoint, new HttpCall(c, endpoint.spec));
   }
   const message =
     "has invalid percent-encoding (it must decode to UTF-8). Write a literal % as %25";
-  return refused(c, badPath(c.req.param(), [{ at: "path", message }]));
+  return toErrorResult(c, badPath(c.req.param(), [{ at: "path", message }]));
 }
 
-class HttpArrival implements Arrival {
+class HttpCall implements IncomingCall {
   readonly deps: Deps;
   readonly method: string;
   readonly url: string;
-  readonly params: Arrival["params"];
-  readonly query: Arrival["query"];
+  readonly params: IncomingCall["params"];
+  readonly query: IncomingCall["query"];
   readonly isByKey: boolean;
   readonly #c: Context<AppEnv>;
   readonly #spec: EndpointSpec;
@@ -109,7 +114,7 @@ class HttpArrival implements Arrival {
     this.#spec = spec;
   }
 
-  caller(): Principal | Refusal {
+  caller(): Principal | ErrorReply {
     const found = this.#c.get("caller");
     if (found === undefined) return callerByKey(this.#c);
     return found.kind === "known"
@@ -125,7 +130,7 @@ class HttpArrival implements Arrival {
     return this.#c.req.raw.signal;
   }
 
-  async body(bytesMax: number, hasRoomFor: HasRoomFor): Promise<ArrivedBody> {
+  async body(bytesMax: number, hasRoomFor: HasRoomFor): Promise<IncomingBody> {
     const { takesBytes } = this.#spec;
     const contentType = takesBytes ? undefined : this.header("Content-Type");
     const typeFault = contentType === undefined ? null : jsonTypeFault(contentType);
@@ -147,9 +152,9 @@ class HttpArrival implements Arrival {
  *
  * @throws NotConfigured if no valid API keys are configured
  */
-export function callerByKey(c: Context<AppEnv>): Principal | Refusal {
+export function callerByKey(c: Context<AppEnv>): Principal | ErrorReply {
   const { config, keyring, clock } = c.get("deps");
-  if (keyring === null) throw new NotConfigured(refusalOf(config));
+  if (keyring === null) throw new NotConfigured(explainMissingKeys(config));
   const authorization = c.req.header("Authorization");
   const found = authenticate(keyring, authorization, clock());
   if (found.kind !== "known") return unauthorized(found.kind, authorization);
@@ -158,14 +163,14 @@ export function callerByKey(c: Context<AppEnv>): Principal | Refusal {
 }
 
 /** Applies the key's scopes to the tenant named in the `Kv-Tenant` header, if the key is allowed to switch tenants. */
-function inTenant(principal: Principal, tenant: string): Principal | Refusal {
+function inTenant(principal: Principal, tenant: string): Principal | ErrorReply {
   if (tenant === principal.tenant) return principal;
   if (!principal.isForAnyTenant) return otherTenant();
   if (PLAIN_NAME.test(tenant)) return { ...principal, tenant };
   return badHeader({ at: "header.Kv-Tenant", message: PLAIN_NAME_RULE });
 }
 
-function refusalOf({ faults }: Config): SettingFault | string {
+function explainMissingKeys({ faults }: Config): SettingFault | string {
   return (
     faults.instance ??
     faults.apiKeys ??

@@ -70,12 +70,12 @@ function upstreamPart({ dependency, fault, storeCode }: UpstreamError) {
 }
 
 const CLASS_NAME = /^[A-Za-z]{1,40}$/;
-const PLACE = /([\w.-]{1,60}\.(?:js|ts|mjs):\d{1,9}:\d{1,9})\)?$/;
+const SOURCE_LOCATION = /([\w.-]{1,60}\.(?:js|ts|mjs):\d{1,9}:\d{1,9})\)?$/;
 
 function unexpectedPart(error: unknown): { readonly error?: string; readonly at?: string } {
   if (!(error instanceof Error)) return {};
   const name = CLASS_NAME.test(error.name) ? error.name : "Error";
-  const at = placeOf(error);
+  const at = findSourceLocation(error);
   return { error: name, ...(at === null ? {} : { at }) };
 }
 
@@ -83,10 +83,10 @@ function unexpectedPart(error: unknown): { readonly error?: string; readonly at?
  * Returns `file:line:column` of the innermost stack frame. The message before the frames is skipped, because it may
  * look like a frame.
  */
-function placeOf({ stack = "", name, message }: Error): string | null {
+function findSourceLocation({ stack = "", name, message }: Error): string | null {
   const head = message === "" ? name : `${name}: ${message}`;
   if (!stack.startsWith(head)) return null;
   const frames = stack.slice(head.length).split("\n");
   const frame = frames.find((line) => line.startsWith("    at "));
-  return (frame !== undefined && PLACE.exec(frame)?.[1]) || null;
+  return (frame !== undefined && SOURCE_LOCATION.exec(frame)?.[1]) || null;
 }

@@ -5,7 +5,7 @@
  */
 import * as z from "zod";
 import type { EndpointSpec } from "./endpoint.ts";
-import { Refusal } from "./problems/problem.ts";
+import { ErrorReply } from "./problems/problem.ts";
 import { json } from "./reply.ts";
 import { Name } from "./request/names.ts";
 
@@ -64,7 +64,7 @@ export function operationReply(found: z.output<typeof Progress> | null) {
     const detail =
       "There is no operation with this id. Check the id: only the last 100 operations are retained.";
     const title = "No such operation";
-    return new Refusal({ status: 404, code: "no_such_operation", title, detail });
+    return new ErrorReply({ status: 404, code: "no_such_operation", title, detail });
   }
   const { state, moved, total, detail } = found;
   return json({ state, moved, total, detail }, 200);

@@ -12,15 +12,15 @@ import type { AppEnv } from "./app-env.ts";
 import { baseApp } from "./base-app.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { checkCallbacks } from "./hono/check-callbacks.ts";
-import { executionContextOf } from "./hono/execution-context.ts";
+import { getExecutionContext } from "./hono/execution-context.ts";
 import type { Pattern } from "./hono/pattern-type.ts";
 import { joinHeaders } from "./hono/raw-response-headers.ts";
-import { honoOf } from "./hono-routes.ts";
+import { toHono } from "./hono-routes.ts";
 import type { Authentication } from "./request/auth.ts";
-import { authenticationOf, type MountOptions } from "./request/principal.ts";
+import { type MountOptions, toAuthentication } from "./request/principal.ts";
 
 /** Information about a request that the host app passes to the mounted routes. */
-interface Arrival {
+interface HostRequest {
   /** The path without the mount prefix. */
   readonly path: string;
   readonly caller: Authentication | undefined;
@@ -38,7 +38,7 @@ interface PatternParts {
 }
 
 export function pattern<Id extends string>(id: Id, parts: PatternParts): Pattern<Id> {
-  const { endpoints, methods, routes = () => honoOf(endpoints()), tenants } = parts;
+  const { endpoints, methods, routes = () => toHono(endpoints()), tenants } = parts;
   const mount = (options?: MountOptions) => mounted(routes(), options);
   return Object.assign(mount, { id, endpoints, methods, tenants });
 }
@@ -47,20 +47,23 @@ export function pattern<Id extends string>(id: Id, parts: PatternParts): Pattern
 export function mounted(routes: Hono<AppEnv>, options: MountOptions = {}, paths = ["*"]): Hono {
   const { caller } = options;
   checkCallbacks(options, ["caller"]);
-  const arrivals = new WeakMap<Request, Arrival>();
-  const app = baseApp(depsFor, (request) => arrivals.get(request)?.path)
+  const hostRequests = new WeakMap<Request, HostRequest>();
+  const app = baseApp(depsFor, (request) => hostRequests.get(request)?.path)
     .use(async (c, next) => {
-      const said = arrivals.get(c.req.raw)?.caller;
-      if (said !== undefined) c.set("caller", said);
+      const authentication = hostRequests.get(c.req.raw)?.caller;
+      if (authentication !== undefined) c.set("caller", authentication);
       await next();
     })
     .route("/", routes);
   return new Hono().on("ALL", paths, async (c) => {
     const path = c.req.path.slice(prefixLength(c, paths));
-    const said = caller === undefined ? undefined : authenticationOf(await caller(c));
-    const request = await unread(c.req);
-    arrivals.set(request, { path: path.startsWith("/") ? path : `/${path}`, caller: said });
-    const reply = await app.fetch(request, c.env ?? {}, executionContextOf(c));
+    const authentication = caller === undefined ? undefined : toAuthentication(await caller(c));
+    const request = await withReadableBody(c.req);
+    hostRequests.set(request, {
+      path: path.startsWith("/") ? path : `/${path}`,
+      caller: authentication,
+    });
+    const reply = await app.fetch(request, c.env ?? {}, getExecutionContext(c));
     joinHeaders(c);
     if (isPersonal(reply)) c.header("Cache-Control", undefined);
     return reply;
@@ -86,7 +89,7 @@ function isPersonal({ headers }: Response): boolean {
 /**
  * Returns a request with a readable body, even if the app has already consumed it, for example to check a signature.
  */
-async function unread(request: HonoRequest): Promise<Request> {
+async function withReadableBody(request: HonoRequest): Promise<Request> {
   const { raw } = request;
   return raw.bodyUsed ? new Request(raw, { body: await request.arrayBuffer() }) : raw;
 }

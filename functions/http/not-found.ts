@@ -6,11 +6,11 @@ import type { Context } from "hono";
 import type { RouterRoute } from "hono/types";
 import type { AppEnv } from "./app-env.ts";
 import type { EndpointSpec } from "./endpoint.ts";
-import { endpointOf } from "./hono-routes.ts";
+import { getEndpointSpec } from "./hono-routes.ts";
 import { type MethodTable, routeFor } from "./paths/allowed-methods.ts";
 import { pathHints } from "./paths/path-hints.ts";
 import { methodNotAllowed, notFound } from "./problems/common-problems.ts";
-import { refused, respond } from "./respond.ts";
+import { respond, toErrorResult } from "./respond.ts";
 
 const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
 
@@ -21,11 +21,12 @@ export function unmatched(
   routes: readonly RouterRoute[] = [],
 ): Response {
   const specs = METHODS.map((method) => specFor(router, method, c.req.path));
-  const taken = METHODS.filter((_, place) => specs[place] !== null);
-  if (taken.length === 0) return respond(c, refused(c, notFound(pathHints(c.req.path, routes))));
+  const supported = METHODS.filter((_, index) => specs[index] !== null);
+  if (supported.length === 0)
+    return respond(c, toErrorResult(c, notFound(pathHints(c.req.path, routes))));
   if (takesCookie(c, specs)) c.set("isCookiePreflight", true);
-  const allowed = [...taken, ...(taken.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
-  if (c.req.method !== "OPTIONS") return respond(c, refused(c, methodNotAllowed(allowed)));
+  const allowed = [...supported, ...(supported.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
+  if (c.req.method !== "OPTIONS") return respond(c, toErrorResult(c, methodNotAllowed(allowed)));
   return c.body(null, 204, { Allow: allowed.join(", ") });
 }
 
@@ -34,14 +35,15 @@ export function unmatched(
  * another.
  */
 function takesCookie(c: Context<AppEnv>, specs: readonly (EndpointSpec | null)[]): boolean {
-  const asked = c.req.header("Access-Control-Request-Method");
+  const requestedMethod = c.req.header("Access-Control-Request-Method");
   return specs.some(
-    (spec, place) =>
-      spec?.credential !== undefined && (asked === undefined || METHODS[place] === asked),
+    (spec, index) =>
+      spec?.credential !== undefined &&
+      (requestedMethod === undefined || METHODS[index] === requestedMethod),
   );
 }
 
 function specFor(router: MethodTable, method: string, path: string): EndpointSpec | null {
   const route = routeFor(router, method, path);
-  return route === null ? null : endpointOf(route);
+  return route === null ? null : getEndpointSpec(route);
 }

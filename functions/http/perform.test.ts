@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import * as z from "zod";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { depsFor } from "../runtime/deps.ts";
-import { type Arrival, type Call, endpoint } from "./endpoint.ts";
+import { type Call, endpoint, type IncomingCall } from "./endpoint.ts";
 import { perform } from "./perform.ts";
 import { json } from "./reply.ts";
 import { IDEMPOTENCY_KEY } from "./request/headers.ts";
@@ -30,7 +30,7 @@ const withScope = (scope: "read" | "write") => () => ({
   scopes: new Set([scope]),
 });
 
-const VALID: Arrival = {
+const VALID: IncomingCall = {
   deps: depsFor({}, { deadlineMs: 1_000, waitUntil: () => {} }),
   method: "POST",
   url: "",
@@ -50,17 +50,17 @@ describe("a call without HTTP", () => {
   });
 
   it("is checked in the order scope, path, query, headers, body", async ({ expect }) => {
-    const faults: readonly (readonly [code: string, fault: Partial<Arrival>])[] = [
+    const faults: readonly (readonly [code: string, fault: Partial<IncomingCall>])[] = [
       ["bad_body", { body: () => "{}" }],
       ["bad_header", { header: () => "a b" }],
       ["bad_query", { query: { times: "0" } }],
       ["bad_name", { params: { name: "a b" } }],
       ["missing_scope", { caller: withScope("read") }],
     ];
-    let arrival = VALID;
+    let incoming = VALID;
     for (const [code, fault] of faults) {
-      arrival = { ...arrival, ...fault };
-      expect((await perform(add, arrival)).code).toBe(code);
+      incoming = { ...incoming, ...fault };
+      expect((await perform(add, incoming)).code).toBe(code);
     }
   });
 

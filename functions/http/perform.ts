@@ -10,10 +10,10 @@ import * as z from "zod";
 import { hasScope, isLimited } from "../../shared/config/scopes-and-tenants.ts";
 import { parseJson } from "../../shared/kernel/json/parse-json.ts";
 import type { Deps } from "../runtime/deps.ts";
-import type { Arrival, Call, Endpoint, EndpointSpec } from "./endpoint.ts";
+import type { Call, Endpoint, EndpointSpec, IncomingCall } from "./endpoint.ts";
 import { rejectScriptLoad } from "./key-value/content-security.ts";
 import { logFailure } from "./log.ts";
-import { causeOf } from "./metrics/failure-cause.ts";
+import { classifyFailure } from "./metrics/failure-cause.ts";
 import {
   badHeader,
   badPath,
@@ -21,10 +21,10 @@ import {
   limitedKey,
   malformedJson,
   missingScope,
-  problemOf,
+  toProblem,
 } from "./problems/common-problems.ts";
 import { NotConfigured } from "./problems/not-configured.ts";
-import { completed, Refusal } from "./problems/problem.ts";
+import { completeProblem, ErrorReply } from "./problems/problem.ts";
 import type { FieldError } from "./problems/problem-reply.ts";
 import type { Reply, ReplyHeaders } from "./reply.ts";
 import type { Principal } from "./request/auth.ts";
@@ -38,7 +38,7 @@ import { Overloaded } from "./request/overloaded.ts";
 import { validationMessage } from "./request/validation-message.ts";
 
 /** The outcome of a call, for metrics and the log. */
-export interface Ending {
+export interface CallOutcome {
   readonly status: number;
   /** The problem code, or null on success. */
   readonly code: string | null;
@@ -48,10 +48,10 @@ export interface Ending {
    * The outcome that the alert evaluates instead of this one, such as a per-key failure inside a 200 response. If null,
    * the alert ignores the call.
    */
-  readonly judged?: Ending | null | undefined;
+  readonly judged?: CallOutcome | null | undefined;
 }
 
-export interface Performed extends Ending {
+export interface CallResult extends CallOutcome {
   /** If this is a problem, its defaults have been filled in. */
   readonly reply: Reply;
   /** The reply's own headers, merged with those that the handler set. */
@@ -59,45 +59,48 @@ export interface Performed extends Ending {
   readonly cookies: readonly string[];
 }
 
-export type Performable = Pick<Endpoint, "spec" | "handle" | "explain">;
+export type RunnableEndpoint = Pick<Endpoint, "spec" | "handle" | "explain">;
 
 /** Never throws. The transport sends the reply, and then calls `recordMetrics`. */
-export async function perform(endpoint: Performable, arrival: Arrival): Promise<Performed> {
+export async function perform(
+  endpoint: RunnableEndpoint,
+  incoming: IncomingCall,
+): Promise<CallResult> {
   const { spec } = endpoint;
-  const call = new CheckedCall(spec, arrival);
+  const call = new CheckedCall(spec, incoming);
   let memory: RequestMemory | undefined;
   try {
-    const refusal =
-      refuseCaller(call, arrival) ??
-      refuseParams(call, arrival) ??
-      refuseQuery(call, arrival) ??
-      refuseHeaders(call) ??
+    const rejection =
+      checkCaller(call, incoming) ??
+      checkParams(call, incoming) ??
+      checkQuery(call, incoming) ??
+      checkHeaders(call) ??
       rejectScriptLoad(call);
-    if (refusal !== null) return performed(call, refusal);
+    if (rejection !== null) return toResult(call, rejection);
     if (spec.takesBytes || spec.body !== undefined) {
-      memory = new RequestMemory(arrival.deps);
-      const body = await bodyOf(arrival, spec, memory);
-      const refusedBody = body instanceof Refusal ? body : refuseBody(call, body);
-      if (refusedBody !== null) return performed(call, refusedBody);
+      memory = new RequestMemory(incoming.deps);
+      const body = await readBody(incoming, spec, memory);
+      const bodyRejection = body instanceof ErrorReply ? body : checkBody(call, body);
+      if (bodyRejection !== null) return toResult(call, bodyRejection);
     }
-    return performed(call, await endpoint.handle(call));
+    return toResult(call, await endpoint.handle(call));
   } catch (error) {
-    const problem = endpoint.explain?.(error, spec) ?? problemOf(error, call.deps);
-    const ended = performed(call, problem, error);
+    const problem = endpoint.explain?.(error, spec) ?? toProblem(error, call.deps);
+    const result = toResult(call, problem, error);
     // Anonymous callers can reach the routes of a pattern that the deployment does not use. That must not trigger the
     // alert.
-    const isStranger = call.principal === NOBODY && call.credential === null;
-    const isUnused = isStranger && error instanceof NotConfigured && call.deps.keyring !== null;
-    return isUnused ? { ...ended, judged: null } : ended;
+    const isAnonymous = call.principal === ANONYMOUS && call.credential === null;
+    const isUnused = isAnonymous && error instanceof NotConfigured && call.deps.keyring !== null;
+    return isUnused ? { ...result, judged: null } : result;
   } finally {
     memory?.release();
   }
 }
 
 /** Reads the body. An interrupted upload is reported as a client error, not as an internal one. */
-async function bodyOf(arrival: Arrival, spec: EndpointSpec, { hasRoomFor }: RequestMemory) {
+async function readBody(incoming: IncomingCall, spec: EndpointSpec, { hasRoomFor }: RequestMemory) {
   try {
-    return await arrival.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, hasRoomFor);
+    return await incoming.body(spec.bodyBytesMax ?? JSON_BODY_BYTES_MAX, hasRoomFor);
   } catch (error) {
     if (error instanceof Overloaded || error instanceof BrokenEncoding) throw error;
     return malformedJson("ended before it was complete");
@@ -105,29 +108,29 @@ async function bodyOf(arrival: Arrival, spec: EndpointSpec, { hasRoomFor }: Requ
 }
 
 /** Records a call in the metrics, and logs it if it ended in a server error. */
-export function account(
+export function recordMetrics(
   { isolate, traffic, requestId, waitUntil }: Deps,
   operation: string,
-  { status, code, error, judged = { status, code, error } }: Ending,
+  { status, code, error, judged = { status, code, error } }: CallOutcome,
   durationMs: number,
 ): void {
   const { trips, requests } = traffic.spent();
   isolate.metrics.countReply(operation, { status, code, durationMs, trips, requests });
-  const cause = judged && causeOf(judged, durationMs);
+  const cause = judged && classifyFailure(judged, durationMs);
   if (cause !== null) isolate.metrics.countFailure(operation, cause);
   isolate.flush?.plan(waitUntil);
   if (status >= 500) logFailure({ requestId, operation, status, code: code ?? "none", error });
 }
 
-function performed(call: CheckedCall, given: Reply, error?: unknown): Performed {
-  const reply = given instanceof Refusal ? completed(given, call) : given;
+function toResult(call: CheckedCall, given: Reply, error?: unknown): CallResult {
+  const reply = given instanceof ErrorReply ? completeProblem(given, call) : given;
   const code = "code" in reply ? (reply.code ?? null) : null;
   const headers = Object.assign(call.replyHeaders, reply.headers);
   const judged = reply.kind === "json" ? reply.failedKey : undefined;
   return { reply, status: reply.status, code, error, judged, headers, cookies: call.cookies };
 }
 
-const NOBODY: Principal = { keyId: "", tenant: "", scopes: new Set() };
+const ANONYMOUS: Principal = { keyId: "", tenant: "", scopes: new Set() };
 const NO_BYTES = new Uint8Array();
 
 /** The `Call` that a handler receives. Each validation step fills in its own fields. */
@@ -137,7 +140,7 @@ class CheckedCall implements Call {
   readonly method: string;
   readonly url: string;
   readonly definition: Call["definition"];
-  principal = NOBODY;
+  principal = ANONYMOUS;
   credential: object | null = null;
   params: unknown;
   query: unknown;
@@ -146,15 +149,15 @@ class CheckedCall implements Call {
   bodyBytes = NO_BYTES;
   readonly replyHeaders: Record<string, string> = {};
   readonly cookies: string[] = [];
-  readonly #arrival: Arrival;
+  readonly #arrival: IncomingCall;
 
-  constructor(spec: EndpointSpec, arrival: Arrival) {
+  constructor(spec: EndpointSpec, incoming: IncomingCall) {
     this.spec = spec;
-    this.deps = arrival.deps;
-    this.method = arrival.method;
-    this.url = arrival.url;
-    this.definition = arrival.definition;
-    this.#arrival = arrival;
+    this.deps = incoming.deps;
+    this.method = incoming.method;
+    this.url = incoming.url;
+    this.definition = incoming.definition;
+    this.#arrival = incoming;
   }
 
   header(name: string): string | undefined {
@@ -174,36 +177,38 @@ class CheckedCall implements Call {
   }
 }
 
-function refuseCaller(call: CheckedCall, arrival: Arrival): Refusal | null {
+function checkCaller(call: CheckedCall, incoming: IncomingCall): ErrorReply | null {
   const { scope, credential, guest } = call.spec;
   if (scope === null) {
-    const admitted = credential?.admit(arrival) ?? null;
-    if (admitted instanceof Refusal) return admitted;
+    const admitted = credential?.admit(incoming) ?? null;
+    if (admitted instanceof ErrorReply) return admitted;
     call.credential = admitted;
     return null;
   }
-  const asGuest = guest?.admit(arrival) ?? null;
-  if (asGuest instanceof Refusal) return asGuest;
+  const asGuest = guest?.admit(incoming) ?? null;
+  if (asGuest instanceof ErrorReply) return asGuest;
   if (asGuest !== null) {
     call.principal = asGuest.principal;
     call.credential = asGuest.credential;
     return null;
   }
-  const principal = arrival.caller();
-  if (principal instanceof Refusal) return principal;
-  const operation = call.spec.onBehalfOf?.(arrival) ?? call.spec.operation;
+  const principal = incoming.caller();
+  if (principal instanceof ErrorReply) return principal;
+  const operation = call.spec.onBehalfOf?.(incoming) ?? call.spec.operation;
   if (!hasScope(principal.scopes, scope, operation)) {
     const held = [...principal.scopes];
-    return held.some(isLimited) ? limitedKey(held, scope, operation) : missingScope(scope, arrival);
+    return held.some(isLimited)
+      ? limitedKey(held, scope, operation)
+      : missingScope(scope, incoming);
   }
   call.principal = principal;
   return null;
 }
 
-export const PLAIN = { error: validationMessage };
+export const PARSE_OPTIONS = { error: validationMessage };
 
-function refuseParams(call: CheckedCall, { params }: Arrival): Refusal | null {
-  const checked = call.spec.params?.safeParse(params, PLAIN);
+function checkParams(call: CheckedCall, { params }: IncomingCall): ErrorReply | null {
+  const checked = call.spec.params?.safeParse(params, PARSE_OPTIONS);
   if (checked?.error) return badPath(params, fieldErrors("path", checked.error));
   call.params = checked?.data;
   return null;
@@ -211,16 +216,16 @@ function refuseParams(call: CheckedCall, { params }: Arrival): Refusal | null {
 
 const NO_PARAMETERS = z.strictObject({});
 
-function refuseQuery(call: CheckedCall, { query }: Arrival): Refusal | null {
-  if (query instanceof Refusal) return query;
+function checkQuery(call: CheckedCall, { query }: IncomingCall): ErrorReply | null {
+  if (query instanceof ErrorReply) return query;
   if (call.spec.query === undefined && Object.keys(query).length === 0) return null;
-  const checked = (call.spec.query ?? NO_PARAMETERS).safeParse(query, PLAIN);
+  const checked = (call.spec.query ?? NO_PARAMETERS).safeParse(query, PARSE_OPTIONS);
   if (!checked.success) return invalid("bad_query", fieldErrors("query", checked.error));
   call.query = checked.data;
   return null;
 }
 
-function refuseHeaders(call: Call): Refusal | null {
+function checkHeaders(call: Call): ErrorReply | null {
   const { spec } = call;
   for (const header of spec.headers ?? []) {
     const value = call.header(header.name);
@@ -240,7 +245,7 @@ function refuseHeaders(call: Call): Refusal | null {
 
 const NO_FIELDS = { kind: "json", value: {} } as const;
 
-function refuseBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): Refusal | null {
+function checkBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): ErrorReply | null {
   if (typeof body !== "string") {
     call.bodyBytes = body;
     return null;
@@ -252,7 +257,7 @@ function refuseBody(call: CheckedCall, body: string | Uint8Array<ArrayBuffer>): 
   if (isTooDeep(body, parsed.value, bodyDepthMax)) {
     return malformedJson(`has arrays or objects nested more than ${bodyDepthMax} deep`);
   }
-  const checked = spec.body?.safeParse(parsed.value, PLAIN);
+  const checked = spec.body?.safeParse(parsed.value, PARSE_OPTIONS);
   if (checked?.error) {
     const code = isBadName(checked.error) ? "bad_name" : "bad_body";
     return invalid(code, fieldErrors("body", checked.error));

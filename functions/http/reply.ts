@@ -2,11 +2,17 @@
  * @module
  * What a handler returns: data or a problem, as a plain value. `respond.ts` converts it to an HTTP response.
  */
-import type { Refusal } from "./problems/problem.ts";
+import type { ErrorReply } from "./problems/problem.ts";
 
 export type Reply = JsonReply | OtherReply;
 
-export type OtherReply = TextReply | ContentReply | EmptyReply | EventsReply | LateReply | Refusal;
+export type OtherReply =
+  | TextReply
+  | ContentReply
+  | EmptyReply
+  | EventsReply
+  | LateReply
+  | ErrorReply;
 
 export type ReplyHeaders = Readonly<Record<string, string>>;
 
@@ -31,7 +37,9 @@ export interface JsonReply<Data = unknown, Status extends number = number>
   /** The error code for metrics, if this reply reports a failure without being a problem document. */
   readonly code?: string;
   /** For a multi-key call in which a key failed: the error that a single-key call would have returned. */
-  readonly failedKey?: (Pick<Refusal, "status" | "code"> & { readonly error: unknown }) | undefined;
+  readonly failedKey?:
+    | (Pick<ErrorReply, "status" | "code"> & { readonly error: unknown })
+    | undefined;
 }
 
 export function json<const Data, const Status extends number>(
@@ -107,6 +115,6 @@ export interface LateReply extends Head<"late"> {
  * A JSON reply to a long poll whose caller may have disconnected. The transport checks before sending it
  * (`client-disconnect.ts`).
  */
-export function unlessGone({ json, giveBack }: Pick<LateReply, "json" | "giveBack">): LateReply {
+export function lateReply({ json, giveBack }: Pick<LateReply, "json" | "giveBack">): LateReply {
   return { kind: "late", status: 200, json, giveBack };
 }

@@ -13,10 +13,10 @@ import type { AppEnv } from "./app-env.ts";
 import { applyCors, applySessionCors } from "./cors.ts";
 import { logSample } from "./log.ts";
 import { UNMATCHED } from "./metrics/registry.ts";
-import { account } from "./perform.ts";
+import { recordMetrics } from "./perform.ts";
 import { badHeader, uriTooLong } from "./problems/common-problems.ts";
 import { DEADLINE, DEADLINE_MS_DEFAULT } from "./request/headers.ts";
-import { refused, respond } from "./respond.ts";
+import { respond, toErrorResult } from "./respond.ts";
 
 /**
  * Half of the platform's limit (Workers limits, "URL size"), so that the error comes from this service rather than the
@@ -27,36 +27,39 @@ const URL_CHARACTERS_MAX = 8_192;
 export function requestMiddleware(depsFor: DepsFor): MiddlewareHandler<AppEnv> {
   return async function requestMiddleware(c, next) {
     const startedAtMs = performance.now();
-    const wanted = c.req.header(DEADLINE.name);
-    const isDeadlineValid = wanted === undefined || DEADLINE.pattern.test(wanted);
+    const deadlineHeader = c.req.header(DEADLINE.name);
+    const isDeadlineValid = deadlineHeader === undefined || DEADLINE.pattern.test(deadlineHeader);
     const deps = depsFor(c.env, {
-      deadlineMs: wanted !== undefined && isDeadlineValid ? Number(wanted) : DEADLINE_MS_DEFAULT,
+      deadlineMs:
+        deadlineHeader !== undefined && isDeadlineValid
+          ? Number(deadlineHeader)
+          : DEADLINE_MS_DEFAULT,
       waitUntil: (work) => c.executionCtx.waitUntil(work),
-      operation: () => operationOf(c),
+      operation: () => operationName(c),
     });
     const { url } = c.req;
     c.set("deps", deps);
     c.set("url", url);
     if (url.length > URL_CHARACTERS_MAX) {
-      c.res = respond(c, refused(c, uriTooLong(URL_CHARACTERS_MAX)));
+      c.res = respond(c, toErrorResult(c, uriTooLong(URL_CHARACTERS_MAX)));
     } else if (!isDeadlineValid) {
-      const refusal = badHeader({ at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
-      c.res = respond(c, refused(c, refusal));
+      const rejection = badHeader({ at: `header.${DEADLINE.name}`, message: DEADLINE.rule });
+      c.res = respond(c, toErrorResult(c, rejection));
     } else await next();
 
     setHeaders(c, deps);
-    const ending = c.get("performed") ?? { status: c.res.status, code: null, error: c.error };
-    const operation = operationOf(c);
+    const outcome = c.get("performed") ?? { status: c.res.status, code: null, error: c.error };
+    const operation = operationName(c);
     const durationMs = performance.now() - startedAtMs;
-    account(deps, operation, ending, durationMs);
-    const { status, code } = ending;
+    recordMetrics(deps, operation, outcome, durationMs);
+    const { status, code } = outcome;
     if (status < 500 && deps.random() < 1 / LOGGED_ONE_IN) {
       logSample({ requestId: deps.requestId, operation, status, code, durationMs });
     }
   };
 }
 
-function operationOf(c: Context<AppEnv>): string {
+function operationName(c: Context<AppEnv>): string {
   return c.get("endpoint")?.operation ?? UNMATCHED;
 }
 

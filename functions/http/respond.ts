@@ -4,31 +4,31 @@
  */
 import type { Context } from "hono";
 import type { AppEnv } from "./app-env.ts";
-import { sendUnlessGone } from "./client-disconnect.ts";
-import type { Performed } from "./perform.ts";
-import { completed, type Refusal } from "./problems/problem.ts";
+import { sendIfConnected } from "./client-disconnect.ts";
+import type { CallResult } from "./perform.ts";
+import { completeProblem, type ErrorReply } from "./problems/problem.ts";
 import { problemParts } from "./problems/problem-reply.ts";
 import type { EventsReply, Reply, ReplyHeaders } from "./reply.ts";
 
-export function respond(c: Context<AppEnv>, performed: Performed): Response {
-  const { reply, status, cookies } = performed;
-  c.set("performed", performed);
-  const { body, headers } = partsOf(c, reply);
-  const response = new Response(body, { status, headers: { ...performed.headers, ...headers } });
+export function respond(c: Context<AppEnv>, result: CallResult): Response {
+  const { reply, status, cookies } = result;
+  c.set("performed", result);
+  const { body, headers } = encodeReply(c, reply);
+  const response = new Response(body, { status, headers: { ...result.headers, ...headers } });
   for (const cookie of cookies) response.headers.append("Set-Cookie", cookie);
   return response;
 }
 
 /** Builds the result for a rejection that comes from the HTTP layer rather than from an endpoint. */
-export function refused(c: Context<AppEnv>, refusal: Refusal): Performed {
-  const reply = completed(refusal, { deps: c.get("deps"), spec: c.get("endpoint") });
+export function toErrorResult(c: Context<AppEnv>, rejection: ErrorReply): CallResult {
+  const reply = completeProblem(rejection, { deps: c.get("deps"), spec: c.get("endpoint") });
   const { status, code, headers = {} } = reply;
   return { reply, status, code, error: c.error, headers, cookies: [] };
 }
 
 const JSON_TYPE = { "Content-Type": "application/json" };
 
-function partsOf(
+function encodeReply(
   c: Context<AppEnv>,
   reply: Reply,
 ): { readonly body: BodyInit | null; readonly headers?: ReplyHeaders } {
@@ -42,9 +42,9 @@ function partsOf(
     case "empty":
       return { body: null };
     case "events":
-      return { body: streamOf(reply, c.req.raw.signal), headers: EVENTS_TYPE };
+      return { body: toEventStream(reply, c.req.raw.signal), headers: EVENTS_TYPE };
     case "late":
-      return { body: sendUnlessGone(reply, c.req.raw.signal, c.get("deps")), headers: JSON_TYPE };
+      return { body: sendIfConnected(reply, c.req.raw.signal, c.get("deps")), headers: JSON_TYPE };
     case "problem":
       return problemParts(reply.problem);
   }
@@ -57,21 +57,21 @@ const ENCODER = new TextEncoder();
  * Generates events only as fast as the client reads them. When the client disconnects, the generator is closed and its
  * `finally` blocks run.
  */
-function streamOf({ texts }: EventsReply, signal: AbortSignal): ReadableStream<Uint8Array> {
-  const gone = new AbortController();
-  const leave = () => gone.abort();
-  signal.addEventListener("abort", leave);
-  const source = texts(gone.signal);
+function toEventStream({ texts }: EventsReply, signal: AbortSignal): ReadableStream<Uint8Array> {
+  const disconnected = new AbortController();
+  const disconnect = () => disconnected.abort();
+  signal.addEventListener("abort", disconnect);
+  const source = texts(disconnected.signal);
   return new ReadableStream<Uint8Array>(
     {
       async pull(controller) {
         const next = await source.next();
         if (!next.done) return controller.enqueue(ENCODER.encode(next.value));
-        signal.removeEventListener("abort", leave);
+        signal.removeEventListener("abort", disconnect);
         controller.close();
       },
       async cancel() {
-        leave();
+        disconnect();
         await source.return(undefined);
       },
     },

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { pageOr } from "./static-assets.ts";
+import { servePageOr } from "./static-assets.ts";
 
 const ASSETS = {
   fetch: async (request: Request) =>
@@ -8,7 +8,7 @@ const ASSETS = {
 
 async function answer(path: string, env: object, method = "GET"): Promise<string> {
   const request = new Request(`https://kv.example${path}`, { method });
-  return (await pageOr(() => new Response("API"), request, env)).text();
+  return (await servePageOr(() => new Response("API"), request, env)).text();
 }
 
 describe("the pages of the console", () => {

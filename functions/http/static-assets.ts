@@ -8,7 +8,7 @@ interface Assets {
   fetch(request: Request): Promise<Response>;
 }
 
-type Answer = Response | Promise<Response>;
+type MaybeAsyncResponse = Response | Promise<Response>;
 
 const PAGE = /^\/(?:console\/|llms\.txt$|(?:docs)?(?:\?|$))/;
 
@@ -16,7 +16,11 @@ const PAGE = /^\/(?:console\/|llms\.txt$|(?:docs)?(?:\?|$))/;
  * Serves the static page that the request is for. Falls back to `api` for any other path, and if ASSETS is the user's
  * own binding and lacks the page.
  */
-export function pageOr(api: () => Answer, request: Request, env: object): Answer {
+export function servePageOr(
+  api: () => MaybeAsyncResponse,
+  request: Request,
+  env: object,
+): MaybeAsyncResponse {
   const { ASSETS }: { readonly ASSETS?: Partial<Assets> } = env;
   const { method, url } = request;
   const path = url.slice(url.indexOf("/", "https://".length));

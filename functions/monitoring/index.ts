@@ -1,11 +1,11 @@
 import type { Context, Hono } from "hono";
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { executionContextOf } from "../http/hono/execution-context.ts";
+import { getExecutionContext } from "../http/hono/execution-context.ts";
 import { type MiddlewareOutcome, watcher } from "../http/hono/monitoring-hook.ts";
-import { honoOf } from "../http/hono-routes.ts";
+import { toHono } from "../http/hono-routes.ts";
 import { mounted } from "../http/mountable-routes.ts";
-import { account } from "../http/perform.ts";
-import { problemOf } from "../http/problems/common-problems.ts";
+import { recordMetrics } from "../http/perform.ts";
+import { toProblem } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { DEADLINE_MS_DEFAULT } from "../http/request/headers.ts";
 import type { MountOptions } from "../http/request/principal.ts";
@@ -27,7 +27,7 @@ export function monitoring(options?: MountOptions): Hono {
   watcher.tell = recordOutcome;
   const routes = monitoringRoutes({ needsApiKeys: false });
   const paths = routes.map(({ path }) => path);
-  return mounted(honoOf(routes), options, paths);
+  return mounted(toHono(routes), options, paths);
 }
 
 /**
@@ -39,10 +39,10 @@ function recordOutcome(
   { operation, trips = 0, durationMs = 0, error }: MiddlewareOutcome,
 ): void {
   if (c.env?.METRICS_HUB === undefined) return;
-  const waitUntil = (work: Promise<unknown>) => executionContextOf(c).waitUntil(work);
+  const waitUntil = (work: Promise<unknown>) => getExecutionContext(c).waitUntil(work);
   const deps = depsFor(c.env, { deadlineMs: DEADLINE_MS_DEFAULT, waitUntil });
   const hasFailed = error instanceof UpstreamError || error instanceof NotConfigured;
-  const { status, code } = hasFailed ? problemOf(error, deps) : { status: 200, code: null };
+  const { status, code } = hasFailed ? toProblem(error, deps) : { status: 200, code: null };
   deps.traffic.add({ trips, requests: trips });
-  account(deps, operation, { status, code, error }, durationMs);
+  recordMetrics(deps, operation, { status, code, error }, durationMs);
 }

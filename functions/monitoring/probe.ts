@@ -16,7 +16,7 @@ import {
   type ObjectCallScope,
   objectBinding,
 } from "../runtime/durable-object-call.ts";
-import { postgresOf } from "../runtime/postgres.ts";
+import { getPostgres } from "../runtime/postgres.ts";
 
 export interface DependencyState {
   /** `redis`, `node/…`, `shard/…/primary`, `shard/…/replica/…`, `postgres`, `metrics-hub`, `ring-coordinator`, `quorum-keeper`. */
@@ -48,7 +48,7 @@ export function probeStores(
     .map(([name, database]) =>
       probe(name, () => database.port(scope).command(["PING"], { timeoutMs: PROBE_TIMEOUT_MS })),
     );
-  const postgres = shouldProbe("postgres") ? postgresOf(isolate) : null;
+  const postgres = shouldProbe("postgres") ? getPostgres(isolate) : null;
   if (postgres === null) return Promise.all(redis);
   const select = () =>
     postgres.port(scope).query("SELECT 1", [], { timeoutMs: POSTGRES_TIMEOUT_MS });
@@ -74,7 +74,7 @@ export function listUnconfigured({ isolate }: Deps): DependencyState[] {
     isolate.redis === null ? notConfigured("redis", faults.redis?.sentence) : null,
     faults.redisNodes === null ? null : notConfigured("node/*", faults.redisNodes.sentence),
     faults.redisShards === null ? null : notConfigured("shard/*", faults.redisShards.sentence),
-    postgresOf(isolate) === null ? notConfigured("postgres", faults.postgres?.sentence) : null,
+    getPostgres(isolate) === null ? notConfigured("postgres", faults.postgres?.sentence) : null,
     isolate.metricsHub === null ? notConfigured("metrics-hub", NO_HUB) : null,
     ...COORDINATORS.map(({ name, of }) =>
       isolate.objects(of) === null ? notConfigured(name, notBound(of).message) : null,

@@ -20,7 +20,7 @@ import { tracer } from "../../shared/kernel/trace-hook.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import { assertEnv } from "../runtime/assert-env.ts";
-import { type ObjectLookup, objectsOf } from "../runtime/durable-object-call.ts";
+import { createObjectLookup, type ObjectLookup } from "../runtime/durable-object-call.ts";
 import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
 import { newId } from "../runtime/new-id.ts";
 import { BLOCKED, type Blocked } from "./blocked-cache.ts";
@@ -115,7 +115,7 @@ type StoreLocation = { readonly instance: string } & (
 
 function locationOf(env: WorkerEnv): StoreLocation {
   const { instance, redis, faults } = readMainRedis({ ...env });
-  const objects = objectsOf(env);
+  const objects = createObjectLookup(env);
   try {
     if (faults.instance !== null) throw new NotConfigured(faults.instance);
     if (countsInObjects(readLimitStore({ ...env }), objects)) return { instance, objects };

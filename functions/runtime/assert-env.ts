@@ -15,14 +15,14 @@ const OPTIONS = ["tenant", "deadlineMs"];
 
 /** @param usage the call to name in the error message, such as `patterns(env)` */
 export function assertEnv(value: unknown, usage: string): asserts value is WorkerEnv {
-  const mistake = mistakeOf(value);
+  const mistake = describeMistake(value);
   if (mistake === null) return;
   throw new TypeError(
     `${usage} needs the Worker's env, but got ${mistake}. Pass c.env in Hono, platform.env in SvelteKit, getCloudflareContext().env in Next.js, or the second argument of your fetch handler.`,
   );
 }
 
-function mistakeOf(value: unknown): string | null {
+function describeMistake(value: unknown): string | null {
   if (value === undefined || value === null) return String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
   const field = (name: string): unknown => Reflect.get(value, name);

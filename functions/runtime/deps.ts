@@ -22,7 +22,7 @@ import { logFailure } from "../http/log.ts";
 import { UNMATCHED } from "../http/metrics/registry.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
 import type { Keyring } from "../http/request/auth.ts";
-import { type Caches, type Isolate, isolateOf } from "./isolate-state.ts";
+import { type Caches, createIsolate, type Isolate } from "./isolate-state.ts";
 import { newId } from "./new-id.ts";
 
 export type { Caches, Isolate } from "./isolate-state.ts";
@@ -96,7 +96,7 @@ export function createDepsFor(flushSleep: Sleep = sleep): DepsFor {
   return (env, request) => {
     let isolate = isolates.get(env);
     if (isolate === undefined) {
-      isolate = isolateOf(env, { clock, sleep: flushSleep, random: Math.random, newId });
+      isolate = createIsolate(env, { clock, sleep: flushSleep, random: Math.random, newId });
       isolates.set(env, isolate);
     }
     return new RequestDeps(isolate, request);

@@ -4,7 +4,7 @@ import { UpstreamError } from "../../shared/kernel/errors.ts";
 import { INITIAL_TIMEOUT_MS } from "../../shared/kernel/store-calls/round-trip-time.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
-import { callObject, objectBinding, objectsOf } from "./durable-object-call.ts";
+import { callObject, createObjectLookup, objectBinding } from "./durable-object-call.ts";
 
 function scope(deadlineMs = 10_000) {
   const { clock, after, advance } = virtualTime();
@@ -114,7 +114,7 @@ describe("a call to a Durable Object", () => {
 describe("LOCATION_HINT", () => {
   /** The arguments that the namespace receives. */
   const asked = (env: object) =>
-    objectsOf({ ...env, ROOM: { getByName: (...given: unknown[]) => given } })(
+    createObjectLookup({ ...env, ROOM: { getByName: (...given: unknown[]) => given } })(
       objectBinding("ROOM"),
     )?.("a");
 

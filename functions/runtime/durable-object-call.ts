@@ -65,7 +65,7 @@ export type ObjectLookup = <Stub>(binding: ObjectBinding<Stub>) => Stubs<Stub> |
 const NO_RPC =
   "Calls to Durable Objects need RPC. Raise the Worker's compatibility_date to 2024-04-03 or later.";
 
-export function objectsOf(env: object): ObjectLookup {
+export function createObjectLookup(env: object): ObjectLookup {
   const namespaces = env as Readonly<Record<string, DurableObjectNamespace | undefined>>;
   const hint = readLocationHint(namespaces);
   const options =
@@ -95,7 +95,7 @@ export interface NamedObject<Stub> {
  *
  * @throws UpstreamError if the call fails, and NotConfigured if the binding is missing
  */
-export async function askObject<Stub, Reply>(
+export async function callNamedObject<Stub, Reply>(
   scope: ObjectCallScope,
   object: NamedObject<Stub>,
   options: ObjectCallOptions,

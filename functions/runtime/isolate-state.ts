@@ -14,11 +14,11 @@ import { warnOnce } from "../../shared/kernel/warnings.ts";
 import { type RedisDatabase, upstashDatabase } from "../../shared/redis/upstash.ts";
 import { delivery } from "../http/metrics/delivery.ts";
 import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
-import { type MetricsHubStub, metricsHubOf } from "../http/metrics/hub-binding.ts";
+import { findMetricsHub, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
 import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
 import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/request/auth.ts";
 import { requestIds } from "../http/request-id.ts";
-import { type ObjectLookup, objectsOf } from "./durable-object-call.ts";
+import { createObjectLookup, type ObjectLookup } from "./durable-object-call.ts";
 import { mainDatabase } from "./middleware-redis.ts";
 
 export interface Isolate {
@@ -54,7 +54,10 @@ export interface IsolateParts {
 }
 
 /** Must be called during a request, because the platform provides no random numbers in global scope. */
-export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: IsolateParts): Isolate {
+export function createIsolate(
+  env: WorkerEnv,
+  { clock, sleep, random, newId }: IsolateParts,
+): Isolate {
   const config = readConfig({ ...env });
   for (const warning of duplicateDatabaseWarnings(config)) warnOnce(warning);
   const canServe = config.faults.instance === null;
@@ -65,14 +68,14 @@ export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: Isola
     ]),
   );
   const metrics = metricsRegistry();
-  const objects = objectsOf(env);
-  const metricsHub = metricsHubOf(objects);
+  const objects = createObjectLookup(env);
+  const metricsHub = findMetricsHub(objects);
   return {
     config,
-    keyring: canServe ? keyringOf(config) : null,
+    keyring: canServe ? createKeyring(config) : null,
     redis: redisByName.get("redis") ?? null,
     redisByName,
-    caches: cachesOf(),
+    caches: createCaches(),
     metrics,
     metricsHub,
     objects,
@@ -84,7 +87,7 @@ export function isolateOf(env: WorkerEnv, { clock, sleep, random, newId }: Isola
   };
 }
 
-function keyringOf({ apiKeys }: Config): Keyring | null {
+function createKeyring({ apiKeys }: Config): Keyring | null {
   if (apiKeys === null) return null;
   const isOnlyTenant = new Set(apiKeys.map(({ tenant }) => tenant)).size === 1;
   const principals = new Map(
@@ -104,7 +107,7 @@ function keyringOf({ apiKeys }: Config): Keyring | null {
   return { principals, verified };
 }
 
-function cachesOf(): Caches {
+function createCaches(): Caches {
   const byName = new Map<string, BoundedCache<unknown>>();
   return {
     named<Value>(name: string, options: { readonly entriesMax: number; readonly ttlMs: number }) {

@@ -41,7 +41,7 @@ export const PLATFORM: { readonly clock: Clock; readonly random: Random; readonl
   sleep,
 };
 
-const known = new WeakMap<WorkerEnv, AppRedis>();
+const connections = new WeakMap<WorkerEnv, AppRedis>();
 
 /**
  * Returns the main Redis. It is created once per isolate, because `env` is the same object in every request.
@@ -49,9 +49,9 @@ const known = new WeakMap<WorkerEnv, AppRedis>();
  * @throws NotConfigured, after logging the reason
  */
 export function appRedis(env: WorkerEnv): AppRedis {
-  const made = known.get(env) ?? connect(env);
-  known.set(env, made);
-  return made;
+  const redisForApp = connections.get(env) ?? connect(env);
+  connections.set(env, redisForApp);
+  return redisForApp;
 }
 
 function connect(env: WorkerEnv): AppRedis {

@@ -10,7 +10,7 @@ import { PLATFORM } from "./middleware-redis.ts";
 const databases = new WeakMap<Isolate, PostgresDatabase>();
 
 /** Returns the isolate's Postgres database, or null if it is not configured. */
-export function postgresOf(isolate: Isolate): PostgresDatabase | null {
+export function getPostgres(isolate: Isolate): PostgresDatabase | null {
   const { faults, databaseUrl } = isolate.config;
   if (faults.instance !== null || databaseUrl === null) return null;
   const database = databases.get(isolate) ?? neonDatabase(databaseUrl, PLATFORM.clock);
@@ -24,7 +24,7 @@ export function postgresOf(isolate: Isolate): PostgresDatabase | null {
  * @throws NotConfigured
  */
 export function postgresPort(isolate: Isolate, { traffic, attempts }: Stores): PostgresPort {
-  const database = postgresOf(isolate);
+  const database = getPostgres(isolate);
   if (database === null) throw missingStore(isolate.config, "postgres");
   return database.port({ traffic, deadline: attempts.deadline });
 }

@@ -7,7 +7,7 @@ import { NotConfigured } from "../http/problems/not-configured.ts";
  *
  * @throws NotConfigured if there is no valid secret
  */
-export function signingSecretsOf({
+export function getSigningSecrets({
   sessionSecrets,
   faults,
 }: Config): readonly [SessionSecret, ...SessionSecret[]] {

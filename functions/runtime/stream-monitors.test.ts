@@ -2,7 +2,7 @@ import { it } from "vitest";
 import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
-import { objectsOf } from "./durable-object-call.ts";
+import { createObjectLookup } from "./durable-object-call.ts";
 import { streamMonitor } from "./stream-monitors.ts";
 
 it("does not mistake a long poll for a slow round trip, which would lengthen later timeouts", async ({
@@ -16,7 +16,7 @@ it("does not mistake a long poll for a slow round trip, which would lengthen lat
     appended: () => sleep(60_000),
   };
   const monitor = streamMonitor(
-    objectsOf({ STREAM_MONITOR: { getByName: () => stub } }),
+    createObjectLookup({ STREAM_MONITOR: { getByName: () => stub } }),
     { instance: "shop", tenant: "app" },
     { traffic: storeTraffic(clock), deadline: deadlineAfter(clock, 60_000), after, clock },
   );

@@ -15,7 +15,7 @@ import {
 } from "../../shared/protocols/waiting/monitor.ts";
 import type { KeySpace } from "../../shared/redis/keys.ts";
 import {
-  askObject,
+  callNamedObject,
   type ObjectCallScope,
   type ObjectLookup,
   objectBinding,
@@ -26,9 +26,9 @@ type StreamMonitorStub = MonitorObject & Pick<Fetcher, "fetch">;
 const STREAM_MONITOR = objectBinding<StreamMonitorStub>("STREAM_MONITOR");
 
 /** The timeout of a call that does not wait. */
-const PROMPT = { timeoutMs: 1_000 };
+const SHORT_TIMEOUT = { timeoutMs: 1_000 };
 /** Extra time for a long poll's response, on top of its wait. */
-const ANSWER_MS = 1_000;
+const RESPONSE_MARGIN_MS = 1_000;
 /**
  * Spreads reconnects after a restart of the object: 1,000 waiters reconnect within 10 s, and a single waiter
  * immediately.
@@ -41,40 +41,40 @@ export function streamMonitor(
   { instance, tenant }: Pick<KeySpace, "instance" | "tenant">,
   scope: ObjectCallScope,
 ): Monitor {
-  const ask = <Reply>(
+  const callMonitor = <Reply>(
     topic: string,
     timeouts: Partial<Timeouts>,
     call: (stub: StreamMonitorStub) => Promise<Reply>,
   ): Promise<Reply> => {
     const name = `${instance}/${tenant}/${topic}`;
     const monitor = { of: STREAM_MONITOR, objects, name };
-    return askObject(scope, monitor, { ...timeouts, outcome: "not_applied" }, call);
+    return callNamedObject(scope, monitor, { ...timeouts, outcome: "not_applied" }, call);
   };
-  const tell = async (topic: string, call: (stub: StreamMonitorStub) => Promise<void>) => {
-    if (objects(STREAM_MONITOR) !== null) await ask(topic, PROMPT, call);
+  const notify = async (topic: string, call: (stub: StreamMonitorStub) => Promise<void>) => {
+    if (objects(STREAM_MONITOR) !== null) await callMonitor(topic, SHORT_TIMEOUT, call);
   };
   return {
-    watch: (topic, inMs) => tell(topic, (stub) => stub.watch({ instance, tenant, topic }, inMs)),
-    appended: (topic) => tell(topic, (stub) => stub.appended()),
-    changed: (topic, keys) => tell(topic, (stub) => stub.changed(keys)),
-    due: (topic, group, dueInMs) => tell(topic, (stub) => stub.due(group, dueInMs)),
+    watch: (topic, inMs) => notify(topic, (stub) => stub.watch({ instance, tenant, topic }, inMs)),
+    appended: (topic) => notify(topic, (stub) => stub.appended()),
+    changed: (topic, keys) => notify(topic, (stub) => stub.changed(keys)),
+    due: (topic, group, dueInMs) => notify(topic, (stub) => stub.due(group, dueInMs)),
     register: ({ topic, group, waiter }, consumer, mayQueue) =>
-      ask(topic, PROMPT, (stub) => stub.register(group, waiter, consumer, mayQueue)),
-    dismiss: (topic, group, consumer) => tell(topic, (stub) => stub.dismiss(group, consumer)),
+      callMonitor(topic, SHORT_TIMEOUT, (stub) => stub.register(group, waiter, consumer, mayQueue)),
+    dismiss: (topic, group, consumer) => notify(topic, (stub) => stub.dismiss(group, consumer)),
     async next({ topic, group, waiter }, waitMs, dueInMs, expiresInMs = Number.POSITIVE_INFINITY) {
-      const longPoll = { timeoutMaxMs: waitMs + ANSWER_MS };
-      const wake = await ask(topic, longPoll, async (stub) => {
+      const longPoll = { timeoutMaxMs: waitMs + RESPONSE_MARGIN_MS };
+      const wake = await callMonitor(topic, longPoll, async (stub) => {
         const connection = await connect(stub, { group, waiter, waitMs, dueInMs });
-        return connection && (await wakeOver(connection, scope, { waitMs, expiresInMs }));
+        return connection && (await awaitWake(connection, scope, { waitMs, expiresInMs }));
       });
       if (wake !== null) return wake;
       // An older version of the object does not accept WebSockets, so fall back to RPC.
-      return await ask(topic, longPoll, (stub) =>
+      return await callMonitor(topic, longPoll, (stub) =>
         stub.next(group, waiter, Math.min(waitMs, expiresInMs), dueInMs),
       );
     },
     done: ({ topic, group, waiter }, hasMore) =>
-      tell(topic, (stub) => stub.done(group, waiter, hasMore)),
+      notify(topic, (stub) => stub.done(group, waiter, hasMore)),
   };
 }
 
@@ -95,14 +95,14 @@ async function connect(stub: StreamMonitorStub, wait: SocketWait): Promise<Conne
  * Waits for the object's wake-up message. A timeout is also confirmed by the object, so that a wake-up at that same
  * moment is not lost.
  */
-async function wakeOver(
+async function awaitWake(
   { socket, waiters }: Connection,
   { after }: ObjectCallScope,
   { waitMs, expiresInMs }: { readonly waitMs: number; readonly expiresInMs: number },
 ): Promise<Wake> {
   const timers: Timer[] = [];
   const elapsed = (ms: number) => new Promise<void>((resolve) => timers.push(after(ms, resolve)));
-  const answer = new Promise<Wake | null>((resolve) => {
+  const received = new Promise<Wake | null>((resolve) => {
     socket.addEventListener("message", ({ data }) => {
       resolve(data as Wake);
       socket.close(1000);
@@ -117,7 +117,7 @@ async function wakeOver(
   const over = elapsed(waitMs).then(() => send("over"));
   if (expiresInMs < waitMs) timers.push(after(expiresInMs, () => send(EXPIRED)));
   try {
-    const wake = await answer;
+    const wake = await received;
     if (wake !== null) return wake;
     // A restart closes all sockets at once. The jitter keeps their waiters from all reconnecting together.
     const jitterMs = Math.random() * (waiters - 1) * RECONNECT_MS_PER_WAITER;

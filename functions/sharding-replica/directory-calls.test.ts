@@ -3,7 +3,7 @@ import { deadlineAfter } from "../../shared/kernel/deadline.ts";
 import type { UpstreamError } from "../../shared/kernel/errors.ts";
 import { storeTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { virtualTime } from "../../shared/kernel/test/virtual-time.ts";
-import { objectsOf } from "../runtime/durable-object-call.ts";
+import { createObjectLookup } from "../runtime/durable-object-call.ts";
 import { fetchMap } from "./directory-calls.ts";
 
 it.for([
@@ -19,7 +19,7 @@ it.for([
       await sleep(200);
       return { kind: "map", map: "map" };
     };
-    const objects = objectsOf({ SHARD_DIRECTORY: { getByName: () => ({ map }) } });
+    const objects = createObjectLookup({ SHARD_DIRECTORY: { getByName: () => ({ map }) } });
     const callers = deadlinesMs.map(async (ms) => {
       const scope = { traffic: storeTraffic(clock), deadline: deadlineAfter(clock, ms) };
       const result = await fetchMap({ ...scope, after, clock, objects, instance: "shop" }).catch(

@@ -7,7 +7,7 @@ import type { ShardDirectory } from "../../durable-objects/sharding-replica/shar
 import type { Outcome } from "../../shared/kernel/errors.ts";
 import type { ShardMap } from "../../shared/protocols/sharding-replica/shard-map.ts";
 import {
-  askObject,
+  callNamedObject,
   type ObjectCallScope,
   type ObjectLookup,
   objectBinding,
@@ -49,7 +49,7 @@ export function callDirectory<Result>(
   call: (stub: ShardDirectoryStub) => Promise<Result>,
 ): Promise<Result> {
   const directory = { of: SHARD_DIRECTORY, objects: scope.objects, name: scope.instance };
-  return askObject(scope, directory, { outcome, timeoutMs }, call);
+  return callNamedObject(scope, directory, { outcome, timeoutMs }, call);
 }
 
 const sharedMap = /* @__PURE__ */ sharedObjectRead<MapReply>();

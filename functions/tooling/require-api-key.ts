@@ -12,10 +12,10 @@ import {
   mapSpec,
 } from "../http/endpoint.ts";
 import { callerByKey } from "../http/hono-routes.ts";
-import { missingScope, problemOf } from "../http/problems/common-problems.ts";
+import { missingScope, toProblem } from "../http/problems/common-problems.ts";
 import { NotConfigured } from "../http/problems/not-configured.ts";
-import { Refusal } from "../http/problems/problem.ts";
-import { refused, respond } from "../http/respond.ts";
+import { ErrorReply } from "../http/problems/problem.ts";
+import { respond, toErrorResult } from "../http/respond.ts";
 
 /** Runs before routing, so that a caller without a key cannot even tell which patterns are served. */
 export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
@@ -25,10 +25,10 @@ export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
   } catch (error) {
     if (!(error instanceof NotConfigured)) throw error;
     // A Worker may be deployed without keys on purpose, so anonymous callers must not be able to trigger its alert.
-    const performed = refused(c, problemOf(error, c.get("deps")));
-    return respond(c, { ...performed, error, judged: null });
+    const result = toErrorResult(c, toProblem(error, c.get("deps")));
+    return respond(c, { ...result, error, judged: null });
   }
-  return caller instanceof Refusal ? respond(c, refused(c, caller)) : await next();
+  return caller instanceof ErrorReply ? respond(c, toErrorResult(c, caller)) : await next();
 };
 
 /**
@@ -43,11 +43,11 @@ export function keyOnly(endpoint: Endpoint): Endpoint {
 function keyOnlySpec({ guest: _, credential, ...spec }: EndpointSpec): EndpointSpec {
   if (credential === undefined) return spec;
   const scope = spec.mutates ? "write" : "read";
-  const admit: CredentialSpec["admit"] = (arrival) => {
-    const caller = arrival.caller();
-    if (caller instanceof Refusal) return caller;
-    if (!hasScope(caller.scopes, scope, spec.operation)) return missingScope(scope, arrival);
-    return credential.admit(arrival, caller.tenant);
+  const admit: CredentialSpec["admit"] = (incoming) => {
+    const caller = incoming.caller();
+    if (caller instanceof ErrorReply) return caller;
+    if (!hasScope(caller.scopes, scope, spec.operation)) return missingScope(scope, incoming);
+    return credential.admit(incoming, caller.tenant);
   };
   return { ...spec, credential: { ...credential, admit } };
 }

@@ -4,11 +4,11 @@ import { isPatternId } from "../../shared/config/scopes-and-tenants.ts";
 import { MANIFEST_PATH } from "../../shared/tooling.ts";
 import { backupRoutes } from "../backup-routes.ts";
 import type { AppEnv } from "../http/app-env.ts";
-import { below, type Endpoint } from "../http/endpoint.ts";
+import { type Endpoint, withPrefix } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
-import { honoOf } from "../http/hono-routes.ts";
+import { toHono } from "../http/hono-routes.ts";
 import { notFound } from "../http/problems/common-problems.ts";
-import { refused, respond } from "../http/respond.ts";
+import { respond, toErrorResult } from "../http/respond.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
 import { manifestResponse } from "./manifest.ts";
 import { keyOnly, requireApiKey } from "./require-api-key.ts";
@@ -23,7 +23,7 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
       items: tenantsOf("cache-aside"),
     }),
     ...[...byId.values()].flatMap(({ id, endpoints }) =>
-      below(`/${id}`, endpoints() as readonly Endpoint[]),
+      withPrefix(`/${id}`, endpoints() as readonly Endpoint[]),
     ),
   ];
   return app
@@ -32,8 +32,8 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
       const [, id = ""] = c.req.path.split("/", 2);
       if (!isPatternId(id) || byId.has(id)) return await next();
       const advice = `This Worker does not serve ${id}. Add it to the \`patterns\` of its tooling mount.`;
-      return respond(c, refused(c, notFound(advice)));
+      return respond(c, toErrorResult(c, notFound(advice)));
     })
     .get(MANIFEST_PATH, (c) => manifestResponse(c, [...byId.keys()].filter(isPatternId)))
-    .route("/", honoOf(endpoints.map(keyOnly)));
+    .route("/", toHono(endpoints.map(keyOnly)));
 }

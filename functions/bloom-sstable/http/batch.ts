@@ -10,13 +10,13 @@ import { HASH_BYTES } from "../../../shared/kernel/encoding/short-hash.ts";
 import { MINUTE_KEY_PREFIX } from "../../../shared/kernel/idempotency.ts";
 import { mayChangeNumbers, parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
-import { neverApplied, refuseKey } from "../../http/key-value/problems.ts";
+import { neverApplied, rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, invalid, staleFence } from "../../http/problems/common-problems.ts";
-import { Refusal } from "../../http/problems/problem.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
 import { VALUE_BYTES_MAX } from "../../http/request/body.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
-import { fenceOf } from "../../http/request/precondition.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
+import { parseFence } from "../../http/request/precondition.ts";
 import { type StoreCall, writeUntilKnown } from "./call-store.ts";
 import { reject } from "./problems.ts";
 import type { Operation } from "./schema.ts";
@@ -44,9 +44,9 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
   const idempotencyKey = call.header("Idempotency-Key");
   const body = idempotencyKey === undefined ? "" : await fingerprint(sent);
   const condition = hasConditions ? body : "";
-  const op = opOf({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
+  const op = buildOp({ method: "POST", idempotencyKey, body, condition }, call.deps.newId);
   const isBrief = idempotencyKey?.startsWith(MINUTE_KEY_PREFIX) ?? false;
-  const fence = fenceOf(call);
+  const fence = parseFence(call);
   const operations = parsed.map((item): BatchOperation => {
     return fence === null
       ? item
@@ -58,7 +58,7 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
     if (hasConditions || fence !== null) return stub.writeBatchIf(batch);
     return isExpiring ? stub.writeBatchExpiring(batch) : stub.writeBatch(batch);
   });
-  if (written instanceof Refusal) return written;
+  if (written instanceof ErrorReply) return written;
   if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (written.kind) {
     case "written":
@@ -72,7 +72,7 @@ export async function writeBatch(call: StoreCall, sent: Batch) {
     case "stale_fence":
       return staleFence(written.highest);
     default:
-      return refuseKey(written.kind === "too_many_fences" ? written.kind : "ambiguous");
+      return rejectKey(written.kind === "too_many_fences" ? written.kind : "ambiguous");
   }
 }
 

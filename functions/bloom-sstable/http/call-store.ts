@@ -5,7 +5,7 @@ import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Call } from "../../http/endpoint.ts";
 import type { WriteOutcome } from "../../http/key-value/routes.ts";
-import type { Refusal } from "../../http/problems/problem.ts";
+import type { ErrorReply } from "../../http/problems/problem.ts";
 import { CorruptStore, callStore, type SstableStoreStub, type StoreRef } from "../store-calls.ts";
 import { reject, stalled } from "./problems.ts";
 
@@ -55,7 +55,7 @@ const RESEND_MS_MIN = 500;
 export async function writeUntilKnown(
   call: StoreCall,
   send: SendWrite,
-): Promise<WriteOutcome | Refusal> {
+): Promise<WriteOutcome | ErrorReply> {
   const { deadline, sleep, random } = call.deps.attempts;
   for (let stalls = 0; ; stalls += 1) {
     const { reply, wasAmbiguous } = await sendWithRetries(call, send);

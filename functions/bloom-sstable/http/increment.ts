@@ -6,12 +6,12 @@ import type * as z from "zod";
 import type { StoreIncrement } from "../../../durable-objects/bloom-sstable/write-types.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
 import type { Call } from "../../http/endpoint.ts";
-import { refuseKey } from "../../http/key-value/problems.ts";
+import { rejectKey } from "../../http/key-value/problems.ts";
 import { idempotencyMismatch, staleFence } from "../../http/problems/common-problems.ts";
-import { Refusal } from "../../http/problems/problem.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
-import { fenceOf } from "../../http/request/precondition.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
+import { parseFence } from "../../http/request/precondition.ts";
 import { isMissingMethod } from "../../runtime/durable-object-call.ts";
 import type { SstableStoreStub } from "../store-calls.ts";
 import { writeUntilKnown } from "./call-store.ts";
@@ -26,15 +26,15 @@ export async function incrementKey(
   const idempotencyKey = call.header("Idempotency-Key");
   // The fingerprint omits `ttlMs`, because a caller that computes it from the end of a window sends a smaller value on
   // retry.
-  const op = opOf({ method: "POST", idempotencyKey, body: String(by) }, call.deps.newId);
+  const op = buildOp({ method: "POST", idempotencyKey, body: String(by) }, call.deps.newId);
   // An Idempotency-Key is scoped to one key, but the store's operation IDs are shared by all its keys.
   const id = idempotencyKey === undefined ? op.id : shortHash(`${op.id} ${key}`);
-  const fence = fenceOf(call);
+  const fence = parseFence(call);
   const condition = { kind: "none", ...(fence !== null && { fence }) } as const;
   const written = await writeUntilKnown(call, (stub, expiresAtMs) =>
     send(stub, { key, by, ttlMs, op: { ...op, id }, condition, expiresAtMs }),
   );
-  if (written instanceof Refusal) return written;
+  if (written instanceof ErrorReply) return written;
   if ("isReplayed" in written && written.isReplayed) call.setHeader("Idempotency-Replayed", "true");
   switch (written.kind) {
     case "written":
@@ -50,7 +50,7 @@ export async function incrementKey(
       return staleFence(written.highest);
     case "too_many_fences":
     case "too_many_ops":
-      return refuseKey(written.kind);
+      return rejectKey(written.kind);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { ReadValue } from "../../../durable-objects/bloom-sstable/stored-value.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
-import { type ReadItem, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
+import { fitIntoResponse, type ReadItem } from "../../http/key-value/mget-and-list-schema.ts";
 import { json } from "../../http/reply.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { callRequestStore, type StoreCall } from "./call-store.ts";
@@ -15,7 +15,7 @@ export async function readKeys(call: StoreCall, keys: readonly string[]) {
     ),
   );
   const items = new Map(uniqueKeys.map((key, index) => [key, toItem(key, read[index] ?? null)]));
-  return json({ items: withinReply(keys.flatMap((key) => items.get(key) ?? [])) }, 200);
+  return json({ items: fitIntoResponse(keys.flatMap((key) => items.get(key) ?? [])) }, 200);
 }
 
 function toItem(key: string, read: ReadValue | null): ReadItem {

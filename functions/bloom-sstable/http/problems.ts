@@ -1,10 +1,10 @@
 import { OPS_MAX } from "../../../durable-objects/bloom-sstable/write/idempotency-cache.ts";
 import type { Stalled } from "../../../durable-objects/bloom-sstable/write-types.ts";
-import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
+import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts";
 import { CorruptStore } from "../store-calls.ts";
 
 /** The problems that only this pattern returns. */
-export const reject = problemsOf({
+export const reject = defineProblems({
   bad_cursor: {
     status: 400,
     title: "Bad cursor",
@@ -64,7 +64,7 @@ export const reject = problemsOf({
 });
 
 /** Turns a `CorruptStore` that a handler has thrown into a problem. */
-export function explainCorruptStore(error: unknown): Refusal | null {
+export function explainCorruptStore(error: unknown): ErrorReply | null {
   if (!(error instanceof CorruptStore)) return null;
   const { table, block, detail } = error.place;
   const { isClosed } = error;
@@ -80,7 +80,7 @@ export function explainCorruptStore(error: unknown): Refusal | null {
   });
 }
 
-export function stalled({ retryAfterMs, damage }: Stalled): Refusal {
+export function stalled({ retryAfterMs, damage }: Stalled): ErrorReply {
   if (damage === null) return reject("stalled", { retryAfterMs });
   const detail = `Compactions have stopped because ${damage.table} is damaged. POST …/compact with {"dropDamage":true} discards the damaged data. Nothing was applied.`;
   return reject("stalled", { retryAfterMs, detail });

@@ -4,7 +4,7 @@
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { shortHash } from "../../../shared/kernel/encoding/short-hash.ts";
-import { below, endpoint, explaining } from "../../http/endpoint.ts";
+import { endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import { keyValueRoutes } from "../../http/key-value/routes.ts";
 import { json } from "../../http/reply.ts";
 import { listStores } from "../store-calls.ts";
@@ -49,7 +49,7 @@ const keyRoutes = keyValueRoutes(KEYS, {
   },
 });
 
-export const bloomSstableRoutes = explaining(explainCorruptStore, [
+export const bloomSstableRoutes = withErrorHandler(explainCorruptStore, [
   endpoint("GET /stores", STORES, async ({ deps, principal, query }) => {
     const own = `${principal.tenant}/`;
     const page = { prefix: own + query.prefix, after: own + query.cursor, limit: query.limit };
@@ -57,7 +57,7 @@ export const bloomSstableRoutes = explaining(explainCorruptStore, [
     const stores = names.map((name) => ({ store: name.slice(own.length) }));
     return json({ stores, cursor: next?.slice(own.length) ?? null }, 200);
   }),
-  ...below("/stores/{store}", keyRoutes),
+  ...withPrefix("/stores/{store}", keyRoutes),
   endpoint("POST /stores/{store}/keys/{key}/increment", INCREMENT, (call) =>
     incrementKey(call, call.body),
   ),

@@ -14,7 +14,7 @@ import {
   type WriteDriver,
 } from "../../../local/testing/write-contract.ts";
 import type { AppEnv } from "../../http/app-env.ts";
-import { honoOf } from "../../http/hono-routes.ts";
+import { toHono } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mountable-routes.ts";
 import { bloomSstableRoutes } from "../http/routes.ts";
 
@@ -43,7 +43,7 @@ const createDriver = (kind: "put" | "increment"): WriteDriver => ({
         Object.defineProperty(c.get("deps"), "attempts", { get: () => attempts, set() {} });
         await next();
       })
-      .route("/", honoOf(bloomSstableRoutes));
+      .route("/", toHono(bloomSstableRoutes));
     const app = mounted(routes, { caller: () => ({ tenant: "test" }) });
     const increment = async () => {
       const key = crypto.randomUUID();

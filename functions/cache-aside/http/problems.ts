@@ -1,5 +1,5 @@
 import type { Call } from "../../http/endpoint.ts";
-import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
+import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts";
 import { WRONG_TOKEN } from "../../http/problems/store-limits.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import { isSchemaMissing } from "../postgres/auto-migrate.ts";
@@ -12,7 +12,7 @@ const PENDING =
   "The write is stored in Postgres, but Redis did not confirm that it removed the old value. Reads can return the old value until it does. The service keeps trying.";
 
 /** The problems that only cache-aside returns. */
-export const reject = problemsOf({
+export const reject = defineProblems({
   not_found: {
     status: 404,
     title: "Not found",
@@ -54,12 +54,12 @@ export const reject = problemsOf({
 });
 
 /** Converts the error for tables that are outdated and could not be migrated into a problem that explains the fix. */
-export function explainOutdatedTables(error: unknown): Refusal | null {
+export function explainOutdatedTables(error: unknown): ErrorReply | null {
   return isSchemaMissing(error) ? reject("postgres_unavailable") : null;
 }
 
 /** @param version the item version that the write created, or null if there was nothing to delete */
-export function invalidationPending(call: Call, version: string | null): Refusal {
+export function invalidationPending(call: Call, version: string | null): ErrorReply {
   const headers = version === null ? {} : { ETag: `"${version}"` };
   if (call.deps.isolate.redis?.rejectsToken()) {
     const detail = `${PENDING} ${WRONG_TOKEN.detail}`;

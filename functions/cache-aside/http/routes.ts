@@ -3,15 +3,15 @@ import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { NAME } from "../../../shared/kernel/name-rule.ts";
 import { outliving } from "../../http/client-disconnect.ts";
-import { below, type Call, endpoint, explaining } from "../../http/endpoint.ts";
+import { type Call, endpoint, withErrorHandler, withPrefix } from "../../http/endpoint.ts";
 import {
   badHeader,
   idempotencyMismatch,
   preconditionFailed,
 } from "../../http/problems/common-problems.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
-import { isUnchanged, preconditionOf } from "../../http/request/precondition.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
+import { isUnchanged, parsePrecondition } from "../../http/request/precondition.ts";
 import { withReplyMemory } from "../../http/request/reply-memory.ts";
 import type { TenantSource } from "../../runtime/tenant-source.ts";
 import type { CacheEntry } from "../entry.ts";
@@ -35,7 +35,7 @@ import {
 } from "./request-context.ts";
 import { DELETE_ITEM, GET_ITEM, INVALIDATE, LIST_ITEMS, MGET, PUT_ITEM, STATS } from "./schema.ts";
 
-export const cacheAsideRoutes = explaining(explainOutdatedTables, [
+export const cacheAsideRoutes = withErrorHandler(explainOutdatedTables, [
   endpoint("GET /items", LIST_ITEMS, async (call) => {
     const { cursor: after, ...query } = call.query;
     const { deps } = call;
@@ -59,7 +59,7 @@ export const cacheAsideRoutes = explaining(explainOutdatedTables, [
   }),
   endpoint("GET /items/{id}", GET_ITEM, (call) => handleRead(call, call.params.id)),
   listLoadedRoute,
-  ...below("/loaded", loadedRoutes),
+  ...withPrefix("/loaded", loadedRoutes),
   endpoint("POST /mget", MGET, async (call) => {
     const { ids } = call.body;
     const items = [...new Set(ids)].map((id) => toItemRef(call, id));
@@ -108,14 +108,14 @@ interface WriteCall {
 }
 
 async function handleWrite(call: Call, { method, id, value, invalidate }: WriteCall) {
-  const condition = preconditionOf(call);
+  const condition = parsePrecondition(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
     return badHeader({ at: "header.If-None-Match", message });
   }
   const { deps } = call;
   const idempotencyKey = call.header("Idempotency-Key");
-  const op = opOf({ method, idempotencyKey, body: value ?? "" }, deps.newId);
+  const op = buildOp({ method, idempotencyKey, body: value ?? "" }, deps.newId);
   const { outboxScheduler } = getIsolateState(deps);
   const afterReply = createAfterReply(deps);
   const context = { ...getCacheStores(deps), afterReply, outboxScheduler };

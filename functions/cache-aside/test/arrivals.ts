@@ -1,5 +1,5 @@
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
 import { type ItemWriteResult, loadItem, writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
 import { type Addresses, createService } from "./service.ts";
@@ -33,7 +33,10 @@ export function createArrivals(addresses: Addresses) {
     }: Copy,
   ): Promise<ItemWriteResult> {
     const method = value === null ? "DELETE" : "PUT";
-    const op = opOf({ method, idempotencyKey: key ?? undefined, body: value ?? "" }, () => nonce);
+    const op = buildOp(
+      { method, idempotencyKey: key ?? undefined, body: value ?? "" },
+      () => nonce,
+    );
     const write = { item, value, op, condition: condition ?? ({ kind: "none" } as const) };
     return writeItem(postgres, write, {
       timeoutMs: TIMEOUT_MS,

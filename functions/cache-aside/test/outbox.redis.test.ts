@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
 import { countPending, drainOutbox } from "../outbox.ts";
 import { writeItem } from "../postgres/items.ts";
 import type { ItemRef } from "../redis/keys.ts";
@@ -139,7 +139,7 @@ describe("a write whose invalidation Redis does not confirm", () => {
 /** A write whose Worker died right after its statement, some seconds ago. */
 async function leaveInOutbox(item: ItemRef): Promise<void> {
   const { postgres: port } = isolate().stores();
-  const op = opOf({ method: "PUT", idempotencyKey: undefined, body: "" }, () =>
+  const op = buildOp({ method: "PUT", idempotencyKey: undefined, body: "" }, () =>
     crypto.randomUUID(),
   );
   const change = { item, value: '"w"', op, condition: { kind: "none" } as const };

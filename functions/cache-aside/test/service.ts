@@ -11,7 +11,7 @@ import { neonDatabase } from "../../../shared/postgres/neon.ts";
 import type { Precondition } from "../../../shared/protocols/records/write-types.ts";
 import type { RedisPort } from "../../../shared/redis/port.ts";
 import { upstashDatabase } from "../../../shared/redis/upstash.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
 import { EXPECTED_HITS, expectMiss } from "../lookup.ts";
 import { createOutboxScheduler } from "../outbox-scheduler.ts";
 import { createMigrationState, withAutoMigration } from "../postgres/auto-migrate.ts";
@@ -63,7 +63,7 @@ export function createService(addresses: Addresses, options: ServiceOptions = {}
       deadlineMs,
     }: PutOptions,
   ): Promise<WriteOutcome> => {
-    const op = opOf({ method, idempotencyKey, body: value ?? "" }, newId);
+    const op = buildOp({ method, idempotencyKey, body: value ?? "" }, newId);
     const writing = { ...stores(deadlineMs), afterReply, outboxScheduler };
     expectMiss(expectedHits, item);
     return write(writing, { item, value, op, condition }, invalidation);

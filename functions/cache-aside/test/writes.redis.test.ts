@@ -2,7 +2,7 @@ import { beforeAll } from "vitest";
 import { directPostgres } from "../../../local/testing/direct-stores.ts";
 import { useStarted } from "../../../local/testing/use-test-stores.ts";
 import { describeWrites, firstWrite } from "../../../local/testing/write-contract.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
 import schema from "../postgres/schema.sql";
 import { write } from "../write.ts";
 import { itemsOf } from "./names.ts";
@@ -28,7 +28,7 @@ describeWrites("a write of an item", {
       const item = named(crypto.randomUUID());
       return firstWrite({
         async put(deadlineMs) {
-          const op = opOf({ method: "PUT", idempotencyKey: undefined, body: "1" }, () =>
+          const op = buildOp({ method: "PUT", idempotencyKey: undefined, body: "1" }, () =>
             crypto.randomUUID(),
           );
           const writing = { ...stores, attempts: link.attempts(deadlineMs), afterReply: () => {} };

@@ -18,12 +18,12 @@ import {
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
 import {
-  failedBy,
+  describeKeyFailure,
+  fitIntoResponse,
   type ListReply,
   type ReadItem,
-  withinReply,
 } from "../../http/key-value/mget-and-list-schema.ts";
-import { refuseKey } from "../../http/key-value/problems.ts";
+import { rejectKey } from "../../http/key-value/problems.ts";
 import {
   keysUntilFound,
   type NamesQuery,
@@ -50,15 +50,15 @@ export const manyKeyRoutes = [
     );
     const items = keys.map((key) => toReadItem(key, found.get(places.get(key) as KeyLocation)));
     const error = [...found.values()].find((result) => result instanceof UpstreamError);
-    const failedKey = failedBy(call, error, explainRingFault(error));
-    return { ...json({ items: withinReply(items) }, 200), failedKey };
+    const failedKey = describeKeyFailure(call, error, explainRingFault(error));
+    return { ...json({ items: fitIntoResponse(items) }, 200), failedKey };
   }),
   endpoint("GET /keys", LIST, async (call) => {
     const { prefix, limit, cursor, values } = call.query;
     const { tenant } = call.principal;
     const list = `coordinator-ring/${tenant}`;
     const after = cursor === "" ? null : keyIn(list, cursor);
-    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
+    if (cursor !== "" && !after?.startsWith(prefix)) return rejectKey("bad_cursor");
     const query = { after, limit, valueBytes: values === "true" ? REPLY_BYTES_MAX : 0 };
     const { items, next } = await keysUntilFound(call.deps.attempts.deadline, query, (names) =>
       scanKeys(call, { tenant, prefix, ...names }),
@@ -122,7 +122,7 @@ function buildPage(
   const records = places.map((at) => found.get(at));
   const failure = records.find((record) => record instanceof UpstreamError);
   if (failure !== undefined) throw failure;
-  const read = withinReply(places.map(({ key }, at) => toReadItem(key.key, records[at])));
+  const read = fitIntoResponse(places.map(({ key }, at) => toReadItem(key.key, records[at])));
   const cut = hasValues ? read.findIndex(({ status }) => status === 413) : -1;
   const covered = cut === -1 ? places.length : cut;
   const items = places.slice(0, covered).flatMap(({ key }, at): ListItem[] => {

@@ -5,9 +5,9 @@
 import type { Rejection } from "../../../durable-objects/coordinator-ring/membership-changes.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { RingFault } from "../../../shared/protocols/coordinator-ring/protocol-context.ts";
-import { problemsOf, Refusal } from "../../http/problems/problem.ts";
+import { defineProblems, ErrorReply } from "../../http/problems/problem.ts";
 
-const problem = problemsOf({
+const problem = defineProblems({
   no_leader: {
     status: 503,
     title: "No leader",
@@ -44,13 +44,13 @@ const CODES = {
 } as const satisfies Record<RingFault, string>;
 
 /** Maps a failure of the ring itself to an error response. */
-export function explainRingFault(error: unknown): Refusal | null {
+export function explainRingFault(error: unknown): ErrorReply | null {
   const code = error instanceof UpstreamError ? CODES[error.storeCode as RingFault] : undefined;
   if (!(error instanceof UpstreamError) || code === undefined) return null;
   return problem(code, { outcome: error.outcome });
 }
 
-export function noRingYet(): Refusal {
+export function noRingYet(): ErrorReply {
   return problem("no_leader", {
     detail:
       "The ring is being created. Try again in a moment. If this persists, GET /coordinator-ring/ring/events shows what the ring is waiting for.",
@@ -64,7 +64,7 @@ const REJECTIONS = {
   would_lose_quorum: { status: 422, title: "Too few working nodes" },
 } as const;
 
-export function rejectedOperation({ code, detail }: Rejection): Refusal {
+export function rejectedOperation({ code, detail }: Rejection): ErrorReply {
   if (code === "not_started") return noRingYet();
-  return new Refusal({ ...REJECTIONS[code], code, detail, outcome: "not_applied" });
+  return new ErrorReply({ ...REJECTIONS[code], code, detail, outcome: "not_applied" });
 }

@@ -22,7 +22,7 @@ import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore } from "../../runtime/deps.ts";
-import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
 import { sharedObjectRead } from "../../runtime/shared-object-read.ts";
 import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
@@ -147,7 +147,7 @@ export function callCoordinator<Result>(
     name: config.instance,
   };
   const options = { timeoutMs, outcome: "unknown" } as const;
-  return askObject({ traffic, deadline, after }, coordinator, options, invoke);
+  return callNamedObject({ traffic, deadline, after }, coordinator, options, invoke);
 }
 
 const PING_MS = 500;

@@ -10,7 +10,7 @@ import type { Recovered } from "../../../durable-objects/coordinator-ring/recove
 import type { Configuration } from "../../../shared/protocols/coordinator-ring/configuration.ts";
 import { readRecord } from "../../../shared/protocols/coordinator-ring/read.ts";
 import { writeRecord } from "../../../shared/protocols/coordinator-ring/write.ts";
-import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
+import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
@@ -110,7 +110,7 @@ const ringRoutes = [
 ];
 
 export const coordinatorRingRoutes = [
-  ...explaining(explainRingFault, [...keyRoutes, ...manyKeyRoutes]),
+  ...withErrorHandler(explainRingFault, [...keyRoutes, ...manyKeyRoutes]),
   ...ringRoutes,
 ];
 

@@ -13,7 +13,7 @@ import {
 } from "../../../local/package/test/installed-package.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import type { Endpoint, EndpointSpec } from "../../http/endpoint.ts";
-import { PLAIN } from "../../http/perform.ts";
+import { PARSE_OPTIONS } from "../../http/perform.ts";
 
 let installed: InstalledPackage;
 
@@ -105,7 +105,7 @@ function behaviorOf(spec: EndpointSpec, inputs: readonly unknown[]) {
   const { summary, example, replies, problems, params, query, body, headers, ...rest } = spec;
   const results = [params, query, body].map((schema) =>
     inputs.map((input) => {
-      const result = schema?.safeParse(input, PLAIN);
+      const result = schema?.safeParse(input, PARSE_OPTIONS);
       return JSON.stringify(result?.error?.issues ?? result?.data);
     }),
   );

@@ -6,10 +6,10 @@ import {
   RESOURCES_MAX,
   WAITERS_MAX,
 } from "../../../shared/protocols/distributed-lock/limits.ts";
-import { problemsOf } from "../../http/problems/problem.ts";
+import { defineProblems } from "../../http/problems/problem.ts";
 
 /** Problem responses specific to locks. */
-export const reject = problemsOf({
+export const reject = defineProblems({
   held: {
     status: 423,
     title: "Lock is held",

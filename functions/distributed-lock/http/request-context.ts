@@ -7,7 +7,7 @@ import { lockVoters } from "../../../shared/protocols/distributed-lock/redis-key
 import type { Call } from "../../http/endpoint.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { Deps } from "../../runtime/deps.ts";
-import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import type { CallSpace, LockContext, LockServerStub } from "../lock-calls.ts";
 
 const LOCK_SERVER = objectBinding<LockServerStub>("LOCK_SERVER");
@@ -38,7 +38,7 @@ export function createLockContext(call: SpaceCall): RequestContext {
     (send, options = {}) => {
       const { deadline } = stores.attempts;
       const scope = { traffic: stores.traffic, deadline, after };
-      return askObject(scope, object, { outcome, ...options }, send);
+      return callNamedObject(scope, object, { outcome, ...options }, send);
     };
   return {
     space,

@@ -1,6 +1,6 @@
 import { describe, it, onTestFinished, vi } from "vitest";
 import type { Acquired } from "../../../durable-objects/distributed-lock/queue/lock-queue.ts";
-import { honoOf } from "../../http/hono-routes.ts";
+import { toHono } from "../../http/hono-routes.ts";
 import { mounted } from "../../http/mountable-routes.ts";
 import type { LockServerStub } from "../lock-calls.ts";
 import { distributedLockRoutes } from "./routes.ts";
@@ -15,7 +15,7 @@ const EFFORT = { trips: 0, tookMs: 0 };
 /** The routes, backed by the given stub of the Durable Object. */
 function serviceOver(object: Partial<LockServerStub>, settings: object = ENV) {
   const env = { ...settings, LOCK_SERVER: { getByName: () => object } };
-  const app = mounted(honoOf(distributedLockRoutes), { caller: () => CALLER });
+  const app = mounted(toHono(distributedLockRoutes), { caller: () => CALLER });
   const works: Promise<unknown>[] = [];
   const context = { waitUntil: (work: Promise<unknown>) => works.push(work) };
   const send = async (method: string, path: string, body?: object) => {

@@ -7,13 +7,13 @@ import type { TooFewNodes } from "../../../durable-objects/distributed-lock/majo
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { after } from "../../../shared/kernel/time.ts";
 import { spaceKeys } from "../../../shared/protocols/distributed-lock/redis-keys.ts";
-import { mayHaveGone, outliving } from "../../http/client-disconnect.ts";
+import { mayHaveDisconnected, outliving } from "../../http/client-disconnect.ts";
 import { endpoint } from "../../http/endpoint.ts";
 import { staleFence } from "../../http/problems/common-problems.ts";
 import type { ProblemDetails } from "../../http/problems/problem.ts";
 import { STORE_LIMITS } from "../../http/problems/store-limits.ts";
-import { empty, json, unlessGone } from "../../http/reply.ts";
-import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { empty, json, lateReply } from "../../http/reply.ts";
+import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import {
   type AcquireOptions,
   acquire,
@@ -91,9 +91,10 @@ async function acquireAndRespond<KeyFields extends object>(
         return { lease, fence, expiresInMs, waitedMs, ...times, ...keyFields, replayed };
       };
       const { giveBack, hasWaited = false } = result;
-      const isConnected = options.waitMs === 0 || !mayHaveGone({ hasWaited, tookMs: waitedMs });
+      const isConnected =
+        options.waitMs === 0 || !mayHaveDisconnected({ hasWaited, tookMs: waitedMs });
       if (isConnected) return json(reply(), 200);
-      return unlessGone({ json: () => JSON.stringify(reply()), giveBack });
+      return lateReply({ json: () => JSON.stringify(reply()), giveBack });
     }
     case "held": {
       const { lock, holder, position, retryAfterMs } = result;
@@ -184,7 +185,9 @@ export const distributedLockRoutes = [
     const scope = { traffic, deadline: attempts.deadline, after };
     const page = { prefix, after: cursor, limit: limit + 1 };
     const names = await attemptRead(attempts, (timeoutMs) =>
-      askObject(scope, list, { outcome: "not_applied", timeoutMs }, (stub) => stub.spaces(page)),
+      callNamedObject(scope, list, { outcome: "not_applied", timeoutMs }, (stub) =>
+        stub.spaces(page),
+      ),
     );
     const spaces = names.slice(0, limit).map((space) => ({ space }));
     return json({ spaces, cursor: names.length > limit ? (names[limit - 1] ?? null) : null }, 200);

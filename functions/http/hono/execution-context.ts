@@ -1,7 +1,7 @@
 import type { Context } from "hono";
 
 /** Returns a no-op context outside a Worker, where background work continues by itself. */
-export function executionContextOf(c: Context): Context["executionCtx"] {
+export function getExecutionContext(c: Context): Context["executionCtx"] {
   try {
     return c.executionCtx;
   } catch {

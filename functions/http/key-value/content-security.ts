@@ -6,7 +6,7 @@
  */
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";
-import type { Refusal } from "../problems/problem.ts";
+import type { ErrorReply } from "../problems/problem.ts";
 import type { ReplyHeaders } from "../reply.ts";
 
 /**
@@ -40,7 +40,7 @@ const RUNS = /^(?:script|xslt|\w*worker|\w*worklet)$/;
  * Rejects a request that would load a stored value as a script, because no response header stops a script with a
  * JavaScript content type. Returns null for any other request.
  */
-export function rejectScriptLoad(call: Call): Refusal | null {
+export function rejectScriptLoad(call: Call): ErrorReply | null {
   if (!call.spec.returnsStoredType) return null;
   // Older browsers send only `Service-Worker`.
   const name = ["Sec-Fetch-Dest", "Service-Worker"].find((one) =>

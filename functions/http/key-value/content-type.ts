@@ -5,7 +5,7 @@
 import { LIMITS } from "../../../shared/limits.ts";
 import type { Call } from "../endpoint.ts";
 import { badHeader } from "../problems/common-problems.ts";
-import type { Refusal } from "../problems/problem.ts";
+import type { ErrorReply } from "../problems/problem.ts";
 import type { RequestHeader } from "../request/headers.ts";
 import { isDecodable } from "../request/query.ts";
 
@@ -23,7 +23,7 @@ export const KV_CONTENT_TYPE: RequestHeader = {
     "Percent-encoded. Overrides Content-Type, for a type that your HTTP client cannot send unchanged. Either can have at most 255 characters.",
 };
 
-export function contentTypeOf(call: Call): string | Refusal {
+export function parseContentType(call: Call): string | ErrorReply {
   const { name, rule } = KV_CONTENT_TYPE;
   const encoded = call.header(name);
   if (encoded && !isDecodable(encoded)) return badHeader({ at: `header.${name}`, message: rule });

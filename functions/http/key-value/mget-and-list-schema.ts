@@ -4,12 +4,12 @@
  */
 import * as z from "zod";
 import type { Call, EndpointSpec } from "../endpoint.ts";
-import { problemOf } from "../problems/common-problems.ts";
-import type { Refusal } from "../problems/problem.ts";
+import { toProblem } from "../problems/common-problems.ts";
+import type { ErrorReply } from "../problems/problem.ts";
 import type { JsonReply } from "../reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../request/body.ts";
 import { EXPIRES_IN_MS } from "./expiry.ts";
-import { Key, type KeyValueSpecs, merged, Version } from "./schema.ts";
+import { Key, type KeyValueSpecs, mergeProblems, Version } from "./schema.ts";
 import { PAGE_END } from "./skip-empty-pages.ts";
 
 const KEYS_MAX = 100;
@@ -72,7 +72,7 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
   readProblems,
 }: Pick<KeyValueSpecs<ReadQuery>, "pattern" | "readQuery" | "replyHeaders" | "readProblems">) {
   const common = { 503: ["redis_unavailable", "overloaded"], 504: ["deadline"] };
-  const problems = merged(common, readProblems);
+  const problems = mergeProblems(common, readProblems);
   return {
     mget: {
       operation: `${pattern}.mget`,
@@ -113,13 +113,13 @@ export function manyKeysSpecs<ReadQuery extends z.ZodType>({
  * Describes a per-key failure for the alert, which would otherwise see only the 200. Returns undefined if there was no
  * error.
  */
-export function failedBy(
+export function describeKeyFailure(
   { deps }: Call,
   error: unknown,
-  explained: Refusal | null = null,
+  explained: ErrorReply | null = null,
 ): JsonReply["failedKey"] {
   if (error === undefined) return undefined;
-  const { status, code } = explained ?? problemOf(error, deps);
+  const { status, code } = explained ?? toProblem(error, deps);
   return { status, code, error };
 }
 
@@ -128,7 +128,7 @@ const ITEM_BYTES = 512;
 const CHARACTER_BYTES_MAX = 6;
 
 /** Replaces each value that would push the response over `JSON_BODY_BYTES_MAX` with status 413. */
-export function withinReply(items: readonly ReadItem[]): readonly ReadItem[] {
+export function fitIntoResponse(items: readonly ReadItem[]): readonly ReadItem[] {
   let bytes = items.reduce(
     (sum, { key }) => sum + ITEM_BYTES + key.length * CHARACTER_BYTES_MAX,
     0,

@@ -1,9 +1,9 @@
 import { FENCES_MAX, OPS_MAX } from "../../../shared/protocols/records/write-conditions.ts";
 import type { Call } from "../endpoint.ts";
-import { problemsOf } from "../problems/problem.ts";
+import { defineProblems } from "../problems/problem.ts";
 
 /** The problems that all key-value patterns share. */
-export const refuseKey = problemsOf({
+export const rejectKey = defineProblems({
   not_found: {
     status: 404,
     title: "No such key",

@@ -20,15 +20,15 @@ import {
   preconditionFailed,
   staleFence,
 } from "../problems/common-problems.ts";
-import { Refusal } from "../problems/problem.ts";
+import { ErrorReply } from "../problems/problem.ts";
 import { empty, json, typed } from "../reply.ts";
-import { opOf } from "../request/idempotency-key.ts";
-import { fenceOf, isUnchanged, preconditionOf } from "../request/precondition.ts";
+import { buildOp } from "../request/idempotency-key.ts";
+import { isUnchanged, parseFence, parsePrecondition } from "../request/precondition.ts";
 import { withReplyMemory } from "../request/reply-memory.ts";
 import { inertHeaders } from "./content-security.ts";
-import { contentTypeOf } from "./content-type.ts";
+import { parseContentType } from "./content-type.ts";
 import { EXPIRES_IN } from "./expiry.ts";
-import { neverApplied, refuseKey } from "./problems.ts";
+import { neverApplied, rejectKey } from "./problems.ts";
 import type { keyValueSpecs } from "./schema.ts";
 
 /**
@@ -45,7 +45,7 @@ export interface StoredBytes {
 }
 
 /** Null when the key does not exist. */
-export type ReadResult = StoredRecord | StoredBytes | null | Refusal;
+export type ReadResult = StoredRecord | StoredBytes | null | ErrorReply;
 
 export interface KeyValuePattern<ReadQuery, Params> {
   /** How many copies of a value are in memory during a read. Default: 4, for a base64 value from one node. */
@@ -58,7 +58,7 @@ export interface KeyValuePattern<ReadQuery, Params> {
     query: ReadQuery,
     bytesMax?: number,
   ) => Promise<ReadResult>;
-  readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | Refusal>;
+  readonly write: (call: Call<Params>, write: RecordWrite) => Promise<WriteOutcome | ErrorReply>;
 }
 
 /** `GET`, `HEAD`, `PUT` and `DELETE /keys/{key}`, to be mounted under the path of the pattern. */
@@ -68,8 +68,8 @@ export function keyValueRoutes<ReadQuery, Param extends string>(
 ) {
   return [
     endpoint("PUT /keys/{key}", specs.put, (call) => {
-      const contentType = contentTypeOf(call);
-      if (contentType instanceof Refusal) return contentType;
+      const contentType = parseContentType(call);
+      if (contentType instanceof ErrorReply) return contentType;
       const content = { valueBase64: toBase64(call.bodyBytes), contentType };
       const { ttlMs } = call.query;
       const expiry = ttlMs === undefined ? {} : { ttlMs };
@@ -99,20 +99,20 @@ export function readKey<ReadQuery, Params extends { readonly key: string }>(
   query: ReadQuery,
 ): Promise<ReadResult> {
   const { readCopies: copies = READ_COPIES, canLimitRead: canLimit = false } = pattern;
-  return withReplyMemory(call, { copies, canLimit, sizeOf: bytesOf }, (bytesMax) =>
+  return withReplyMemory(call, { copies, canLimit, sizeOf: valueSize }, (bytesMax) =>
     pattern.read(call, call.params.key, query, bytesMax),
   );
 }
 
-function bytesOf(found: ReadResult): number {
-  if (found === null || found instanceof Refusal) return 0;
+function valueSize(found: ReadResult): number {
+  if (found === null || found instanceof ErrorReply) return 0;
   return "value" in found ? found.value.length : found.valueBase64.length;
 }
 
 /** Builds the response to a read: the value, 404, or 304 if the caller already has this version. */
 export function readReply(call: Call, found: ReadResult) {
-  if (found instanceof Refusal) return found;
-  if (found === null) return refuseKey("not_found");
+  if (found instanceof ErrorReply) return found;
+  if (found === null) return rejectKey("not_found");
   // A 304 needs these headers too, because it updates the headers of the browser's cached copy.
   const headers = { ETag: `"${found.version}"`, ...inertHeaders(found.contentType) };
   if (found.expiresInMs !== undefined) call.setHeader(EXPIRES_IN, String(found.expiresInMs));
@@ -124,29 +124,29 @@ export function readReply(call: Call, found: ReadResult) {
 async function write<Params>(
   call: Call<Params>,
   send: KeyValuePattern<never, Params>["write"],
-  asked: Pick<RecordWrite, "key" | "content" | "ttlMs"> & { method: "PUT" | "DELETE" },
+  request: Pick<RecordWrite, "key" | "content" | "ttlMs"> & { method: "PUT" | "DELETE" },
 ) {
-  const { method, ...record } = asked;
-  const condition = preconditionOf(call);
+  const { method, ...record } = request;
+  const condition = parsePrecondition(call);
   if (condition === null) {
     const message = "must be * on a write, and cannot be combined with If-Match";
     return badHeader({ at: "header.If-None-Match", message });
   }
   const idempotencyKey = call.header("Idempotency-Key");
-  const body = textOf(asked);
-  const wanted = condition.kind === "none" ? "" : Object.values(condition).join(" ");
-  const op = opOf({ method, idempotencyKey, body, condition: wanted }, call.deps.newId);
-  const fence = fenceOf(call);
+  const body = serializeWrite(request);
+  const conditionText = condition.kind === "none" ? "" : Object.values(condition).join(" ");
+  const op = buildOp({ method, idempotencyKey, body, condition: conditionText }, call.deps.newId);
+  const fence = parseFence(call);
   const fenced = fence === null ? condition : { ...condition, fence };
   const written = await send(call, { ...record, op, condition: fenced });
-  return written instanceof Refusal ? written : writeReply(call, written);
+  return written instanceof ErrorReply ? written : writeReply(call, written);
 }
 
 /**
  * Serializes the parts of a write that a retry with the same Idempotency-Key must match. Spaces are safe separators,
  * because base64 contains none.
  */
-function textOf({ content, ttlMs }: Pick<RecordWrite, "content" | "ttlMs">): string {
+function serializeWrite({ content, ttlMs }: Pick<RecordWrite, "content" | "ttlMs">): string {
   if (content === null) return "";
   const text = `${content.contentType} ${content.valueBase64}`;
   return ttlMs === undefined ? text : `${text} ${ttlMs}`;
@@ -169,6 +169,6 @@ function writeReply(call: Call, written: WriteOutcome) {
     case "too_many_ops":
     case "too_many_fences":
     case "ambiguous":
-      return refuseKey(written.kind);
+      return rejectKey(written.kind);
   }
 }

@@ -106,7 +106,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
     mutates: true,
     params,
     headers: [IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH_ANY, KV_FENCE, ...headers],
-    problems: merged(merged(WRITE_PROBLEMS, unavailable), specs.writeProblems),
+    problems: mergeProblems(mergeProblems(WRITE_PROBLEMS, unavailable), specs.writeProblems),
   } as const;
   const found = { ...replyHeaders, [EXPIRES_IN]: EXPIRES_IN_MS };
   const written = { ...replyHeaders, ...REPLAYED, ETag: "The new version, in quotes" };
@@ -132,7 +132,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
           headers: found,
         },
       },
-      problems: merged(
+      problems: mergeProblems(
         { 404: ["not_found"], 504: ["deadline"], 503: ["overloaded", ...unavailable[503]] },
         specs.readProblems,
       ),
@@ -161,7 +161,7 @@ export function keyValueSpecs<ReadQuery extends z.ZodType, Param extends string 
   } as const satisfies Record<string, EndpointSpec>;
 }
 
-export function merged(common: Problems, own: Problems = {}): Problems {
+export function mergeProblems(common: Problems, own: Problems = {}): Problems {
   const statuses = new Set([...Object.keys(common), ...Object.keys(own)].map(Number));
   return Object.fromEntries(
     [...statuses].map((status) => [status, [...(common[status] ?? []), ...(own[status] ?? [])]]),

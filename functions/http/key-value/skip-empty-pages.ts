@@ -23,7 +23,7 @@ export const SCAN_REQUESTS_MAX = 30;
 const SCAN_ITEMS = 100;
 
 /** The fraction of the remaining time that is reserved for the last scan and the response. */
-const KEPT_PART = 1 / 4;
+const RESERVED_FRACTION = 1 / 4;
 
 /** The result of one scan. */
 export interface ScanResult<Item, Cursor> {
@@ -40,15 +40,15 @@ interface PageBounds {
 /** Scans successive parts of a list until it has `enough` items, the list ends, or it runs out of time or steps. */
 export async function skipEmptyPages<Item, Cursor, Result extends ScanResult<Item, Cursor>>(
   deadline: Deadline,
-  look: (from: Cursor | null) => Promise<Result>,
+  scan: (from: Cursor | null) => Promise<Result>,
   { enough, stepsMax }: PageBounds = { enough: 1, stepsMax: Number.POSITIVE_INFINITY },
 ): Promise<Result> {
-  const keptMs = KEPT_PART * deadline.remainingMs();
-  let found = await look(null);
-  for (let steps = 1; steps < stepsMax && deadline.remainingMs() > keptMs; steps += 1) {
+  const reservedMs = RESERVED_FRACTION * deadline.remainingMs();
+  let found = await scan(null);
+  for (let steps = 1; steps < stepsMax && deadline.remainingMs() > reservedMs; steps += 1) {
     if (found.items.length >= enough || found.next === null) break;
     try {
-      const further = await look(found.next);
+      const further = await scan(found.next);
       found = { ...further, items: [...found.items, ...further.items] };
     } catch {
       // Return what was found so far. The next request starts with this scan, and reports the error if it recurs.
@@ -89,16 +89,16 @@ export interface NamesQuery {
 /** Like `skipEmptyPages`, for lists that take names from an index and then read the keys that still exist. */
 export async function keysUntilFound<Item extends { readonly key: string }>(
   deadline: Deadline,
-  asked: NamesQuery,
-  look: (names: NamesQuery) => Promise<ScanResult<Item, string>>,
+  query: NamesQuery,
+  scan: (names: NamesQuery) => Promise<ScanResult<Item, string>>,
 ): Promise<ScanResult<Item, string>> {
-  const { limit, valueBytes } = asked;
+  const { limit, valueBytes } = query;
   const further = {
     limit: Math.max(limit, FURTHER_NAMES),
     valueBytes: Math.min(valueBytes, FURTHER_BYTES),
   };
   const found = await skipEmptyPages(deadline, (after: string | null) =>
-    look(after === null ? asked : { ...further, after }),
+    scan(after === null ? query : { ...further, after }),
   );
   const items = found.items.slice(0, limit);
   return {

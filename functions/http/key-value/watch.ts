@@ -21,11 +21,11 @@ import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import type { Stores } from "../../runtime/deps.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
 import { type Call, type EndpointSpec, endpoint } from "../endpoint.ts";
-import { problemsOf, Refusal } from "../problems/problem.ts";
+import { defineProblems, ErrorReply } from "../problems/problem.ts";
 import { empty } from "../reply.ts";
 import { queryInteger } from "../request/names.ts";
 import { isUnchanged } from "../request/precondition.ts";
-import { refuseKey } from "./problems.ts";
+import { rejectKey } from "./problems.ts";
 import {
   type KeyValuePattern,
   keyValueRoutes,
@@ -33,7 +33,7 @@ import {
   readKey,
   readReply,
 } from "./routes.ts";
-import { type keyValueSpecs, merged, PlainKey } from "./schema.ts";
+import { type keyValueSpecs, mergeProblems, PlainKey } from "./schema.ts";
 
 const WATCHED = "watched:";
 /** Proxies close a connection that is silent for a minute. */
@@ -54,7 +54,7 @@ const WatchQuery = z.strictObject({
   }),
 });
 
-const refuse = problemsOf({
+const reject = defineProblems({
   too_many_waiters: {
     status: 429,
     title: "Too many waiting calls",
@@ -78,7 +78,7 @@ export function watchedKeyRoutes<ReadQuery>(
     summary: "Long-poll a key: read it when it changes or the wait ends",
     params: WatchParams,
     query: WatchQuery,
-    problems: merged(specs.get.problems, {
+    problems: mergeProblems(specs.get.problems, {
       429: ["too_many_waiters"],
       503: ["durable_object_unavailable"],
     }),
@@ -86,7 +86,7 @@ export function watchedKeyRoutes<ReadQuery>(
   return [
     ...keyValueRoutes(specs, {
       ...pattern,
-      write: (call, write) => announced(call, [write], pattern.write(call, write)),
+      write: (call, write) => notifyWatchers(call, [write], pattern.write(call, write)),
     }),
     endpoint("GET /keys/{key}/watch", spec, async (call) => {
       const { key } = call.params;
@@ -101,7 +101,7 @@ export function watchedKeyRoutes<ReadQuery>(
  * Wakes the watchers of these keys once `writing` has settled. That includes failures, because a failed write may have
  * been applied.
  */
-export function announced<Written>(
+export function notifyWatchers<Written>(
   call: Call,
   writes: readonly { readonly key: string }[],
   writing: Promise<Written>,
@@ -109,20 +109,20 @@ export function announced<Written>(
   if (!writes.some(({ key }) => isWatched(key))) return writing;
   const keys = writes.map(({ key }) => key).filter(isWatched);
   return writing.finally(() =>
-    call.deps.afterReply((later) => monitorOf(call, later).changed(topicOf(call), keys)),
+    call.deps.afterReply((later) => getMonitor(call, later).changed(topicName(call), keys)),
   );
 }
 
 async function watch(call: Call, key: string, waitMs: number, read: () => Promise<ReadResult>) {
   const { deps } = call;
   const readMs = deps.attempts.deadline.remainingMs();
-  const waiter = { topic: topicOf(call), group: key, waiter: deps.newId() };
-  const monitor = monitorOf(call, deps);
+  const waiter = { topic: topicName(call), group: key, waiter: deps.newId() };
+  const monitor = getMonitor(call, deps);
   const registering = monitor.register(waiter, "", true);
   const registration = await registering.catch(() => null);
   if (registration === null || registration === "too_many_waiters") {
-    const { reply, isChanged } = judged(call, await read());
-    return isChanged ? reply : await registering.then(() => refuse("too_many_waiters"));
+    const { reply, isChanged } = detectChange(call, await read());
+    return isChanged ? reply : await registering.then(() => reject("too_many_waiters"));
   }
   const wait = deadlineAfter(deps.clock, waitMs);
   const readAfterWait = () => {
@@ -134,11 +134,13 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
     await monitor.next(waiter, waitMs, null).catch(() => null);
     return await readAfterWait();
   };
-  const leave = () => deps.afterReply((later) => monitorOf(call, later).done(waiter, false), true);
+  const leave = () => deps.afterReply((later) => getMonitor(call, later).done(waiter, false), true);
   const unlisten = onAbort(call.signal(), leave);
   try {
     const reading = registration === "queued" ? readInTurn : read;
-    const { reply, isChanged, expiresInMs } = await reading().then((found) => judged(call, found));
+    const { reply, isChanged, expiresInMs } = await reading().then((found) =>
+      detectChange(call, found),
+    );
     const leftMs = wait.remainingMs();
     if (isChanged || leftMs <= 0) return reply;
     const wake = await monitor.next(waiter, leftMs, null, expiresInMs + 1);
@@ -154,13 +156,13 @@ async function watch(call: Call, key: string, waitMs: number, read: () => Promis
  * Determines whether the key has changed, and builds the response. The response includes the value only if it has
  * changed.
  */
-function judged(call: Call, found: ReadResult) {
+function detectChange(call: Call, found: ReadResult) {
   const expiresInMs = Number.POSITIVE_INFINITY;
   if (found === null) {
     const isChanged = call.header("If-None-Match") !== undefined;
-    return { reply: refuseKey("not_found"), isChanged, expiresInMs };
+    return { reply: rejectKey("not_found"), isChanged, expiresInMs };
   }
-  if (found instanceof Refusal || !isUnchanged(call, found.version)) {
+  if (found instanceof ErrorReply || !isUnchanged(call, found.version)) {
     return { reply: readReply(call, found), isChanged: true, expiresInMs };
   }
   const reply = empty(304, { ETag: `"${found.version}"` });
@@ -168,9 +170,9 @@ function judged(call: Call, found: ReadResult) {
 }
 
 /** To the monitor, a pattern is a topic and a key is a group. No real topic has a slash in its name. */
-const topicOf = ({ spec }: Call) => `/${spec.operation.split(".")[0]}`;
+const topicName = ({ spec }: Call) => `/${spec.operation.split(".")[0]}`;
 
-function monitorOf({ deps, principal }: Call, { traffic }: Stores) {
+function getMonitor({ deps, principal }: Call, { traffic }: Stores) {
   const space = { instance: deps.config.instance, tenant: principal.tenant };
   // This deadline is only an upper bound: each call to the monitor has its own, shorter timeout.
   const deadline = deadlineAfter(deps.clock, 2 * WAIT_MS_MAX);

@@ -7,7 +7,7 @@ import { type After, after } from "../../../shared/kernel/time.ts";
 import type { MonitorObject } from "../../../shared/protocols/waiting/monitor.ts";
 import { patterns } from "../../direct/index.ts";
 import { clientOf, newName, TRANSPORTS } from "../../direct/test/transports.ts";
-import { objectsOf } from "../../runtime/durable-object-call.ts";
+import { createObjectLookup } from "../../runtime/durable-object-call.ts";
 import { streamMonitor } from "../../runtime/stream-monitors.ts";
 
 const PATTERNS = [
@@ -218,7 +218,7 @@ describe("many waits for one key", () => {
     };
     const deadline = deadlineAfter(Date.now, 60_000);
     const scope = { traffic: storeTraffic(Date.now), deadline, after: recorded };
-    const monitor = streamMonitor(objectsOf(env), { instance: "i", tenant: "t" }, scope);
+    const monitor = streamMonitor(createObjectLookup(env), { instance: "i", tenant: "t" }, scope);
     const object = env.STREAM_MONITOR.getByName(`i/t/${topic}`);
     for (const waiter of ["a", "b", "c", "d"]) await object.register(group, waiter);
     const random = vi.spyOn(Math, "random").mockReturnValue(0.5);

@@ -38,10 +38,10 @@ export function delivery(source: string, registry: MetricsRegistry): Delivery {
   let isFull = false;
   return {
     next(nowMs) {
-      const kept = unstored.filter(({ sinceMs }) => nowMs - sinceMs < BATCH_KEPT_MS);
-      const lost = unstored.length - kept.length;
+      const retained = unstored.filter(({ sinceMs }) => nowMs - sinceMs < BATCH_KEPT_MS);
+      const lost = unstored.length - retained.length;
       if (lost > 0) registry.countEvent(METRICS_SUBJECT, "batches_lost", lost);
-      unstored = kept;
+      unstored = retained;
       isFull = unstored.length >= BATCHES_MAX;
       const delta = isFull ? null : registry.drain();
       const signs = isFull ? [] : registry.drainSigns();

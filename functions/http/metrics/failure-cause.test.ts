@@ -5,7 +5,7 @@ import {
   SUBREQUESTS,
   UpstreamError,
 } from "../../../shared/kernel/errors.ts";
-import { causeOf } from "./failure-cause.ts";
+import { classifyFailure } from "./failure-cause.ts";
 
 const of = (dependency: Dependency, storeCode: string) =>
   new UpstreamError({ dependency, fault: "refused", storeCode, outcome: "not_applied" });
@@ -30,6 +30,6 @@ describe("the cause of a failure", () => {
     [504, "deadline", of("postgres", ""), 1_900, "postgres_unavailable"],
     [504, "deadline", of("postgres", ""), 100, null],
   ] as const)("of %s %s (%s) after %s ms is %s", ([status, code, error, ms, cause], { expect }) => {
-    expect(causeOf({ status, code, error }, ms)).toBe(cause);
+    expect(classifyFailure({ status, code, error }, ms)).toBe(cause);
   });
 });

@@ -3,20 +3,23 @@ import { PERMANENT_CAUSES } from "../../../shared/protocols/metrics/health-signa
 import { STORE_LIMITS } from "../problems/store-limits.ts";
 
 /** A 504 that comes sooner than this is attributed to the caller's short deadline. */
-const HURRIED_MS = 500;
+const SHORT_DEADLINE_MS = 500;
 
 const FULL: ReadonlySet<string | null> = new Set(["OOM", "53100", SQLITE_FULL]);
 
-interface Ended {
+interface FailedCall {
   readonly status: number;
   readonly code: string | null;
   readonly error: unknown;
 }
 
 /** Returns the cause of a failed request, as named in the alert. Returns null if the service is not at fault. */
-export function causeOf({ status, code, error }: Ended, durationMs: number): string | null {
+export function classifyFailure(
+  { status, code, error }: FailedCall,
+  durationMs: number,
+): string | null {
   if (status < 500) return code !== null && PERMANENT_CAUSES.has(code) ? code : null;
-  if (status === 504 && durationMs < HURRIED_MS) return null;
+  if (status === 504 && durationMs < SHORT_DEADLINE_MS) return null;
   if (!(error instanceof UpstreamError)) return code ?? "internal";
   const store = error.dependency.replace("-", "_");
   if (FULL.has(error.storeCode)) return `${store}_full`;

@@ -16,7 +16,7 @@ export const NO_HUB =
  * Returns a factory for stubs of the hub, or null if the hub is not bound. Each use needs a fresh stub, because one
  * that has thrown may stay broken.
  */
-export function metricsHubOf(objects: ObjectLookup): (() => MetricsHubStub) | null {
+export function findMetricsHub(objects: ObjectLookup): (() => MetricsHubStub) | null {
   const hubs = objects(METRICS_HUB);
   return hubs === null ? null : () => hubs(METRICS_HUB_NAME);
 }

@@ -89,7 +89,7 @@ export function healthText(totals: Totals, gauges: readonly Gauge[]): string {
     `# HELP ${FAILURES} Requests that failed on the service's side.`,
     `# TYPE ${FAILURES} counter`,
     // Include patterns with no failures, because Prometheus sees no increase in the first sample of a series.
-    ...PATTERNS.map(({ id }) => `${FAILURES}{pattern="${id}"} ${failuresOf(totals, id)}`),
+    ...PATTERNS.map(({ id }) => `${FAILURES}{pattern="${id}"} ${countFailures(totals, id)}`),
     ...Object.entries(GAUGES).flatMap(([family, help]) => [
       `# HELP edge_kv_${family} ${help}`,
       `# TYPE edge_kv_${family} gauge`,
@@ -102,7 +102,7 @@ export function healthText(totals: Totals, gauges: readonly Gauge[]): string {
   return `${lines.join("\n")}\n`;
 }
 
-function failuresOf(totals: Totals, pattern: string): number {
+function countFailures(totals: Totals, pattern: string): number {
   return Object.entries(totals)
     .flatMap(([subject, all]) => (subject.split(".")[0] === pattern ? Object.entries(all) : []))
     .reduce((sum, [name, count]) => (name.startsWith(`${FAILURE}:`) ? sum + count : sum), 0);
@@ -129,7 +129,7 @@ function samples({ name, kind, label }: Family, subject: string, counters: Count
     .filter((counter) => counter.split(":", 1)[0] === kind)
     .sort()
     .map((counter) => {
-      const labels = labelsOf(subject);
+      const labels = toLabels(subject);
       if (label !== undefined) labels.push([label, counter.slice(kind.length + 1)]);
       return `${name}${braces(labels)} ${counters[counter]}`;
     });
@@ -139,7 +139,7 @@ function samples({ name, kind, label }: Family, subject: string, counters: Count
 function histogram(subject: string, counters: Counters): string[] {
   const bounds = Object.keys(counters).filter((counter) => counter.startsWith("le:"));
   if (bounds.length === 0) return [];
-  const labels = labelsOf(subject);
+  const labels = toLabels(subject);
   const stored = bounds.map((counter) => Number(counter.slice(3))).filter(Number.isFinite);
   const finite = [...new Set([...LATENCY_BOUNDS_S, ...stored])].sort((a, b) => a - b);
   let count = 0;
@@ -160,7 +160,7 @@ function histogram(subject: string, counters: Counters): string[] {
 type Label = [name: string, value: string];
 
 /** `leaderboard.submit` is a pattern and an operation; a subject without a dot is a pattern alone. */
-function labelsOf(subject: string): Label[] {
+function toLabels(subject: string): Label[] {
   const dot = subject.indexOf(".");
   if (dot === -1) return [["pattern", subject]];
   return [

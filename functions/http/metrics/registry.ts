@@ -27,7 +27,7 @@ export const LATENCY_BOUNDS_S = [
 export const UNMATCHED = "unmatched";
 
 /** The maximum number of distinct health signals between two deliveries. Further signals are dropped. */
-const SIGNS_MAX = 1_000;
+const SIGNALS_MAX = 1_000;
 
 export interface CountedReply {
   readonly status: number;
@@ -71,7 +71,7 @@ export function metricsRegistry(): MetricsRegistry {
   let tallies = new Map<string, Tally>();
   const signs = new Map<string, HealthSignal>();
 
-  const tallyOf = (subject: string): Tally => {
+  const getTally = (subject: string): Tally => {
     const known = tallies.get(subject);
     if (known !== undefined) return known;
     const name = tallies.size < SUBJECTS_MAX ? subject : OTHER;
@@ -82,31 +82,31 @@ export function metricsRegistry(): MetricsRegistry {
 
   return {
     countReply(operation, { status, code, durationMs, trips, requests }) {
-      const tally = tallyOf(operation);
-      raise(tally.statuses, status, 1);
-      if (code !== null) raise(tally.codes, code, 1);
-      const bucket = bucketOf(durationMs / 1000);
+      const tally = getTally(operation);
+      increment(tally.statuses, status, 1);
+      if (code !== null) increment(tally.codes, code, 1);
+      const bucket = findBucket(durationMs / 1000);
       tally.buckets[bucket] = (tally.buckets[bucket] ?? 0) + 1;
       tally.durationMs += durationMs;
       tally.trips += trips;
       tally.requests += requests;
     },
     countBackground(operation, outcome, requests) {
-      const { others } = tallyOf(operation);
-      raise(others, `background:${outcome}`, 1);
-      raise(others, "backgroundRequests", requests);
+      const { others } = getTally(operation);
+      increment(others, `background:${outcome}`, 1);
+      increment(others, "backgroundRequests", requests);
     },
     countEvent(subject, event, times = 1) {
-      raise(tallyOf(subject).others, `event:${event}`, times);
+      increment(getTally(subject).others, `event:${event}`, times);
     },
     countFailure(operation, cause) {
-      raise(tallyOf(operation).others, `${FAILURE}:${cause}`, 1);
+      increment(getTally(operation).others, `${FAILURE}:${cause}`, 1);
     },
     note(sign) {
       const name = `${sign.kind} ${sign.of} ${"group" in sign ? sign.group : ""}`;
       const known = signs.get(name);
       signs.delete(name);
-      if (signs.size >= SIGNS_MAX) return;
+      if (signs.size >= SIGNALS_MAX) return;
       const wasBusy = known?.kind === "read" && known.isBusy;
       signs.set(name, wasBusy && sign.kind === "read" ? { ...sign, isBusy: true } : sign);
     },
@@ -118,7 +118,7 @@ export function metricsRegistry(): MetricsRegistry {
     drain() {
       if (tallies.size === 0) return null;
       const delta: Record<string, Counters> = {};
-      for (const [subject, tally] of tallies) delta[subject] = countersOf(tally);
+      for (const [subject, tally] of tallies) delta[subject] = toCounters(tally);
       tallies = new Map();
       return delta;
     },
@@ -137,11 +137,11 @@ function emptyTally(): Tally {
   };
 }
 
-function raise<Key>(counts: Map<Key, number>, key: Key, by: number): void {
+function increment<Key>(counts: Map<Key, number>, key: Key, by: number): void {
   counts.set(key, (counts.get(key) ?? 0) + by);
 }
 
-function bucketOf(seconds: number): number {
+function findBucket(seconds: number): number {
   let bucket = 0;
   for (const bound of LATENCY_BOUNDS_S) {
     if (seconds <= bound) break;
@@ -151,7 +151,7 @@ function bucketOf(seconds: number): number {
 }
 
 /** The counters that every operation has come first, so that the cap on the number of counters never drops them. */
-function countersOf(tally: Tally): Counters {
+function toCounters(tally: Tally): Counters {
   const counters: Record<string, number> = {};
   if (tally.statuses.size > 0) {
     Object.assign(counters, {

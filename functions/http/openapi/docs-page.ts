@@ -17,7 +17,7 @@ export function docsPage({ info, paths, tags }: OpenApiDocument) {
   const endpoints = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({ method, path, ...operation })),
   );
-  const listOf = (tag: string) =>
+  const renderList = (tag: string) =>
     endpoints
       .filter(({ tags }) => tags.includes(tag))
       .map(
@@ -32,6 +32,6 @@ export function docsPage({ info, paths, tags }: OpenApiDocument) {
 <style>${raw(DOCS_STYLE)}</style>
 <h1>${info.title} ${info.version}</h1>
 <p><a href="/openapi.json">/openapi.json</a> has the scopes, parameters, bodies and responses of these endpoints. Open it in any OpenAPI viewer.</p>
-${tags.map(({ name, description }) => html`<h2 id="${name}">${name}</h2><p>${description}</p><dl>${listOf(name)}</dl>`)}
+${tags.map(({ name, description }) => html`<h2 id="${name}">${name}</h2><p>${description}</p><dl>${renderList(name)}</dl>`)}
 </html>`;
 }

@@ -5,7 +5,7 @@ import * as z from "zod";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
-import { honoOf } from "../hono-routes.ts";
+import { toHono } from "../hono-routes.ts";
 import { empty } from "../reply.ts";
 import { IDEMPOTENCY_KEY } from "../request/headers.ts";
 import { Name, queryInteger } from "../request/names.ts";
@@ -110,7 +110,7 @@ describe("the OpenAPI document", () => {
       },
       problems: { 409: ["board_differs"], 422: ["score_range"] },
     } as const;
-    const { routes } = honoOf([endpoint("POST /b/{board}/scores", spec, () => empty(204))]);
+    const { routes } = toHono([endpoint("POST /b/{board}/scores", spec, () => empty(204))]);
     const document = openApiDocument(mountedEndpoints(routes));
     const post = document.paths["/b/{board}/scores"]?.["post"];
     expect(post).toMatchObject({

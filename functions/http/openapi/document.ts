@@ -7,10 +7,10 @@ import { SINGLE_TENANT_EQUIVALENTS } from "../../../shared/config/scopes-and-ten
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { VERSION } from "../../../shared/version.ts";
 import type { EndpointSpec } from "../endpoint.ts";
-import { endpointOf } from "../hono-routes.ts";
-import { parametersOf } from "./parameters.ts";
-import { COMMON_HEADERS, ProblemSchema, repliesOf } from "./responses.ts";
-import { jsonSchemaOf, type OpenApiDocument, type Operation } from "./spec-types.ts";
+import { getEndpointSpec } from "../hono-routes.ts";
+import { buildParameters } from "./parameters.ts";
+import { buildResponses, COMMON_HEADERS, ProblemSchema } from "./responses.ts";
+import { type OpenApiDocument, type Operation, toJsonSchema } from "./spec-types.ts";
 
 const SERVICE_TAG = "service";
 
@@ -44,7 +44,7 @@ export interface MountedEndpoint {
 
 export function mountedEndpoints(routes: readonly RouterRoute[]): MountedEndpoint[] {
   return routes.flatMap((route) => {
-    const spec = endpointOf(route);
+    const spec = getEndpointSpec(route);
     if (spec === null) return [];
     const path = route.path.replace(/:([A-Za-z]\w*)(?:\{[^}]*\})?/g, "{$1}");
     return [{ method: route.method.toLowerCase(), path, spec }];
@@ -55,7 +55,7 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
   const paths: Record<string, Record<string, Operation>> = {};
   for (const [index, { method, path, spec }] of endpoints.entries()) {
     const order = method === "delete" ? endpoints.length + index : index;
-    paths[path] = { ...paths[path], [method]: operationOf(spec, order) };
+    paths[path] = { ...paths[path], [method]: buildOperation(spec, order) };
   }
   return {
     openapi: "3.1.1",
@@ -66,10 +66,10 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
       license: { name: "MIT", identifier: "MIT" },
     },
     servers: [{ url: "/" }],
-    tags: tagsOf(endpoints),
+    tags: buildTags(endpoints),
     paths,
     components: {
-      schemas: { Problem: jsonSchemaOf(ProblemSchema, "output") },
+      schemas: { Problem: toJsonSchema(ProblemSchema, "output") },
       headers: COMMON_HEADERS,
       securitySchemes: {
         apiKey: {
@@ -97,8 +97,8 @@ export function openApiDocument(endpoints: readonly MountedEndpoint[]): OpenApiD
   };
 }
 
-function tagsOf(endpoints: readonly MountedEndpoint[]) {
-  const used = new Set(endpoints.map(({ spec }) => tagOf(spec)));
+function buildTags(endpoints: readonly MountedEndpoint[]) {
+  const used = new Set(endpoints.map(({ spec }) => findTag(spec)));
   const patterns = PATTERNS.filter(({ id }) => used.has(id));
   return [
     ...patterns.map(({ id, promise }) => ({ name: id, description: promise })),
@@ -106,12 +106,12 @@ function tagsOf(endpoints: readonly MountedEndpoint[]) {
   ];
 }
 
-function tagOf({ operation }: EndpointSpec): string {
+function findTag({ operation }: EndpointSpec): string {
   const [pattern] = operation.split(".", 1);
   return PATTERNS.find(({ id }) => id === pattern)?.id ?? SERVICE_TAG;
 }
 
-function securityOf({ scope, credential, guest }: EndpointSpec): Record<string, string[]>[] {
+function buildSecurity({ scope, credential, guest }: EndpointSpec): Record<string, string[]>[] {
   if (credential !== undefined) return [{ [credential.scheme]: [] }];
   if (scope === null) return [];
   const enough = SINGLE_TENANT_EQUIVALENTS.get(scope);
@@ -122,13 +122,13 @@ function securityOf({ scope, credential, guest }: EndpointSpec): Record<string, 
   ];
 }
 
-function operationOf(spec: EndpointSpec, order: number): Operation {
+function buildOperation(spec: EndpointSpec, order: number): Operation {
   return {
     operationId: spec.operation,
     summary: spec.summary,
-    tags: [tagOf(spec)],
-    security: securityOf(spec),
-    parameters: parametersOf(spec),
+    tags: [findTag(spec)],
+    security: buildSecurity(spec),
+    parameters: buildParameters(spec),
     ...(spec.takesBytes ? { requestBody: { required: true, content: ANY_BYTES } } : {}),
     ...(spec.body === undefined
       ? {}
@@ -137,13 +137,13 @@ function operationOf(spec: EndpointSpec, order: number): Operation {
             required: !spec.isBodyOptional,
             content: {
               "application/json": {
-                schema: jsonSchemaOf(spec.body, "input"),
+                schema: toJsonSchema(spec.body, "input"),
                 example: spec.example,
               },
             },
           },
         }),
-    responses: repliesOf(spec),
+    responses: buildResponses(spec),
     "x-order": order,
   };
 }

@@ -1,20 +1,20 @@
 import * as z from "zod";
 import type { EndpointSpec } from "../endpoint.ts";
 import { DEADLINE, type RequestHeader } from "../request/headers.ts";
-import { jsonSchemaOf, type Parameter } from "./spec-types.ts";
+import { type Parameter, toJsonSchema } from "./spec-types.ts";
 
 /** Path, query and header parameters of an operation; every operation takes a deadline. */
-export function parametersOf({ params, query, headers = [] }: EndpointSpec): Parameter[] {
+export function buildParameters({ params, query, headers = [] }: EndpointSpec): Parameter[] {
   return [
-    ...fieldsOf("path", params),
-    ...fieldsOf("query", query),
+    ...buildFieldParameters("path", params),
+    ...buildFieldParameters("query", query),
     ...[...headers, DEADLINE].map(headerParameter),
   ];
 }
 
-function fieldsOf(place: "path" | "query", schema: z.ZodType | undefined): Parameter[] {
+function buildFieldParameters(place: "path" | "query", schema: z.ZodType | undefined): Parameter[] {
   if (!(schema instanceof z.ZodObject)) return [];
-  const { properties = {}, required = [] } = jsonSchemaOf(schema, "input");
+  const { properties = {}, required = [] } = toJsonSchema(schema, "input");
   return Object.entries(properties).map(([name, field]) => {
     const { description } = schema.shape[name];
     const [example] = field.examples ?? [];

@@ -5,7 +5,7 @@
 import * as z from "zod";
 import type { EndpointSpec, ReplySpec } from "../endpoint.ts";
 import { WITH_RETRY_AFTER } from "../problems/problem-reply.ts";
-import { jsonSchemaOf, type Reply } from "./spec-types.ts";
+import { type ResponseObject, toJsonSchema } from "./spec-types.ts";
 
 /** The schema of an error response. Some problems have additional members (RFC 9457 section 3.2). */
 export const ProblemSchema = z
@@ -50,7 +50,7 @@ export const COMMON_HEADERS = headerObjects({
   "Retry-After": "Whole seconds, at least 1",
 });
 
-const EVERY_REPLY = referring(
+const EVERY_RESPONSE = headerRefs(
   "Kv-Request-Id",
   "Kv-Cost",
   "Kv-Object-Trips",
@@ -77,10 +77,10 @@ const STATUS_TEXT: Readonly<Record<number, string>> = {
   504: "Deadline exceeded",
 };
 
-export function repliesOf(spec: EndpointSpec): Readonly<Record<string, Reply>> {
-  const replies = new Map<number, Reply>();
+export function buildResponses(spec: EndpointSpec): Readonly<Record<string, ResponseObject>> {
+  const replies = new Map<number, ResponseObject>();
   for (const [status, reply] of Object.entries(spec.replies)) {
-    replies.set(Number(status), declared(reply));
+    replies.set(Number(status), declaredResponse(reply));
   }
   for (const [status, codes] of problemCodes(spec)) {
     replies.set(status, withProblem(replies.get(status), status, codes));
@@ -88,15 +88,20 @@ export function repliesOf(spec: EndpointSpec): Readonly<Record<string, Reply>> {
   return Object.fromEntries([...replies].sort(([a], [b]) => a - b));
 }
 
-function declared({ description, schema, contentType, headers }: ReplySpec): Reply {
+function declaredResponse({
+  description,
+  schema,
+  contentType,
+  headers,
+}: ReplySpec): ResponseObject {
   return {
     description,
-    headers: { ...EVERY_REPLY, ...headerObjects(headers ?? {}) },
+    headers: { ...EVERY_RESPONSE, ...headerObjects(headers ?? {}) },
     ...(schema === undefined
       ? {}
       : {
           content: {
-            [contentType ?? "application/json"]: { schema: jsonSchemaOf(schema, "output") },
+            [contentType ?? "application/json"]: { schema: toJsonSchema(schema, "output") },
           },
         }),
   };
@@ -145,13 +150,17 @@ function hasKey({ params }: EndpointSpec): boolean {
   return params instanceof z.ZodObject && "key" in params.shape;
 }
 
-function withProblem(reply: Reply | undefined, status: number, codes: ReadonlySet<string>): Reply {
+function withProblem(
+  reply: ResponseObject | undefined,
+  status: number,
+  codes: ReadonlySet<string>,
+): ResponseObject {
   const code = { type: "string", enum: [...codes].sort() };
   return {
     description: reply?.description ?? STATUS_TEXT[status] ?? "Problem",
     headers: {
-      ...EVERY_REPLY,
-      ...(WITH_RETRY_AFTER.has(status) ? referring("Retry-After") : {}),
+      ...EVERY_RESPONSE,
+      ...(WITH_RETRY_AFTER.has(status) ? headerRefs("Retry-After") : {}),
       ...reply?.headers,
     },
     content: {
@@ -168,7 +177,7 @@ function withProblem(reply: Reply | undefined, status: number, codes: ReadonlySe
   };
 }
 
-function referring(...names: readonly string[]) {
+function headerRefs(...names: readonly string[]) {
   return Object.fromEntries(
     names.map((name) => [name, { $ref: `#/components/headers/${name}` }] as const),
   );

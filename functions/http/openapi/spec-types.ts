@@ -23,7 +23,7 @@ export interface Operation {
   readonly security: readonly Readonly<Record<string, readonly string[]>>[];
   readonly parameters: readonly Parameter[];
   readonly requestBody?: Body & { readonly required: boolean };
-  readonly responses: Readonly<Record<string, Reply>>;
+  readonly responses: Readonly<Record<string, ResponseObject>>;
   /** The operation's position when all examples are run in sequence: route order, with deletions last. */
   readonly "x-order": number;
 }
@@ -47,7 +47,7 @@ interface Content {
   readonly example?: unknown;
 }
 
-export interface Reply extends Body {
+export interface ResponseObject extends Body {
   readonly description: string;
   readonly headers: Readonly<Record<string, object>>;
 }
@@ -65,7 +65,7 @@ interface DescribedSchema {
  * Converts a zod schema to the JSON schema of a request (`input`) or a response (`output`). For parts that zod cannot
  * describe, `writtenAs` in a schema's `.meta()` replaces the generated schema.
  */
-export function jsonSchemaOf(schema: z.ZodType, io: "input" | "output"): DescribedSchema {
+export function toJsonSchema(schema: z.ZodType, io: "input" | "output"): DescribedSchema {
   const { $schema, ...described } = z.toJSONSchema(schema, {
     io,
     unrepresentable: "any",

@@ -1,5 +1,5 @@
 import type { RouterRoute } from "hono/types";
-import { endpointOf } from "../hono-routes.ts";
+import { getEndpointSpec } from "../hono-routes.ts";
 
 /** The part of Hono's router that reports which methods a path has. */
 export interface MethodTable {
@@ -14,7 +14,7 @@ export function routeFor(router: MethodTable, method: string, path: string): Rou
   const [handlers] = router.match(method, path);
   for (const [handler] of handlers) {
     const [, route] = handler as readonly [unknown, RouterRoute];
-    if (endpointOf(route) !== null) return route;
+    if (getEndpointSpec(route) !== null) return route;
   }
   return null;
 }

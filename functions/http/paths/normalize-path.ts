@@ -6,18 +6,20 @@ import { type MethodTable, routeFor } from "./allowed-methods.ts";
  * parameter or be part of a key.
  */
 export function normalizePath(request: Request, router: MethodTable, path: string): string {
-  const begun = path.startsWith("//") ? path.replace(/^\/+/, "/") : path;
-  if (!begun.endsWith("/") || begun === "/") return begun;
-  const method = methodOf(request);
-  const whole = begun.slice(0, -1);
+  const trimmed = path.startsWith("//") ? path.replace(/^\/+/, "/") : path;
+  if (!trimmed.endsWith("/") || trimmed === "/") return trimmed;
+  const method = routingMethod(request);
+  const whole = trimmed.slice(0, -1);
   const route = routeFor(router, method, whole);
   const isComplete =
-    route !== null && !/:[^/]*$/.test(route.path) && routeFor(router, method, `${begun}x`) === null;
-  return isComplete ? whole : begun;
+    route !== null &&
+    !/:[^/]*$/.test(route.path) &&
+    routeFor(router, method, `${trimmed}x`) === null;
+  return isComplete ? whole : trimmed;
 }
 
 /** Returns the method to route by: GET for HEAD, as in Hono, and the requested method for a preflight. */
-function methodOf({ method, headers }: Request): string {
+function routingMethod({ method, headers }: Request): string {
   if (method === "OPTIONS") return headers.get("Access-Control-Request-Method") ?? "GET";
   return method === "HEAD" ? "GET" : method;
 }

@@ -5,29 +5,29 @@
  */
 import type { RouterRoute } from "hono/types";
 import * as z from "zod";
-import { endpointOf } from "../hono-routes.ts";
+import { getEndpointSpec } from "../hono-routes.ts";
 
 const DOCS = "/docs";
 
 export function pathHints(path: string, routes: readonly RouterRoute[]): string {
   const given = path.split("/").slice(1);
-  const known = routes.filter((route) => endpointOf(route) !== null);
+  const known = routes.filter((route) => getEndpointSpec(route) !== null);
   return (
-    firstOf(missingParameter, given, known) ??
-    firstOf(slashInParameter, given, known) ??
-    otherwise(routes)
+    firstHint(missingParameter, given, known) ??
+    firstHint(slashInParameter, given, known) ??
+    defaultHint(routes)
   );
 }
 
 /** The hint when no specific one applies. An app that mounts a pattern's routes has no `/docs` page. */
-function otherwise(routes: readonly RouterRoute[]): string {
+function defaultHint(routes: readonly RouterRoute[]): string {
   const hasDocs = routes.some(({ path }) => path === DOCS);
   return `${hasDocs ? `GET ${DOCS}` : "The pattern's documentation"} lists all endpoints.`;
 }
 
 type Advise = (given: readonly string[], route: RouterRoute) => string | null;
 
-function firstOf(
+function firstHint(
   advise: Advise,
   given: readonly string[],
   known: readonly RouterRoute[],
@@ -39,23 +39,23 @@ function firstOf(
   return null;
 }
 
-const segmentsOf = ({ path }: RouterRoute) => path.split("/").slice(1);
+const splitPath = ({ path }: RouterRoute) => path.split("/").slice(1);
 const isParameter = (segment: string | undefined) => segment?.startsWith(":") ?? false;
-const shown = ({ path }: RouterRoute) => path.replace(/:(\w+)/g, "{$1}");
+const displayPath = ({ path }: RouterRoute) => path.replace(/:(\w+)/g, "{$1}");
 
 /** Detects paths such as `/leaderboard/boards//top`. */
 const missingParameter: Advise = (given, route) => {
-  const segments = segmentsOf(route);
+  const segments = splitPath(route);
   const missing = segments.filter((segment, at) => given[at] === "" && isParameter(segment));
   const isSame = segments.every((segment, at) => isParameter(segment) || segment === given[at]);
   if (given.length !== segments.length || missing.length === 0 || !isSame) return null;
   const names = missing.map((segment) => `{${segment.slice(1)}}`).join(" and ");
-  return `${names} is missing in ${shown(route)}. Was a variable empty?`;
+  return `${names} is missing in ${displayPath(route)}. Was a variable empty?`;
 };
 
 /** Detects paths such as `/coordinator-ring/keys/a/b`. */
 const slashInParameter: Advise = (given, route) => {
-  const segments = segmentsOf(route);
+  const segments = splitPath(route);
   const last = segments.length - 1;
   const name = segments[last]?.slice(1) ?? "";
   const isLonger =
@@ -63,11 +63,11 @@ const slashInParameter: Advise = (given, route) => {
     isParameter(segments[last]) &&
     segments.slice(0, last).every((segment, at) => isParameter(segment) || segment === given[at]);
   if (!isLonger || !mayHaveSlash(route, name)) return null;
-  return `In ${shown(route)}, encode a slash inside {${name}} as %2F.`;
+  return `In ${displayPath(route)}, encode a slash inside {${name}} as %2F.`;
 };
 
 function mayHaveSlash(route: RouterRoute, name: string): boolean {
-  const params = endpointOf(route)?.params;
+  const params = getEndpointSpec(route)?.params;
   const schema = params instanceof z.ZodObject ? params.shape[name] : undefined;
   return schema instanceof z.ZodType && schema.safeParse("a/b").success;
 }

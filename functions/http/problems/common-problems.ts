@@ -10,34 +10,34 @@ import {
 import { RETRY_TIME_MIN_MS } from "../../../shared/kernel/attempts.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import type { Deps } from "../../runtime/deps.ts";
-import type { Arrival, Call } from "../endpoint.ts";
+import type { Call, IncomingCall } from "../endpoint.ts";
 import { type Authentication, credentialFault } from "../request/auth.ts";
 import { ACCEPT_ENCODING, BrokenEncoding } from "../request/content-encoding.ts";
 import { Overloaded } from "../request/overloaded.ts";
 import { NotConfigured } from "./not-configured.ts";
-import { Refusal } from "./problem.ts";
+import { ErrorReply } from "./problem.ts";
 import type { FieldError, Problem } from "./problem-reply.ts";
 import { STORE_LIMITS } from "./store-limits.ts";
 
-export function invalid(code: string, errors: readonly FieldError[]): Refusal {
+export function invalid(code: string, errors: readonly FieldError[]): ErrorReply {
   const [first] = errors;
   const detail =
     first === undefined ? "The request is not valid." : `${first.at} ${first.message}.`;
-  return new Refusal({ status: 400, code, title: "Invalid request", detail, errors });
+  return new ErrorReply({ status: 400, code, title: "Invalid request", detail, errors });
 }
 
-export function badPath(params: Arrival["params"], errors: readonly FieldError[]): Refusal {
+export function badPath(params: IncomingCall["params"], errors: readonly FieldError[]): ErrorReply {
   return invalid("key" in params ? "bad_key" : "bad_name", errors);
 }
 
-export function badHeader(error: FieldError): Refusal {
+export function badHeader(error: FieldError): ErrorReply {
   return invalid("bad_header", [error]);
 }
 
 /** @param fault completes the sentence "The body …" */
-export function malformedJson(fault: string): Refusal {
+export function malformedJson(fault: string): ErrorReply {
   const detail = `The body ${fault}.`;
-  return new Refusal({ status: 400, code: "malformed_json", title: "Malformed JSON", detail });
+  return new ErrorReply({ status: 400, code: "malformed_json", title: "Malformed JSON", detail });
 }
 
 export function tooLarge({
@@ -46,24 +46,24 @@ export function tooLarge({
 }: {
   readonly what: string;
   readonly bytesMax: number;
-}): Refusal {
+}): ErrorReply {
   const detail = `The ${what} must be at most ${bytesMax} bytes.`;
-  return new Refusal({ status: 413, code: "too_large", title: "Too large", detail });
+  return new ErrorReply({ status: 413, code: "too_large", title: "Too large", detail });
 }
 
-export function uriTooLong(charactersMax: number): Refusal {
+export function uriTooLong(charactersMax: number): ErrorReply {
   const detail = `The URL must be at most ${charactersMax} characters long.`;
-  return new Refusal({ status: 414, code: "uri_too_long", title: "URL too long", detail });
+  return new ErrorReply({ status: 414, code: "uri_too_long", title: "URL too long", detail });
 }
 
 /** @param detail what to do */
-export function unsupportedMediaType(detail: string): Refusal {
+export function unsupportedMediaType(detail: string): ErrorReply {
   const title = "Unsupported media type";
-  return new Refusal({ status: 415, code: "unsupported_media_type", title, detail });
+  return new ErrorReply({ status: 415, code: "unsupported_media_type", title, detail });
 }
 
-export function unsupportedEncoding(): Refusal {
-  return new Refusal({
+export function unsupportedEncoding(): ErrorReply {
+  return new ErrorReply({
     status: 415,
     code: "unsupported_encoding",
     title: "Unsupported content encoding",
@@ -73,10 +73,10 @@ export function unsupportedEncoding(): Refusal {
   });
 }
 
-function brokenEncoding(): Refusal {
+function brokenEncoding(): ErrorReply {
   const detail =
     "The body does not match its Content-Encoding, or is truncated. Compress it again, or send it uncompressed without the header.";
-  return new Refusal({
+  return new ErrorReply({
     status: 400,
     code: "bad_encoding",
     title: "Invalid content encoding",
@@ -87,7 +87,7 @@ function brokenEncoding(): Refusal {
 export function unauthorized(
   kind: Exclude<Authentication["kind"], "known">,
   authorization = "",
-): Refusal {
+): ErrorReply {
   const detail = {
     missing: "Send an API key: `Authorization: Bearer <key>`.",
     malformed: `The Authorization header must be \`Bearer <key>\`. ${credentialFault(authorization)}`,
@@ -96,10 +96,16 @@ export function unauthorized(
     stranger: "You are not authenticated. Sign in first.",
   }[kind];
   const headers = { "WWW-Authenticate": 'Bearer realm="edge-kv-patterns"' };
-  return new Refusal({ status: 401, code: "unauthorized", title: "Unauthorized", detail, headers });
+  return new ErrorReply({
+    status: 401,
+    code: "unauthorized",
+    title: "Unauthorized",
+    detail,
+    headers,
+  });
 }
 
-export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">): Refusal {
+export function missingScope(scope: Scope, { isByKey }: Pick<IncomingCall, "isByKey">): ErrorReply {
   const isMounted = !isByKey;
   const toDo = isMounted
     ? "To grant it, return it in the scopes from the `caller` option of the app that mounts these routes."
@@ -110,31 +116,31 @@ export function missingScope(scope: Scope, { isByKey }: Pick<Arrival, "isByKey">
     enough &&
     `The call affects all tenants, so "${enough}" is enough only while there is a single tenant. `;
   const detail = `This call needs ${needed} "${scope}". ${why ?? ""}${toDo}`;
-  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+  return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
 /** Does not suggest adding the scope: the key may be public. */
-export function limitedKey(held: readonly string[], scope: Scope, operation: string): Refusal {
+export function limitedKey(held: readonly string[], scope: Scope, operation: string): ErrorReply {
   const ofPattern = `${operation.split(".", 1)[0]}:${scope}`;
   const needed = isKeyScope(ofPattern) ? `"${scope}" or "${ofPattern}"` : `"${scope}"`;
   const detail = `This call needs an API key with the scope ${needed}. This key is limited to ${held.join(", ")}: use another one.`;
-  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+  return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
-export function otherTenant(): Refusal {
+export function otherTenant(): ErrorReply {
   const detail = 'Kv-Tenant needs an API key whose entry in API_KEYS lists the scope "operator".';
-  return new Refusal({ status: 403, code: "missing_scope", title: "Missing scope", detail });
+  return new ErrorReply({ status: 403, code: "missing_scope", title: "Missing scope", detail });
 }
 
 /** @param advice what to change, or where to look */
-export function notFound(advice: string): Refusal {
+export function notFound(advice: string): ErrorReply {
   const detail = `No endpoint matches this path. ${advice}`;
-  return new Refusal({ status: 404, code: "no_such_endpoint", title: "Not found", detail });
+  return new ErrorReply({ status: 404, code: "no_such_endpoint", title: "Not found", detail });
 }
 
-export function methodNotAllowed(allowed: readonly string[]): Refusal {
+export function methodNotAllowed(allowed: readonly string[]): ErrorReply {
   const allow = allowed.join(", ");
-  return new Refusal({
+  return new ErrorReply({
     status: 405,
     code: "method_not_allowed",
     title: "Method not allowed",
@@ -149,10 +155,10 @@ export function preconditionFailed(
   thing: "item" | "key" | "session",
   version: string | null,
   members: Problem["members"] = {},
-): Refusal {
+): ErrorReply {
   const present =
     call.header("If-None-Match") === "*" ? "already exists" : "has a different version";
-  return new Refusal({
+  return new ErrorReply({
     status: 412,
     code: "precondition_failed",
     title: "Precondition failed",
@@ -166,8 +172,8 @@ export function preconditionFailed(
 }
 
 /** @param highest the highest fencing token used so far */
-export function staleFence(highest: number): Refusal {
-  return new Refusal({
+export function staleFence(highest: number): ErrorReply {
+  return new ErrorReply({
     status: 409,
     code: "stale_fence",
     title: "Stale fencing token",
@@ -177,8 +183,8 @@ export function staleFence(highest: number): Refusal {
   });
 }
 
-export function idempotencyMismatch(): Refusal {
-  return new Refusal({
+export function idempotencyMismatch(): ErrorReply {
+  return new ErrorReply({
     status: 422,
     code: "idempotency_mismatch",
     title: "Idempotency key reused",
@@ -189,12 +195,12 @@ export function idempotencyMismatch(): Refusal {
   });
 }
 
-function notConfigured({ problem: missing }: NotConfigured): Refusal {
-  return new Refusal({ ...missing, outcome: "not_applied" });
+function notConfigured({ problem: missing }: NotConfigured): ErrorReply {
+  return new ErrorReply({ ...missing, outcome: "not_applied" });
 }
 
-function overloaded(): Refusal {
-  return new Refusal({
+function overloaded(): ErrorReply {
+  return new ErrorReply({
     status: 503,
     code: "overloaded",
     title: "Too many large requests",
@@ -208,12 +214,12 @@ function overloaded(): Refusal {
  * Converts a dependency's failure to a problem: 504 if it timed out and the deadline leaves no time for a retry,
  * otherwise 503.
  */
-function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
+function upstreamProblem(error: UpstreamError, { attempts }: Deps): ErrorReply {
   const { outcome } = error;
   const leftMs = attempts.deadline.remainingMs();
   if (error.fault === "timeout" && leftMs <= RETRY_TIME_MIN_MS) {
     const detail = `${error.dependency} did not respond before the deadline. Retry, or allow more time with the Kv-Deadline-Ms header.`;
-    return new Refusal({
+    return new ErrorReply({
       status: 504,
       code: "deadline",
       title: "Deadline exceeded",
@@ -224,8 +230,8 @@ function upstreamProblem(error: UpstreamError, { attempts }: Deps): Refusal {
   return dependencyUnavailable(error);
 }
 
-export function dependencyUnavailable(error: UpstreamError): Refusal {
-  return new Refusal({
+export function dependencyUnavailable(error: UpstreamError): ErrorReply {
+  return new ErrorReply({
     status: 503,
     code: `${error.dependency.replace("-", "_")}_unavailable`,
     title: "Dependency unavailable",
@@ -239,12 +245,12 @@ export function dependencyUnavailable(error: UpstreamError): Refusal {
  * Converts any error thrown by a handler to a problem. The message of an unexpected error is never included, because it
  * may contain user data.
  */
-export function problemOf(error: unknown, deps: Deps): Refusal {
+export function toProblem(error: unknown, deps: Deps): ErrorReply {
   if (error instanceof UpstreamError) return upstreamProblem(error, deps);
   if (error instanceof NotConfigured) return notConfigured(error);
   if (error instanceof Overloaded) return overloaded();
   if (error instanceof BrokenEncoding) return brokenEncoding();
   const detail =
     "This is a bug in the service. Please report it with the Kv-Request-Id of this response.";
-  return new Refusal({ status: 500, code: "internal", title: "Internal error", detail });
+  return new ErrorReply({ status: 500, code: "internal", title: "Internal error", detail });
 }

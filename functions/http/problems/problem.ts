@@ -11,12 +11,12 @@ import type { Problem } from "./problem-reply.ts";
 import { USED_UP, WRONG_TOKEN } from "./store-limits.ts";
 
 /** An error reply. It is a class so that `instanceof` can distinguish it from any successful result. */
-export class Refusal {
+export class ErrorReply {
   static readonly brand = "Refusal@1";
 
   /** `patternsOf` may be given a pattern from another copy of the package. */
   static [Symbol.hasInstance](value: unknown): boolean {
-    return isInstanceOf(Refusal, value);
+    return isInstanceOf(ErrorReply, value);
   }
 
   readonly kind = "problem";
@@ -34,7 +34,7 @@ export class Refusal {
 }
 
 /** The call that is being rejected. */
-interface Refused {
+interface RejectedCall {
   readonly deps: Deps;
   readonly spec: { readonly mutates: boolean } | undefined;
   readonly principal?: { readonly tenant: string };
@@ -44,20 +44,20 @@ interface Refused {
  * Adds call-specific details to a problem. Only a mutating call has an `outcome`, which defaults to `not_applied` for a
  * conflict and `unknown` for a server error.
  */
-export function completed({ problem }: Refusal, call: Refused): Refusal {
+export function completeProblem({ problem }: ErrorReply, call: RejectedCall): ErrorReply {
   const outcome = call.spec?.mutates ? (problem.outcome ?? defaultOutcome(problem)) : undefined;
-  return new Refusal({
+  return new ErrorReply({
     ...problem,
-    ...reasonOf(call, problem),
-    ...placeOf(call, problem),
+    ...explainOutage(call, problem),
+    ...addTenantHint(call, problem),
     outcome,
   });
 }
 
-const REFUSALS: ReadonlySet<number> = new Set([409, 412, 421, 423]);
+const CONFLICTS: ReadonlySet<number> = new Set([409, 412, 421, 423]);
 
 function defaultOutcome({ status }: Problem): Outcome | undefined {
-  if (REFUSALS.has(status)) return "not_applied";
+  if (CONFLICTS.has(status)) return "not_applied";
   return status >= 500 ? "unknown" : undefined;
 }
 
@@ -71,7 +71,10 @@ const NO_MAJORITY: ReadonlySet<string> = new Set([
  * Patterns with several nodes can only report that the nodes did not respond. This adds the reason to a 503 if it is a
  * wrong token or an exhausted quota.
  */
-function reasonOf({ deps }: Refused, { status, code, detail }: Problem): Partial<Problem> {
+function explainOutage(
+  { deps }: RejectedCall,
+  { status, code, detail }: Problem,
+): Partial<Problem> {
   if (status !== 503 || detail === USED_UP.detail) return {};
   const { nodes, isFatal } = rejectedTokens(deps.isolate);
   if (NO_MAJORITY.has(code) && nodes.length > 0) {
@@ -84,7 +87,7 @@ function reasonOf({ deps }: Refused, { status, code, detail }: Problem): Partial
 }
 
 /** The not-found codes of resources whose names are scoped to a tenant. */
-const OF_TENANT: ReadonlySet<string> = new Set([
+const TENANT_SCOPED: ReadonlySet<string> = new Set([
   "no_such_board",
   "no_such_group",
   "no_such_policy",
@@ -96,8 +99,11 @@ const OF_TENANT: ReadonlySet<string> = new Set([
  * Adds the tenant and instance to a not-found error, because a caller that cannot find another program's data may be
  * looking in the wrong place.
  */
-function placeOf({ deps, principal }: Refused, { code, detail }: Problem): Partial<Problem> {
-  if (principal === undefined || !OF_TENANT.has(code)) return {};
+function addTenantHint(
+  { deps, principal }: RejectedCall,
+  { code, detail }: Problem,
+): Partial<Problem> {
+  if (principal === undefined || !TENANT_SCOPED.has(code)) return {};
   const { instance } = deps.config;
   const { tenant } = principal;
   return { detail: `${detail} This is the tenant "${tenant}" of INSTANCE "${instance}".` };
@@ -121,8 +127,8 @@ export type ProblemDetails = Partial<Omit<Problem, "code">>;
  * } });
  * return reject("board_full");
  */
-export function problemsOf<Code extends string>(table: Readonly<Record<Code, ProblemEntry>>) {
-  return function refuse(code: Code, details: ProblemDetails = {}): Refusal {
-    return new Refusal({ ...table[code], ...details, code });
+export function defineProblems<Code extends string>(table: Readonly<Record<Code, ProblemEntry>>) {
+  return function reject(code: Code, details: ProblemDetails = {}): ErrorReply {
+    return new ErrorReply({ ...table[code], ...details, code });
   };
 }

@@ -17,7 +17,7 @@ export interface WriteRequest {
  * belongs to one tenant and path, so only the method goes into the ID. Without an idempotency key the ID is random, and
  * shorter than any derived ID.
  */
-export function opOf(
+export function buildOp(
   { method, idempotencyKey, body, condition = "" }: WriteRequest,
   newId: () => string,
 ): Op {

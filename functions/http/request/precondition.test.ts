@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import { IF_MATCH, IF_NONE_MATCH } from "./headers.ts";
-import { isUnchanged, preconditionOf, versionOfTag } from "./precondition.ts";
+import { isUnchanged, parsePrecondition, versionOfTag } from "./precondition.ts";
 
 const callWith = (headers: Record<string, string>) => ({ header: (name: string) => headers[name] });
 
@@ -17,7 +17,7 @@ describe("a precondition", () => {
   ];
   for (const [headers, precondition] of cases) {
     it(`of ${JSON.stringify(headers)} is ${JSON.stringify(precondition)}`, ({ expect }) => {
-      expect(preconditionOf(callWith(headers))).toEqual(precondition);
+      expect(parsePrecondition(callWith(headers))).toEqual(precondition);
     });
   }
 

@@ -27,7 +27,7 @@ export function isUnchanged(call: Pick<Call, "header">, version: string): boolea
  * Parses `If-Match` and `If-None-Match` of a write. The endpoint must declare both headers, so that their format has
  * been validated. Returns null if both are present, or if `If-None-Match` is not `*`.
  */
-export function preconditionOf(call: Pick<Call, "header">): Precondition | null {
+export function parsePrecondition(call: Pick<Call, "header">): Precondition | null {
   const match = call.header("If-Match");
   const noneMatch = call.header("If-None-Match");
   if (match !== undefined && noneMatch !== undefined) return null;
@@ -37,7 +37,7 @@ export function preconditionOf(call: Pick<Call, "header">): Precondition | null 
 }
 
 /** Parses `Kv-Fence`. The endpoint must declare the header, so that its format has been validated. */
-export function fenceOf(call: Pick<Call, "header">): Fence | null {
+export function parseFence(call: Pick<Call, "header">): Fence | null {
   const fence = call.header("Kv-Fence");
   if (fence === undefined) return null;
   const numberAt = fence.lastIndexOf("/");

@@ -38,16 +38,16 @@ export interface MountOptions {
  * @param caller the result of the app's `caller` option. Any falsy value means unauthenticated, because the compiler
  * cannot check expressions such as `c.get("user") && { tenant }`
  */
-export function authenticationOf(caller: Caller | null): Authentication {
+export function toAuthentication(caller: Caller | null): Authentication {
   if (!caller) return { kind: "stranger" };
   if (typeof caller !== "object") {
     throw new TypeError(`\`caller\` must return { tenant, scopes } or null, not ${caller}`);
   }
-  return { kind: "known", principal: principalOf(caller) };
+  return { kind: "known", principal: toPrincipal(caller) };
 }
 
 /** @throws TypeError if the tenant or a scope is invalid */
-export function principalOf(caller: Caller): Principal {
+export function toPrincipal(caller: Caller): Principal {
   const isOnlyTenant = !("tenant" in caller);
   const tenant = isOnlyTenant ? MAIN_TENANT : caller.tenant;
   // App variables often have the type `any`. A caller without a tenant must not get the data of `main`, or of a tenant

@@ -19,12 +19,12 @@ import { Overloaded } from "./overloaded.ts";
  * The factor by which the expected size decays after a smaller reply. It takes about a hundred small replies to forget
  * a large one.
  */
-const REMEMBERED_PART = 0.95;
+const DECAY_FACTOR = 0.95;
 /**
  * How often a waiting request polls for free memory. It has to poll, because on Workers a request must not await
  * another request's promise.
  */
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /**
  * The expected size before the first reply: the largest value in base64, plus one byte so that it differs from every
@@ -83,7 +83,7 @@ export async function withReplyMemory<Reply>(
     const isUnknown = expectedReplyBytes(call) === UNKNOWN_BYTES;
     const reply = await (canLimit && isUnknown ? readSmallFirst() : readAny());
     const expected = expectedReplyBytes(call);
-    const rememberedBytes = expected === UNKNOWN_BYTES ? 0 : Math.floor(REMEMBERED_PART * expected);
+    const rememberedBytes = expected === UNKNOWN_BYTES ? 0 : Math.floor(DECAY_FACTOR * expected);
     expectedBytes.set(operation, Math.max(sizeOf(reply), rememberedBytes));
     return reply;
   } finally {
@@ -97,6 +97,6 @@ async function claim(call: Call, memory: RequestMemory, bytes: () => number): Pr
   const lastMs = deadline.remainingMs() / 2;
   while (!memory.take(bytes())) {
     if (deadline.remainingMs() <= lastMs) throw new Overloaded();
-    await jitteredPause(attempts, { minMs: LOOK_MS, maxMs: LOOK_MS });
+    await jitteredPause(attempts, { minMs: POLL_MS, maxMs: POLL_MS });
   }
 }

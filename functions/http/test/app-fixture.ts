@@ -6,7 +6,7 @@ import { type Sleep, sleep } from "../../../shared/kernel/time.ts";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import type { Endpoint } from "../endpoint.ts";
-import { honoOf } from "../hono-routes.ts";
+import { toHono } from "../hono-routes.ts";
 import { ProblemSchema } from "../openapi/responses.ts";
 
 /** Shortened, so that tests need not wait long until counts are delivered and stored. */
@@ -39,7 +39,7 @@ export interface ShellOptions {
 /** `routes` are mounted at `/t`. */
 export function startShell({ env, key, routes, bindings = {} }: ShellOptions): Shell {
   const app = createApp(createDepsFor(briefSleep));
-  if (routes !== undefined) app.route("/t", honoOf(routes));
+  if (routes !== undefined) app.route("/t", toHono(routes));
   const bound: Env = { ...env, ...bindings };
   const works: Promise<unknown>[] = [];
   const context = {

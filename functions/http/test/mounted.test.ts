@@ -4,7 +4,7 @@ import { describe, it } from "vitest";
 import * as z from "zod";
 import type { AppEnv } from "../app-env.ts";
 import { endpoint } from "../endpoint.ts";
-import { honoOf } from "../hono-routes.ts";
+import { toHono } from "../hono-routes.ts";
 import { mounted } from "../mountable-routes.ts";
 import { typed } from "../reply.ts";
 import type { Caller } from "../request/principal.ts";
@@ -26,7 +26,7 @@ const EMPTY = {
   replies: { 200: { description: "All is gone" } },
 } as const;
 
-const routes = honoOf([
+const routes = toHono([
   endpoint("POST /scores", STORE, (call) =>
     typed(`${call.principal.tenant} ${call.bodyText}`, "text/plain"),
   ),

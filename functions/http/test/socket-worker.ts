@@ -6,7 +6,7 @@ import * as z from "zod";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
 import { endpoint } from "../endpoint.ts";
-import { honoOf } from "../hono-routes.ts";
+import { toHono } from "../hono-routes.ts";
 import { json } from "../reply.ts";
 import { IDEMPOTENCY_KEY } from "../request/headers.ts";
 import { Name } from "../request/names.ts";
@@ -50,4 +50,4 @@ const routes = [
   ),
 ];
 
-export const socketWorker = { fetch: createApp(createDepsFor()).route("/t", honoOf(routes)).fetch };
+export const socketWorker = { fetch: createApp(createDepsFor()).route("/t", toHono(routes)).fetch };

@@ -1,4 +1,4 @@
-import { problemsOf } from "../../http/problems/problem.ts";
+import { defineProblems } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import { type BoardDefinition, differences } from "../board-config.ts";
 import { SCORE_MAX } from "../score-encoding.ts";
@@ -6,7 +6,7 @@ import { BOARD_METADATA_MB_MAX, METADATA_BYTES_MAX } from "../submission.ts";
 import { MEMBERS_MAX } from "../submit-scores.ts";
 
 /** Responds with a problem specific to the leaderboard. */
-export const reject = problemsOf({
+export const reject = defineProblems({
   no_such_board: {
     status: 404,
     title: "No such board",

@@ -7,7 +7,7 @@ import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { parseExactly } from "../../../shared/kernel/json/lossless-numbers.ts";
 import { endpoint } from "../../http/endpoint.ts";
-import type { Refusal } from "../../http/problems/problem.ts";
+import type { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import type { Board } from "../board-config.ts";
 import { createBoard, deleteBoard, resetBoard } from "../board-lifecycle.ts";
@@ -188,7 +188,7 @@ function toBoardJson(board: string, stored: Board) {
   };
 }
 
-function notReadable({ kind }: NotReadable): Refusal {
+function notReadable({ kind }: NotReadable): ErrorReply {
   return reject(kind);
 }
 

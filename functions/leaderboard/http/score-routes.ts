@@ -5,7 +5,7 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";
-import { Refusal } from "../../http/problems/problem.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import type { SubmitResult } from "../redis/submit-script.ts";
@@ -34,7 +34,7 @@ export const scoreRoutes = [
     const { board } = call.params;
     const given = [call.body];
     const results = await submit(call, { board, scope: "scores", given, at: () => "body" });
-    if (results instanceof Refusal) return results;
+    if (results instanceof ErrorReply) return results;
     const [result] = results;
     assert(result !== undefined, "a submit has a result for each score");
     return json(result, 200);
@@ -43,13 +43,13 @@ export const scoreRoutes = [
     const { board } = call.params;
     const { scores: given } = call.body;
     const results = await submit(call, { board, scope: "scores/batch", given, at: batchScorePath });
-    return results instanceof Refusal ? results : json({ results }, 200);
+    return results instanceof ErrorReply ? results : json({ results }, 200);
   }),
   endpoint("POST /boards/{board}/restore", RESTORE, async (call) => {
     const { board } = call.params;
     const { scores, window, endsAt, ...options } = call.body;
     const submissions = validateSubmissions(call, scores, batchScorePath);
-    if (submissions instanceof Refusal) return submissions;
+    if (submissions instanceof ErrorReply) return submissions;
     const period = window && endsAt !== undefined ? { window, endsAtMs: endsAt } : null;
     const restored = await restoreScores(createContext(call), board, submissions, period, options);
     if (restored.kind !== "done") return rejectScores(restored, batchScorePath);
@@ -70,9 +70,9 @@ interface SubmitCall {
 async function submit(
   call: Call,
   { board, scope, given, at }: SubmitCall,
-): Promise<readonly SubmitResult[] | Refusal> {
+): Promise<readonly SubmitResult[] | ErrorReply> {
   const submissions = validateSubmissions(call, given, at);
-  if (submissions instanceof Refusal) return submissions;
+  if (submissions instanceof ErrorReply) return submissions;
   const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
   const caller = idempotencyKey === undefined ? null : { idempotencyKey, scope };
   const submitted = await submitScores(createContext(call), board, submissions, caller);
@@ -85,7 +85,7 @@ function validateSubmissions(
   call: Call,
   given: readonly SubmissionInput[],
   at: ScorePath,
-): readonly Submission[] | Refusal {
+): readonly Submission[] | ErrorReply {
   const submissions: Submission[] = [];
   for (const [index, score] of withExactMetadata(given, call.bodyText).entries()) {
     const submission = validateSubmission(score);
@@ -101,7 +101,7 @@ function validateSubmissions(
 
 type Rejected = Exclude<Submitted | RestoreResult | Ambiguous, { readonly kind: "done" }>;
 
-function rejectScores(rejected: Rejected, at: ScorePath): Refusal {
+function rejectScores(rejected: Rejected, at: ScorePath): ErrorReply {
   switch (rejected.kind) {
     case "score_range":
       return reject("score_range", {
@@ -115,7 +115,7 @@ function rejectScores(rejected: Rejected, at: ScorePath): Refusal {
 }
 
 /** @param part the path of the invalid submission in the request */
-export function rejectInvalid(part: string, { kind, at, message }: InvalidSubmission): Refusal {
+export function rejectInvalid(part: string, { kind, at, message }: InvalidSubmission): ErrorReply {
   const error = { at: `${part}.${at}`, message };
   switch (kind) {
     case "score_range":

@@ -7,7 +7,7 @@
  */
 import { after } from "../../../shared/kernel/time.ts";
 import { type Deps, missingStore, type Stores } from "../../runtime/deps.ts";
-import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { groupsToWake, type TopicName } from "./registry.ts";
 
 export interface ConsumedGroup extends TopicName {
@@ -56,7 +56,7 @@ export async function withWakeup<Reply>(
   ) =>
     Promise.all(
       groups.map((group) =>
-        askObject(
+        callNamedObject(
           { traffic, deadline, after },
           { of: OBJECTS, objects: deps.isolate.objects, name: `${topic}/${group}` },
           { outcome: "not_applied" },

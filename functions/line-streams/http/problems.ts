@@ -5,7 +5,7 @@ import {
 } from "../../../shared/protocols/line-streams/limits.ts";
 import { WAITERS_MAX } from "../../../shared/protocols/waiting/monitor.ts";
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
-import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
+import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import type { GroupName } from "../context.ts";
 import { differences, GROUPS_MAX, type Group, type GroupDefinition } from "../group-config.ts";
@@ -14,7 +14,7 @@ import { limitDifferences, TOPICS_MAX, type Topic, type TopicLimits } from "../t
 import { PAYLOAD_BYTES_MAX } from "./message-schema.ts";
 
 /** The problems specific to line-streams. */
-export const reject = problemsOf({
+export const reject = defineProblems({
   no_such_topic: {
     status: 404,
     title: "No such topic",

@@ -6,10 +6,10 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import { readConfig } from "../../../shared/redis/cached-config.ts";
-import { mayHaveGone, outliving } from "../../http/client-disconnect.ts";
+import { mayHaveDisconnected, outliving } from "../../http/client-disconnect.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { badHeader, idempotencyMismatch, invalid } from "../../http/problems/common-problems.ts";
-import { eventStream, json, jsonText, unlessGone } from "../../http/reply.ts";
+import { eventStream, json, jsonText, lateReply } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY, LAST_EVENT_ID } from "../../http/request/headers.ts";
 import { type Settlement, settle } from "../acknowledge.ts";
 import { consume, giveBack } from "../consume.ts";
@@ -162,8 +162,8 @@ export const lineStreamsRoutes = [
     const { messages, hasWaited = false } = polled;
     const text = `{"messages":${serializeMessages(messages)}}`;
     const tookMs = deps.clock() - startedAtMs;
-    return messages.length > 0 && waitMs > 0 && mayHaveGone({ hasWaited, tookMs })
-      ? unlessGone({ json: () => text, giveBack: () => giveBack(context, options, messages) })
+    return messages.length > 0 && waitMs > 0 && mayHaveDisconnected({ hasWaited, tookMs })
+      ? lateReply({ json: () => text, giveBack: () => giveBack(context, options, messages) })
       : jsonText(text);
   }),
   endpoint("POST /topics/{topic}/groups/{group}/ack", ACK, (call) =>

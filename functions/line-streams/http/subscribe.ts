@@ -17,7 +17,7 @@ import { after, TimedOut, within } from "../../../shared/kernel/time.ts";
 import { partitionKeys } from "../../../shared/protocols/line-streams/keys.ts";
 import { PENDING_MAX } from "../../../shared/protocols/line-streams/limits.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
-import { isStillThere, mayHaveGone, PROBES } from "../../http/client-disconnect.ts";
+import { isStillConnected, mayHaveDisconnected, PROBES } from "../../http/client-disconnect.ts";
 import { type ConsumeResult, consume, giveBack } from "../consume.ts";
 import {
   type GroupName,
@@ -189,10 +189,10 @@ async function* eventTexts(
 ): AsyncGenerator<string> {
   let unsent = messages;
   try {
-    const probes = mayHaveGone({ hasWaited, tookMs }) ? PROBES : 0;
+    const probes = mayHaveDisconnected({ hasWaited, tookMs }) ? PROBES : 0;
     for (let probe = 0; probe < probes; probe += 1) {
       yield ":\n\n";
-      if (!(await isStillThere(signal))) return;
+      if (!(await isStillConnected(signal))) return;
     }
     for (const message of messages) {
       unsent = unsent.slice(1);

@@ -8,8 +8,8 @@
  */
 import { attemptRead } from "../../../shared/kernel/attempts.ts";
 import type { Call, GuestSpec } from "../../http/endpoint.ts";
-import { Refusal } from "../../http/problems/problem.ts";
-import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
+import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
 import { type GroupName, withGroup } from "../context.ts";
 import { openTicket, sealTicket, type Ticket } from "../identifiers/ticket.ts";
 import { reject } from "./problems.ts";
@@ -25,7 +25,7 @@ export async function issueTicket(
   { consumer, ttlMs }: { readonly consumer: string; readonly ttlMs: number },
 ): Promise<{ readonly ticket: string; readonly expiresAt: number }> {
   const { config, clock } = call.deps;
-  const [newest] = signingSecretsOf(config);
+  const [newest] = getSigningSecrets(config);
   const expiresAt = clock() + ttlMs;
   const { tenant } = call.principal;
   const scope = { instance: config.instance, topic, group };
@@ -45,12 +45,12 @@ export async function issueTicket(
 export const TICKET: GuestSpec = {
   scheme: "ticket",
   admit({ deps, params, query }) {
-    const text = query instanceof Refusal ? undefined : query["ticket"];
+    const text = query instanceof ErrorReply ? undefined : query["ticket"];
     if (text === undefined) return null;
     const { config, clock } = deps;
     const { topic = "", group = "" } = params;
     const scope = { instance: config.instance, topic, group };
-    const ticket = openTicket(text, scope, signingSecretsOf(config));
+    const ticket = openTicket(text, scope, getSigningSecrets(config));
     if (ticket === null) return reject("bad_ticket");
     if (clock() >= ticket.expiresAtMs) return reject("ticket_expired");
     const principal = { keyId: "ticket", tenant: ticket.tenant, scopes: new Set<never>() };

@@ -12,8 +12,8 @@ import {
 import { tenantKey } from "../../../shared/redis/keys.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
-import { type ReadItem, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
-import { refuseKey } from "../../http/key-value/problems.ts";
+import { fitIntoResponse, type ReadItem } from "../../http/key-value/mget-and-list-schema.ts";
+import { rejectKey } from "../../http/key-value/problems.ts";
 import { keysUntilFound } from "../../http/key-value/skip-empty-pages.ts";
 import { json } from "../../http/reply.ts";
 import { JSON_BODY_BYTES_MAX } from "../../http/request/body.ts";
@@ -50,14 +50,14 @@ export const manyKeysRoutes = [
       level === "one" ? readManyAny(createQuorum(call), query) : readNewest(call, query),
     );
     const items = keys.map((key) => toReadItem(key, values.get(tenantKey(tenant, key))));
-    return json({ items: withinReply(items) }, 200);
+    return json({ items: fitIntoResponse(items) }, 200);
   }),
   endpoint("GET /keys", LIST, async (call) => {
     const { prefix, limit, cursor, values } = call.query;
     const { tenant } = call.principal;
     const list = `quorum-consistency/${tenant}`;
     const after = cursor === "" ? null : keyIn(list, cursor);
-    if (cursor !== "" && !after?.startsWith(prefix)) return refuseKey("bad_cursor");
+    if (cursor !== "" && !after?.startsWith(prefix)) return rejectKey("bad_cursor");
     const query = { after, limit, valueBytes: values === "true" ? JSON_BODY_BYTES_MAX : 0 };
     const page = await keysUntilFound(call.deps.attempts.deadline, query, (names) =>
       withReplyMemory(call, PAGE_SIZE, () =>

@@ -3,10 +3,10 @@ import { NoAgreement } from "../../../shared/protocols/quorum-consistency/round-
 import { fullError } from "../../../shared/redis/even-if-full.ts";
 import type { EndpointSpec } from "../../http/endpoint.ts";
 import { dependencyUnavailable } from "../../http/problems/common-problems.ts";
-import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
+import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts";
 
 /** Problem responses specific to this pattern. The first four are reasons of `NoAgreement`. */
-export const problem = problemsOf({
+export const problem = defineProblems({
   contended: {
     status: 409,
     title: "Too much contention",
@@ -44,7 +44,7 @@ export const problem = problemsOf({
 });
 
 /** Maps a `NoAgreement` from any of the pattern's routes to an error response. */
-export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): Refusal | null {
+export function explainNoAgreement(error: unknown, { mutates }: EndpointSpec): ErrorReply | null {
   if (!(error instanceof NoAgreement)) return null;
   const { reason, outcome } = error;
   if (reason === "subrequest_limit") {

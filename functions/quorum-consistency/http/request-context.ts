@@ -24,7 +24,7 @@ import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import type { AllStores, Deps } from "../../runtime/deps.ts";
-import { askObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
 import { hedgeAfter } from "../hedge-timer.ts";
 
 type KeeperStub = Pick<
@@ -210,5 +210,5 @@ export function callKeeper<RpcResult>(
 ) {
   const scope = { traffic, deadline: attempts.deadline, after };
   const keeper = { of: QUORUM_KEEPER, objects: isolate.objects, name: config.instance };
-  return askObject(scope, keeper, CALL, invoke);
+  return callNamedObject(scope, keeper, CALL, invoke);
 }

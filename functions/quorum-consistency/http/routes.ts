@@ -17,7 +17,7 @@ import type { Voter } from "../../../shared/protocols/quorum-consistency/voter.t
 import { write } from "../../../shared/protocols/quorum-consistency/write.ts";
 import type { StoredRecord } from "../../../shared/protocols/records/write-types.ts";
 import { tenantKey } from "../../../shared/redis/keys.ts";
-import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
+import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
 import { watchedKeyRoutes } from "../../http/key-value/watch.ts";
 import { operationReply } from "../../http/long-running-operations.ts";
 import { json } from "../../http/reply.ts";
@@ -101,7 +101,7 @@ function hintMissedNodes(call: Call, name: string, { missed }: Agreed<unknown>):
   call.deps.waitUntil(missed.then(handOver));
 }
 
-export const quorumConsistencyRoutes = explaining(explainNoAgreement, [
+export const quorumConsistencyRoutes = withErrorHandler(explainNoAgreement, [
   ...keyRoutes,
   ...manyKeysRoutes,
   endpoint("GET /keys/{key}/replicas", REPLICAS, async (call) => {

@@ -21,7 +21,7 @@ import type {
 } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import {
-  askObject,
+  callNamedObject,
   isMissingMethod,
   notBound,
   type ObjectBinding,
@@ -96,7 +96,7 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
     method: (stub: LimitCounterStub) => Promise<Reply>,
   ) => {
     const isRead = "charges" in call ? !call.charges : !("operation" in call);
-    return askObject(
+    return callNamedObject(
       { traffic, after, deadline: attempts.deadline, clock: attempts.clock },
       { of: LIMIT_COUNTER, objects, name: nameOf(objectFor(call)) },
       { ...timeoutOptions(timeout), outcome: isRead ? "not_applied" : "unknown" },

@@ -1,12 +1,12 @@
 import { SAME_REVISION, sameRevision } from "../../http/definition-revision.ts";
-import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
+import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import type { FieldError } from "../../http/problems/problem-reply.ts";
 import { POLICIES_MAX } from "../policies.ts";
 import { hasBurst, type Policy, type PolicyDefinition, periodOf } from "../policy.ts";
 import { RATE_LIMITED } from "./middleware-response.ts";
 
 /** Responds with a problem specific to the limiter. */
-export const refuse = problemsOf({
+export const refuse = defineProblems({
   no_such_policy: {
     status: 404,
     title: "No such policy",

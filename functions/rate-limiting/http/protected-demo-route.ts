@@ -4,8 +4,8 @@
  */
 import type { Hono } from "hono";
 import type { AppEnv } from "../../http/app-env.ts";
-import { checksOf, honoOf } from "../../http/hono-routes.ts";
-import { refused, respond } from "../../http/respond.ts";
+import { toHono, validationMiddleware } from "../../http/hono-routes.ts";
+import { respond, toErrorResult } from "../../http/respond.ts";
 import type { InlinePolicy } from "../inline/inline-policies.ts";
 import { rateLimit } from "../middleware.ts";
 import { accessOf } from "./call-context.ts";
@@ -24,15 +24,15 @@ const PROTECTED_POLICY: InlinePolicy = {
 
 /** All routes of the limiter, and `/protected`. */
 export function routesWithProtected(): Hono<AppEnv> {
-  return honoOf(rateLimitingRoutes).get(
+  return toHono(rateLimitingRoutes).get(
     "/protected",
-    checksOf(PROTECTED),
+    validationMiddleware(PROTECTED),
     rateLimit<AppEnv>({
       access: (c) => accessOf(c.get("call")),
       policies: [PROTECTED_POLICY],
       apiKey: (c) => c.get("call").principal.keyId,
       onLimited: (c, retryAfterMs) =>
-        respond(c, refused(c, refuse("rate_limited", { retryAfterMs }))),
+        respond(c, toErrorResult(c, refuse("rate_limited", { retryAfterMs }))),
     }),
     (c) => c.json({ ok: true }, 200),
   );

@@ -5,7 +5,7 @@
 import { assert } from "../../../shared/kernel/assert.ts";
 import type { Call } from "../../http/endpoint.ts";
 import { idempotencyMismatch } from "../../http/problems/common-problems.ts";
-import type { Refusal } from "../../http/problems/problem.ts";
+import type { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import type { Decision, NamedCheck, Undecidable } from "../check.ts";
@@ -57,7 +57,7 @@ export function fieldsOf(policy: string, at = "path.policy"): CheckFields {
   return { checks: [{ policy }], policy: () => at, cost: () => "body.cost" };
 }
 
-export function undecidable(decision: Undecidable, fields: CheckFields): Refusal {
+export function undecidable(decision: Undecidable, fields: CheckFields): ErrorReply {
   const { which } = decision;
   switch (decision.kind) {
     case "no_such_policy":
@@ -79,7 +79,7 @@ export function undecidable(decision: Undecidable, fields: CheckFields): Refusal
   }
 }
 
-export function noSuchPolicy(name: string, at = "path.policy"): Refusal {
+export function noSuchPolicy(name: string, at = "path.policy"): ErrorReply {
   return refuse("no_such_policy", {
     errors: [{ at, message: `is ${name}, and there is no such policy` }],
   });

@@ -12,7 +12,7 @@
  */
 
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
-import { isStarting } from "../../runtime/is-global-scope.ts";
+import { isGlobalScope } from "../../runtime/is-global-scope.ts";
 import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy.ts";
 
 interface First {
@@ -40,7 +40,7 @@ export function counterOf(
   const numbers = numbersOf(definition);
   const key = registryKey(name, definition, store);
   const first = firsts.get(key);
-  if (first === undefined && isStarting()) {
+  if (first === undefined && isGlobalScope()) {
     const others = new Set<string>();
     if (firsts.size < FIRSTS_MAX) firsts.set(key, { numbers, others, isWarned: false });
     return { counter: name, others };

@@ -10,8 +10,8 @@ import { after, TimedOut, within } from "../../../shared/kernel/time.ts";
 import { storeKey } from "../../../shared/redis/keys.ts";
 import type { AppEnv } from "../../http/app-env.ts";
 import type { Call, EndpointSpec } from "../../http/endpoint.ts";
-import { checksOf } from "../../http/hono-routes.ts";
-import { refused, respond } from "../../http/respond.ts";
+import { validationMiddleware } from "../../http/hono-routes.ts";
+import { respond, toErrorResult } from "../../http/respond.ts";
 import { missingStore } from "../../runtime/deps.ts";
 import { LIMIT_HEADERS } from "../http/endpoints.ts";
 import { refuse } from "../http/problems.ts";
@@ -45,7 +45,7 @@ const UPSTASH: EndpointSpec = {
 export function upstashRoute(): Hono<AppEnv> {
   return new Hono<AppEnv>().post(
     "/upstash",
-    checksOf(UPSTASH),
+    validationMiddleware(UPSTASH),
     sdkMiddleware<AppEnv>(
       {
         windowMs: WINDOW_MS,
@@ -56,7 +56,7 @@ export function upstashRoute(): Hono<AppEnv> {
           return key === undefined ? `api-key:${principal.keyId}` : `key:${key}`;
         },
         onLimited: (c, retryAfterMs) =>
-          respond(c, refused(c, refuse("rate_limited", { retryAfterMs }))),
+          respond(c, toErrorResult(c, refuse("rate_limited", { retryAfterMs }))),
       },
       (c) => limiterOf(c.get("call")),
     ),

@@ -10,7 +10,7 @@ import { throttledWarning } from "../../../shared/kernel/warnings.ts";
 import { isTokenRejected } from "../../../shared/redis/classify-error.ts";
 import type { AnyEnv } from "../../http/hono/any-env.ts";
 import { checkCallbacks } from "../../http/hono/check-callbacks.ts";
-import { executionContextOf } from "../../http/hono/execution-context.ts";
+import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { watched } from "../../http/hono/monitoring-hook.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { PLATFORM } from "../../runtime/middleware-redis.ts";
@@ -183,7 +183,7 @@ function runSdk(
     const result = await limit().catch((error: unknown) => {
       throw failureOf(error);
     });
-    executionContextOf(c).waitUntil(result.pending.catch(onPendingFailure));
+    getExecutionContext(c).waitUntil(result.pending.catch(onPendingFailure));
     if (result.reason === "timeout") throw timedOut();
     return result;
   };

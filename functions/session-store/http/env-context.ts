@@ -8,7 +8,7 @@ import {
 import { SESSION_SECRETS, type SessionSecret } from "../../../shared/config/session-settings.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { tracer } from "../../../shared/kernel/trace-hook.ts";
-import { executionContextOf } from "../../http/hono/execution-context.ts";
+import { getExecutionContext } from "../../http/hono/execution-context.ts";
 import { watcher } from "../../http/hono/monitoring-hook.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { appRedis, logged } from "../../runtime/middleware-redis.ts";
@@ -56,7 +56,7 @@ function accessOf(c: Context): SessionAccess {
     secrets: secretsOf(env),
     policy: SESSION_POLICY,
     newId,
-    afterReply: (work) => executionContextOf(c).waitUntil(work(forWork(AFTER_REPLY_MS))),
+    afterReply: (work) => getExecutionContext(c).waitUntil(work(forWork(AFTER_REPLY_MS))),
   };
 }
 

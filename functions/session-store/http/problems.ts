@@ -1,9 +1,9 @@
-import { type ProblemDetails, problemsOf } from "../../http/problems/problem.ts";
+import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import { QUANTITY_MAX } from "../lifetime-policy.ts";
 import { REFUSALS } from "./middleware-problems.ts";
 
 /** Problem responses specific to the session store. */
-export const refuse = problemsOf({
+export const refuse = defineProblems({
   // Does not delete the cookie. This can be a late response to a request from before a sign-in, and the browser would
   // lose the new cookie.
   no_session: { ...REFUSALS.no_session, outcome: "not_applied" },

@@ -1,6 +1,6 @@
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import type { Call } from "../../http/endpoint.ts";
-import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
+import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
 import type { SessionAccess } from "../context.ts";
 import { SESSION_POLICY } from "../lifetime-policy.ts";
 import { LEGACY_TENANT, type LegacyOwner } from "../tenants.ts";
@@ -18,7 +18,7 @@ export function accessOf(call: Pick<Call, "deps">): SessionAccess {
     newId,
     afterReply,
     instance: config.instance,
-    secrets: signingSecretsOf(config),
+    secrets: getSigningSecrets(config),
     policy: SESSION_POLICY,
   };
 }

@@ -7,10 +7,10 @@ import {
   invalid,
   preconditionFailed,
 } from "../../http/problems/common-problems.ts";
-import { Refusal } from "../../http/problems/problem.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json, jsonText } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
-import { preconditionOf } from "../../http/request/precondition.ts";
+import { parsePrecondition } from "../../http/request/precondition.ts";
 import { type Change, type Fields, fieldChanges } from "../changes.ts";
 import type { NoSession, Successor, UnknownSecret } from "../context.ts";
 import { forgetCookie, setCookie } from "../cookie.ts";
@@ -47,7 +47,7 @@ export const sessionStoreRoutes = [
   endpoint("POST /sessions", CREATE, async (call) => {
     const { data: given = [], device = null, guest, adopt = false, ...body } = call.body;
     const data = fieldsOf(call, "data", given);
-    if (data instanceof Refusal) return data;
+    if (data instanceof ErrorReply) return data;
     const { tenant } = call.principal;
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const presented = presentedCookie(call);
@@ -121,9 +121,9 @@ export const sessionStoreRoutes = [
   endpoint("PATCH /session", PATCH, async (call) => {
     const { set: given = [], unset = [] } = call.body;
     const set = fieldsOf(call, "set", given);
-    if (set instanceof Refusal) return set;
+    if (set instanceof ErrorReply) return set;
     const updated = await update(call, { changes: fieldChanges(set, unset) });
-    return updated instanceof Refusal ? updated : json({ version: updated.version }, 200);
+    return updated instanceof ErrorReply ? updated : json({ version: updated.version }, 200);
   }),
   endpoint("POST /session/rotate", ROTATE, async (call) => {
     const rotated = await rotateSession(accessOf(call), cookieOf(call), call.body.reason);
@@ -137,7 +137,7 @@ export const sessionStoreRoutes = [
     const { sku } = call.params;
     const changes: Change[] = [{ kind: "set", name: articleName(sku), value: String(quantity) }];
     const updated = await update(call, { changes, needsCart: true });
-    return updated instanceof Refusal ? updated : json(cartReply(updated.cart), 200);
+    return updated instanceof ErrorReply ? updated : json(cartReply(updated.cart), 200);
   }),
   endpoint("POST /session/cart/{sku}/add", ADD_ARTICLE, async (call) => {
     const { quantity } = call.body;
@@ -147,23 +147,23 @@ export const sessionStoreRoutes = [
     const caller =
       idempotencyKey === undefined ? null : { idempotencyKey, scope: `cart/${sku}/add` };
     const updated = await update(call, { changes, needsCart: true, caller });
-    return updated instanceof Refusal ? updated : json(cartReply(updated.cart), 200);
+    return updated instanceof ErrorReply ? updated : json(cartReply(updated.cart), 200);
   }),
   endpoint("DELETE /session/cart/{sku}", REMOVE_ARTICLE, async (call) => {
     const changes: Change[] = [{ kind: "unset", name: articleName(call.params.sku) }];
     const updated = await update(call, { changes });
-    return updated instanceof Refusal ? updated : empty(204);
+    return updated instanceof ErrorReply ? updated : empty(204);
   }),
   endpoint("DELETE /session", END, signOut),
   ...userSessionRoutes,
 ];
 
 /** `outcome` is `unknown` when an earlier attempt of the call got no response: it may have taken effect. */
-function noSession({ isAmbiguous = false }: NoSession): Refusal {
+function noSession({ isAmbiguous = false }: NoSession): ErrorReply {
   return refuse("no_session", isAmbiguous ? { outcome: "unknown" } : {});
 }
 
-function unknownSecret({ isRemoved = false }: UnknownSecret): Refusal {
+function unknownSecret({ isRemoved = false }: UnknownSecret): ErrorReply {
   return refuse("signing_secret_unknown", isRemoved ? SECRET_REMOVED : {});
 }
 
@@ -200,7 +200,7 @@ function fieldsOf(
   call: Call,
   part: "data" | "set",
   given: readonly [string, unknown][],
-): Fields | Refusal {
+): Fields | ErrorReply {
   if (given.length === 0) return [];
   const body = parseExactly(call.bodyText, Number.isFinite) as Readonly<
     Record<string, object | undefined>
@@ -221,8 +221,8 @@ interface UpdateCall {
 async function update(
   call: Call,
   wanted: UpdateCall,
-): Promise<{ readonly version: string; readonly cart: readonly CartLine[] } | Refusal> {
-  const condition = preconditionOf(call);
+): Promise<{ readonly version: string; readonly cart: readonly CartLine[] } | ErrorReply> {
+  const condition = parsePrecondition(call);
   if (condition === null || condition.kind === "absent") {
     return badHeader({
       at: "header.If-None-Match",

@@ -5,7 +5,7 @@
 import { SCAN_START } from "../../../shared/redis/scan.ts";
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { invalid } from "../../http/problems/common-problems.ts";
-import { Refusal } from "../../http/problems/problem.ts";
+import { ErrorReply } from "../../http/problems/problem.ts";
 import { empty, json } from "../../http/reply.ts";
 import { userHashOf } from "../redis/keys.ts";
 import { visibleTenants } from "../tenants.ts";
@@ -30,7 +30,7 @@ export const userSessionRoutes = [
   }),
   endpoint("GET /users/{userId}/sessions", LIST_OF_USER, async (call) => {
     const userHash = userHashIn(call);
-    if (userHash instanceof Refusal) return userHash;
+    if (userHash instanceof ErrorReply) return userHash;
     const found = await inTenants(call, (tenant) =>
       listUserSessions(accessOf(call), { tenant, userHash }),
     );
@@ -47,7 +47,7 @@ export const userSessionRoutes = [
   }),
   endpoint("DELETE /users/{userId}/sessions", END_ALL_OF_USER, async (call) => {
     const userHash = userHashIn(call);
-    if (userHash instanceof Refusal) return userHash;
+    if (userHash instanceof ErrorReply) return userHash;
     const ended = await inTenants(call, (tenant) =>
       endUserSessions(accessOf(call), { tenant, userHash }),
     );
@@ -55,7 +55,7 @@ export const userSessionRoutes = [
   }),
   endpoint("DELETE /users/{userId}/sessions/{publicId}", END_ONE_OF_USER, async (call) => {
     const userHash = userHashIn(call);
-    if (userHash instanceof Refusal) return userHash;
+    if (userHash instanceof ErrorReply) return userHash;
     const { publicId } = call.params;
     await inTenants(call, (tenant) =>
       endUserSession(accessOf(call), { tenant, userHash }, publicId),
@@ -70,7 +70,7 @@ const SHA256 = /^([0-9a-f]{32})[0-9a-f]{32}$/;
 function userHashIn(call: {
   readonly params: { readonly userId: string };
   readonly query: { readonly by: "id" | "hash" };
-}): string | Refusal {
+}): string | ErrorReply {
   const { userId } = call.params;
   if (call.query.by === "id") return userHashOf(userId);
   const message = "must be a SHA-256 as 64 hex digits when `by` is `hash`";

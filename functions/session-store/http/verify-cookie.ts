@@ -3,7 +3,7 @@
  * Verifies a request's session cookie before the rest of the request is read, without calling a store.
  */
 import type { Call, CredentialSpec } from "../../http/endpoint.ts";
-import { signingSecretsOf } from "../../runtime/signing-secrets.ts";
+import { getSigningSecrets } from "../../runtime/signing-secrets.ts";
 import { openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
 import { storedTenantOf } from "../tenants.ts";
 import { isTrusted } from "./csrf.ts";
@@ -29,7 +29,7 @@ export function presentedCookie(
   call: Pick<Call, "deps" | "method" | "url" | "header">,
 ): SessionCookie | null | "bad_origin" {
   const { instance, sessionOrigins } = call.deps.config;
-  const secrets = signingSecretsOf(call.deps.config);
+  const secrets = getSigningSecrets(call.deps.config);
   const { method, url } = call;
   const header = (name: string) => call.header(name);
   if (!isTrusted({ method, url, header }, sessionOrigins)) return "bad_origin";

@@ -8,9 +8,9 @@ import { SLOTS } from "../../../shared/protocols/sharding-replica/shard-map.ts";
 import { stripTenant } from "../../../shared/redis/keys.ts";
 import { keyCursor, keyIn } from "../../http/key-value/key-cursor.ts";
 import {
+  fitIntoResponse,
   type ListReply,
   type ReadItem,
-  withinReply,
 } from "../../http/key-value/mget-and-list-schema.ts";
 import type { ListPosition, NamePage } from "../list.ts";
 import type { ShardReadResult } from "../read.ts";
@@ -35,7 +35,7 @@ export function toListItems(
   hasValues: boolean,
 ): { readonly items: readonly ListItem[]; readonly next: ListPosition | null } {
   const found = members.map(({ member }) => toReadItem(stripTenant(member), reads.get(member)));
-  const fitting = withinReply(found);
+  const fitting = fitIntoResponse(found);
   const items: ListItem[] = [];
   for (const [index, { member, place }] of members.entries()) {
     const read = reads.get(member);

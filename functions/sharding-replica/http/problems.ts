@@ -1,8 +1,8 @@
-import { problemsOf, type Refusal } from "../../http/problems/problem.ts";
+import { defineProblems, type ErrorReply } from "../../http/problems/problem.ts";
 import { DataLost } from "../directory-calls.ts";
 
 /** Problem responses specific to this pattern. */
-export const problem = problemsOf({
+export const problem = defineProblems({
   bad_session: {
     status: 400,
     title: "Invalid session",
@@ -77,6 +77,6 @@ export const problem = problemsOf({
 });
 
 /** Maps a `DataLost` from a handler to an error response. */
-export function explainDataLost(error: unknown): Refusal | null {
+export function explainDataLost(error: unknown): ErrorReply | null {
   return error instanceof DataLost ? problem("data_lost", { outcome: error.outcome }) : null;
 }

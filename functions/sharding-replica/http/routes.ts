@@ -4,14 +4,14 @@
  */
 
 import { tenantKey } from "../../../shared/redis/keys.ts";
-import { type Call, endpoint, explaining } from "../../http/endpoint.ts";
-import { failedBy, withinReply } from "../../http/key-value/mget-and-list-schema.ts";
-import { refuseKey } from "../../http/key-value/problems.ts";
+import { type Call, endpoint, withErrorHandler } from "../../http/endpoint.ts";
+import { describeKeyFailure, fitIntoResponse } from "../../http/key-value/mget-and-list-schema.ts";
+import { rejectKey } from "../../http/key-value/problems.ts";
 import { type ScanResult, skipEmptyPages } from "../../http/key-value/skip-empty-pages.ts";
-import { announced, watchedKeyRoutes } from "../../http/key-value/watch.ts";
-import type { Refusal } from "../../http/problems/problem.ts";
+import { notifyWatchers, watchedKeyRoutes } from "../../http/key-value/watch.ts";
+import type { ErrorReply } from "../../http/problems/problem.ts";
 import { type JsonReply, json } from "../../http/reply.ts";
-import { opOf } from "../../http/request/idempotency-key.ts";
+import { buildOp } from "../../http/request/idempotency-key.ts";
 import { type ReplySize, withReplyMemory } from "../../http/request/reply-memory.ts";
 import { parseSession, Session } from "../consistency-token.ts";
 import { DataLost } from "../directory-calls.ts";
@@ -70,7 +70,7 @@ const keyRoutes = watchedKeyRoutes(
   },
 );
 
-export const shardingReplicaRoutes = explaining(explainDataLost, [
+export const shardingReplicaRoutes = withErrorHandler(explainDataLost, [
   ...keyRoutes,
   endpoint("GET /keys", LIST, async (call) => {
     const session = readSession(call);
@@ -79,7 +79,7 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     const { cursor, limit, read: from, values, ...query } = call.query;
     const prefix = tenantKey(context.tenant, query.prefix);
     const place = cursor === "" ? BEGIN : decodeCursor(prefix, cursor);
-    if (place === null) return refuseKey("bad_cursor");
+    if (place === null) return rejectKey("bad_cursor");
     const hasValues = values === "true";
     try {
       const { items, next } = await skipEmptyPages(
@@ -106,7 +106,7 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     setSessionHeaders(call, session, servedBy([...reads.values()]));
     if (isReset) call.setHeader("Kv-Session-Reset", "true");
     const readFor = (key: string) => reads.get(members.get(key)?.member ?? "");
-    const items = withinReply(keys.map((key) => toReadItem(key, readFor(key))));
+    const items = fitIntoResponse(keys.map((key) => toReadItem(key, readFor(key))));
     return { ...json({ items }, 200), failedKey: findFailedKey(call, [...reads.values()]) };
   }),
   endpoint("POST /mset", MSET, async (call) => {
@@ -124,9 +124,9 @@ export const shardingReplicaRoutes = explaining(explainDataLost, [
     // The prefix keeps the two apart, because a caller's key cannot contain a space.
     const idempotencyKey = callersKey === undefined ? undefined : `mset ${callersKey}`;
     const body = call.bodyText;
-    const op = opOf({ method: "PUT", idempotencyKey, body }, call.deps.newId);
+    const op = buildOp({ method: "PUT", idempotencyKey, body }, call.deps.newId);
     const writing = writeAll(context, session, { writes, op, condition: { kind: "none" } });
-    const written = await announced(call, items, writing);
+    const written = await notifyWatchers(call, items, writing);
     setSessionHeaders(call, session, servedBy([...written.values()]));
     const toItem = ({ key }: { key: string }, index: number) =>
       toWrittenItem(key, written.get(writes[index]?.member ?? ""));
@@ -143,7 +143,7 @@ function findFailedKey(
   if (results.some(({ kind }) => kind === "lost")) {
     return { status: 503, code: "data_lost", error: undefined };
   }
-  return failedBy(call, results.find((result) => result.kind === "failed")?.error);
+  return describeKeyFailure(call, results.find((result) => result.kind === "failed")?.error);
 }
 
 /** Thrown when the shards could not serve all keys of a page. */
@@ -179,7 +179,7 @@ async function scanKeys(
 const PAGE_BYTES = 512 * 1024;
 
 /** Returns or throws the error for a key or slot that no shard has served. */
-function readFailure(read: UnservedResult | undefined): Refusal {
+function readFailure(read: UnservedResult | undefined): ErrorReply {
   if (read === undefined || read.kind === "moving") return problem("stale_epoch");
   if (read.kind === "lost") throw new DataLost();
   throw read.error;

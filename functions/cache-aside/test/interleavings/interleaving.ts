@@ -5,7 +5,7 @@
  */
 
 import { boundedCache } from "../../../../shared/kernel/bounded-cache.ts";
-import { opOf } from "../../../http/request/idempotency-key.ts";
+import { buildOp } from "../../../http/request/idempotency-key.ts";
 import { encodeEntry } from "../../entry.ts";
 import { STALE_IF_ERROR_MS } from "../../freshness.ts";
 import { EXPECTED_HITS } from "../../lookup.ts";
@@ -251,7 +251,7 @@ function spawnReader(world: World, actor: string): void {
 function spawnWriter(world: World, actor: string, value: string | null): void {
   const { schedule, item, writes } = world;
   schedule.spawn(actor, async () => {
-    const op = opOf({ method: "PUT", idempotencyKey: actor, body: "" }, () => "");
+    const op = buildOp({ method: "PUT", idempotencyKey: actor, body: "" }, () => "");
     const change = { item, value, op, condition: { kind: "none" } as const };
     const outcome = await write(requestOf(world, actor, value), change, "strict");
     const written = writes.get(actor);

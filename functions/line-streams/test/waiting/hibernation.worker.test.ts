@@ -4,13 +4,13 @@ import { describe, it, vi } from "vitest";
 import { deadlineAfter } from "../../../../shared/kernel/deadline.ts";
 import { storeTraffic } from "../../../../shared/kernel/store-calls/store-call-counter.ts";
 import type { After } from "../../../../shared/kernel/time.ts";
-import { type ObjectLookup, objectsOf } from "../../../runtime/durable-object-call.ts";
+import { createObjectLookup, type ObjectLookup } from "../../../runtime/durable-object-call.ts";
 import { streamMonitor } from "../../../runtime/stream-monitors.ts";
 
 const WAIT_MS = 20_000;
 
 /** A topic's monitor, with Worker timers that the test fires manually. */
-function stage(objects = objectsOf(env)) {
+function stage(objects = createObjectLookup(env)) {
   const topic = crypto.randomUUID();
   const stub = env.STREAM_MONITOR.getByName(`i/t/${topic}`);
   const ends: (() => void)[] = [];

@@ -12,7 +12,7 @@ import { createRows, Rows } from "../../../../durable-objects/rate-limiting/rows
 import { type MemorySql, memorySql } from "../../../../local/testing/memory-sql.ts";
 import { countRoundTrips } from "../../../../local/testing/store-costs.ts";
 import type { TestRedis } from "../../../../local/testing/stores.ts";
-import { type ObjectLookup, objectsOf } from "../../../runtime/durable-object-call.ts";
+import { createObjectLookup, type ObjectLookup } from "../../../runtime/durable-object-call.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
 import { present, type Way } from "../fixture.ts";
 
@@ -45,7 +45,7 @@ export class TestObjects {
   readonly #storage = new Map<string, MemorySql>();
 
   lookup(way: Way): ObjectLookup {
-    return objectsOf(this.bindings(way));
+    return createObjectLookup(this.bindings(way));
   }
 
   /** For the `env` of a Worker. */

@@ -14,7 +14,7 @@ import { describe, it, vi } from "vitest";
 import { SWEEP_ROWS_MAX } from "../../../../durable-objects/rate-limiting/rows.ts";
 import { hash32 } from "../../../../shared/kernel/encoding/hash32.ts";
 import { patterns } from "../../../direct/index.ts";
-import { objectBinding, objectsOf } from "../../../runtime/durable-object-call.ts";
+import { createObjectLookup, objectBinding } from "../../../runtime/durable-object-call.ts";
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
 import { createLimiter } from "../../limiter.ts";
 import { rateLimit } from "../../middleware.ts";
@@ -46,7 +46,7 @@ describe("a limiter without Redis", () => {
     const calls: string[] = [];
     const getByName = (name: string) => {
       const stub: LimitCounterStub =
-        objectsOf(bindings)(objectBinding<LimitCounterStub>("LIMIT_COUNTER"))?.(name) ??
+        createObjectLookup(bindings)(objectBinding<LimitCounterStub>("LIMIT_COUNTER"))?.(name) ??
         expect.unreachable();
       const recording: LimitCounterStub = {
         run(step, call) {

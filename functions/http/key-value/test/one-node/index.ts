@@ -5,7 +5,7 @@
 import { createApp } from "../../../../app.ts";
 import worker from "../../../../index.ts";
 import { createDepsFor } from "../../../../runtime/deps.ts";
-import { honoOf } from "../../../hono-routes.ts";
+import { toHono } from "../../../hono-routes.ts";
 import { type OneNode, oneNodeRoutes } from "./one-node.ts";
 
 /** The Durable Objects that the configuration names. */
@@ -26,6 +26,6 @@ const PATTERNS: readonly OneNode[] = [
 ];
 
 const app = createApp(createDepsFor());
-for (const pattern of PATTERNS) app.route(`/${pattern.pattern}`, honoOf(oneNodeRoutes(pattern)));
+for (const pattern of PATTERNS) app.route(`/${pattern.pattern}`, toHono(oneNodeRoutes(pattern)));
 
 export default { ...worker, fetch: app.fetch };
