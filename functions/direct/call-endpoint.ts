@@ -6,7 +6,7 @@
 
 import { onAbort } from "../../shared/client/abortable.ts";
 import type { ApiRequest } from "../../shared/client/request.ts";
-import type { Answer, ResponseLike } from "../../shared/client/response.ts";
+import type { ApiResult, ResponseLike } from "../../shared/client/response.ts";
 import type { WorkerEnv } from "../../shared/config/read-binding.ts";
 import { outliving } from "../http/client-disconnect.ts";
 import type { Endpoint, IncomingBody, IncomingCall } from "../http/endpoint.ts";
@@ -43,7 +43,7 @@ export async function callEndpoint(
   request: ApiRequest,
   deadlineMs: number,
   signal: AbortSignal | undefined,
-): Promise<Answer> {
+): Promise<ApiResult> {
   const endpoint = findEndpoint(endpoints, request.route);
   if (endpoint === undefined) return { error: missingPattern(request.route.split("/")[1]) };
   // Look up `waitUntil` in advance, because an abort ends the call immediately and cannot wait for the lookup.
@@ -84,7 +84,7 @@ export async function outlivingRequest<Result>(work: () => Promise<Result>): Pro
   return await outliving({ waitUntil }, work());
 }
 
-function toApiResult({ reply, headers }: CallResult): Answer {
+function toApiResult({ reply, headers }: CallResult): ApiResult {
   switch (reply.kind) {
     case "problem":
       return toErrorResult(reply.problem);
@@ -121,7 +121,7 @@ function responseLike(body: ContentReply["content"], headers: ReplyHeaders): Res
   };
 }
 
-function toErrorResult(problem: Problem): Answer {
+function toErrorResult(problem: Problem): ApiResult {
   return { error: JSON.parse(problemParts(problem).body) };
 }
 

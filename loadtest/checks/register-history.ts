@@ -10,8 +10,8 @@
  */
 import {
   checkRegister,
+  type RegisterCheckResult,
   type RegisterOperation,
-  type RegisterVerdict,
 } from "../../shared/histories/register-check.ts";
 import { timelinePage } from "../../shared/histories/timeline.ts";
 import type { Finding, Observation, Observed } from "../protocol/k6-output.ts";
@@ -88,7 +88,7 @@ function inferLostWrites(known: readonly RegisterOperation[]): readonly Register
 }
 
 const renderTimeline = (
-  verdict: RegisterVerdict,
+  verdict: RegisterCheckResult,
   operations: readonly RegisterOperation[],
 ): string | null =>
   verdict.kind === "linearizable"

@@ -1,5 +1,5 @@
 /** @module Formats calls and their responses. Two responses format identically only if they mean the same. */
-import type { KeyValueAnswer, KeyValueCall } from "../../shared/histories/register-model.ts";
+import type { KeyValueCall, KeyValueResult } from "../../shared/histories/register-model.ts";
 
 export function formatCall(call: KeyValueCall): string {
   const ttl = call.kind === "write" && call.ttlMs !== undefined ? ` for ${call.ttlMs} ms` : "";
@@ -9,7 +9,7 @@ export function formatCall(call: KeyValueCall): string {
   return `${call.kind}${value} if ${only.kind}${only.kind === "version" ? ` ${only.version}` : ""}`;
 }
 
-export function formatResponse(result: KeyValueAnswer): string {
+export function formatResponse(result: KeyValueResult): string {
   if (result.kind === "done") {
     const created = result.created === true ? ", created" : "";
     return `done${result.version === undefined ? "" : `, version ${result.version}`}${created}`;

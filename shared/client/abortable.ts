@@ -58,10 +58,10 @@ export async function exchange<Result>(
   const stopped = new Promise<never>((_, reject) =>
     onAbort(request.signal, () => reject(request.signal.reason)),
   );
-  const answer = async () =>
+  const fetchAndRead = async () =>
     read(await fetch(url, { ...UNCACHED, ...init, signal: request.signal }));
   try {
-    return await Promise.race([answer(), stopped]);
+    return await Promise.race([fetchAndRead(), stopped]);
   } finally {
     clearTimeout(timer);
     if (!isStream) unlisten();

@@ -8,7 +8,7 @@ import { errorCodeTable } from "../../local/package/error-code-table.ts";
 import { type ApiDocument, clientTypes } from "../../local/package/generate-client-types.ts";
 import { llmsText } from "../../local/package/llms-text.ts";
 import { replaceBlocks } from "../testing/program-edits.ts";
-import { isRaw, isRead, isRepeatable, isStream, takesKey } from "./routes.ts";
+import { isRaw, isRead, isSafeToRetry, isStream, takesKey } from "./routes.ts";
 
 const RENEW = "npx vitest run shared/client/api.test.ts --update";
 const CONTEXT = { waitUntil: () => undefined, passThroughOnException: () => undefined, props: {} };
@@ -79,7 +79,7 @@ describe("the client's description of the service", () => {
   }) => {
     const posts = (await operations()).filter(({ route }) => route.startsWith("POST "));
     const others = posts.filter(({ route }) => !isRead(route) && !takesKey(route));
-    const repeated = others.filter(({ route }) => isRepeatable(route, {}));
+    const repeated = others.filter(({ route }) => isSafeToRetry(route, {}));
     expect(repeated.map(({ route }) => route.replace(/^POST /, ""))).toEqual([
       "/cache-aside/loaded/{id}/heartbeat",
       "/cache-aside/invalidate",

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, it, vi } from "vitest";
 import { call, type Service, send } from "./call.ts";
-import { requestOf } from "./request.ts";
+import { buildRequest } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 const SUBMIT = "POST /leaderboard/boards/{board}/scores";
@@ -196,7 +196,7 @@ describe("a call", () => {
     [{ timeoutMs: 1e30 }, "10000"],
   ] as const)("always sends a valid deadline: %o", async ([timeout, sent], { expect }) => {
     const { service, header } = answering(done);
-    await send(service, requestOf(service, TOP, INPUT) ?? expect.unreachable(), timeout);
+    await send(service, buildRequest(service, TOP, INPUT) ?? expect.unreachable(), timeout);
     expect(header("Kv-Deadline-Ms")).toEqual([sent]);
   });
 

@@ -24,9 +24,9 @@ import {
   uploadMs,
 } from "./limits.ts";
 import type { Problem } from "./problem.ts";
-import { type ApiRequest, type Input, requestOf, unusableParameter } from "./request.ts";
-import { type Answer, noAnswer, readAnswer } from "./response.ts";
-import { isRead, isRepeatable, isStream, type Route } from "./routes.ts";
+import { type ApiRequest, buildRequest, type Input, unusableParameter } from "./request.ts";
+import { type ApiResult, noResponse, readResponse } from "./response.ts";
+import { isRead, isSafeToRetry, isStream, type Route } from "./routes.ts";
 
 export interface Service {
   /** The base URL, without a trailing slash. */
@@ -47,36 +47,36 @@ export interface Service {
     request: ApiRequest,
     serviceMs: number,
     signal?: AbortSignal,
-  ) => Promise<Answer>;
+  ) => Promise<ApiResult>;
   /** Runs a call of `route`, with all its attempts, in a span. */
-  readonly trace?: (route: Route, call: () => Promise<Answer>) => Promise<Answer>;
+  readonly trace?: (route: Route, call: () => Promise<ApiResult>) => Promise<ApiResult>;
 }
 
 /** @throws the reason of `input.signal` as soon as it is aborted, and the errors of Next.js */
-export function call(service: Service, route: Route, input: Input): Promise<Answer> {
+export function call(service: Service, route: Route, input: Input): Promise<ApiResult> {
   const work = () => callWithRetries(service, route, input);
   return service.trace?.(route, work) ?? work();
 }
 
-async function callWithRetries(service: Service, route: Route, input: Input): Promise<Answer> {
+async function callWithRetries(service: Service, route: Route, input: Input): Promise<ApiResult> {
   const { signal } = input;
   const deadlineMs = input.deadlineMs ?? service.deadlineMs;
-  const request = requestOf(service, route, input);
+  const request = buildRequest(service, route, input);
   if (!request) return badPath(route, input);
   signal?.throwIfAborted();
-  if (!(deadlineMs > 0)) return { error: withoutTime(request, deadlineMs) };
+  if (!(deadlineMs > 0)) return { error: invalidDeadline(request, deadlineMs) };
   const endsAtMs = service.clock() + request.waitMs + Math.min(deadlineMs, DEADLINE_MS_MAX);
-  const mayRepeat = isRepeatable(route, input.body);
+  const mayRetry = isSafeToRetry(route, input.body);
   const sendingMs = typeof request.body === "string" ? uploadMs(request.body.length) : 0;
-  let mayHaveActed = false;
+  let mayHaveApplied = false;
   for (let attempt = 0; ; attempt += 1) {
     const leftMs = endsAtMs - service.clock();
     const growingMs = request.waitMs + sendingMs + ATTEMPT_MS_FIRST * 2 ** attempt;
-    const timeoutMs = mayRepeat ? Math.min(leftMs, growingMs) : leftMs;
-    const answer = await send(service, request, { timeoutMs, signal });
-    const { error } = answer;
-    if (!error) return answer;
-    mayHaveActed ||= error.outcome === "unknown";
+    const timeoutMs = mayRetry ? Math.min(leftMs, growingMs) : leftMs;
+    const result = await send(service, request, { timeoutMs, signal });
+    const { error } = result;
+    if (!error) return result;
+    mayHaveApplied ||= error.outcome === "unknown";
     // Equal jitter (Brooker, "Exponential Backoff And Jitter"), so that callers do not all retry at the same moment.
     const jitter = 0.5 + service.random() / 2;
     const pauseMs = Math.max(error.retryAfterMs ?? 0, backoffMs(attempt) * jitter);
@@ -85,11 +85,11 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
     const isLast = attempt + 1 >= ATTEMPTS_MAX || neededMs >= endsAtMs - service.clock();
     // The cache is only an optimization, so its calls are retried only while another caller is loading the value.
     const isUseless = !error.retryable || (route.includes("/loaded/") && error.code !== "deadline");
-    const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRepeat);
-    const isStale = input.failsOnContention && error.code === "contended" && !mayHaveActed;
+    const isUnsafe = error.outcome === "applied" || (error.outcome === "unknown" && !mayRetry);
+    const isStale = input.failsOnContention && error.code === "contended" && !mayHaveApplied;
     const giveUp = () => {
-      answer.report?.();
-      return { ...answer, error: finalProblem(error, request, mayHaveActed) };
+      result.report?.();
+      return { ...result, error: finalProblem(error, request, mayHaveApplied) };
     };
     if (isLast || service.isFinal?.(error) || isUseless || isUnsafe || isStale) return giveUp();
     await pause(pauseMs, signal);
@@ -103,7 +103,7 @@ async function callWithRetries(service: Service, route: Route, input: Input): Pr
  * Builds the error for a deadline that is not positive. A per-call deadline may have been computed and have just run
  * out. Any other such value is a mistake.
  */
-function withoutTime({ route, input }: ApiRequest, deadlineMs: number): Problem {
+function invalidDeadline({ route, input }: ApiRequest, deadlineMs: number): Problem {
   const hasPassed = deadlineMs === input.deadlineMs && deadlineMs <= 0;
   if (!hasPassed) {
     return badHeader({ at: "deadlineMs", message: `must be a positive number, not ${deadlineMs}` });
@@ -129,7 +129,7 @@ export async function send(
   request: ApiRequest,
   timeout: Timeout,
   travelMs: number = TRAVEL_MS,
-): Promise<Answer> {
+): Promise<ApiResult> {
   const { url, method, body = null, headers, waitMs } = request;
   const invalid = headerProblem(headers);
   if (invalid) return { error: invalid };
@@ -143,14 +143,14 @@ export async function send(
     headers: { ...headers, "Kv-Deadline-Ms": `${serviceMs}` },
     redirect: "manual",
   } as const;
-  const read = (response: Response) => readAnswer(request, response);
+  const read = (response: Response) => readResponse(request, response);
   try {
     return await exchange(service.fetch, url, init, read, timeout, isStream(request.route));
   } catch (error) {
     timeout.signal?.throwIfAborted();
     // Next.js throws an error with a `digest` to signal that a page cannot be prerendered. It is not a request failure.
     if (asRecord(error)["digest"]) throw error;
-    return noAnswer(request, error);
+    return noResponse(request, error);
   }
 }
 
@@ -158,9 +158,9 @@ export async function send(
 function finalProblem(
   error: Problem,
   { idempotencyKey, route, url }: ApiRequest,
-  mayHaveActed: boolean,
+  mayHaveApplied: boolean,
 ): Problem {
-  const isUnknown = mayHaveActed && error.outcome !== "applied" && !error.neverApplied;
+  const isUnknown = mayHaveApplied && error.outcome !== "applied" && !error.neverApplied;
   const isOlder = error.code === "no_such_endpoint" || error.code === "method_not_allowed";
   return {
     ...error,
@@ -173,7 +173,7 @@ function finalProblem(
 }
 
 /** Builds the error for path parameters that cannot form a URL. */
-export function badPath(route: Route, { path }: Input): Answer {
+export function badPath(route: Route, { path }: Input): ApiResult {
   const name = unusableParameter(route, path);
   const detail = `${name} must be a non-empty, well-formed string other than "." and "..".`;
   return { error: { code: "bad_path", status: 0, retryable: false, detail } };

@@ -13,7 +13,7 @@ import { DEADLINE_MS } from "./limits.ts";
 import { dispatcher, requester } from "./methods/invoke.ts";
 import { roundDurations } from "./methods/options.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
-import { type Kv, kvOf } from "./patterns/create-kv.ts";
+import { createKv, type Kv } from "./patterns/create-kv.ts";
 import { clock, fetch as globalFetch, random } from "./platform.ts";
 import { type ClientLockOptions, type HeldLock, withLock } from "./with-lock.ts";
 
@@ -49,20 +49,20 @@ export interface Client extends Kv {
 }
 
 /** @throws Error if the URL or the key is malformed */
-export function clientOf(
+export function buildClient(
   options: ClientOptions,
-  heartbeatThreadOf?: typeof newHeartbeatThread,
+  createHeartbeatThread?: typeof newHeartbeatThread,
 ): Client {
   checkOptions("createClient", options, ["url", "key", "fetch"]);
   const { url = "", key, deadlineMs = DEADLINE_MS, fetch = globalFetch } = options;
   const invalid = invalidAddress({ url, key });
   if (invalid) throw new Error(`${invalid.option} ${invalid.rule}`);
   // Another thread cannot call the caller's own `fetch`.
-  const heartbeatThread = options.fetch ? undefined : heartbeatThreadOf?.({ url, key });
+  const heartbeatThread = options.fetch ? undefined : createHeartbeatThread?.({ url, key });
   const service = { url, key, deadlineMs, fetch, clock, random, heartbeatThread };
   const request = requester((route, input) => call(service, route, input));
   return {
-    ...kvOf(service),
+    ...createKv(service),
     request,
     withLock: (params, work) => withLock(service, params, work),
     consume: (params, work) =>

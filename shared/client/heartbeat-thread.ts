@@ -4,7 +4,7 @@
  * thread hands over each renewal request in advance, and the worker thread keeps sending it until it gets an update.
  * The thread exits with the process. It is not available in browsers, Workers, or Node before 20.16.
  */
-import { type Input, requestOf } from "./request.ts";
+import { buildRequest, type Input } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 /**
@@ -54,9 +54,9 @@ interface NodeGlobals {
 /** Shared by all clients. Null if the runtime cannot start a thread. */
 let thread: Thread | null | undefined;
 
-export function newHeartbeatThread(service: Parameters<typeof requestOf>[0]): HeartbeatThread {
+export function newHeartbeatThread(service: Parameters<typeof buildRequest>[0]): HeartbeatThread {
   return (id, heldMs, route, input) => {
-    const request = requestOf(service, route, input);
+    const request = buildRequest(service, route, input);
     if (thread === undefined) thread = startThread();
     if (!thread || request === null) return false;
     const { url, method, headers, body } = request;

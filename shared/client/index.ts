@@ -2,7 +2,7 @@
  * @module
  * The typed client of a running service.
  */
-import { type Client, type ClientOptions, clientOf } from "./client.ts";
+import { buildClient, type Client, type ClientOptions } from "./client.ts";
 import { newHeartbeatThread } from "./heartbeat-thread.ts";
 
 export * from "./browser.ts";
@@ -23,5 +23,5 @@ export * from "./browser.ts";
  * const { entries } = await kv.leaderboard("arena").top();
  */
 export function createClient(options: ClientOptions): Client {
-  return clientOf(options, newHeartbeatThread);
+  return buildClient(options, newHeartbeatThread);
 }

@@ -34,12 +34,12 @@ export const REQUEST_TIMEOUT_MS = 10_000;
 /** Consecutive failed requests after which a time-limited wait for a lock gives up. */
 export const FAILURES_MAX = 6;
 /** A heartbeat is sent after a third of the remaining lease, so two may be lost. */
-export const BEATS_A_LEASE = 3;
+export const BEATS_PER_LEASE = 3;
 export const BEAT_MS_MIN = 20;
 /** A heartbeat's timeout is at least this multiple of the last round trip. */
 export const ROUND_TRIPS_PER_BEAT = 2;
 /** The minimum timeout for a release or a late heartbeat, which are worth sending even if the lease may have ended. */
-export const ANSWER_MS_MIN = 1_000;
+export const RESPONSE_MS_MIN = 1_000;
 
 // Consumers
 
@@ -52,11 +52,11 @@ export const POLL_WAIT_MS = 20_000;
  * How long a poll may continue after the consumer is stopped. By then it has received any available messages. After
  * that it is only waiting, and the service notices the disconnect.
  */
-export const SERVED_MS = 250;
+export const POLL_GRACE_MS = 250;
 /** The longest delay that the service allows. */
 export const RETRY_MS_MAX = 3_600_000;
 /** Extensions per visibility timeout. One can fail or hang, and the next still starts in time. */
-export const EXTENSIONS_A_TIME = 3;
+export const EXTENSIONS_PER_TIMEOUT = 3;
 
 // The cache
 
@@ -64,7 +64,7 @@ export const CACHED_MS = 60_000;
 /** The longest TTL that the service allows: 366 days. */
 export const CACHED_MS_MAX = 31_622_400_000;
 /** The most ids that one invalidation request accepts. */
-export const FORGOTTEN_MAX = 1_000;
+export const FORGET_BATCH_MAX = 1_000;
 /** Limits on the local copies that an isolate holds for reads with `maxStaleMs`. */
 export const LOCAL_BYTES_MAX: number = 8 * 1024 * 1024;
 export const LOCAL_COPIES_MAX = 5_000;
@@ -75,16 +75,16 @@ export const LOCAL_COPIES_MAX = 5_000;
  * How often a definition is stored again, because after a deletion an older isolate may have stored its own definition
  * first.
  */
-export const TRUSTED_MS = 60_000;
+export const DEFINITION_TTL_MS = 60_000;
 /** The longest that refreshing a definition may delay a call. A failed refresh is retried after `REFRESH_RETRY_MS`. */
 export const REFRESH_MS = 1_000;
 export const REFRESH_RETRY_MS = 10_000;
-export const STORED_MAX = 1_000;
+export const DEFINITIONS_MAX = 1_000;
 /** How long a fail-open limiter waits for the service, beyond the time that its calls usually take. */
-export const OPEN_MS = 1_000;
+export const FAIL_OPEN_MS = 1_000;
 export const UPDATES_MAX = 50;
 /** Added to the maximum backoff of `update` after each attempt. */
-export const PAUSE_MS = 10;
+export const UPDATE_PAUSE_STEP_MS = 10;
 /**
  * For a distant store, the maximum backoff of `update` is this many read times (about two attempts), up to
  * `UPDATE_PAUSE_MS_MAX`.

@@ -69,7 +69,7 @@ export function unusableParameter(route: Route, path: Values = {}): string | und
 }
 
 /** Returns null if a path parameter is unusable. */
-export function requestOf(
+export function buildRequest(
   { url, key }: { readonly url: string; readonly key: string | undefined },
   route: Route,
   input: Input,
@@ -78,7 +78,7 @@ export function requestOf(
   const [method = "", template = ""] = route.split(" ");
   if (unusableParameter(route, path) !== undefined) return null;
   const pathname = template.replace(PARAMETER, (_, name) => encodeURIComponent(`${path[name]}`));
-  const search = input.query ? searchOf(query) : "";
+  const search = input.query ? buildSearch(query) : "";
   const isJson = body !== undefined && !isRaw(route.replace("PUT", "GET"));
   const idempotencyKey = takesKey(route)
     ? (input.idempotencyKey ?? MINUTE_KEY + newId())
@@ -88,7 +88,7 @@ export function requestOf(
     input,
     url: `${url.replace(/\/+$/, "")}${pathname}${search && `?${search}`}`,
     method,
-    headers: given({
+    headers: definedValues({
       Authorization: key ? `Bearer ${key}` : undefined,
       "Content-Type": isJson ? "application/json" : undefined,
       "Idempotency-Key": idempotencyKey,
@@ -97,7 +97,7 @@ export function requestOf(
     body: isJson ? toJson(jsonValue("body", body)) : (body as BodyInit | undefined),
     idempotencyKey,
     // Operations with an idempotency key never wait, and a `waitMs` in their body may be part of the caller's own data.
-    waitMs: idempotencyKey === undefined ? waitMsOf(body ?? query) : 0,
+    waitMs: idempotencyKey === undefined ? readWaitMs(body ?? query) : 0,
   };
 }
 
@@ -105,13 +105,13 @@ export function requestOf(
  * Returns the request's `waitMs`, or 0 if it is invalid, so that the request lives long enough for the service to
  * reject it.
  */
-function waitMsOf(fields: unknown): number {
+function readWaitMs(fields: unknown): number {
   const waitMs = Number(asRecord(fields)["waitMs"]);
   return Number.isSafeInteger(Math.ceil(waitMs)) ? Math.max(0, waitMs) : 0;
 }
 
-function searchOf(query: Values): string {
-  const texts = given(query);
+function buildSearch(query: Values): string {
+  const texts = definedValues(query);
   // Most calls have no parameters, and in a Worker `URLSearchParams` is expensive.
   if (Object.keys(texts).length === 0) return "";
   return new URLSearchParams(texts).toString().replaceAll("+", "%20");
@@ -120,7 +120,7 @@ function searchOf(query: Values): string {
 /**
  * Drops undefined values, and converts the rest as JSON would. If all values are strings, it skips the JSON round trip.
  */
-function given(values: Values): Record<string, string> {
+function definedValues(values: Values): Record<string, string> {
   const texts: Record<string, string> = {};
   for (const [name, value] of Object.entries(values)) {
     if (typeof value === "string") texts[name] = value;

@@ -8,7 +8,7 @@ import type { ClientCode, Problem } from "./problem.ts";
 import type { ApiRequest } from "./request.ts";
 import { isRaw, isRead, isStream } from "./routes.ts";
 
-export interface Answer {
+export interface ApiResult {
   readonly data?: unknown;
   readonly error?: Problem;
   readonly response?: ResponseLike;
@@ -21,7 +21,7 @@ export interface ResponseLike extends Pick<Response, "ok" | "arrayBuffer"> {
   readonly headers: Pick<Headers, "get">;
 }
 
-export async function readAnswer(request: ApiRequest, response: Response): Promise<Answer> {
+export async function readResponse(request: ApiRequest, response: Response): Promise<ApiResult> {
   const { ok, status, headers } = response;
   const isOurs = headers.has("Kv-Request-Id");
   // A captive portal's sign-in page has status 200, and must not be mistaken for a value.
@@ -36,34 +36,36 @@ export async function readAnswer(request: ApiRequest, response: Response): Promi
   const text = await response.text();
   if (!ok && !isOurs && isSameZoneError(text))
     return { error: sameZone(request, status), response };
-  const body = parsed(text);
+  const body = tryParseJson(text);
   const isProblem = !ok && asRecord(body)["retryable"] !== undefined;
   if (isProblem) return { error: body as Problem, response };
   // Some error statuses carry data rather than a problem, such as a limiter's decision or a readiness report.
   const isData = body !== undefined && (ok || isOurs);
-  return isData ? { data: body, response } : { error: foreign(request, response, text), response };
+  return isData
+    ? { data: body, response }
+    : { error: foreignResponse(request, response, text), response };
 }
 
 const ADVICE =
   "Check the URL, that the service is running, and whether a proxy or a sign-in page is in the way.";
 
 /** Builds the error for a request that got no response in time. */
-export function noAnswer(request: ApiRequest, error: unknown): Answer {
+export function noResponse(request: ApiRequest, error: unknown): ApiResult {
   return {
     error: ownProblem(request, {
       code: "no_answer",
       status: 0,
       retryable: true,
-      detail: `did not respond: ${reasonOf(error)}. ${ADVICE}`,
+      detail: `did not respond: ${innermostMessage(error)}. ${ADVICE}`,
     }),
   };
 }
 
 /** Returns the message of the innermost cause, which is the most specific one. */
-function reasonOf(error: unknown): string {
+function innermostMessage(error: unknown): string {
   const { cause, errors, code, message } = asRecord(error);
   const inner = asRecord(errors)[0] ?? cause;
-  if (inner) return reasonOf(inner);
+  if (inner) return innermostMessage(inner);
   const text = `${message || error}`;
   return code && !text.includes(`${code}`) ? `${text} (${code})` : text;
 }
@@ -72,9 +74,13 @@ function reasonOf(error: unknown): string {
  * Builds the error for a response that did not come from the service, such as a page from a gateway, proxy or other
  * server.
  */
-function foreign(request: ApiRequest, { status, headers, type }: Response, text: string): Problem {
+function foreignResponse(
+  request: ApiRequest,
+  { status, headers, type }: Response,
+  text: string,
+): Problem {
   const to = headers.get("Location") ?? (type === "opaqueredirect" && "a hidden address");
-  const said = /<title>\s*([^<]*?)\s*</i.exec(text)?.[1] ?? text.slice(0, 80);
+  const excerpt = /<title>\s*([^<]*?)\s*</i.exec(text)?.[1] ?? text.slice(0, 80);
   return ownProblem(request, {
     code: "not_the_service",
     status,
@@ -82,7 +88,7 @@ function foreign(request: ApiRequest, { status, headers, type }: Response, text:
     retryAfterMs: Number(headers.get("Retry-After")) * 1_000 || 0,
     detail: to
       ? `redirects to ${to}. Use that address, or sign in there.`
-      : `responded with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, which is not a response of this service: "${said}". ${ADVICE}`,
+      : `responded with status ${status} and ${headers.get("Content-Type") ?? "no readable content"}, which is not a response of this service: "${excerpt}". ${ADVICE}`,
   });
 }
 
@@ -101,7 +107,7 @@ function ownProblem({ url, route }: ApiRequest, problem: Problem<ClientCode>): P
   };
 }
 
-export function parsed(text: string, otherwise?: string): unknown {
+export function tryParseJson(text: string, otherwise?: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -85,7 +85,7 @@ export const isRaw = (route: string): boolean => RAW_READS.has(route);
 export const isStream = (route: string): boolean => route === EVENT_STREAM;
 
 /** Whether the operation may be retried although it may have been applied. */
-export function isRepeatable(route: string, body: unknown): boolean {
+export function isSafeToRetry(route: string, body: unknown): boolean {
   return (
     isRead(route) ||
     takesKey(route) ||

@@ -10,13 +10,13 @@ import { badPath, call, type Service, send } from "./call.ts";
 import { pauseHolding } from "./event-loop-lag.ts";
 import type { HeartbeatThread } from "./heartbeat-thread.ts";
 import {
-  ANSWER_MS_MIN,
   BEAT_MS_MIN,
-  BEATS_A_LEASE,
+  BEATS_PER_LEASE,
   FAILURES_MAX,
   LEASE_MS,
   LOCK_WAIT_MS,
   REQUEST_TIMEOUT_MS,
+  RESPONSE_MS_MIN,
   ROUND_TRIPS_PER_BEAT,
 } from "./limits.ts";
 import { isEmptyList, roundDurations } from "./methods/options.ts";
@@ -24,7 +24,7 @@ import { storedName } from "./methods/stored-name.ts";
 import { checkOptions } from "./methods/unknown-options.ts";
 import { newId } from "./new-id.ts";
 import { KvError, type Problem } from "./problem.ts";
-import { type Input, requestOf } from "./request.ts";
+import { buildRequest, type Input } from "./request.ts";
 import type { Route } from "./routes.ts";
 
 /**
@@ -91,7 +91,11 @@ async function hold<Result>(
   }
   const space = await storedName(params.space);
   const names = await Promise.all([params.name].flat().map(storedName));
-  const granted = await take(service, { ...options, space, name: names, owner, ttlMs }, limitMs);
+  const granted = await acquireLease(
+    service,
+    { ...options, space, name: names, owner, ttlMs },
+    limitMs,
+  );
   const { lease, fence, redisKeys } = granted.data;
   const path = { space, name: names[0] };
   const over = new AbortController();
@@ -99,7 +103,7 @@ async function hold<Result>(
   const stop = new AbortController();
   const unlisten = forwardAbort(workSignal, stop);
   const body = { lease, ttlMs };
-  const beating = beat(service, granted, { path, body, signal: over.signal }, (why) =>
+  const beating = sendHeartbeats(service, granted, { path, body, signal: over.signal }, (why) =>
     stop.abort(new LockLost(`The lock is lost: ${why}.`)),
   );
   try {
@@ -111,7 +115,7 @@ async function hold<Result>(
     over.abort();
     unlisten();
     const leftMs = (await beating) - service.clock();
-    const deadlineMs = Math.max(ANSWER_MS_MIN, leftMs);
+    const deadlineMs = Math.max(RESPONSE_MS_MIN, leftMs);
     await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, { path, body: { lease } });
   }
 }
@@ -245,7 +249,7 @@ export class LockRefused extends KvError {
 /** A lease on several locks is addressed by the name of its first lock. */
 const LOCK = "/distributed-lock/{space}/locks/{name}";
 
-async function take(
+async function acquireLease(
   service: LockService,
   params: WithLockOptions,
   limitMs?: number,
@@ -271,13 +275,13 @@ async function take(
     const { code = "no_answer", detail, retryable = true, retryAfterMs = 0 } = result.error ?? {};
     failures = code === "held" ? 0 : failures + 1;
     // A lost response may have granted the lock, so a failed request is retried even after the wait has run out.
-    const mayMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
-    const isOver = mayMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
+    const retryBudgetMs = leftMs() + (failures && REQUEST_TIMEOUT_MS);
+    const isOver = retryBudgetMs <= 0 || (limitMs !== undefined && failures >= FAILURES_MAX);
     const isFinished = code === "request_finished";
     if (isOver || !(retryable || isFinished)) throw new LockRefused(code, detail, result.error);
     if (isFinished) requestId = newId();
     const pauseMs = failures && service.random() * backoffMs(failures);
-    await pause(Math.min(mayMs, Math.max(retryAfterMs, pauseMs)), signal);
+    await pause(Math.min(retryBudgetMs, Math.max(retryAfterMs, pauseMs)), signal);
   }
 }
 
@@ -291,7 +295,7 @@ interface Heartbeat extends Input {
  * Sends heartbeats until their signal is aborted, or calls `lose` once the lease may have ended. Returns the time at
  * which the lease ends. It never rejects, because it is not awaited until the work has finished.
  */
-async function beat(
+async function sendHeartbeats(
   service: LockService,
   granted: LeaseResult,
   input: Heartbeat,
@@ -310,7 +314,7 @@ async function beat(
     while (!over.aborted) {
       // The response has to arrive before the lease ends, so a distant caller renews earlier.
       const spareMs = leftMs() - roundTripMs;
-      const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, spareMs / BEATS_A_LEASE));
+      const beatMs = Math.min(leftMs(), Math.max(BEAT_MS_MIN, spareMs / BEATS_PER_LEASE));
       const hasHeartbeatThread = heartbeatThread?.(lease, ttlMs, ...heartbeat) ?? false;
       const lateMs = await pauseHolding(beatMs, { clock, signal: over }, ttlMs);
       if (over.aborted) break;
@@ -319,7 +323,7 @@ async function beat(
       const isUncertain = hasHeartbeatThread && lateMs > beatMs;
       // The timeout stays within the lease, and is short enough that a hung heartbeat leaves time for the next one.
       const expectedMs = Math.max(beatMs, ROUND_TRIPS_PER_BEAT * roundTripMs);
-      const timeoutMs = isUncertain ? ANSWER_MS_MIN : Math.min(leftMs(), expectedMs);
+      const timeoutMs = isUncertain ? RESPONSE_MS_MIN : Math.min(leftMs(), expectedMs);
       // The service gets all of the time: a late renewal is worth more than a timely error.
       const result = await sendOnce(service, heartbeat, { timeoutMs, signal: over }, 0);
       if (!result.error) {
@@ -369,7 +373,7 @@ async function sendOnce(
   travelMs?: number,
 ): Promise<LeaseResult> {
   const sentAtMs = service.clock();
-  const request = requestOf(service, route, input);
+  const request = buildRequest(service, route, input);
   const work = async () =>
     request
       ? send(service, request, { timeoutMs: request.waitMs + timeoutMs, signal }, travelMs)

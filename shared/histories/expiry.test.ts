@@ -2,16 +2,16 @@ import { describe, it } from "vitest";
 import { outlived, withExpiries } from "./expiry.ts";
 import type { Operation } from "./history.ts";
 import { checkLinearizable } from "./linearizability.ts";
-import { type KeyValueAnswer, type KeyValueCall, registerModel } from "./register-model.ts";
+import { type KeyValueCall, type KeyValueResult, registerModel } from "./register-model.ts";
 
 const APART_MS = 5;
 
 /** A write of "a" for 100 ms at time 0, and reads at these times. */
 function judged(...reads: readonly (readonly [at: number, value: string | null])[]) {
-  const operation = (startedAt: number, call: KeyValueCall, answer: KeyValueAnswer) => {
+  const operation = (startedAt: number, call: KeyValueCall, answer: KeyValueResult) => {
     return { client: "c", key: "k", call, startedAt, ended: { at: startedAt + 1, answer } };
   };
-  const operations: readonly Operation<KeyValueCall, KeyValueAnswer>[] = [
+  const operations: readonly Operation<KeyValueCall, KeyValueResult>[] = [
     operation(0, { kind: "write", value: "a", ttlMs: 100 }, { kind: "done", version: "1" }),
     ...reads.map(([at, value]) => {
       const record = value === null ? null : { value, version: "1" };

@@ -6,17 +6,17 @@
  * early or that reappears.
  */
 import type { Operation } from "./history.ts";
-import type { KeyValueAnswer, KeyValueCall } from "./register-model.ts";
+import type { KeyValueCall, KeyValueResult } from "./register-model.ts";
 
-type KeyOperation = Operation<KeyValueCall, KeyValueAnswer>;
+type KeyOperation = Operation<KeyValueCall, KeyValueResult>;
 
 /**
- * Adds a deletion for each expiring write. `apartMs` is the maximum clock skew between the stores, in the history's
+ * Adds a deletion for each expiring write. `skewMs` is the maximum clock skew between the stores, in the history's
  * time unit.
  */
 export function withExpiries(
   operations: readonly KeyOperation[],
-  apartMs: number,
+  skewMs: number,
 ): readonly KeyOperation[] {
   return operations.flatMap((operation) => {
     const { key, call, startedAt } = operation;
@@ -25,7 +25,7 @@ export function withExpiries(
       client: "expiry",
       key,
       call: { kind: "delete", only: { kind: "value", value: call.value } },
-      startedAt: startedAt + call.ttlMs - apartMs,
+      startedAt: startedAt + call.ttlMs - skewMs,
       ended: null,
     };
     return [operation, deletion];
@@ -35,14 +35,14 @@ export function withExpiries(
 /** Finds a call that observed a value which had expired before the call began. Returns the write and that call. */
 export function outlived(
   operations: readonly KeyOperation[],
-  apartMs: number,
+  skewMs: number,
 ): readonly [write: KeyOperation, shown: KeyOperation] | null {
   for (const write of operations) {
     const { call, ended } = write;
     if (call.kind !== "write" || call.ttlMs === undefined || ended?.answer.kind !== "done")
       continue;
     const { version } = ended.answer;
-    const goneAt = ended.at + call.ttlMs + apartMs;
+    const goneAt = ended.at + call.ttlMs + skewMs;
     const shown = operations.find((other) => {
       const answer = other.ended?.answer;
       if (other.key !== write.key || other.startedAt <= goneAt) return false;

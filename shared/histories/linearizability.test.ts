@@ -5,8 +5,8 @@ import { checkLinearizable } from "./linearizability.ts";
 import type { Model } from "./model.ts";
 import { checkRegister, type RegisterOperation } from "./register-check.ts";
 import {
-  type KeyValueAnswer,
   type KeyValueCall,
+  type KeyValueResult,
   type Register,
   registerModel,
 } from "./register-model.ts";
@@ -20,7 +20,7 @@ const COMPARING = { timeout: Math.max(60_000, 5 * SEEDS) };
 
 const STEPS = { stepsMax: 100_000 };
 
-type StoreOperation = Operation<KeyValueCall, KeyValueAnswer>;
+type StoreOperation = Operation<KeyValueCall, KeyValueResult>;
 
 interface Strict {
   readonly register: Register;
@@ -31,7 +31,7 @@ interface Strict {
 function step(
   { register, told }: Strict,
   call: KeyValueCall,
-  answer: KeyValueAnswer | null,
+  answer: KeyValueResult | null,
 ): Strict[] {
   const own = answer?.kind === "done" && answer.version !== undefined ? [answer.version] : [];
   return registerModel
@@ -49,12 +49,12 @@ const asStore = (history: readonly RegisterOperation[]): readonly StoreOperation
     const { call, ended } = operation;
     if (ended === null) return { ...operation, ended };
     const record = ended.answer === null ? null : { value: ended.answer };
-    const answer: KeyValueAnswer =
+    const answer: KeyValueResult =
       call.kind === "read" ? { kind: "found", record } : { kind: "done" };
     return { ...operation, ended: { at: ended.at, answer } };
   });
 
-const during = (startedAt: number, at: number, answer: KeyValueAnswer) => ({
+const during = (startedAt: number, at: number, answer: KeyValueResult) => ({
   client: "c",
   key: "k",
   startedAt,

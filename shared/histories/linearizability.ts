@@ -20,13 +20,13 @@ import { searchOrder } from "./search/order-search.ts";
 import { shrink } from "./shrink.ts";
 import type { Trace } from "./state-dependencies.ts";
 
-export type LinearizabilityResult<Call, Answer> =
+export type LinearizabilityResult<Call, Result> =
   | { readonly kind: "linearizable" }
   | {
       readonly kind: "violation";
       readonly key: string;
       /** The calls that contradict each other, in start order, minimized as far as the step limit allowed. */
-      readonly operations: readonly Operation<Call, Answer>[];
+      readonly operations: readonly Operation<Call, Result>[];
       readonly reason: string;
     }
   /** The search gave up on these keys: they may still hold a violation. Not a pass. */
@@ -36,17 +36,17 @@ export type LinearizabilityResult<Call, Answer> =
  * `stepsMax` limits the search for each key, and separately the minimization of a violation. A million steps take
  * seconds.
  */
-export function checkLinearizable<State, Call, Answer>(
-  model: Model<State, Call, Answer>,
-  operations: readonly Operation<Call, Answer>[],
+export function checkLinearizable<State, Call, Result>(
+  model: Model<State, Call, Result>,
+  operations: readonly Operation<Call, Result>[],
   { stepsMax }: { readonly stepsMax: number },
-): LinearizabilityResult<Call, Answer> {
+): LinearizabilityResult<Call, Result> {
   const undecided: string[] = [];
   for (const [key, ofKey] of groupBy(operations, (operation) => operation.key)) {
     const found = searchOrder(model, ofKey, stepsMax);
     if (found.kind === "undecided") undecided.push(key);
     if (found.kind !== "none") continue;
-    const fewest = fewestOf(model, ofKey, stepsMax);
+    const fewest = minimizeViolation(model, ofKey, stepsMax);
     return {
       kind: "violation",
       key,
@@ -62,24 +62,24 @@ const reasonFor = (calls: number): string =>
     ? "no write by any client explains this result"
     : `no order of these ${calls} calls explains their results`;
 
-function fewestOf<State, Call, Answer>(
-  model: Model<State, Call, Answer>,
-  operations: readonly Operation<Call, Answer>[],
+function minimizeViolation<State, Call, Result>(
+  model: Model<State, Call, Result>,
+  operations: readonly Operation<Call, Result>[],
   stepsMax: number,
-): readonly Operation<Call, Answer>[] {
+): readonly Operation<Call, Result>[] {
   let stepsLeft = stepsMax;
-  const isWrongFor = (judge: typeof model) => (some: typeof operations) => {
-    const found = searchOrder(judge, some, stepsLeft);
+  const isWrongFor = (checker: typeof model) => (some: typeof operations) => {
+    const found = searchOrder(checker, some, stepsLeft);
     stepsLeft -= found.steps;
     return found.kind === "none";
   };
   const ordered = operations.toSorted((a, b) => a.startedAt - b.startedAt);
   const { simpler = model } = model;
-  const judge = isWrongFor(simpler)(ordered) ? simpler : model;
+  const checker = isWrongFor(simpler)(ordered) ? simpler : model;
   return shrink(
     ordered,
-    ({ call, ended }) => judge.trace?.(call, ended?.answer ?? null) ?? NO_TRACE,
-    isWrongFor(judge),
+    ({ call, ended }) => checker.trace?.(call, ended?.answer ?? null) ?? NO_TRACE,
+    isWrongFor(checker),
   );
 }
 

@@ -2,9 +2,9 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import {
   checkRegister,
-  type RegisterAnswer,
   type RegisterCall,
   type RegisterOperation,
+  type RegisterResult,
 } from "./register-check.ts";
 import { someOrderFits } from "./test/brute-force.ts";
 import { simulate, workingCall } from "./test/simulated-register.ts";
@@ -23,7 +23,7 @@ const write = (client: string, value: string, from: number, to: number): Registe
 
 const read = (
   client: string,
-  answer: RegisterAnswer,
+  answer: RegisterResult,
   from: number,
   to: number,
 ): RegisterOperation => ({
@@ -38,16 +38,16 @@ const lost = (operation: RegisterOperation): RegisterOperation => ({ ...operatio
 
 /** The definition: a read returns the last write. */
 function step(
-  state: RegisterAnswer,
+  state: RegisterResult,
   call: RegisterCall,
-  answer: RegisterAnswer,
-): readonly RegisterAnswer[] {
+  answer: RegisterResult,
+): readonly RegisterResult[] {
   if (call.kind === "write") return [call.value];
   return answer === state ? [state] : [];
 }
 
 const fits = (history: readonly RegisterOperation[]): boolean =>
-  someOrderFits<RegisterAnswer, RegisterCall, RegisterAnswer>(history, null, step);
+  someOrderFits<RegisterResult, RegisterCall, RegisterResult>(history, null, step);
 
 const drawn = fc.array(
   fc.record({

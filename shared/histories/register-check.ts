@@ -27,11 +27,11 @@ export type RegisterCall =
   | { readonly kind: "read" };
 
 /** The value that a read found, or `null` if the key was absent. The result of a write is ignored. */
-export type RegisterAnswer = string | null;
+export type RegisterResult = string | null;
 
-export type RegisterOperation = Operation<RegisterCall, RegisterAnswer>;
+export type RegisterOperation = Operation<RegisterCall, RegisterResult>;
 
-export type RegisterVerdict =
+export type RegisterCheckResult =
   | { readonly kind: "linearizable" }
   | {
       readonly kind: "violation";
@@ -42,7 +42,7 @@ export type RegisterVerdict =
     };
 
 /** Throws if two writes of one key have the same value. */
-export function checkRegister(operations: readonly RegisterOperation[]): RegisterVerdict {
+export function checkRegister(operations: readonly RegisterOperation[]): RegisterCheckResult {
   for (const [key, ofKey] of groupBy(operations, (operation) => operation.key)) {
     const conflict = findConflict(ofKey);
     if (conflict === null) continue;
@@ -67,7 +67,7 @@ const traceOf = ({ call, ended }: RegisterOperation) => ({
 /** All calls that wrote or read one value. */
 interface Cluster {
   /** `null`: the state before the first write. */
-  readonly value: RegisterAnswer;
+  readonly value: RegisterResult;
   write: RegisterOperation | null;
   firstEnd: number;
   endedFirst: RegisterOperation | null;
@@ -85,7 +85,7 @@ type Conflict =
   | { readonly kind: "each before the other"; readonly clusters: readonly [Cluster, Cluster] };
 
 function findConflict(operations: readonly RegisterOperation[]): Conflict | null {
-  const clusters = clustersOf(operations);
+  const clusters = buildClusters(operations);
   for (const { value, write, endedFirst } of clusters) {
     if (value === null || endedFirst === null) continue;
     if (write === null) return { kind: "never written", read: endedFirst };
@@ -109,9 +109,9 @@ function findConflict(operations: readonly RegisterOperation[]): Conflict | null
 
 const mustPrecede = (one: Cluster, other: Cluster) => one.firstEnd < other.lastStart;
 
-function clustersOf(operations: readonly RegisterOperation[]): readonly Cluster[] {
-  const clusters = new Map<RegisterAnswer, Cluster>();
-  const clusterOf = (value: RegisterAnswer): Cluster => {
+function buildClusters(operations: readonly RegisterOperation[]): readonly Cluster[] {
+  const clusters = new Map<RegisterResult, Cluster>();
+  const getCluster = (value: RegisterResult): Cluster => {
     const known = clusters.get(value);
     if (known !== undefined) return known;
     const isInitial = value === null;
@@ -130,7 +130,7 @@ function clustersOf(operations: readonly RegisterOperation[]): readonly Cluster[
     const { call, startedAt, ended } = operation;
     // A read without a response carries no information.
     if (call.kind === "read" && ended === null) continue;
-    const cluster = clusterOf(call.kind === "write" ? call.value : (ended?.answer ?? null));
+    const cluster = getCluster(call.kind === "write" ? call.value : (ended?.answer ?? null));
     if (call.kind === "write") {
       assert(
         cluster.write === null,
@@ -169,22 +169,22 @@ function evidence(conflict: Conflict): readonly (RegisterOperation | null)[] {
 function explain(conflict: Conflict): string {
   switch (conflict.kind) {
     case "never written":
-      return `${named(conflict.read)}: nobody has written this value`;
+      return `${describe(conflict.read)}: nobody has written this value`;
     case "read too early":
-      return `${named(conflict.read)} ended before ${named(conflict.write)} began`;
+      return `${describe(conflict.read)} ended before ${describe(conflict.write)} began`;
     case "each before the other": {
       const [one, other] = conflict.clusters;
       if (one.value === null) {
-        return `${one.startedLast?.client} found nothing, although ${named(other.endedFirst)} had ended before that read began`;
+        return `${one.startedLast?.client} found nothing, although ${describe(other.endedFirst)} had ended before that read began`;
       }
-      const back = `${named(other.endedFirst)} ended before ${named(one.startedLast)} began`;
-      const forth = `${named(one.endedFirst)} ended before ${named(other.startedLast)} began`;
+      const back = `${describe(other.endedFirst)} ended before ${describe(one.startedLast)} began`;
+      const forth = `${describe(one.endedFirst)} ended before ${describe(other.startedLast)} began`;
       return `"${one.value}" came back after "${other.value}" had replaced it: ${forth}, and ${back}`;
     }
   }
 }
 
-function named(operation: RegisterOperation | null): string {
+function describe(operation: RegisterOperation | null): string {
   if (operation === null) return "the empty state at the beginning";
   const { client, call, ended } = operation;
   if (call.kind === "write") return `${client}'s write of "${call.value}"`;

@@ -4,16 +4,16 @@ import type { Operation } from "./history.ts";
 import { checkLinearizable } from "./linearizability.ts";
 import {
   type Condition,
-  type KeyValueAnswer,
   type KeyValueCall,
+  type KeyValueResult,
   registerModel,
 } from "./register-model.ts";
 import { simulateStore, storeCall } from "./test/simulated-store.ts";
 
-type Step = readonly [call: KeyValueCall, answer: KeyValueAnswer | null];
+type Step = readonly [call: KeyValueCall, answer: KeyValueResult | null];
 
 /** Runs the calls in sequence. A missing result means that the response was lost. */
-const history = (steps: readonly Step[]): Operation<KeyValueCall, KeyValueAnswer>[] =>
+const history = (steps: readonly Step[]): Operation<KeyValueCall, KeyValueResult>[] =>
   steps.map(([call, answer], place) => ({
     client: "c",
     key: "k",
@@ -27,14 +27,14 @@ const verdictOf = (steps: readonly Step[]) =>
 
 const write = (value: string, only?: Condition): KeyValueCall =>
   only === undefined ? { kind: "write", value } : { kind: "write", value, only };
-const done = (version?: string): KeyValueAnswer =>
+const done = (version?: string): KeyValueResult =>
   version === undefined ? { kind: "done" } : { kind: "done", version };
 const read: KeyValueCall = { kind: "read" };
-const found = (value: string | null, version?: string): KeyValueAnswer => {
+const found = (value: string | null, version?: string): KeyValueResult => {
   if (value === null) return { kind: "found", record: null };
   return { kind: "found", record: version === undefined ? { value } : { value, version } };
 };
-const refused = (version?: string | null): KeyValueAnswer => {
+const refused = (version?: string | null): KeyValueResult => {
   if (version === undefined) return { kind: "refused" };
   return { kind: "refused", record: version === null ? null : { version } };
 };

@@ -37,7 +37,7 @@ export interface Shown {
   readonly version?: string;
 }
 
-export type KeyValueAnswer =
+export type KeyValueResult =
   | { readonly kind: "found"; readonly record: Shown | null }
   /** `created`: whether there was no record before. */
   | { readonly kind: "done"; readonly version?: string; readonly created?: boolean }
@@ -52,14 +52,14 @@ export interface Register {
   readonly learnt: readonly string[];
 }
 
-type KeyValueModel = Model<Register, KeyValueCall, KeyValueAnswer>;
+type KeyValueModel = Model<Register, KeyValueCall, KeyValueResult>;
 
-const modelOf = (isCreatedBelieved: boolean): KeyValueModel => ({
+const createModel = (isCreatedBelieved: boolean): KeyValueModel => ({
   initial: { record: null, learnt: [] },
   step: (register, call, answer) => {
     if (answer?.kind === "found") return call.kind === "read" ? shown(register, answer.record) : [];
     if (call.kind === "read") return answer === null ? [register] : [];
-    if (answer?.kind === "refused") return afterRefusal(register, call.only, answer.record);
+    if (answer?.kind === "refused") return afterRejection(register, call.only, answer.record);
     if (isCreatedBelieved && answer?.created === (register.record !== null)) return [];
     return admitted(register, call.only).flatMap((before): readonly Register[] => {
       if (call.kind === "delete") return [{ ...before, record: null }];
@@ -77,7 +77,7 @@ const modelOf = (isCreatedBelieved: boolean): KeyValueModel => ({
   }),
 });
 
-export const registerModel: KeyValueModel = { ...modelOf(true), simpler: modelOf(false) };
+export const registerModel: KeyValueModel = { ...createModel(true), simpler: createModel(false) };
 
 /** Returns the register updated with what the response reveals, or no state if the response contradicts it. */
 function shown(register: Register, seen: Shown | null): readonly Register[] {
@@ -110,7 +110,7 @@ function admitted(register: Register, only: Condition | undefined): readonly Reg
  * Returns the states in which the condition could have failed. While the version is unknown, any condition on it may
  * fail.
  */
-function afterRefusal(
+function afterRejection(
   register: Register,
   only: Condition | undefined,
   seen: Shown | null | undefined,
@@ -125,13 +125,13 @@ function afterRefusal(
 /** Returns the states that a result implies, under the names that `leftBy` gives them. */
 function shownBy(
   call: KeyValueCall,
-  answer: KeyValueAnswer | null,
+  answer: KeyValueResult | null,
   isCreatedBelieved: boolean,
 ): Trace["shows"] {
-  if (answer?.kind === "found") return namesOf(answer.record);
+  if (answer?.kind === "found") return stateNames(answer.record);
   const only = call.kind === "read" ? undefined : call.only;
   if (answer?.kind === "refused") {
-    if (answer.record !== undefined) return namesOf(answer.record);
+    if (answer.record !== undefined) return stateNames(answer.record);
     if (only?.kind === "absent") return ["present"];
     return only?.kind === "present" ? ["absent"] : ["changed"];
   }
@@ -141,9 +141,9 @@ function shownBy(
 }
 
 const conditionNames = (only: Condition): Trace["shows"] =>
-  only.kind === "absent" || only.kind === "present" ? [only.kind] : namesOf(only);
+  only.kind === "absent" || only.kind === "present" ? [only.kind] : stateNames(only);
 
-function namesOf(seen: Shown | null): Trace["shows"] {
+function stateNames(seen: Shown | null): Trace["shows"] {
   if (seen === null) return ["absent"];
   const { value, version } = seen;
   // A version that no write reported belongs to a write whose response was lost or had no version.
@@ -152,7 +152,7 @@ function namesOf(seen: Shown | null): Trace["shows"] {
   return value === undefined ? ["present"] : [otherwise];
 }
 
-function leftBy(call: KeyValueCall, answer: KeyValueAnswer | null): Trace["leaves"] {
+function leftBy(call: KeyValueCall, answer: KeyValueResult | null): Trace["leaves"] {
   if (call.kind === "read" || answer?.kind === "refused") return [];
   if (call.kind === "delete") return ["changed", "absent"];
   const version = answer?.kind === "done" ? answer.version : undefined;

@@ -8,15 +8,15 @@
 import type { Operation } from "./history.ts";
 
 /** What both checkers return for a violation. */
-export interface Violation<Call, Answer> {
+export interface Violation<Call, Result> {
   readonly key: string;
-  readonly operations: readonly Operation<Call, Answer>[];
+  readonly operations: readonly Operation<Call, Result>[];
   readonly reason: string;
 }
 
-export interface Wording<Call, Answer> {
+export interface Wording<Call, Result> {
   readonly call: (call: Call) => string;
-  readonly answer: (answer: Answer, call: Call) => string;
+  readonly answer: (answer: Result, call: Call) => string;
   /** The unit of the times, such as `ms`. */
   readonly unit: string;
 }
@@ -25,10 +25,10 @@ export interface Wording<Call, Answer> {
 const NEIGHBOURS_MAX = 24;
 
 /** Returns the whole page, which loads nothing from elsewhere. It also shows the calls of `history` that are nearest in time. */
-export function timelinePage<Call, Answer>(
-  violation: Violation<Call, Answer>,
-  history: readonly Operation<Call, Answer>[],
-  wording: Wording<Call, Answer>,
+export function timelinePage<Call, Result>(
+  violation: Violation<Call, Result>,
+  history: readonly Operation<Call, Result>[],
+  wording: Wording<Call, Result>,
 ): string {
   const { key, reason } = violation;
   const marked = new Set(violation.operations);
@@ -67,12 +67,12 @@ const timesOf = ({ startedAt, ended }: Operation<unknown, unknown>): readonly nu
   ended === null ? [startedAt] : [startedAt, ended.at];
 
 /** The calls on the same key that began or ended nearest to those of the violation. */
-function neighbours<Call, Answer>(
-  { key, operations }: Violation<Call, Answer>,
-  history: readonly Operation<Call, Answer>[],
-): readonly Operation<Call, Answer>[] {
+function neighbours<Call, Result>(
+  { key, operations }: Violation<Call, Result>,
+  history: readonly Operation<Call, Result>[],
+): readonly Operation<Call, Result>[] {
   const instants = operations.flatMap(timesOf);
-  const distance = (operation: Operation<Call, Answer>) =>
+  const distance = (operation: Operation<Call, Result>) =>
     Math.min(
       ...timesOf(operation).flatMap((time) => instants.map((other) => Math.abs(time - other))),
     );
@@ -90,10 +90,10 @@ interface BarLayout {
   readonly isMarked: boolean;
 }
 
-function bar<Call, Answer>(
-  { call, startedAt, ended }: Operation<Call, Answer>,
+function bar<Call, Result>(
+  { call, startedAt, ended }: Operation<Call, Result>,
   { row, times, isMarked }: BarLayout,
-  wording: Wording<Call, Answer>,
+  wording: Wording<Call, Result>,
 ): string {
   const from = times.indexOf(startedAt) + 2;
   const to = ended === null ? -1 : times.indexOf(ended.at) + 3;

@@ -1,8 +1,8 @@
 import type { History } from "../../../shared/histories/history.ts";
-import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
+import type { KeyValueCall, KeyValueResult } from "../../../shared/histories/register-model.ts";
 import type { RingWritten } from "../../../shared/protocols/coordinator-ring/write.ts";
 
-export type RingHistory = History<KeyValueCall, KeyValueAnswer>;
+export type RingHistory = History<KeyValueCall, KeyValueResult>;
 
 /** A simulation that has ended. */
 export interface Ran {

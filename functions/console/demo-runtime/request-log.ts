@@ -4,7 +4,7 @@
  */
 import { type ReadonlySignal, signal } from "@preact/signals";
 import type { Route, TypedCall } from "../../../shared/client/index.ts";
-import { type Input, requestOf } from "../../../shared/client/request.ts";
+import { buildRequest, type Input } from "../../../shared/client/request.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 
 export interface Sent {
@@ -79,7 +79,7 @@ function isLong(value: unknown): boolean {
 
 /** Formats a request as a curl command, for a shell in which `URL` and `KEY` are set. */
 export function asCurl({ route, input }: Pick<Sent, "route" | "input">): string {
-  const request = requestOf({ url: "$URL", key: "$KEY" }, route, input);
+  const request = buildRequest({ url: "$URL", key: "$KEY" }, route, input);
   if (request === null) return "";
   const { method, url, headers, body } = request;
   const parts = [method === "GET" ? "curl" : `curl -X ${method}`, `"${url}"`];

@@ -6,7 +6,7 @@
  * a call, so its message must eventually become a dead letter.
  */
 
-import { failureOf } from "../../../shared/client/consumer/failure.ts";
+import { toFailure } from "../../../shared/client/consumer/failure.ts";
 import { type Message, retryDelayMs } from "../../../shared/client/consumer/poll-loop.ts";
 import { Watchdog } from "../../../shared/client/consumer/watchdog.ts";
 import { isUpstreamSubrequestLimit } from "../../../shared/kernel/errors.ts";
@@ -108,7 +108,7 @@ export class Handler {
 
   async #retryWebhook(message: Message, error: WebhookError): Promise<void> {
     const { retryAfterMs, pauseMs, isPermanent } = error;
-    const failure = { ...failureOf(error), permanent: isPermanent };
+    const failure = { ...toFailure(error), permanent: isPermanent };
     this.report(error, message);
     if (pauseMs > 0) this.#host.pause(pauseMs);
     const backoffMs = retryDelayMs(this.#fetcher.declared.retryMs, message.deliveries);
@@ -125,7 +125,7 @@ export class Handler {
     const fetcher = this.#fetcher;
     const call = this.#calls.get(message);
     const delayMs = retryDelayMs(fetcher.declared.retryMs, message.deliveries);
-    const nack: Settlement = { kind: "nack", delayMs, failure: failureOf(error) };
+    const nack: Settlement = { kind: "nack", delayMs, failure: toFailure(error) };
     if (call === undefined) return await fetcher.settle(message, nack);
     if (!reportsSubrequestLimit(error) && !fetcher.budget.wasLoweredDuring(call)) {
       // A handler may hide the subrequest limit behind its own error. In that case this request fails too, which

@@ -1,10 +1,10 @@
 import { describe, it } from "vitest";
-import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
+import type { KeyValueCall, KeyValueResult } from "../../../shared/histories/register-model.ts";
 import { checkKey, type KeyHistory, type KeyOperation, reduceHistory } from "./check-key.ts";
 
 /** Calls that follow each other. Each takes one unit of time. */
 function history(
-  calls: readonly (readonly [KeyValueCall, KeyValueAnswer | null])[],
+  calls: readonly (readonly [KeyValueCall, KeyValueResult | null])[],
   settledAt: Readonly<Record<string, number>> = {},
   isPlain = false,
 ): KeyHistory {
@@ -28,12 +28,12 @@ function history(
 
 const write = (value: string): KeyValueCall => ({ kind: "write", value });
 const read: KeyValueCall = { kind: "read" };
-const done = (version: string): KeyValueAnswer => ({ kind: "done", version });
-const found = (value: string, version: string): KeyValueAnswer => ({
+const done = (version: string): KeyValueResult => ({ kind: "done", version });
+const found = (value: string, version: string): KeyValueResult => ({
   kind: "found",
   record: { value, version },
 });
-const nothing: KeyValueAnswer = { kind: "found", record: null };
+const nothing: KeyValueResult = { kind: "found", record: null };
 
 const stale = [
   [write("a"), done("1")],
@@ -157,7 +157,7 @@ describe("the verdict on a key", () => {
 
 describe("a value that expires", () => {
   const brief: KeyValueCall = { kind: "write", value: "a", ttlMs: 30 };
-  const showing = (ms: number, answer: KeyValueAnswer): KeyHistory => {
+  const showing = (ms: number, answer: KeyValueResult): KeyHistory => {
     const whole = history([[brief, done("1")]]);
     const again = { client: "other", key: "k", call: read, startedAt: ms };
     const seen = { ...again, ended: { at: ms + 1, answer } };
@@ -177,7 +177,7 @@ describe("a value that expires", () => {
     const whole = showing(10, found("a", "1"));
     const last = whole.operations[1] as KeyOperation;
     const kept = reduceHistory(whole, last);
-    const readAgain = (answer: KeyValueAnswer) => {
+    const readAgain = (answer: KeyValueResult) => {
       const again = { ...last, startedAt: 100, ended: { at: 101, answer } };
       return checkKey({ ...kept, operations: [...kept.operations, again] }).kind;
     };
@@ -186,7 +186,7 @@ describe("a value that expires", () => {
 });
 
 describe("the reduced history of a key", () => {
-  const readBack = (whole: KeyHistory, answer: KeyValueAnswer) => {
+  const readBack = (whole: KeyHistory, answer: KeyValueResult) => {
     const last = whole.operations.at(-1) as KeyOperation;
     const kept = reduceHistory(whole, last);
     const again: KeyOperation = { ...last, startedAt: 100, ended: { at: 101, answer } };

@@ -17,13 +17,13 @@ import type { Operation } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { checkRegister, type RegisterOperation } from "../../../shared/histories/register-check.ts";
 import {
-  type KeyValueAnswer,
   type KeyValueCall,
+  type KeyValueResult,
   registerModel,
   type Shown,
 } from "../../../shared/histories/register-model.ts";
 
-export type KeyOperation = Operation<KeyValueCall, KeyValueAnswer>;
+export type KeyOperation = Operation<KeyValueCall, KeyValueResult>;
 
 export interface KeyHistory {
   readonly operations: readonly KeyOperation[];
@@ -99,7 +99,7 @@ function toRegisterOperation({ call, ended, ...operation }: KeyOperation): Regis
   };
 }
 
-function getReadRecord(answer: KeyValueAnswer): Shown | null {
+function getReadRecord(answer: KeyValueResult): Shown | null {
   return answer.kind === "found" ? answer.record : null;
 }
 

@@ -5,8 +5,8 @@
  */
 import type {
   Condition,
-  KeyValueAnswer,
   KeyValueCall,
+  KeyValueResult,
 } from "../../../shared/histories/register-model.ts";
 
 export interface KeyRequest {
@@ -61,7 +61,7 @@ export interface KeyResponse {
 }
 
 export type CallOutcome =
-  | { readonly kind: "answered"; readonly answer: KeyValueAnswer }
+  | { readonly kind: "answered"; readonly answer: KeyValueResult }
   /** The call certainly changed nothing. */
   | { readonly kind: "not applied"; readonly code: string }
   /** If `isSettled`, the write can no longer take effect once a later write has been acknowledged. */
@@ -101,7 +101,7 @@ export function interpretResponse(call: KeyValueCall, response: KeyResponse): Ca
 /** The statuses other than 5xx with which the contract allows a call to fail. */
 const FAILURES: ReadonlySet<number> = new Set([409, 421, 429]);
 
-const answered = (answer: KeyValueAnswer): CallOutcome => ({ kind: "answered", answer });
+const answered = (answer: KeyValueResult): CallOutcome => ({ kind: "answered", answer });
 
 const breach = ({ status, text }: KeyResponse): CallOutcome => ({
   kind: "breach",

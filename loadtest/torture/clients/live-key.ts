@@ -7,8 +7,8 @@
 import { History } from "../../../shared/histories/history.ts";
 import type {
   Condition,
-  KeyValueAnswer,
   KeyValueCall,
+  KeyValueResult,
 } from "../../../shared/histories/register-model.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import type { KeyHistory, KeyOperation } from "../checks/check-key.ts";
@@ -59,7 +59,7 @@ export interface KeyClock {
 export class LiveKey {
   readonly name: string;
   readonly use: KeyUse;
-  readonly #history: History<KeyValueCall, KeyValueAnswer>;
+  readonly #history: History<KeyValueCall, KeyValueResult>;
   readonly #sessionReads: KeyOperation[] = [];
   readonly #denied = new Map<string, KeyOperation>();
   readonly #settledAt = new Map<string, number>();
@@ -130,7 +130,7 @@ export class LiveKey {
     };
   }
 
-  #rememberVersion(answer: KeyValueAnswer): void {
+  #rememberVersion(answer: KeyValueResult): void {
     const shown = answer.kind === "done" ? answer : answer.record;
     if (shown !== undefined) this.#version = shown?.version ?? null;
   }

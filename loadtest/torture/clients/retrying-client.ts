@@ -4,7 +4,7 @@
  * completed write, and checks that the response is the same.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { KeyValueAnswer, KeyValueCall } from "../../../shared/histories/register-model.ts";
+import type { KeyValueCall, KeyValueResult } from "../../../shared/histories/register-model.ts";
 import type { Random } from "../../../shared/kernel/time.ts";
 import { formatCall, formatResponse } from "../format-calls.ts";
 import type { Tally } from "../run-totals.ts";
@@ -88,7 +88,7 @@ export class Caller {
   async #replay(
     key: LiveKey,
     call: KeyValueCall,
-    { options, answer }: { readonly options: CallOptions; readonly answer: KeyValueAnswer },
+    { options, answer }: { readonly options: CallOptions; readonly answer: KeyValueResult },
   ): Promise<void> {
     const { random, tally } = this.#settings;
     if (random() >= REPLAY_SHARE) return;

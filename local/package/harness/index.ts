@@ -6,7 +6,7 @@
 import { dirname, resolve } from "node:path";
 import { createTestHarness, type TestHarness, type TestHarnessOptions } from "wrangler";
 import type { Fetch } from "../../../shared/client/abortable.ts";
-import { clientOf } from "../../../shared/client/client.ts";
+import { buildClient } from "../../../shared/client/client.ts";
 import type { Kv } from "../../../shared/client/patterns/create-kv.ts";
 import { MAIN_TENANT } from "../../../shared/config/scopes-and-tenants.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
@@ -150,7 +150,11 @@ export function createTestApp(options: TestAppOptions = {}): TestApp {
 
   // The client caches definitions by URL, so each instance gets its own URL.
   const kv = () =>
-    clientOf({ url: `http://${instance}${mount}`, key, fetch: mountFetch(mount, fetch, running) });
+    buildClient({
+      url: `http://${instance}${mount}`,
+      key,
+      fetch: mountFetch(mount, fetch, running),
+    });
 
   return {
     ...inherited,

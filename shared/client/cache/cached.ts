@@ -10,7 +10,7 @@ import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
-import { CACHED_MS, CACHED_MS_MAX, FORGOTTEN_MAX } from "../limits.ts";
+import { CACHED_MS, CACHED_MS_MAX, FORGET_BATCH_MAX } from "../limits.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import { mayLack } from "../older-services.ts";
 import { clock } from "../platform.ts";
@@ -66,7 +66,7 @@ export async function cached<Value>(
   if (!Number.isFinite(maxStaleMs) || maxStaleMs < 0) throw badMaxStale(maxStaleMs);
   if (typeof ttlMs !== "function") checkTtl(ttlMs);
   const loading = loadScope(givenId, scope?.name);
-  const loadJson = async () => loadedOf(await loading.run(load), ttlMs);
+  const loadJson = async () => toLoaded(await loading.run(load), ttlMs);
   if (loading.isNested) return JSON.parse((await loadJson()).json).value;
   const id = await storedCacheId(givenId);
   options.signal?.throwIfAborted();
@@ -153,7 +153,7 @@ interface Loaded {
   readonly keptMs: number;
 }
 
-function loadedOf<Value>(value: Value, ttlMs: number | ((value: Value) => number)): Loaded {
+function toLoaded<Value>(value: Value, ttlMs: number | ((value: Value) => number)): Loaded {
   const json = toJson({ value: jsonValue("The result of the loader", value) });
   if (typeof ttlMs !== "function") return { json, keptMs: ttlMs };
   const chosen = ttlMs(value);
@@ -174,9 +174,9 @@ export async function forget(request: TypedCall, ids: string | readonly string[]
 }
 
 async function invalidate(request: TypedCall, ids: readonly string[]): Promise<void> {
-  for (let from = 0; from < ids.length; from += FORGOTTEN_MAX) {
+  for (let from = 0; from < ids.length; from += FORGET_BATCH_MAX) {
     const { error } = await request("POST /cache-aside/invalidate", {
-      body: { ids: ids.slice(from, from + FORGOTTEN_MAX) },
+      body: { ids: ids.slice(from, from + FORGET_BATCH_MAX) },
     });
     if (error) throw new Refused(error);
   }

@@ -26,8 +26,8 @@ export function acknowledger({
     ready.push(receipt);
     // The first receipt schedules the request, and later ones join it.
     if (ready.length === 1) next = Promise.resolve(next).then(send);
-    const answer = await next;
-    if (answer?.error) return new Refused(answer.error);
-    return isOk(answer?.data, receipt) ? null : new MessageLost();
+    const result = await next;
+    if (result?.error) return new Refused(result.error);
+    return isOk(result?.data, receipt) ? null : new MessageLost();
   };
 }

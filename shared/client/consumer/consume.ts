@@ -13,7 +13,7 @@ import {
   Consumer,
   type ConsumerOptions,
   type Message,
-  untilAnswered,
+  retryUntilResponse,
   type Work,
 } from "./poll-loop.ts";
 import { Watchdog } from "./watchdog.ts";
@@ -81,7 +81,7 @@ export async function consume(
   const path = { topic, group };
   const read = () =>
     service.request("GET /line-streams/topics/{topic}/groups/{group}", { path, signal });
-  const known = await untilAnswered(read, onError, signal);
+  const known = await retryUntilResponse(read, onError, signal);
   if (!known) return;
   const { clock, perform } = service;
   const watchdog = new Watchdog({ ...path, timeoutMs, stalledMs: known.visibilityMs, clock });

@@ -16,7 +16,7 @@ export interface Failure {
   readonly permanent: boolean;
 }
 
-export function failureOf(thrown: unknown): Failure {
+export function toFailure(thrown: unknown): Failure {
   const parts = [describe(thrown)];
   let { cause } = asRecord(thrown);
   for (; cause !== undefined && parts.length <= CAUSES_MAX; { cause } = asRecord(cause)) {

@@ -8,7 +8,7 @@ import type { Operations } from "../api.ts";
 import type { TypedCall } from "../call-types.ts";
 import { pauseHolding } from "../event-loop-lag.ts";
 import type { HeartbeatThread } from "../heartbeat-thread.ts";
-import { EXTENSIONS_A_TIME } from "../limits.ts";
+import { EXTENSIONS_PER_TIMEOUT } from "../limits.ts";
 import { newId } from "../new-id.ts";
 
 export interface ConsumerGroup {
@@ -77,10 +77,10 @@ export class HeldMessages extends Map<string, HeldMessage> {
     this.#notifyHeartbeatThread();
     try {
       for (let sentAtMs = clock(); !over.aborted; ) {
-        const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_A_TIME;
+        const dueAtMs = sentAtMs + visibilityMs / EXTENSIONS_PER_TIMEOUT;
         const lateMs = await pauseHolding(dueAtMs - clock(), { clock, signal: over }, visibilityMs);
         sentAtMs = clock();
-        if (lateMs > visibilityMs / EXTENSIONS_A_TIME) this.blockedAtMs = sentAtMs;
+        if (lateMs > visibilityMs / EXTENSIONS_PER_TIMEOUT) this.blockedAtMs = sentAtMs;
         if (!over.aborted) await this.extend(over);
       }
     } catch (reason) {
@@ -102,14 +102,14 @@ export class HeldMessages extends Map<string, HeldMessage> {
     if (!this.size) return;
     const untilMs = clock() + visibilityMs;
     const body = this.#extension();
-    const deadlineMs = visibilityMs / EXTENSIONS_A_TIME;
+    const deadlineMs = visibilityMs / EXTENSIONS_PER_TIMEOUT;
     const { data, error } = await request(EXTEND, { path, body, deadlineMs, signal });
     for (const receipt of body.receipts) {
       const message = this.get(receipt);
       if (!message) continue;
-      const isRefused = !error?.retryable;
+      const isRejected = !error?.retryable;
       if (isOk(data, receipt)) message.untilMs = untilMs;
-      else if (isRefused || message.untilMs <= clock()) message.lost.abort(new MessageLost());
+      else if (isRejected || message.untilMs <= clock()) message.lost.abort(new MessageLost());
     }
   }
 

@@ -8,11 +8,11 @@ import { traced } from "../../kernel/trace-hook.ts";
 import { PARTITIONS_MAX } from "../../protocols/line-streams/limits.ts";
 import { backoffMs, onAbort, pause } from "../abortable.ts";
 import type { Operations } from "../api.ts";
-import { PARALLEL_MAX, POLL_WAIT_MS, RETRY_MS_MAX, SERVED_MS } from "../limits.ts";
+import { PARALLEL_MAX, POLL_GRACE_MS, POLL_WAIT_MS, RETRY_MS_MAX } from "../limits.ts";
 import { mayLack } from "../older-services.ts";
 import { type Problem, Refused } from "../problem.ts";
 import { type Acknowledge, acknowledger } from "./acknowledge.ts";
-import { deadLetterNotice, failureOf } from "./failure.ts";
+import { deadLetterNotice, toFailure } from "./failure.ts";
 import { type ConsumerGroup, HeldMessages } from "./held-messages.ts";
 
 type Polled = Operations["POST /line-streams/topics/{topic}/groups/{group}/poll"]["data"];
@@ -53,14 +53,14 @@ export function retryDelayMs(retryMs: number, deliveries: number): number {
  * Retries `send` while the service is unavailable. Returns null if `signal` is aborted before there is a response, even
  * if the abort makes `send` throw.
  */
-export async function untilAnswered<Data>(
-  ask: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
+export async function retryUntilResponse<Data>(
+  send: () => Promise<{ readonly data?: Data | undefined; readonly error?: Problem | undefined }>,
   onError: ConsumerOptions["onError"],
   signal: AbortSignal | undefined,
 ): Promise<Data | null> {
   for (let failures = 0; !signal?.aborted; failures += 1) {
-    const { data, error } = await ask().catch(
-      (reason: unknown): Awaited<ReturnType<typeof ask>> => {
+    const { data, error } = await send().catch(
+      (reason: unknown): Awaited<ReturnType<typeof send>> => {
         if (signal?.aborted) return {};
         throw reason;
       },
@@ -101,9 +101,9 @@ export class Consumer {
     const over = new AbortController();
     const unlisten = onAbort(signal, () => {
       this.#stop.abort();
-      void pause(SERVED_MS, over.signal).then(() => this.#hangUp.abort());
+      void pause(POLL_GRACE_MS, over.signal).then(() => this.#hangUp.abort());
     });
-    const keeping = this.#held.keep(over.signal).catch((error) => this.#fail(error));
+    const extending = this.#held.keep(over.signal).catch((error) => this.#fail(error));
     try {
       while (!this.#stop.signal.aborted) {
         const room = this.#room();
@@ -115,7 +115,7 @@ export class Consumer {
     } finally {
       await Promise.all(this.#lanes);
       over.abort();
-      await keeping;
+      await extending;
       unlisten();
       if (this.#options.leaves) await this.#leave();
     }
@@ -138,13 +138,13 @@ export class Consumer {
     const { consumer, isOrdered, onError } = this.#options;
     const signal = this.#hangUp.signal;
     const sentAtMs = clock();
-    const ask = () =>
+    const send = () =>
       request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
         path,
         body: { consumer, max, waitMs: POLL_WAIT_MS },
         signal,
       });
-    const polled = await untilAnswered(ask, onError, this.#stop.signal);
+    const polled = await retryUntilResponse(send, onError, this.#stop.signal);
     if (!polled) return;
     this.#held.add(polled.messages.map(({ receipt }) => receipt));
     // The event loop was blocked during the poll, so another consumer may already have these messages.
@@ -210,7 +210,7 @@ export class Consumer {
         path,
         body: { receipts: [message.receipt], delayMs, ...reported },
       });
-    const first = await nack(failureOf(failure));
+    const first = await nack(toFailure(failure));
     const { data, error } = mayLack("nackFailure", first.error) ? await nack({}) : first;
     if (isRemote && data?.results[0]?.dead) console.warn(deadLetterNotice(path, message.id));
     if (!error) return;

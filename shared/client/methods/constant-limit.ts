@@ -4,7 +4,7 @@
  * sent.
  */
 import { constantResult, PERIOD_MS } from "../../protocols/rate-limiting/limits.ts";
-import type { Answer } from "../response.ts";
+import type { ApiResult } from "../response.ts";
 import type { Route } from "../routes.ts";
 import type { Dispatch } from "./invoke.ts";
 
@@ -20,7 +20,7 @@ export function constantDispatcher(
   reservation: () => object,
 ): Dispatch {
   const result = constantResult({ limit, windowMs: windowMs ?? PERIOD_MS[period] });
-  const answerTo = (route: Route): Answer => {
+  const resultFor = (route: Route): ApiResult => {
     if (route.endsWith("/limited")) return { data: { keys: [], cursor: null } };
     if (route.endsWith("/settle")) return { data: { ...result, settled: 0 } };
     return {
@@ -29,6 +29,6 @@ export function constantDispatcher(
   };
   return async (route, { signal }) => {
     signal?.throwIfAborted();
-    return answerTo(route);
+    return resultFor(route);
   };
 }

@@ -1,6 +1,6 @@
 import { beforeEach, describe, it, vi } from "vitest";
 import type { Service } from "../call.ts";
-import { REFRESH_MS, REFRESH_RETRY_MS, TRUSTED_MS } from "../limits.ts";
+import { DEFINITION_TTL_MS, REFRESH_MS, REFRESH_RETRY_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
 import type { Input } from "../request.ts";
 import { ensureDefinition } from "./ensure-definition.ts";
@@ -49,7 +49,7 @@ describe("a definition that cannot be stored", () => {
     const { state, top } = board();
     await top();
     state.putError = UNAVAILABLE;
-    state.nowMs += TRUSTED_MS;
+    state.nowMs += DEFINITION_TTL_MS;
     expect(await Promise.all([top(), top()])).toEqual([{ data: "top" }, { data: "top" }]);
     expect(state.puts).toEqual([undefined, REFRESH_MS]);
     expect(console.warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('board "arena"'));
@@ -62,7 +62,7 @@ describe("a definition that cannot be stored", () => {
     const { state, top } = board();
     await top();
     state.putError = CONFLICT;
-    state.nowMs += TRUSTED_MS;
+    state.nowMs += DEFINITION_TTL_MS;
     expect([await top(), await top()]).toMatchObject([{ error: CONFLICT }, { error: CONFLICT }]);
   });
 });

@@ -12,10 +12,10 @@
 import { asRecord } from "../../kernel/as-record.ts";
 import { warnOnce } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
-import { REFRESH_MS, REFRESH_RETRY_MS, STORED_MAX, TRUSTED_MS } from "../limits.ts";
+import { DEFINITION_TTL_MS, DEFINITIONS_MAX, REFRESH_MS, REFRESH_RETRY_MS } from "../limits.ts";
 import type { Problem } from "../problem.ts";
 import type { Input } from "../request.ts";
-import type { Answer } from "../response.ts";
+import type { ApiResult } from "../response.ts";
 import type { Route } from "../routes.ts";
 import { type Dispatch, dispatcher } from "./invoke.ts";
 import { roundDurations } from "./options.ts";
@@ -52,7 +52,7 @@ interface Resource {
    * Recognizes a fallback result that was produced without the store. Such a call does not wait for the definition to
    * be stored.
    */
-  readonly isOutage?: (result: Answer) => boolean;
+  readonly isOutage?: (result: ApiResult) => boolean;
 }
 
 /** Wraps `dispatch`, so that the definition is stored before a call needs it. */
@@ -65,11 +65,11 @@ export function ensureDefinition(
   const { revision = 1, ...body } = roundDurations(definition);
   const id = JSON.stringify([service.url, service.key, service.database, path, definition]);
   const setStatus = (isStored: boolean, forMs: number) => {
-    if (statuses.size >= STORED_MAX && !statuses.has(id)) statuses.clear();
+    if (statuses.size >= DEFINITIONS_MAX && !statuses.has(id)) statuses.clear();
     statuses.set(id, { isStored, dueAtMs: service.clock() + forMs });
   };
   /** Stores the definition, and returns the failure if there is one. */
-  const store = async ({ deadlineMs, signal }: Input): Promise<Answer | undefined> => {
+  const store = async ({ deadlineMs, signal }: Input): Promise<ApiResult | undefined> => {
     const { data, error } = await dispatch(putRoute, {
       path,
       query: { revision },
@@ -82,7 +82,7 @@ export function ensureDefinition(
     else if (error) return { error: { ...error, outcome: "not_applied" } };
     const definitionRevision = Number(asRecord(data)["definitionRevision"]);
     if (definitionRevision > revision) warnOnce(overruled(path, { revision, definitionRevision }));
-    setStatus(true, TRUSTED_MS);
+    setStatus(true, DEFINITION_TTL_MS);
     return undefined;
   };
   /** The definition was stored before, so an outage must neither fail the call nor use up its time. A conflict still fails it. */
@@ -115,7 +115,7 @@ export function ensureDefinition(
       isCarried ? { ...input, definition: { body: json, revision, isStored } } : input,
     );
   /** An attempt of the first call may still arrive, so the second has the same idempotency key. */
-  const resend = async (route: Route, input: Input, first: Problem, failure?: Answer) => {
+  const resend = async (route: Route, input: Input, first: Problem, failure?: ApiResult) => {
     const { idempotencyKey = input.idempotencyKey, outcome } = first;
     const result = failure ?? (await send(route, { ...input, idempotencyKey }, true));
     const isUnknown = outcome === "unknown" && result.error?.outcome === "not_applied";
@@ -145,7 +145,7 @@ export function ensureDefinition(
 /**
  * Whether the resource does not exist. For a carried definition, the same codes also mean that the stored one differs.
  */
-function isMissing(result: Answer): result is Answer & { readonly error: Problem } {
+function isMissing(result: ApiResult): result is ApiResult & { readonly error: Problem } {
   return /no_such_(board|policy|topic|group)/.test(`${result.error?.code}`);
 }
 

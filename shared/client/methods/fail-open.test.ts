@@ -1,6 +1,6 @@
 import { describe, it, vi } from "vitest";
 import type { Service } from "../call.ts";
-import type { Answer } from "../response.ts";
+import type { ApiResult } from "../response.ts";
 import { failOpen } from "./fail-open.ts";
 
 const ALLOWED = { data: { allowed: true, limit: 5, remaining: 4, resetMs: 9, retryAfterMs: 0 } };
@@ -20,7 +20,7 @@ function setUp() {
     random: () => 0,
   };
   /** Returns the deadline that the call was given, and its result. */
-  return async (takesMs: number, answer: Answer, body: object = {}) => {
+  return async (takesMs: number, answer: ApiResult, body: object = {}) => {
     let deadlineMs: number | undefined;
     const dispatch = failOpen(
       service,

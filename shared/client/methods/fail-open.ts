@@ -12,10 +12,10 @@ import {
 } from "../../kernel/store-calls/round-trip-time.ts";
 import { throttledWarning } from "../../kernel/warnings.ts";
 import type { Service } from "../call.ts";
-import { OPEN_MS } from "../limits.ts";
+import { FAIL_OPEN_MS } from "../limits.ts";
 import { hasFailOpenHeader } from "../older-services.ts";
 import { isUnavailable } from "../problem.ts";
-import type { Answer } from "../response.ts";
+import type { ApiResult } from "../response.ts";
 import type { Dispatch } from "./invoke.ts";
 
 /**
@@ -56,7 +56,7 @@ export function failOpen(
     const timeoutMs = Number(asRecord(input.body)["timeoutMs"]);
     // The service rejects an invalid `timeoutMs`, so it must get the call.
     const storeMs = timeoutMs > 0 ? timeoutMs : 0;
-    const usualMs = OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
+    const usualMs = FAIL_OPEN_MS + storeMs + (estimate?.timeoutMs() ?? INITIAL_TIMEOUT_MS);
     const isLibraryCheck = service.perform !== undefined && !route.includes("settle");
     const { deadlineMs = Math.max(usualMs, isLibraryCheck ? LIBRARY_CHECK_MS : 0) } = input;
     const result = await dispatch(route, { ...input, deadlineMs });
@@ -89,7 +89,7 @@ export function failOpen(
 }
 
 /** Whether the service has allowed a check without its store. */
-export function hasFailedOpen({ data, response }: Answer): boolean {
+export function hasFailedOpen({ data, response }: ApiResult): boolean {
   return asRecord(data)["failedOpen"] === true || hasFailOpenHeader(response?.headers);
 }
 

@@ -8,13 +8,13 @@ import { call, type Service } from "../call.ts";
 import type { InputOf, TypedCall } from "../call-types.ts";
 import { KvError } from "../problem.ts";
 import type { Input } from "../request.ts";
-import type { Answer } from "../response.ts";
+import type { ApiResult } from "../response.ts";
 import type { Route } from "../routes.ts";
 import { needsEscaping, storedName } from "./stored-name.ts";
 import { checkOptions } from "./unknown-options.ts";
 
 /** Calls an operation, with retries, and returns its data or its error. Untyped, so that it can be wrapped. */
-export type Dispatch = (route: Route, input: Input) => Promise<Answer>;
+export type Dispatch = (route: Route, input: Input) => Promise<ApiResult>;
 
 /** Calls an operation and returns its data. @throws KvError */
 export type Invoke = <Of extends Route, Given extends InputOf<Of>>(
@@ -62,7 +62,7 @@ export function requester(dispatch: Dispatch): TypedCall {
 }
 
 /** @throws KvError if the call failed */
-export function unwrap({ data, error }: Answer): unknown {
+export function unwrap({ data, error }: ApiResult): unknown {
   if (error) throw new KvError(error);
   return data;
 }

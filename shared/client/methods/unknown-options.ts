@@ -14,7 +14,7 @@ const EQUIVALENTS = [
   ["ifVersion", /^(xx|ifversion|ifmatch|ifeq|onlyif(match)?|condition)$/i],
 ] as const;
 
-const OF_EVERY_CALL = ["deadlineMs", "signal"];
+const COMMON_OPTIONS = ["deadlineMs", "signal"];
 
 /**
  * Rejects another store's option if the method has an equivalent that is not set, and logs any other unknown option once.
@@ -38,7 +38,7 @@ export function checkOptions(
   }
   const given = asRecord(options);
   for (const name of Object.keys(given)) {
-    if (known.includes(name) || OF_EVERY_CALL.includes(name)) continue;
+    if (known.includes(name) || COMMON_OPTIONS.includes(name)) continue;
     if (given[name] === undefined || given[name] === false) continue;
     const fault = `${method} has no option ${name}`;
     const [ours = ""] = EQUIVALENTS.find(([, theirs]) => theirs.test(name)) ?? [];

@@ -14,11 +14,11 @@ import type { Pages } from "../methods/pages.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import { type ClearOptions, type ClearResult, clearKeys } from "./clear-keys.ts";
 import {
-  fenceOf,
+  createValues,
+  fenceHeader,
   type KeyOptions,
   type SetOptions,
   type Values,
-  valuesOf,
   type WriteOptions,
 } from "./key-value.ts";
 import type { ListEntry, ListOptions, ListPage } from "./many-keys.ts";
@@ -109,7 +109,7 @@ export interface BatchOptions extends CallOptions, Pick<KeyOptions, "held"> {
 }
 
 export function bloomSstableApi(service: Service): BloomSstableApi {
-  return { store: <Stored>(store: string) => storeOf(service, store) as Store<Stored> };
+  return { store: <Stored>(store: string) => createStore(service, store) as Store<Stored> };
 }
 
 /**
@@ -120,20 +120,20 @@ export const WITH_CODEC: unique symbol = /* @__PURE__ */ Symbol.for("edge-kv-pat
 
 const STORE = "/bloom-sstable/stores/{store}";
 
-function storeOf(service: Service, store: string): Store {
+function createStore(service: Service, store: string): Store {
   const path = { store };
   const dispatch = dispatcher(service);
   const invoke = invoker(dispatch);
   const keyPath = `${STORE}/keys/{key}` as const;
   const methods: Store & { [WITH_CODEC]: (codec: Codec) => Values } = {
-    ...valuesOf(service, keyPath, { store }),
-    [WITH_CODEC]: (codec) => valuesOf(service, keyPath, { store, codec }),
+    ...createValues(service, keyPath, { store }),
+    [WITH_CODEC]: (codec) => createValues(service, keyPath, { store, codec }),
     clear: (options) => clearKeys(methods, options),
 
     async increment(key, options) {
       checkOptions("increment", options, ["by", "ttlMs", "held", "idempotencyKey"]);
       const [call, { held, ...body }] = splitOptions(options);
-      const headers = { "Kv-Fence": fenceOf({ held }) };
+      const headers = { "Kv-Fence": fenceHeader({ held }) };
       const input = { ...call, path: { store, key }, headers, body };
       return (await invoke(`POST ${STORE}/keys/{key}/increment`, input)).value;
     },
@@ -141,7 +141,7 @@ function storeOf(service: Service, store: string): Store {
     async batch(operations, options) {
       checkOptions("batch", options, ["held", "idempotencyKey"], " in each operation");
       if (isEmptyList(operations)) return { version: "" };
-      const headers = { "Kv-Fence": fenceOf(options) };
+      const headers = { "Kv-Fence": fenceHeader(options) };
       const body = { operations: mapList(operations, toWire) };
       const [call] = splitOptions(options);
       return await invoke(`POST ${STORE}/batch`, { ...call, path, headers, body });

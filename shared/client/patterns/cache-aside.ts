@@ -7,7 +7,7 @@ import type { Service } from "../call.ts";
 import type { JsonOf } from "../json-of.ts";
 import { dispatcher, requester } from "../methods/invoke.ts";
 import { roundDurations } from "../methods/options.ts";
-import { type Values, valuesOf, withTyped } from "./key-value.ts";
+import { createValues, type Values, withTyped } from "./key-value.ts";
 
 export interface CacheAsideApi {
   /**
@@ -60,6 +60,6 @@ export function cacheAsideApi(service: Service): CacheAsideApi {
   return {
     cached: (id, load, options) => cached(request, id, load, roundDurations(options), scope),
     forget: (ids) => forget(request, ids),
-    items: withTyped(valuesOf(service, "/cache-aside/items/{id}")),
+    items: withTyped(createValues(service, "/cache-aside/items/{id}")),
   };
 }

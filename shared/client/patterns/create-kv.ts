@@ -76,7 +76,7 @@ export interface PatternMembers {
   "sharding-replica": keyof ShardingReplicaApi;
 }
 
-export function kvOf(service: Service & LockService): Omit<Kv, "request"> {
+export function createKv(service: Service & LockService): Omit<Kv, "request"> {
   return {
     ...bloomSstableApi(service),
     ...cacheAsideApi(service),

@@ -137,7 +137,7 @@ export interface SetOptions extends WriteOptions {
  * Builds the `Kv-Fence` header. A `held` without `proof`, such as a bare number, deliberately produces an invalid
  * header, so that the write is rejected rather than unfenced.
  */
-export function fenceOf({ held }: Pick<KeyOptions, "held"> = {}): string | undefined {
+export function fenceHeader({ held }: Pick<KeyOptions, "held"> = {}): string | undefined {
   // `kv.lock([], …)` holds nothing, so there is no token to check.
   return held && held.proof !== "" ? `${held.proof}` : undefined;
 }
@@ -165,7 +165,7 @@ interface KeyspaceOptions {
   readonly codec?: Codec;
 }
 
-export function valuesOf(
+export function createValues(
   service: Service,
   keyPath: KeyPath,
   { store, readDefaults, codec = JSON_OR_BYTES }: KeyspaceOptions = {},
@@ -183,7 +183,7 @@ export function valuesOf(
       "Content-Type": contentType,
       "If-Match": ifVersion === undefined ? undefined : `"${ifVersion}"`,
       "If-None-Match": ifAbsent ? "*" : undefined,
-      "Kv-Fence": fenceOf(options),
+      "Kv-Fence": fenceHeader(options),
     };
     const path = { store, key, id: key };
     const query = roundDurations({ ttlMs, read });

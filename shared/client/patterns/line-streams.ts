@@ -250,14 +250,18 @@ export function lineStreamsApi(service: Service): LineStreamsApi {
   // The type of the payload is the caller's claim: nothing checks it at run time.
   return {
     topic: <Payload>(name: string, definition?: TopicDefinition) =>
-      topicOf(service, name, definition) as Topic<Payload>,
+      createTopic(service, name, definition) as Topic<Payload>,
   };
 }
 
 const TOPIC = "/line-streams/topics/{topic}";
 const GROUP = "/line-streams/topics/{topic}/groups/{group}";
 
-function topicOf(service: Service, topic: string, definition: TopicDefinition | undefined): Topic {
+function createTopic(
+  service: Service,
+  topic: string,
+  definition: TopicDefinition | undefined,
+): Topic {
   const path = { topic };
   const dispatch = topicDispatcher(service, topic, definition);
   const invoke = invoker(dispatch);
@@ -288,7 +292,7 @@ function topicOf(service: Service, topic: string, definition: TopicDefinition | 
     },
 
     group(group, groupDefinition) {
-      return groupOf(service, dispatch, { topic, group }, groupDefinition);
+      return createGroup(service, dispatch, { topic, group }, groupDefinition);
     },
   };
 }
@@ -299,7 +303,7 @@ function toWire({ deliverAt, ...message }: OutgoingMessage) {
   return { ...roundDurations(message), deliverAt: time };
 }
 
-function groupOf(
+function createGroup(
   service: Service,
   topicDispatch: Dispatch,
   path: { readonly topic: string; readonly group: string },

@@ -151,12 +151,12 @@ export function list(
     const query = { ...fields, read: fields.read ?? read, cursor: cursor ?? undefined };
     const result = await dispatch(ROUTES[keyPath].list, { ...call, path: { store }, query });
     const page = unwrap(result) as { items: WireEntry[]; cursor: string | null };
-    return { items: page.items.map((item) => entryOf(item, codec)), cursor: page.cursor };
+    return { items: page.items.map((item) => toListEntry(item, codec)), cursor: page.cursor };
   };
   return paginate(fields.cursor, readPage, (page) => page.items);
 }
 
-function entryOf(entry: WireEntry, codec: Codec): ListEntry {
+function toListEntry(entry: WireEntry, codec: Codec): ListEntry {
   const { version, expiresInMs } = entry;
   const key = "key" in entry ? entry.key : entry.id;
   return {

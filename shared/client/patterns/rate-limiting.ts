@@ -287,16 +287,16 @@ function policyFields(policy: LimiterPolicy) {
  * address together.
  */
 function keyFields(key: LimiterKey): LimiterKey {
-  if (typeof key !== "object" || key === null) return idOf(key);
+  if (typeof key !== "object" || key === null) return normalizeId(key);
   const { apiKey, user, address } = key;
   return {
-    apiKey: idOf(apiKey),
-    user: idOf(user),
+    apiKey: normalizeId(apiKey),
+    user: normalizeId(user),
     address: "address" in key ? (address ?? null) : undefined,
   };
 }
 
-function idOf<Id>(id: Id): Id | string {
+function normalizeId<Id>(id: Id): Id | string {
   return typeof id === "number" || typeof id === "bigint" ? String(id) : id;
 }
 
@@ -325,19 +325,19 @@ function rateLimit(
   return {
     check(key, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), key: idOf(key) };
+      const body = { ...withDefaults(fields, defaults), key: normalizeId(key) };
       return invokeOr(() => ({}))(`POST ${POLICY}/check`, { ...call, path, body });
     },
 
     reserve(key, cost, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...withDefaults(fields, defaults), key: idOf(key), cost };
+      const body = { ...withDefaults(fields, defaults), key: normalizeId(key), cost };
       return invokeOr(unheldReservation)(`POST ${POLICY}/reserve`, { ...call, path, body });
     },
 
     settle(key, units, options) {
       const [call, fields] = splitOptions(options);
-      const body = { ...fields, key: idOf(key), units };
+      const body = { ...fields, key: normalizeId(key), units };
       return invoke(`POST ${POLICY}/settle`, { ...call, path, body });
     },
 

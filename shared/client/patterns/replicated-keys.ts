@@ -5,13 +5,13 @@
 import type { Service } from "../call.ts";
 import { dispatcher } from "../methods/invoke.ts";
 import {
+  createValues,
   type KeyOptions,
   type ReplicaOptions,
   type Values,
-  valuesOf,
   withTyped,
 } from "./key-value.ts";
-import { type WatchablePath, type Watching, watchOf } from "./watch.ts";
+import { createWatch, type WatchablePath, type Watching } from "./watch.ts";
 
 export interface ReplicatedKeys<Stored = unknown, ReadOptions = object>
   extends Values<KeyOptions, ReadOptions, Stored>,
@@ -62,6 +62,6 @@ export function shardingReplicaApi(service: Service): ShardingReplicaApi {
 }
 
 function keysAt(service: Service, keyPath: WatchablePath, readDefaults?: ReplicaOptions) {
-  const values = valuesOf(service, keyPath, { readDefaults });
-  return withTyped({ ...values, watch: watchOf(dispatcher(service), keyPath) });
+  const values = createValues(service, keyPath, { readDefaults });
+  return withTyped({ ...values, watch: createWatch(dispatcher(service), keyPath) });
 }

@@ -68,7 +68,7 @@ export function sessionStoreApi(service: Service): SessionStoreApi {
   const invoke = invoker(dispatcher(service));
   return {
     sessions(userId) {
-      return sessionsOf(invoke, userId);
+      return createSessions(invoke, userId);
     },
 
     sessionUsers(options) {
@@ -88,8 +88,8 @@ export function sessionStoreApi(service: Service): SessionStoreApi {
  */
 const UNFIT_FOR_URL = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]|^.{257}/su;
 
-function sessionsOf(invoke: Invoke, userId: string): Sessions {
-  const inputOf = async (options: SessionsOptions | undefined) => {
+function createSessions(invoke: Invoke, userId: string): Sessions {
+  const buildInput = async (options: SessionsOptions | undefined) => {
     const [call, query] = splitOptions(options);
     if (!UNFIT_FOR_URL.test(userId)) return { ...call, path: { userId }, query };
     const path = { userId: await sha256Hex(userId) };
@@ -97,17 +97,17 @@ function sessionsOf(invoke: Invoke, userId: string): Sessions {
   };
   return {
     async list(options) {
-      return (await invoke(`GET ${USERS}/{userId}/sessions`, await inputOf(options))).sessions;
+      return (await invoke(`GET ${USERS}/{userId}/sessions`, await buildInput(options))).sessions;
     },
 
     async end(publicId, options) {
-      const input = await inputOf(options);
+      const input = await buildInput(options);
       const path = { ...input.path, publicId };
       await invoke(`DELETE ${USERS}/{userId}/sessions/{publicId}`, { ...input, path });
     },
 
     async endAll(options) {
-      return await invoke(`DELETE ${USERS}/{userId}/sessions`, await inputOf(options));
+      return await invoke(`DELETE ${USERS}/{userId}/sessions`, await buildInput(options));
     },
   };
 }

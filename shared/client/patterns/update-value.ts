@@ -10,7 +10,12 @@ import { KeyMutex } from "../../kernel/key-mutex.ts";
 import { pause } from "../abortable.ts";
 import type { Service } from "../call.ts";
 import type { CallOptions } from "../call-types.ts";
-import { PAUSE_MS, UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS, UPDATES_MAX } from "../limits.ts";
+import {
+  UPDATE_PAUSE_MS_MAX,
+  UPDATE_PAUSE_READS,
+  UPDATE_PAUSE_STEP_MS,
+  UPDATES_MAX,
+} from "../limits.ts";
 
 /** The operations on one key that `update` needs. */
 export interface VersionedKey {
@@ -64,7 +69,7 @@ export async function updateValue(
     });
     if (result.kind === "written") return result.value;
     const distanceMs = Math.min(UPDATE_PAUSE_MS_MAX, UPDATE_PAUSE_READS * result.readMs);
-    await sleep(random() * Math.max(PAUSE_MS * attempt, distanceMs));
+    await sleep(random() * Math.max(UPDATE_PAUSE_STEP_MS * attempt, distanceMs));
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { jsonValue, toJson } from "../../kernel/json/opaque-values.ts";
 import type { JsonOf } from "../json-of.ts";
-import { parsed, type ResponseLike } from "../response.ts";
+import { type ResponseLike, tryParseJson } from "../response.ts";
 
 /** The type of a value when it is read back: bytes become a `Uint8Array`, and anything else passes through JSON. */
 export type ValueOf<Stored> = JsonOf<Stored> &
@@ -34,7 +34,7 @@ export const JSON_OR_BYTES: Codec = {
   },
   decode({ body, contentType }) {
     const text = contentType === BYTES_TYPE ? null : utf8Text(body);
-    return text === null ? body : parsed(text, text);
+    return text === null ? body : tryParseJson(text, text);
   },
 };
 

@@ -4,7 +4,7 @@
  */
 
 import { pause } from "../abortable.ts";
-import { untilAnswered } from "../consumer/poll-loop.ts";
+import { retryUntilResponse } from "../consumer/poll-loop.ts";
 import { WATCH_PAUSE_MS, WATCH_WAIT_MS } from "../limits.ts";
 import type { Dispatch } from "../methods/invoke.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
@@ -38,7 +38,7 @@ export interface WatchOptions {
 export type WatchablePath =
   `/${"coordinator-ring" | "quorum-consistency" | "sharding-replica"}/keys/{key}`;
 
-export function watchOf(dispatch: Dispatch, keyPath: WatchablePath): Watching["watch"] {
+export function createWatch(dispatch: Dispatch, keyPath: WatchablePath): Watching["watch"] {
   return async (key, listener, options = {}) => {
     checkOptions("watch", options, ["onError"]);
     const { signal, onError = console.error } = options;
@@ -57,7 +57,7 @@ export function watchOf(dispatch: Dispatch, keyPath: WatchablePath): Watching["w
       return result.error?.code === "not_found" ? { data: new Response("null") } : result;
     };
     while (!signal?.aborted) {
-      const response = (await untilAnswered(next, onError, signal)) as ResponseLike | null;
+      const response = (await retryUntilResponse(next, onError, signal)) as ResponseLike | null;
       if (response?.ok && known !== response.headers.get("ETag")) {
         known = response.headers.get("ETag");
         await listener((await readValue(response, JSON_OR_BYTES)) as never);

@@ -13,9 +13,9 @@ export type OrderSearchResult =
   | { readonly kind: "none"; readonly steps: number }
   | { readonly kind: "undecided"; readonly steps: number };
 
-export function searchOrder<State, Call, Answer>(
-  model: Model<State, Call, Answer>,
-  operations: readonly Operation<Call, Answer>[],
+export function searchOrder<State, Call, Result>(
+  model: Model<State, Call, Result>,
+  operations: readonly Operation<Call, Result>[],
   stepsMax: number,
 ): OrderSearchResult {
   return new OrderSearch(model, operations, stepsMax).run();
@@ -44,11 +44,11 @@ interface Placed<State> {
   readonly isSettled: boolean;
 }
 
-class OrderSearch<State, Call, Answer> {
-  readonly #model: Model<State, Call, Answer>;
+class OrderSearch<State, Call, Result> {
+  readonly #model: Model<State, Call, Result>;
   readonly #stepsMax: number;
   /** Sorted by start time. */
-  readonly #calls: readonly Traced<Call, Answer>[];
+  readonly #calls: readonly Traced<Call, Result>[];
   readonly #unplaced: Unplaced;
   readonly #witnesses: Witnesses;
   readonly #order: Placed<State>[] = [];
@@ -58,8 +58,8 @@ class OrderSearch<State, Call, Answer> {
   #steps = 0;
 
   constructor(
-    model: Model<State, Call, Answer>,
-    operations: readonly Operation<Call, Answer>[],
+    model: Model<State, Call, Result>,
+    operations: readonly Operation<Call, Result>[],
     stepsMax: number,
   ) {
     this.#model = model;
@@ -71,7 +71,7 @@ class OrderSearch<State, Call, Answer> {
     const owed = this.#calls.filter(({ isOwed }) => isOwed).length;
     this.#position = {
       states,
-      statesText: textOf([model.key(model.initial)]),
+      statesText: joinKeys([model.key(model.initial)]),
       changedBy: null,
       latest: -1,
       owed,
@@ -97,13 +97,13 @@ class OrderSearch<State, Call, Answer> {
   }
 
   /** Places the call next. Returns `null` if it does not fit here, or if no order can continue after it. */
-  #place(call: Traced<Call, Answer>): Position<State> | null {
+  #place(call: Traced<Call, Result>): Position<State> | null {
     const from = this.#position;
     const { at } = from;
     if (!this.#witnesses.fitsAfter(at, from.changedBy)) return null;
     const after = this.#after(from.states, call);
     if (after.size === 0) return null;
-    const statesText = textOf([...after.keys()].toSorted());
+    const statesText = joinKeys([...after.keys()].toSorted());
     const latest = Math.max(from.latest, at);
     this.#unplaced.remove(at);
     this.#witnesses.remove(at);
@@ -129,7 +129,7 @@ class OrderSearch<State, Call, Answer> {
     };
   }
 
-  #after(states: readonly State[], { call, ended }: Traced<Call, Answer>): Map<string, State> {
+  #after(states: readonly State[], { call, ended }: Traced<Call, Result>): Map<string, State> {
     const after = new Map<string, State>();
     for (const state of states) {
       for (const next of this.#model.step(state, call, ended?.answer ?? null)) {
@@ -170,10 +170,10 @@ class OrderSearch<State, Call, Answer> {
 }
 
 /** Joins the keys with length prefixes, so that the result is unambiguous. */
-const textOf = (keys: readonly string[]): string =>
+const joinKeys = (keys: readonly string[]): string =>
   keys.map((key) => `${key.length}:${key}`).join("");
 
-interface Traced<Call, Answer> extends Operation<Call, Answer>, Witness {
+interface Traced<Call, Result> extends Operation<Call, Result>, Witness {
   /** Whether the call may change the state. */
   readonly changes: boolean;
 }
@@ -181,10 +181,10 @@ interface Traced<Call, Answer> extends Operation<Call, Answer>, Witness {
 /** For a model without `trace`: each call may have found what any other left. */
 const ANYTHING: Trace = { shows: ["anything"], leaves: ["anything"] };
 
-const tracedCalls = <State, Call, Answer>(
-  model: Model<State, Call, Answer>,
-  operations: readonly Operation<Call, Answer>[],
-): readonly Traced<Call, Answer>[] =>
+const tracedCalls = <State, Call, Result>(
+  model: Model<State, Call, Result>,
+  operations: readonly Operation<Call, Result>[],
+): readonly Traced<Call, Result>[] =>
   operations
     .map((operation) => {
       const { call, ended } = operation;

@@ -9,10 +9,10 @@ import type { Operation } from "../history.ts";
  * when it had already ended. A call with an unknown outcome is optional. This takes n! steps, so use it for fewer than
  * ten operations. `step` returns the states that a call may lead to, or none if its result is impossible.
  */
-export function someOrderFits<State, Call, Answer>(
-  operations: readonly Operation<Call, Answer>[],
+export function someOrderFits<State, Call, Result>(
+  operations: readonly Operation<Call, Result>[],
   state: State,
-  step: (state: State, call: Call, answer: Answer | null) => readonly State[],
+  step: (state: State, call: Call, answer: Result | null) => readonly State[],
 ): boolean {
   if (operations.every(({ ended }) => ended === null)) return true;
   return operations.some((next) => {

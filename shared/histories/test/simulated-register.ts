@@ -4,7 +4,7 @@
  * its start and its end. Optionally, some calls get a wrong result.
  */
 import fc from "fast-check";
-import type { RegisterAnswer, RegisterOperation } from "../register-check.ts";
+import type { RegisterOperation, RegisterResult } from "../register-check.ts";
 
 export interface SimulatedCall {
   readonly client: number;
@@ -42,7 +42,7 @@ export function simulate(calls: readonly SimulatedCall[]): readonly RegisterOper
     freeAt.set(call.client, endedAt);
     return { call, place, startedAt, endedAt, effectAt: startedAt + call.lasts * call.effect };
   });
-  const registers = new Map<number, { now: RegisterAnswer; before: RegisterAnswer }>();
+  const registers = new Map<number, { now: RegisterResult; before: RegisterResult }>();
   const history: RegisterOperation[] = [];
   for (const { call, place, startedAt, endedAt } of begun.toSorted(
     (a, b) => a.effectAt - b.effectAt,

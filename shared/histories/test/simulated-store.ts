@@ -5,7 +5,7 @@
  */
 import fc from "fast-check";
 import type { Operation } from "../history.ts";
-import type { Condition, Held, KeyValueAnswer, KeyValueCall, Shown } from "../register-model.ts";
+import type { Condition, Held, KeyValueCall, KeyValueResult, Shown } from "../register-model.ts";
 
 export interface StoreCall {
   readonly call: KeyValueCall;
@@ -63,7 +63,7 @@ const oneIn = (sides: number): fc.Arbitrary<boolean> =>
 /** Linearizable if no call is wrong. Versions count the writes; values may repeat. */
 export function simulateStore(
   calls: readonly StoreCall[],
-): readonly Operation<KeyValueCall, KeyValueAnswer>[] {
+): readonly Operation<KeyValueCall, KeyValueResult>[] {
   let now: Held = null;
   let before: Held = null;
   let writes = 0;
@@ -72,7 +72,7 @@ export function simulateStore(
     .map(({ call, startedAt, lasts, isLost, isWrong, tells }, place) => {
       const found = isWrong ? before : now;
       const shown = shownPart(found, tells);
-      let answer: KeyValueAnswer;
+      let answer: KeyValueResult;
       if (call.kind === "read") answer = { kind: "found", record: shown };
       else if (!holds(call.only, found)) answer = { kind: "refused", record: shown };
       else {

@@ -7,8 +7,8 @@ import { outlived, withExpiries } from "../../../histories/expiry.ts";
 import { History } from "../../../histories/history.ts";
 import { checkLinearizable } from "../../../histories/linearizability.ts";
 import {
-  type KeyValueAnswer,
   type KeyValueCall,
+  type KeyValueResult,
   registerModel,
 } from "../../../histories/register-model.ts";
 import { UpstreamError } from "../../../kernel/errors.ts";
@@ -42,7 +42,7 @@ export async function chaosRun(
 ) {
   const world = new Simulation(seed, atRest);
   const cluster = new Cluster(world, makeNode);
-  const history = new History<KeyValueCall, KeyValueAnswer>(world.clock);
+  const history = new History<KeyValueCall, KeyValueResult>(world.clock);
   const isRough = world.chance(0.8);
   if (isRough) {
     const some = (limit: number) => (world.chance(0.5) ? world.random() * limit : 0);

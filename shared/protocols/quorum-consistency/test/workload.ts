@@ -4,7 +4,7 @@
  */
 
 import type { History, Pending } from "../../../histories/history.ts";
-import type { Condition, KeyValueAnswer, KeyValueCall } from "../../../histories/register-model.ts";
+import type { Condition, KeyValueCall, KeyValueResult } from "../../../histories/register-model.ts";
 import type { RecordWrite, RecordWritten } from "../../records/write-types.ts";
 import type { Quorum } from "../query-voters.ts";
 import { read } from "../read.ts";
@@ -35,7 +35,7 @@ export const register: Register = {
   },
 };
 
-export type KeyValueHistory = History<KeyValueCall, KeyValueAnswer>;
+export type KeyValueHistory = History<KeyValueCall, KeyValueResult>;
 
 const DEADLINE_MS = 2_000;
 
@@ -100,7 +100,7 @@ async function answered(
   subject: Register,
   key: string,
   call: KeyValueCall,
-  pending: Pending<KeyValueAnswer>,
+  pending: Pending<KeyValueResult>,
   mayRepeat: boolean,
 ): Promise<string | null> {
   const repeats = mayRepeat ? cluster.world.pick([0, 0, 1]) : 0;
@@ -150,7 +150,7 @@ function recordWriteOf(
 }
 
 /** Null when nothing was changed and nothing learnt. */
-function orNull(written: RecordWritten): KeyValueAnswer | null {
+function orNull(written: RecordWritten): KeyValueResult | null {
   switch (written.kind) {
     case "written":
       return { kind: "done", version: written.version, created: written.isCreated };
