@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { paceWithin } from "./throttle.ts";
 
-/** A clock that goes on only while somebody sleeps. */
+/** A clock that advances only during a sleep. */
 function ownTime() {
   let nowMs = 0;
   return {

@@ -1,4 +1,7 @@
-/** @module The console in a real browser: sign-in, first page, tour, and what holds for all its pages. */
+/**
+ * @module
+ * The console in a real browser: sign-in, home page, tour, and behaviour common to all pages.
+ */
 import { createHash } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import type { Locator } from "playwright-core";
@@ -16,12 +19,12 @@ const SHOW =
   'Object.defineProperty(document, "hidden", { value: false }); document.dispatchEvent(new Event("visibilitychange"))';
 const MINUTES_LATER =
   "{ const now = performance.now.bind(performance); performance.now = () => now() + 180000; }";
-/** What the browser of a phone leaves of 390 by 844. */
+/** The viewport of a browser on a 390 by 844 phone. */
 const PHONE = { width: 390, height: 664 };
 const ROOM_BELOW_MAIN = `(document.querySelector(".tour")?.getBoundingClientRect().top ?? innerHeight)
   - document.querySelector(".action.main").getBoundingClientRect().bottom`;
 const TABS_MAX = 40;
-/** It opens ten pages. */
+/** The tour opens ten pages. */
 const TOUR_MS = 180_000;
 
 const GO_BACK_TO_IT =
@@ -32,7 +35,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
 
   it("signs in with the printed link, and keeps the key out of the address", async ({ expect }) => {
     const { url, key } = started.stack;
-    // The stack answers a moment before it says so.
+    // The stack starts responding a moment before it reports that it is ready.
     await expect.poll(() => started.output()).toContain(`${url}/#key=${key}`);
     const page = await open();
     await page.getByText("All stores are up").waitFor();
@@ -95,7 +98,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     };
     expect(await inPause()).toBeGreaterThan(0);
     await page.evaluate(HIDE);
-    // Each loop ends its round first.
+    // Each loop finishes its current round first.
     await expect.poll(inPause, { timeout: WAIT_MS }).toBe(0);
     await page.evaluate(SHOW);
     await page.waitForRequest(/coordinator-ring/);
@@ -144,7 +147,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
       await main.waitFor();
       expect(await page.evaluate(ROOM_BELOW_MAIN), at).toBeGreaterThanOrEqual(0);
       expect(await page.evaluate("document.documentElement.scrollWidth"), at).toBe(PHONE.width);
-      // The test of each panel asks axe about the others.
+      // Each panel's own test runs axe on the other pages.
       if (stop <= 2) expect(await violations(page), at).toEqual([]);
       await tabTo(main);
       await tabTo(next);
@@ -229,7 +232,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   it("shares its origin with stored values, and none of them runs there", async ({ expect }) => {
     const { url, key } = started.stack;
     const page = await newPage();
-    // As if a cookie opened the routes.
+    // Simulates routes that a cookie authorizes.
     const headers = { Authorization: `Bearer ${key}` };
     await page.setExtraHTTPHeaders(headers);
     const store = async (type: string, body: string) => {
@@ -261,7 +264,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     page.on("pageerror", ({ message }) => errors.push(message));
     await page.getByRole("link", { name: "API", exact: true }).click();
     await page.locator("[data-tag=distributed-lock]").click();
-    // The last one needs the lease that the first one got.
+    // The last example needs the lease from the first.
     for (const [operation, reply] of [
       ["acquire", '"lease"'],
       ["state", '"held"'],
@@ -291,7 +294,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await first.getByText("Another window has the lock, and this one is waiting.").waitFor();
     expect(await violations(second)).toEqual([]);
     await second.getByRole("button", { name: "Close this window" }).focus();
-    // The window may be gone before the key is up.
+    // The window may close before the key is released.
     await Promise.allSettled([second.keyboard.press("Enter")]);
     await first
       .getByText("This window now has the lock. The other one never released it.")
@@ -323,7 +326,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   });
 });
 
-/** Presses Tab until it has the focus. */
+/** Presses Tab until the element has the focus. */
 async function tabTo(target: Locator): Promise<void> {
   const focused = target.and(target.page().locator(":focus"));
   for (let tabs = 0; (await focused.count()) === 0; tabs += 1) {

@@ -1,4 +1,7 @@
-/** @module What users do in the data views, with the keyboard alone. */
+/**
+ * @module
+ * User actions in the data views, performed with the keyboard alone.
+ */
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
 import type { Client } from "../../../shared/client/index.ts";
@@ -25,7 +28,7 @@ export async function choose(page: Page, list: string, name: string): Promise<vo
     .waitFor();
 }
 
-/** Presses a button, fills in the fields of its dialog by their labels, and agrees. */
+/** Presses a button, fills in the fields of its dialog by their labels, and confirms. */
 export async function command(
   page: Page,
   button: string,
@@ -37,7 +40,7 @@ export async function command(
   await dialog.getByRole("button").first().press("Enter");
 }
 
-/** Waits for the problem in the dialog, and leaves it. */
+/** Waits for the dialog to show an error, and closes it. */
 export async function seeRefusal(page: Page, text: string): Promise<void> {
   await page.getByRole("dialog").getByRole("alert").getByText(text).waitFor();
   await page.keyboard.press("Escape");
@@ -51,7 +54,11 @@ type Keys =
 
 const HOUR_MS = 3_600_000;
 
-/** Finds, changes, deletes and creates a key. The store is `codes`. @param lives what the page says of its place */
+/**
+ * Finds, changes, deletes and creates a key in the store `codes`.
+ *
+ * @param lives the text with which the page describes the key's location
+ */
 export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): Promise<void> {
   const path = { store: "codes", key: "code/7" };
   const headers = { "Content-Type": "application/ld+json" };
@@ -77,7 +84,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): 
   expect(stored.headers.get("Content-Type")).toBe(headers["Content-Type"]);
   expect(Number(stored.headers.get("Kv-Expires-In-Ms")) / HOUR_MS).toBeCloseTo(2, 1);
 
-  // Nobody replaces the value of another one by mistake.
+  // A concurrent change must not be overwritten by mistake.
   await command(page, "New key", { Key: path.key, Value: "1" });
   await seeRefusal(page, "code/7 already exists and was not changed.");
   await command(page, "Delete");

@@ -1,6 +1,6 @@
 /**
  * @module
- * The console as a deployment has it: its pages, in front of the Worker of a running stack.
+ * The console's deployment build, served in front of the Worker of a running stack.
  */
 import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,14 +13,14 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 
 export interface DeployedConsole {
   readonly url: string;
-  /** All scripts of the first page and of the panels. */
+  /** All scripts of the home page and the panels. */
   readonly code: string;
   stop(): Promise<void>;
 }
 
 type Bindings = Readonly<Record<string, string>>;
 
-/** `dataDir`: that of the running stack. `more`: bindings that its Worker does not have. */
+/** `dataDir` is the running stack's data directory. `more` adds bindings that its Worker does not have. */
 export async function deployConsole(dataDir: string, more: Bindings): Promise<DeployedConsole> {
   const dir = await mkdtemp(join(tmpdir(), "deployed-console-"));
   const consoleDir = join(dir, "console");

@@ -12,17 +12,20 @@ import { freeBases, type StartedStack, startStack } from "../../../local/testing
 export const WAIT_MS = 30_000;
 
 const AXE = readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")), "utf8");
-/** What is right is not described: that would take most of the time. */
+/** Report only violations, because describing the passes would take most of the time. */
 const AXE_RUN = 'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)';
 
 export function useConsole() {
   const dataDir = mkdtempSync(join(tmpdir(), "console-"));
   let started: StartedStack;
   let browser: Browser;
-  /** Each keeps its files and their compiled code from page to page. Two, because one has only six connections to a host. */
+  /**
+   * Each browser context caches files and compiled code across pages. There are two, because each has only six
+   * connections per host.
+   */
   let profiles: readonly [BrowserContext, BrowserContext];
 
-  /** Parts of drawings jump to their places: to move them would take much of the CPU time. */
+  /** Disable the drawings' animations, which would use much of the CPU. */
   const newProfile = () => browser.newContext({ reducedMotion: "reduce" });
 
   beforeAll(async () => {
@@ -34,7 +37,7 @@ export function useConsole() {
     profiles = [await newProfile(), await newProfile()];
   });
   afterAll(async () => {
-    // Either is missing if the start has failed.
+    // Either can be undefined if the start-up failed.
     await browser?.close();
     started?.process.kill("SIGINT");
     if (started?.process.exitCode === null) await once(started.process, "exit");
@@ -61,7 +64,7 @@ export function useConsole() {
   return { dataDir, started: running, newProfile, newPage, open };
 }
 
-/** What is wrong for people who use a keyboard or a screen reader. */
+/** Lists the accessibility violations for users of a keyboard or a screen reader. */
 export async function violations(page: Page): Promise<readonly string[]> {
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(AXE);
   const found: { readonly id: string; readonly nodes: readonly { readonly html: string }[] }[] =

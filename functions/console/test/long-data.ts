@@ -5,7 +5,7 @@ import type { Client } from "../../../shared/client/index.ts";
 import { unwrap } from "../view/unwrap.ts";
 import { WAIT_MS } from "./in-browser.ts";
 
-/** Has no place where a line could break. */
+/** Contains no line-break opportunity. */
 const long = (start: string, length = 100) => start.padEnd(length, "_7f3a9c2e41b8d605");
 
 const NAME = long("orders");
@@ -18,7 +18,7 @@ const VALUE = {
 const ERROR = `TypeError: fetch failed for ${VALUE.url} because the server closed the connection`;
 
 export interface LongView {
-  /** Its address, after `#/`. */
+  /** The view's route, after `#/`. */
   readonly place: string;
   /** Appears once the view has loaded. */
   readonly text: string;
@@ -78,7 +78,7 @@ async function storeDeadLetters(kv: Client): Promise<void> {
   await unwrap(kv.request(`POST ${group}/nack`, { path, body: { receipts, error: ERROR } }));
 }
 
-/** Opens a view with all its folds, and waits until it has loaded. */
+/** Opens a view and all its collapsible sections, and waits until it has loaded. */
 export async function showView(page: Page, { place, text }: LongView): Promise<void> {
   await page.evaluate(`location.hash = "#/${place}"`);
   await page

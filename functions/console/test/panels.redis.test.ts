@@ -1,7 +1,7 @@
 /**
  * @module
- * The panels in a real browser. What a panel promises is tried by the module `test/guarantee.ts` in its folder, and what one can do
- * with the data of a pattern by `test/data.ts`.
+ * The panels in a real browser. In each panel's folder, `test/guarantee.ts` tests the demo's guarantee, and
+ * `test/data.ts` tests the data view.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -14,30 +14,30 @@ import { useConsole, violations } from "./in-browser.ts";
 
 const PANELS = join(import.meta.dirname, "..", "panels");
 
-/** Panels that are tried at the same time, because none needs what another one breaks. */
+/** Groups of panels that are tested concurrently, because none needs a store that another one breaks. */
 const TOGETHER: readonly (readonly PatternId[])[] = [
   ["coordinator-ring", "sharding-replica"],
   ["quorum-consistency", "line-streams"],
   ["distributed-lock", "session-store"],
   ["rate-limiting", "leaderboard"],
   ["cache-aside"],
-  // It kills the Worker.
+  // This demo kills the Worker.
   ["bloom-sstable"],
 ];
 
 interface PromiseModule {
-  /** Presses the main button of an open panel, and waits until it says what it claims. */
+  /** Presses the main button of an open panel, and waits for its claim to appear. */
   readonly seePromise: (page: Page) => Promise<void>;
 }
 
 interface DataModule {
-  /** Stores what must be there when the page of the data is opened. */
+  /** Stores the data that must exist when the data view opens. */
   readonly prepare?: (kv: Client) => Promise<void>;
-  /** Uses what that page offers. */
+  /** Exercises the data view. */
   readonly useData: (page: Page, kv: Client) => Promise<void>;
 }
 
-/** Null: there is nothing to try but the page itself. */
+/** Null if the panel has no data test, in which case only the page itself is checked. */
 async function dataModuleOf(id: PatternId): Promise<DataModule | null> {
   const path = join(PANELS, id, "test", "data.ts");
   return existsSync(path) ? await import(path) : null;

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { type Flood, verdictOn } from "./burst.ts";
 
-/** Half of the answers come at once, the others after `tookMs`. */
+/** Half of the responses arrive immediately, and the rest after `tookMs`. */
 function flood(
   { passed, refused = 0, unanswered = 0 }: Record<string, number>,
   tookMs = 4_000,

@@ -28,13 +28,13 @@ export interface TableProps<Row> {
    * removed.
    */
   readonly keyOf?: (row: Row) => string;
-  /** A row's buttons. */
+  /** Renders a row's buttons. */
   readonly actions?: (row: Row) => ComponentChildren;
   /** The text to show if there are no rows. */
   readonly empty?: string;
 }
 
-/** Where room is scarce, each row becomes a card. */
+/** On a narrow screen, each row becomes a card. */
 export function Table<Row>({ title, rows, columns, keyOf, actions, empty }: TableProps<Row>) {
   const [first] = rows;
   if (first === undefined) return <p class="soft">{empty ?? "None."}</p>;

@@ -46,7 +46,7 @@ export async function useData(page: Page, kv: Client): Promise<void> {
   expect(box && box.x + box.width).toBeLessThan(PHONE.width);
   await press(page, "Redrive");
   await page.getByText("No dead letters.").waitFor();
-  // The focus has not gone with the button.
+  // The focus was not lost when the button disappeared.
   await page.getByRole("region", { name: "Groups: mail" }).and(page.locator(":focus")).waitFor();
   expect(await poll(kv)).toMatchObject([{ payload: { remind: expect.any(String) } }]);
 }
