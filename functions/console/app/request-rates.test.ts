@@ -15,7 +15,7 @@ edge_kv_request_duration_seconds_count{pattern="leaderboard",operation="top"} ${
 `;
 
 describe("traffic", () => {
-  it("is what happened between two readings", ({ expect }) => {
+  it("is the difference between two readings", ({ expect }) => {
     const traffic = trafficBetween(
       readMetrics(text(1000, 0, 1000)),
       readMetrics(text(1100, 5, 1090)),

@@ -4,9 +4,7 @@ import { openStage } from "./demo-context.ts";
 beforeEach(() => void vi.stubGlobal("localStorage", { setItem() {}, removeItem() {} }));
 afterEach(() => vi.unstubAllGlobals());
 
-it("a write without an answer is not sent again when the panel was closed and has deleted its data", async ({
-  expect,
-}) => {
+it("does not retry a write after the panel has closed and deleted its data", async ({ expect }) => {
   const sent: (string | undefined)[] = [];
   vi.stubGlobal("LOCAL_STACK", false);
   vi.stubGlobal("location", { origin: "http://console.test" });
@@ -25,7 +23,7 @@ it("a write without an answer is not sent again when the panel was closed and ha
   await vi.waitFor(() => expect(sent).toEqual(["PUT", "DELETE"]));
 });
 
-it("what a panel has read is sent back with all its digits", async ({ expect }) => {
+it("preserves all digits of a number that a panel reads and sends back", async ({ expect }) => {
   const sent: unknown[] = [];
   vi.stubGlobal("LOCAL_STACK", false);
   vi.stubGlobal("location", { origin: "http://console.test" });

@@ -6,8 +6,8 @@ const STATS = "GET /bloom-sstable/stores/{store}/stats";
 const LIST = "GET /bloom-sstable/stores/{store}/keys";
 const path = { store: "s" };
 
-describe("the last requests", () => {
-  it("keep a rare request although another one is frequent", async ({ expect }) => {
+describe("the request log", () => {
+  it("retains a rare request among frequent ones", async ({ expect }) => {
     const answer = async () => ({ data: {} });
     const { request, sent } = journalOf(answer as unknown as TypedCall, () => 0);
     await request(LIST, { path });
@@ -15,7 +15,7 @@ describe("the last requests", () => {
     expect(sent.value.map(({ route }) => route)).toEqual([STATS, STATS, STATS, STATS, LIST]);
   });
 
-  it("show the beginning of the first entry of a long batch", ({ expect }) => {
+  it("truncates a long batch to the start of its first entry", ({ expect }) => {
     const operations = Array.from({ length: 100 }, (_, key) => ({
       key,
       value: "AAAA".repeat(500),
@@ -25,7 +25,7 @@ describe("the last requests", () => {
     expect(entries).toBe(100);
   });
 
-  it("show a short batch as it is", ({ expect }) => {
+  it("shows a short batch unchanged", ({ expect }) => {
     const input = { path, body: { operations: ["A".repeat(500)] } };
     expect(shortened(input)).toEqual({ input, entries: null });
   });

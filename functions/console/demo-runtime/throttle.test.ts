@@ -12,7 +12,7 @@ function ownTime() {
   };
 }
 
-describe("paceWithin", () => {
+describe("createThrottle", () => {
   it("never has more requests in flight than allowed, and keeps their order", async ({
     expect,
   }) => {
@@ -38,14 +38,14 @@ describe("paceWithin", () => {
     expect(started).toEqual([0, 1, 2, 3]);
   });
 
-  it("starts no more in a second than allowed", async ({ expect }) => {
+  it("limits the requests that start per second", async ({ expect }) => {
     const time = ownTime();
     const paced = paceWithin({ inFlightMax: 1, perSecondMax: 50 }, time);
     for (let sent = 0; sent < 51; sent += 1) await paced(async () => {});
     expect(time.now()).toBeCloseTo(1000);
   });
 
-  it("gives the place of a failed request to the next one", async ({ expect }) => {
+  it("gives the slot of a failed request to the next one", async ({ expect }) => {
     const paced = paceWithin({ inFlightMax: 1, perSecondMax: 1000 }, ownTime());
     await expect(paced(() => Promise.reject(new Error("no")))).rejects.toThrow("no");
     expect(await paced(async () => "next")).toBe("next");

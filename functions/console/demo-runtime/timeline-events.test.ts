@@ -3,7 +3,7 @@ import { Trace } from "./timeline-events.ts";
 
 afterEach(() => vi.restoreAllMocks());
 
-it("a bar goes on from look to look, and begins anew after a gap", ({ expect }) => {
+it("a bar continues from poll to poll, and starts again after a gap", ({ expect }) => {
   const trace = new Trace();
   const now = vi.spyOn(performance, "now");
   for (const [atMs, colour] of ["red", "red", null, null, "red", "blue"].entries()) {
@@ -17,7 +17,7 @@ it("a bar goes on from look to look, and begins anew after a gap", ({ expect }) 
   ]);
 });
 
-it("a lane keeps no more than its latest 300 strokes", ({ expect }) => {
+it("a lane retains only its latest 300 ticks", ({ expect }) => {
   const trace = new Trace();
   for (let tick = 0; tick <= 300; tick += 1) trace.tick("key", String(tick));
   expect(trace.ticksOf("key")).toHaveLength(300);

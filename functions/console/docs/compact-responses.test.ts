@@ -6,7 +6,7 @@ import { withShortReplies } from "./compact-responses.ts";
 const CONTEXT = { waitUntil: () => undefined, passThroughOnException: () => undefined, props: {} };
 
 describe("the document of the API reference", () => {
-  it("has no references, and the codes of each refusal in one line", async ({ expect }) => {
+  it("has no references, and lists each error's codes on one line", async ({ expect }) => {
     const app = createApp(createDepsFor());
     const env = { INSTANCE: "test" } as Env;
     const reply = await app.request("/openapi.json", {}, env, CONTEXT as never);

@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { createEarlierReplies } from "./response-placeholders.ts";
 
-describe("what examples take from earlier replies", () => {
-  it("is the field of the latest reply that has it", ({ expect }) => {
+describe("a placeholder in an example", () => {
+  it("is replaced with the field of the latest response that has it", ({ expect }) => {
     const replies = createEarlierReplies();
     replies.add({ lease: "first" });
     replies.add({ lease: 'second "quoted"', messages: [{ receipt: "a/b" }] });
@@ -13,7 +13,7 @@ describe("what examples take from earlier replies", () => {
     expect(replies.inUrl("/x/%7Blast.messages.0.receipt%7D")).toBe("/x/a%2Fb");
   });
 
-  it("is the name of the field when no reply had it, so that the service says what is missing", ({
+  it("falls back to the field's name, so that the service reports what is missing", ({
     expect,
   }) => {
     const replies = createEarlierReplies();
@@ -22,7 +22,7 @@ describe("what examples take from earlier replies", () => {
     expect(replies.inUrl("/operations/%7Blast.operation%7D")).toBe("/operations/operation");
   });
 
-  it("leaves other braces as they are", ({ expect }) => {
+  it("leaves other braces unchanged", ({ expect }) => {
     const body = '{"payload":{"text":"Dear {name}"},"more":{}}';
     expect(createEarlierReplies().inBody(body)).toBe(body);
   });

@@ -33,7 +33,7 @@ const GO_BACK_TO_IT =
 describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   const { dataDir, started, newProfile, newPage, open } = useConsole();
 
-  it("signs in with the printed link, and keeps the key out of the address", async ({ expect }) => {
+  it("signs in with the printed link, and removes the key from the URL", async ({ expect }) => {
     const { url, key } = started.stack;
     // The stack starts responding a moment before it reports that it is ready.
     await expect.poll(() => started.output()).toContain(`${url}/#key=${key}`);
@@ -45,7 +45,9 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await page.close();
   });
 
-  it("signs in with a link that is opened in a tab which shows it already", async ({ expect }) => {
+  it("signs in with a link that is opened in a tab that already shows the console", async ({
+    expect,
+  }) => {
     const { url, key } = started.stack;
     const page = await open();
     await page.getByRole("button", { name: "Sign out" }).click();
@@ -56,7 +58,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await page.close();
   });
 
-  it("begins anew when the browser goes back to it, because its panel is closed", async () => {
+  it("reloads after back navigation, because its panel has been closed", async () => {
     const page = await open("leaderboard");
     const loaded = page.waitForEvent("load");
     await page.evaluate(GO_BACK_TO_IT);
@@ -82,9 +84,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await page.close();
   });
 
-  it("sends nothing while nobody looks at it, and stops writing when nobody touches it", async ({
-    expect,
-  }) => {
+  it("sends nothing while hidden, and stops writing when left unattended", async ({ expect }) => {
     const page = await open();
     await page.getByText(/\d confirmed writes/).waitFor();
     let [requests, counted] = [0, /./];
@@ -110,7 +110,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await page.close();
   });
 
-  it("says so when a confirmed write is missing", async () => {
+  it("reports a confirmed write that is missing", async () => {
     const page = await open();
     const { url } = started.stack;
     const read = await page.waitForResponse(
@@ -168,7 +168,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await Promise.all([page.close(), tab.close()]);
   });
 
-  it("asks for a key when the one in the link or in the form is wrong", async ({ expect }) => {
+  it("prompts for a key if the link or the form has a wrong one", async ({ expect }) => {
     const page = await newPage();
     await page.goto(`${started.stack.url}/#key=wrong`);
     await page.getByRole("alert").getByText("API key is not valid").waitFor();
@@ -191,7 +191,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
       return () => deployed.stop();
     });
 
-    it("has neither buttons nor code that break a store, and starts nothing unasked", async ({
+    it("has no buttons or code that break a store, and starts no demo by itself", async ({
       expect,
     }) => {
       expect(deployed.code).not.toMatch(/\/processes|\/faults|lab-report|first-act/);
@@ -212,7 +212,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
       await page.close();
     });
 
-    it("says what a key may not see", async ({ expect }) => {
+    it("explains what an API key may not see", async ({ expect }) => {
       const page = await newPage();
       await page.goto(deployed.url);
       await page.getByLabel("API key").fill("key-of-a-tenant");
@@ -229,7 +229,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     });
   });
 
-  it("shares its origin with stored values, and none of them runs there", async ({ expect }) => {
+  it("never executes a stored value, although it shares their origin", async ({ expect }) => {
     const { url, key } = started.stack;
     const page = await newPage();
     // Simulates routes that a cookie authorizes.
@@ -258,7 +258,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await page.close();
   });
 
-  it("sends the examples of the API reference as they stand", async ({ expect }) => {
+  it("sends the examples of the API reference unchanged", async ({ expect }) => {
     const page = await open();
     const errors: string[] = [];
     page.on("pageerror", ({ message }) => errors.push(message));
@@ -281,7 +281,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await page.close();
   });
 
-  it("opens a second window, whose lock goes to the first one when it is closed", async ({
+  it("opens a second window, whose lock passes to the first when it is closed", async ({
     expect,
   }) => {
     const first = await open("distributed-lock");
@@ -303,9 +303,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
     await first.close();
   });
 
-  it("deletes what a closed page has left, and nothing of a page that is open", async ({
-    expect,
-  }) => {
+  it("deletes the data of a closed page, but not of an open one", async ({ expect }) => {
     const kv = createClient(started.stack);
     const statusOf = async (topic: string) =>
       (await kv.request("GET /line-streams/topics/{topic}", { path: { topic } })).response?.status;

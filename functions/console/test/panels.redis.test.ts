@@ -46,7 +46,7 @@ async function dataModuleOf(id: PatternId): Promise<DataModule | null> {
 describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   const { started, open } = useConsole();
 
-  it("has each of its panels tried", ({ expect }) => {
+  it("has a test for each panel", ({ expect }) => {
     const ids = PATTERNS.map(({ id }) => id);
     expect(TOGETHER.flat().toSorted()).toEqual(ids.toSorted());
   });
@@ -54,7 +54,7 @@ describe.runIf(RUNS_BROWSER_TESTS)("the console", () => {
   for (const ids of TOGETHER) {
     describe("a panel", () => {
       it.concurrent.for(PATTERNS.filter(({ id }) => ids.includes(id)))(
-        "$title: the main button shows the promise, and the page of the data works",
+        "$title: the main button demonstrates the guarantee, and the data view works",
         async ({ id }, { expect }) => {
           const page = await open(id, ids.indexOf(id));
           const errors: string[] = [];

@@ -8,8 +8,8 @@ const rush = (first: readonly Source[], tookMs = 5, readers = READERS) => ({
   })),
 });
 
-describe("where a price came from", () => {
-  it("is what the service says", ({ expect }) => {
+describe("the source of a price", () => {
+  it("follows the Cache-Status header", ({ expect }) => {
     expect(
       [
         "edge-kv; hit; ttl=58",
@@ -23,18 +23,18 @@ describe("where a price came from", () => {
   });
 });
 
-describe("the check of a rush", () => {
-  it("waits for all readers, and accepts one that asked the database", ({ expect }) => {
+describe("the check of a stampede", () => {
+  it("waits for all readers, and accepts exactly one database query", ({ expect }) => {
     expect(verdictOn(rush(["loaded"], 5, READERS - 1))).toBeNull();
     expect(verdictOn(rush(["loaded"]))).toBe("one");
   });
 
-  it("notices a second one, and none", ({ expect }) => {
+  it("detects two queries, or none", ({ expect }) => {
     expect(verdictOn(rush(["loaded", "loaded"]))).toBe("broken");
     expect(verdictOn(rush([]))).toBe("broken");
   });
 
-  it("knows when more may ask: the first one took too long, or there is no cache", ({ expect }) => {
+  it("tolerates more queries if the first load was slow or the cache is down", ({ expect }) => {
     expect(verdictOn(rush(["loaded", "loaded"], 1_600))).toBe("slow");
     expect(verdictOn(rush(["direct", "direct"]))).toBe("no_cache");
     expect(verdictOn(rush(["failed", "direct"]))).toBe("no_price");

@@ -3,12 +3,12 @@ import { isBroken, type Lease } from "./lease.ts";
 
 const ann: Lease = { owner: "ann", fence: 7, fromMs: 100, untilMs: 200 };
 
-describe("the promise of the lock", () => {
+describe("the lock's guarantee", () => {
   it("holds when a lease begins after the one before, with a higher token", ({ expect }) => {
     expect(isBroken([ann], { owner: "bob", fence: 8, fromMs: 200, untilMs: 300 })).toBe(false);
   });
 
-  it("is broken by a second holder, and by a token that does not grow", ({ expect }) => {
+  it("is violated by a second holder, and by a token that does not increase", ({ expect }) => {
     expect(isBroken([ann], { owner: "bob", fence: 8, fromMs: 199, untilMs: 300 })).toBe(true);
     expect(isBroken([ann], { owner: "bob", fence: 7, fromMs: 200, untilMs: 300 })).toBe(true);
   });

@@ -7,13 +7,13 @@ const points = new Map([
   ["cleo", 30],
 ]);
 
-describe("the board that must be", () => {
+describe("the expected ranking", () => {
   it("adds up the results of a player", ({ expect }) => {
     expect(withResult(points, "ann", 5).get("ann")).toBe(35);
     expect(withResult(points, "dan", 5).get("dan")).toBe(5);
   });
 
-  it("ranks by points, and equal points by name", ({ expect }) => {
+  it("ranks by points, and breaks ties by name", ({ expect }) => {
     expect(ranked(points).map(({ rank, member }) => `${rank} ${member}`)).toEqual([
       "1 ben",
       "2 ann",
@@ -21,7 +21,7 @@ describe("the board that must be", () => {
     ]);
   });
 
-  it("notices a wrong score, a wrong place and a missing player", ({ expect }) => {
+  it("detects a wrong score, a wrong rank and a missing player", ({ expect }) => {
     const board = ranked(points);
     expect(wrongPlaces(board, points)).toBe(0);
     expect(wrongPlaces(ranked(withResult(points, "ben", 1)), points)).toBe(1);

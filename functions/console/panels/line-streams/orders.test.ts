@@ -34,7 +34,7 @@ describe("an order", () => {
     ]);
   });
 
-  it("is lost when no poll brings it any more", ({ expect }) => {
+  it("counts as lost when polls stop returning it", ({ expect }) => {
     expect(lostOf(afterPolls(accepted, MISSED_MAX - 1, poll(20)))).toBe(0);
     expect(lostOf(afterPolls(accepted, MISSED_MAX, poll(20)))).toBe(2);
     expect(lostOf(afterPolls(accepted, MISSED_MAX, poll(20, [1])))).toBe(1);

@@ -14,17 +14,17 @@ function flood(
   return { customer: "Ben", startedAtMs: 0, answers };
 }
 
-describe("the check of a flood", () => {
+describe("the check of a burst", () => {
   it("accepts exactly the limit", ({ expect }) => {
     expect(verdictOn(flood({ passed: 100, refused: 100 }))).toBe("exact");
   });
 
-  it("notices a single request too many, and one too few", ({ expect }) => {
+  it("detects one request too many, and one too few", ({ expect }) => {
     expect(verdictOn(flood({ passed: 101, refused: 99 }))).toBe("too_many");
     expect(verdictOn(flood({ passed: 99, refused: 101 }))).toBe("too_few");
   });
 
-  it("knows that a request without an answer may be counted", ({ expect }) => {
+  it("assumes that a request without a response may have been counted", ({ expect }) => {
     expect(verdictOn(flood({ passed: 98, refused: 100, unanswered: 2 }))).toBe("exact");
     expect(verdictOn(flood({ passed: 97, refused: 101, unanswered: 2 }))).toBe("too_few");
   });

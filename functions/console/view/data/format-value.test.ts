@@ -6,16 +6,14 @@ const base64 = (value: string | Uint8Array) => Buffer.from(value).toString("base
 const JSON_TYPE = "application/json";
 
 describe("a value", () => {
-  it("is indented if it is JSON, with all its digits and its fields in their order", ({
-    expect,
-  }) => {
+  it("is indented if it is JSON, preserving all digits and the order of fields", ({ expect }) => {
     const json = '{"b":[1.0,{}],"2":"a, \\"{b}\\": c","id":12345678901234567890}';
     const text = `{\n  "b": [\n    1.0,\n    {}\n  ],\n  "2": "a, \\"{b}\\": c",\n  "id": 12345678901234567890\n}`;
     expect(readable(bytes(json), JSON_TYPE)).toEqual({ kind: "JSON", text });
     expect(edited(text, bytes(json), JSON_TYPE)).toBe(json);
   });
 
-  it("is text or bytes otherwise, whatever its type says", ({ expect }) => {
+  it("is shown as text or bytes otherwise, regardless of its content type", ({ expect }) => {
     expect(readable(bytes("{ é"), JSON_TYPE)).toEqual({ kind: "text", text: "{ é" });
     expect(readable(Uint8Array.of(0xff, 10), "text/plain")).toEqual({
       kind: "bytes",
@@ -24,13 +22,13 @@ describe("a value", () => {
     expect(readable(Uint8Array.of(0, 65), "text/plain").kind).toBe("bytes");
   });
 
-  it("stays JSON if its type says so, and keeps the ends of its lines", ({ expect }) => {
+  it("must stay JSON if its content type is JSON, and keeps its line endings", ({ expect }) => {
     expect(() => edited("red", bytes("{}"), JSON_TYPE)).toThrow("This is not valid JSON.");
     expect(edited("red", bytes("{}"), "text/plain")).toBe("red");
     expect(edited("a\nc", bytes("a\r\nb"), "text/csv")).toBe("a\r\nc");
   });
 
-  it("has its beginning in a list, also where that cuts a character", ({ expect }) => {
+  it("has a preview, even if that ends in the middle of a character", ({ expect }) => {
     expect(previewOf(base64(`${"a".repeat(89)}é and more`))).toBe("a".repeat(89));
     expect(previewOf(base64(Uint8Array.of(0xc3)))).toBe("(bytes)");
   });
