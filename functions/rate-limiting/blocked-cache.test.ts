@@ -52,7 +52,7 @@ describe("a remembered refusal", () => {
   it("tells a higher cost its own waiting time", ({ expect }) => {
     const times = (costs: readonly number[], nowMs = 5_000) =>
       stillBlocked(blocked, asked(costs), nowMs)?.map(({ verdict }) => verdict.retryAfterMs);
-    // A unit comes back every 100 ms, and 9 units are used of the first policy.
+    // One unit refills every 100 ms, and 9 units of the first policy are used.
     expect(times([3, 1])).toEqual([300, 0]);
     expect(times([10, 1])).toEqual([900, 0]);
     expect(times([10, 1], 5_150)).toEqual([750, 0]);

@@ -9,10 +9,10 @@ const daily = parsePolicy("daily", "1 1 fixed-window 1000 86400000 1000 open 1 E
 const passed = { allowed: true, limit: 10, remaining: 3, resetMs: 1_001, retryAfterMs: 0 };
 const refused = { allowed: false, limit: 10, remaining: 0, resetMs: 90_000, retryAfterMs: 2_500 };
 
-/** A string with integers as parameters: all that our lists have (RFC 9651, section 3.1). */
+/** A string with integer parameters, the only kind of item in our lists (RFC 9651, section 3.1). */
 const MEMBER = /^"((?:[ !#-[\]-~]|\\["\\])*)"((?:;[a-z*][a-z0-9_.*-]*=-?\d{1,15})+)$/;
 
-/** Reads a list as RFC 9651 says, section 4.2. Null when it is malformed. */
+/** Parses a list according to RFC 9651, section 4.2. Returns null if it is malformed. */
 function readList(text: string | undefined) {
   const members = (text ?? "").split(/[ \t]*,[ \t]*/).map((member) => MEMBER.exec(member));
   if (members.includes(null)) return null;

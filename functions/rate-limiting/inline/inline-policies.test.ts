@@ -1,7 +1,7 @@
 import { describe, it, vi } from "vitest";
 import { inlinePolicies } from "./inline-policies.ts";
 
-/** As a program in JavaScript calls it: no compiler has seen the policies. */
+/** Calls it as a JavaScript program would, without type checks. */
 const policiesOf = (...given: readonly object[]) =>
   inlinePolicies(given as Parameters<typeof inlinePolicies>[0], "test");
 

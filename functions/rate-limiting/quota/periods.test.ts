@@ -4,16 +4,21 @@ import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
 import { knownPeriods, PERIODS, type Period, periodsAround } from "./periods.ts";
 
 const HOUR_MS = 3_600_000;
-/** Since then all clocks differ from UTC by full quarters of an hour. */
+/** Since this date, all time zones differ from UTC by multiples of 15 minutes. */
 const YEARS = { min: Date.parse("1980-01-01"), max: Date.parse("2037-12-01") };
 
-/** The date that a calendar on the wall shows, as `2026-03-29`. The code never asks for dates, but for offsets. */
+/**
+ * The local date, such as `2026-03-29`. This is an independent check, because the code under test works with offsets.
+ */
 function wallDate(timeZone: string): (atMs: number) => string {
   const format = new Intl.DateTimeFormat("sv-SE", { timeZone });
   return (atMs) => format.format(atMs);
 }
 
-/** The first dates of the period with this date, of the one before and of the next three, found by counting days. */
+/**
+ * The first dates of the previous period, the period that contains this date and the next three, found by counting
+ * days.
+ */
 function firstDates(period: Period, date: string): readonly string[] {
   const day = new Date(date);
   const step = (days: number) => {
@@ -29,7 +34,7 @@ function firstDates(period: Period, date: string): readonly string[] {
   return [day.toISOString().slice(0, 10), step(1), step(1), step(1), step(1)];
 }
 
-/** When the wall first shows this date or a later one, found by looking every quarter of an hour. */
+/** The first instant at which the local date is this one or later, found in steps of 15 minutes. */
 function firstSeen(date: string, dateAt: (atMs: number) => string): number {
   let atMs = Date.parse(date) - 16 * HOUR_MS;
   while (dateAt(atMs) < date) atMs += HOUR_MS / 4;
@@ -70,10 +75,10 @@ describe("the periods of a time zone", () => {
     // There was no midnight: clocks went from 23:59 to 01:00.
     const saoPaulo = ["2018-11-04T03:00", "2018-11-05T02:00"];
     expect(day("America/Sao_Paulo", "2018-11-04T12:00")).toEqual(saoPaulo);
-    // It came twice: a minute after it, clocks went back to 23:01.
+    // Midnight occurred twice: a minute after it, clocks went back to 23:01.
     const stJohns = ["2010-11-07T02:30", "2010-11-08T03:30"];
     expect(day("America/St_Johns", "2010-11-07T02:45")).toEqual(stJohns);
-    // December 30 was left out.
+    // December 30 was skipped.
     const apia = ["2011-12-30T10:00", "2011-12-31T10:00"];
     expect(day("Pacific/Apia", "2011-12-30T12:00")).toEqual(apia);
   });

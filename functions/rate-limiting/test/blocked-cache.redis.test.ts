@@ -8,7 +8,7 @@ import { createFixture } from "./fixture.ts";
 
 const HOUR_MS = 3_600_000;
 
-/** An isolate with two policies, and how often it has asked the store. */
+/** An isolate with two policies, and a count of its store calls. */
 async function isolate() {
   let asked = 0;
   const fixture = createFixture(inject("redis"), {
@@ -23,7 +23,7 @@ async function isolate() {
   const calls = createCalls(fixture);
   const narrow = await calls.newPolicy({ limit: 10, windowMs: HOUR_MS });
   const wide = await calls.newPolicy({ limit: 100, windowMs: HOUR_MS });
-  /** For how many units of the narrow policy a check must wait; 0 when it passes. */
+  /** A check's retry delay, in units of the narrow policy. 0 if the check is allowed. */
   const units = async (policies: readonly string[], cost: number) => {
     const named = policies.map((policy) => ({ policy, key: "ann", cost }));
     const decision = await checkNamed(fixture.request(), named);

@@ -1,4 +1,4 @@
-/** A limiter that fails open must not take the isolate's own computing for an outage. */
+/** A limiter that fails open must not mistake a busy isolate for an outage. */
 import { setImmediate as nextTick } from "node:timers/promises";
 import { it, vi } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
@@ -9,7 +9,7 @@ import { definitionOf, MONTH_MS } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 
-/** A limiter that knows that Redis is nearby, and a key that has used up its limit. */
+/** A limiter that has measured a short round trip to Redis, and a key that has used up its limit. */
 async function setUp({ clock, timeoutMs }: { clock?: Clock; timeoutMs?: number }) {
   const limiter = createLimiter({ url: redis.url, token: redis.token, clock });
   const definition = definitionOf({ limit: 1, windowMs: MONTH_MS, onError: "open" });

@@ -1,6 +1,6 @@
 /**
  * @module
- * Calls of the limiter, shortened for tests.
+ * Shorthands for calling the limiter in tests.
  */
 import { checkNamed } from "../check.ts";
 import type { CheckResult } from "../decision.ts";
@@ -48,7 +48,7 @@ export function createCalls(fixture: Fixture) {
       return await settleUsage(access, { policy: known, key, units }, idempotencyKey);
     },
 
-    /** How many of `times` checks at once pass. */
+    /** How many of `times` concurrent checks are allowed. */
     async passes(policy: string, times: number, key = "ann"): Promise<number> {
       const all = Array.from({ length: times }, () => this.check(policy, key));
       return (await Promise.all(all)).filter(({ allowed }) => allowed).length;

@@ -116,7 +116,7 @@ describe("a check that cannot pass yet", () => {
       await calls.check(policy, "ann", 2);
       await calls.check(policy);
       expect(await trips(() => calls.check(policy))).toBe(0);
-      // Only the store knows how long these make a higher cost wait.
+      // For these algorithms, only the store can compute the retry delay of a higher cost.
       const isOpaque = algorithm === "sliding-window" || algorithm === "token-bucket";
       expect(await trips(() => calls.check(policy, "ann", 2))).toBe(isOpaque ? 1 : 0);
     }

@@ -20,7 +20,7 @@ beforeAll(async () => {
   await knownPolicy(fixture.request(), "none");
 });
 
-/** Commands for the first check of a key, another one, one that does not pass, and a look at what is used. */
+/** Commands for a key's first check, a second check, a rejected check, and a usage read. */
 async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly number[]> {
   const { newPolicy, check } = createCalls(fixture);
   const name = await newPolicy({ algorithm, limit: 2, windowMs: 86_400_000 });
@@ -33,7 +33,7 @@ async function judged(algorithm: (typeof ALGORITHMS)[number]): Promise<readonly 
   return spent;
 }
 
-/** Commands for giving back a part of what a check has charged. */
+/** Commands for refunding part of a check's cost. */
 async function settled(algorithm: (typeof ALGORITHMS)[number]): Promise<number> {
   const { newPolicy, check, settle } = createCalls(fixture);
   const name = await newPolicy({ algorithm, limit: 10, windowMs: 86_400_000 });
@@ -41,7 +41,7 @@ async function settled(algorithm: (typeof ALGORITHMS)[number]): Promise<number> 
   return await countCommands(direct, () => settle(name, -2));
 }
 
-/** Commands for what is done with policies, in this order. */
+/** Commands for the policy operations, in this order. */
 async function managed(): Promise<Record<string, number>> {
   const name = `policy-${crypto.randomUUID()}`;
   const [small, large] = [definitionOf({ limit: 10 }), definitionOf({ limit: 20 })];

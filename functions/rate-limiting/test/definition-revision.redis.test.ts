@@ -21,7 +21,7 @@ const put = (definition: Partial<PolicyDefinition>, revision?: number, name = "a
 
 const read = (name = "api") => readPolicy(fixture.request(), name);
 
-/** As texts, 9 would be the highest. */
+/** Compared as strings, 9 would be the highest. */
 const ORDERS = [
   [2, 9, 10],
   [2, 10, 9],

@@ -1,7 +1,7 @@
 /**
  * @module
- * The limiter far from its store, in virtual time. The store is the real logic of `LimitCounter`; what is tested here lies above
- * the store, and is the same for Redis.
+ * The limiter far from its store, in virtual time. The store is the real logic of `LimitCounter`; the code under test
+ * sits above the store, and is the same for Redis.
  */
 import { Hono } from "hono";
 import { describe, it } from "vitest";
@@ -233,7 +233,7 @@ describe("a limiter that fails open", () => {
     expect(checks.map(({ result }) => result)).toEqual(Array(5).fill("rejected"));
   });
 
-  // Like Cloudflare's clock, virtual time would hide any computing before the check.
+  // Like Cloudflare's clock, virtual time does not advance during any computation before the check.
   it("waits as long as any store may take for the first response that is missing", async ({
     expect,
   }) => {

@@ -30,9 +30,9 @@ export interface Fixture extends Isolate<LimiterAccess & IsolateRequest> {
 }
 
 export interface Way {
-  /** Sets the clock of the store. Entries still expire by that of the machine. */
+  /** Sets the store's clock. Keys still expire by the machine's clock. */
   readonly storeClock?: Clock;
-  /** That of a `FaultyLink`. */
+  /** The URL of a `FaultyLink`. */
   readonly carry?: <Reply>(
     dependency: Dependency,
     send: () => Promise<Reply>,
@@ -46,12 +46,12 @@ interface Objects {
   lookup(way: Way): ObjectLookup;
 }
 
-/** While a test sets this, every stand counts there and not in its Redis. */
+/** While a test sets this, every fixture counts in these objects instead of Redis. */
 export const present: { objects: Objects | null } = { objects: null };
 
 export interface FixtureOptions extends IsolateOptions, Way {
   readonly after?: After;
-  /** Counts there, and not in the database. */
+  /** Counts in these objects instead of the database. */
   readonly objects?: Objects | undefined;
 }
 
@@ -78,7 +78,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
   };
 }
 
-/** Ten a minute by `gcra`, closed, unless said otherwise. */
+/** Default: ten per minute with `gcra`, and `onError: "closed"`. */
 export function definitionOf(definition: Partial<PolicyDefinition> = {}): PolicyDefinition {
   const limit = definition.limit ?? 10;
   return {

@@ -14,7 +14,7 @@ import { createFixture, MONTH_MS } from "./fixture.ts";
 
 const { redis, direct } = useTestStores("redis");
 
-/** A store that runs full in the middle of each script: it refuses every SET but the first. */
+/** A store that fills up in the middle of each script: it rejects every SET but the first. */
 function fullAfterOneSet(port: RedisPort): RedisPort {
   const front = `
 local store, sets = redis, 0

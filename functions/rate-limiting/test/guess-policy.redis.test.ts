@@ -22,7 +22,7 @@ const DEFINITIONS = [
 
 const limitOf = (limit: number) => ({ ...GCRA, limit, burst: limit });
 
-/** The units that remain or the kind of refusal, and the number of calls to the store. */
+/** The remaining units or the kind of rejection, and the number of store calls. */
 async function check(fixture: Fixture, carried?: CarriedPolicy, cost = 1) {
   let calls = 0;
   const counting = (store: LimitStore): LimitStore => ({

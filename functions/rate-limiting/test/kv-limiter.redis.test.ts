@@ -442,7 +442,7 @@ describe("kv.limiter", () => {
     // @ts-expect-error: so does a stored one
     const stored = kv.rateLimit("api", { algorithm: "quota", limit: 1 });
     await expect(stored.check("ann")).rejects.toThrow("period is missing");
-    // The compiler leaves an algorithm from a table of settings to this check.
+    // The compiler cannot check an algorithm that comes from a table of settings.
     const fromRow = (algorithm: "gcra" | "quota") => kv.rateLimit("api", { algorithm, limit: 1 });
     await expect(fromRow("quota").check("ann")).rejects.toThrow("period is missing");
     // @ts-expect-error: the other algorithms need a window

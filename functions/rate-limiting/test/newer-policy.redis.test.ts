@@ -44,7 +44,7 @@ describe("a decision when the store knows a newer policy", () => {
   it("has one configured timeout for both round trips", async ({ expect }) => {
     const { policy, stale } = await staleIsolate();
     redis.faults.add({ target: "main", kind: "delay", delayMs: 200 });
-    // Each alone would be answered in time.
+    // Each round trip alone would finish in time.
     const access = { ...stale.request(), timeoutMs: 300 };
     const decision = await checkNamed(access, [{ policy, key: "ann", cost: 1 }]);
     expect(decision).toMatchObject({ kind: "let_pass" });

@@ -24,7 +24,7 @@ const VARIANTS = [
   ["token-bucket", 100],
 ] as const satisfies readonly (readonly [Algorithm, number])[];
 
-/** The times of the checks: bursts of up to 150, with 1 to 41 seconds between their beginnings. */
+/** The times of the checks: bursts of up to 150, with 1 to 41 seconds between their starts. */
 function arrivalsOf(random: Random): number[] {
   const all: number[] = [];
   for (let atMs = START_MS; all.length < CHECKS; atMs += 1_000 + Math.floor(random() * 40_000)) {

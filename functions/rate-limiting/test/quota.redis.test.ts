@@ -31,7 +31,7 @@ const quota = (definition: Partial<QuotaDefinition> = {}) =>
 function frozen() {
   let [nowMs, workerMs] = [MIDNIGHT_MS, MIDNIGHT_MS];
   const fixture = createFixture(redis, { storeClock: () => nowMs });
-  /** An isolate that remembers nothing. */
+  /** An isolate with empty caches. */
   const isolate = () => {
     const fresh = fixture.another();
     fresh.setAhead(workerMs - Date.now());
@@ -114,10 +114,10 @@ describe("a quota", () => {
         return (await check(policy, cost)).allowed;
       };
       expect(await allowedAt(-10, 3)).toBe(true);
-      // Midnight has passed, and nobody came.
+      // Midnight has passed without any check.
       expect(await allowedAt(-5, 1)).toBe(false);
       expect(await allowedAt(10, 2)).toBe(true);
-      // What passes before midnight comes again counts for the period that has begun.
+      // Usage before the clock reaches midnight again counts towards the period that has already begun.
       expect(await allowedAt(-5, 1)).toBe(true);
       expect(await allowedAt(-5, 1)).toBe(false);
       expect(await allowedAt(20, 1)).toBe(false);
@@ -131,7 +131,7 @@ describe("a quota", () => {
       const { at, keys, isolate } = frozen();
       const level = keys.quota("p", "ann");
       const rate = { revision: 1, limit: 3, windowMs: DAY_MS, burst: 3 };
-      /** One of them begins each day so much later. */
+      /** One of the Workers starts each day this much later. */
       const check = async (laterMs: number, cost: number) => {
         const startsMs = [-2, -1, 0, 1, 2].map((day) => MIDNIGHT_MS + laterMs + day * DAY_MS);
         const periods = () => [100, ...startsMs];

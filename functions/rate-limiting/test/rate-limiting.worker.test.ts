@@ -14,7 +14,7 @@ const newName = () => {
   return `worker-test-${Date.now()}-${policies}`;
 };
 
-/** Sends a request, and checks that the endpoint declares such a reply. */
+/** Sends a request, and checks that the endpoint declares its response. */
 async function call(method: string, path: string, body?: unknown, idempotencyKey?: string) {
   const reply = await exports.default.fetch(`http://worker/rate-limiting${path}`, {
     method,
@@ -290,8 +290,8 @@ describe("checks over HTTP", () => {
     expect(reply).toMatchObject({ status: 200, body: { ok: true } });
     expect(reply.headers.get("RateLimit-Policy")).toBe('"protected";q=100;w=60');
     expect(reply.headers.get("RateLimit")).toMatch(/^"protected";r=\d+;t=1;a=\d+;w=1$/);
-    // Far more than the limit, because units come back while a slow machine sends them. Few at once: the others would wait
-    // beyond their deadline.
+    // Far more than the limit, because units refill while a slow machine sends them. Only a few run at once, or the
+    // rest would miss their deadline.
     const limited = [];
     for (let sent = 0; sent < 200; sent += 10) {
       const some = await Promise.all(Array.from({ length: 10 }, () => call("GET", "/protected")));

@@ -6,7 +6,7 @@ import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, MONTH_MS } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
-/** Windows end by the clock: shorter ones would end during some runs. */
+/** Windows follow the real clock, so a shorter one would end during some runs. */
 const HOURLY = { limit: 3, windowMs: MONTH_MS } as const;
 const WINDOWS = ALGORITHMS.filter((algorithm) => algorithm !== "gcra");
 
@@ -100,7 +100,7 @@ describe("the first release, which still runs during a deployment", () => {
     expect(level).toMatch(new RegExp(`^${HOURLY.windowMs} \\d+ 1 3 ${HOURLY.windowMs} 3 0$`));
     for (const algorithm of WINDOWS) {
       await put(algorithm, { algorithm });
-      // Its text has the form that the first release stores: so both make the same keys from it.
+      // The text has the first release's format, so both versions derive the same keys from it.
       const text = definitionText(definitionOf({ ...HOURLY, algorithm }));
       const revision = (await readPolicy(fixture.request(), algorithm))?.revision;
       expect(await direct.hget(fixture.keys.policies, algorithm)).toBe(`${revision} ${text}`);

@@ -6,7 +6,7 @@ import { createFixture, type Fixture, MONTH_MS, present } from "./fixture.ts";
 import { itOnBoth, roundTrips } from "./stores/both-stores.ts";
 
 const HOUR_MS = 3_600_000;
-/** Windows end by the clock: shorter ones would end during some runs. */
+/** Windows follow the real clock, so a shorter one would end during some runs. */
 const TEN = { limit: 10, windowMs: MONTH_MS } as const;
 
 const { redis, direct } = useTestStores("redis");
@@ -93,7 +93,7 @@ for (const algorithm of ALGORITHMS) {
         expect(await calls.settle(policy, -3, again)).toEqual({ ...first, isReplay: true });
         const mismatch = { kind: "idempotency_mismatch" };
         expect(await calls.settle(policy, -4, again)).toEqual(mismatch);
-        // Another key may be in another object, so there it has idempotency keys of its own.
+        // Another key may be in another Durable Object, which has its own idempotency keys.
         const ofBob = present.objects ? { units: 0, isReplay: false } : mismatch;
         expect(await calls.settle(policy, -3, { ...again, key: "bob" })).toMatchObject(ofBob);
         expect(await calls.check(policy)).toMatchObject({ allowed: false });

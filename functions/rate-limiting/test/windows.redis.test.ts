@@ -11,7 +11,7 @@ import { itOnBoth } from "./stores/both-stores.ts";
 const HOUR_MS = 3_600_000;
 const ALGORITHMS = ["fixed-window", "sliding-window", "token-bucket"] as const;
 
-/** Ten in the longest window, by `@upstash/ratelimit` itself. */
+/** A limit of ten in the longest window, enforced by `@upstash/ratelimit` itself. */
 const SDK = {
   "fixed-window": Ratelimit.fixedWindow(10, `${MONTH_MS} ms`),
   "sliding-window": Ratelimit.slidingWindow(10, `${MONTH_MS} ms`),
@@ -78,7 +78,7 @@ describe("the SDK's algorithms", () => {
         expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
         expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: true, remaining: 0 });
         expect(await calls.passes(policy, 20)).toBe(0);
-        // A bucket has a fixed burst: its limit says how much comes back.
+        // A bucket's burst is fixed, and its limit is the refill amount.
         if (algorithm === "token-bucket") return;
         await calls.change(policy, { ...definition, limit: 12, burst: 12 });
         expect(await calls.passes(policy, 5)).toBe(2);
@@ -122,7 +122,7 @@ describe("the SDK's algorithms", () => {
         const policy = await calls.newPolicy({
           algorithm: "fixed-window",
           limit: 100,
-          // Windows end by the clock: one of an hour would end during some runs.
+          // Windows follow the real clock, so a one-hour window would end during some runs.
           windowMs: MONTH_MS,
         });
         passed.push(await calls.passes(policy, 200));

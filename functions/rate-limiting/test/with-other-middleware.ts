@@ -1,6 +1,6 @@
 /**
  * @module
- * Tests of the middleware as people have it: between other middleware and their routes. They run in Node and in workerd.
+ * Tests the middleware as apps use it: between other middleware and their routes. They run in Node and in workerd.
  */
 import { Hono, type MiddlewareHandler } from "hono";
 import { every } from "hono/combine";
@@ -15,7 +15,7 @@ import { type RateLimitOptions, rateLimit } from "../middleware.ts";
 
 const PAGE = "https://www.shop.example";
 
-/** Passes once an hour. */
+/** Allows one request per hour. */
 const POLICY = {
   name: "api",
   algorithm: "gcra",
@@ -79,7 +79,7 @@ function appAround(limiter: MiddlewareHandler) {
   };
 }
 
-/** What the limiter says on the app's own reply to an error, without other middleware. */
+/** The headers that the limiter adds to the app's own error response, without other middleware. */
 async function policyAlone(limiter: MiddlewareHandler): Promise<string | null> {
   const app = new Hono().use(limiter).all((c) => c.text("never"));
   app.onError(() => Response.json({}, { status: 500 }));

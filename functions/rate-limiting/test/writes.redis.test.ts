@@ -8,7 +8,7 @@ import { TestObjects } from "./stores/both-stores.ts";
 
 const LIMIT = 10;
 
-// A check is no such write: it has no operation id, and is never sent twice.
+// A check is not among these writes: it has no operation ID, and is never retried.
 for (const objects of [undefined, new TestObjects()]) {
   describeWrites(`a settlement (${objects ? "objects" : "Redis"})`, {
     cost: { roundTrips: 1, requests: 1 },

@@ -19,7 +19,7 @@ describe("the waiting time of a sliding window", () => {
       fc.property(cases, ({ windowMs, limit, used, usedBefore, since, ...rest }) => {
         const cost = Math.min(limit, rest.cost);
         const sinceStartMs = Math.floor(since * windowMs);
-        /** As the script decides, if nothing else passes. */
+        /** The script's decision, if nothing else is charged. */
         const passes = (afterMs: number) => {
           const windows = Math.floor((sinceStartMs + afterMs) / windowMs);
           const [before = 0, now = 0] = [[usedBefore, used], [used]][windows] ?? [];

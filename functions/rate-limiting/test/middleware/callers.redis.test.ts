@@ -7,7 +7,7 @@ import { itOnBoth } from "../stores/both-stores.ts";
 
 const { redis } = useTestStores("redis");
 
-/** An app that lets each caller pass once an hour. */
+/** An app that allows each caller one request per hour. */
 function appOf(options: Partial<RateLimitOptions<object>>) {
   const fixture = createFixture(redis);
   const policies = [{ name: "api", algorithm: "gcra", limit: 1, windowMs: 3_600_000 }] as const;

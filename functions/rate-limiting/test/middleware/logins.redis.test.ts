@@ -9,13 +9,15 @@ import { itOnBoth } from "../stores/both-stores.ts";
 
 const LOGIN = { name: "login", algorithm: "gcra", limit: 3, windowMs: MONTH_MS } as const;
 
-// The sites of these tests have one name and other numbers, of which the limiter warns.
+// These tests' sites use one policy name with different limits, which logs a warning.
 beforeEach(() => {
   vi.spyOn(console, "warn").mockImplementation(() => {});
   return () => vi.restoreAllMocks();
 });
 
-/** The login of the page: 3 failures for an account, and `addressLimit` for the one address that all requests have. */
+/**
+ * The login from the README: 3 failures per account, and `addressLimit` for the one address that all requests share.
+ */
 function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {}) {
   const tap = createTap(() => fixture.request().redis);
   const fixture = createFixture(inject("redis"), { wrap: tap.wrap });
@@ -31,7 +33,7 @@ function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {
   });
   const login = async (email: string, password: string, path = "/") =>
     await app.request(path, { method: "POST", body: new URLSearchParams({ email, password }) });
-  /** How many wrong passwords are checked before one is refused. */
+  /** How many wrong passwords are checked before one is rejected. */
   const guesses = async (email: string, path = "/") => {
     let checked = 0;
     while (checked < 20 && (await login(email, "wrong", path)).status === 401) checked += 1;

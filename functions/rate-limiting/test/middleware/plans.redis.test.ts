@@ -33,7 +33,7 @@ function service() {
     .onError((error, c) => c.text(error.message, 500));
   const call = async (plan: Plan) =>
     await app.request("/", { method: "POST", body: JSON.stringify(plan) });
-  /** How many requests pass before one is refused. */
+  /** How many requests are allowed before one is rejected. */
   const passes = async (plan: Plan) => {
     let passed = 0;
     while (passed < 20 && (await call(plan)).ok) passed += 1;
@@ -52,7 +52,7 @@ describe("policies that a function chooses", () => {
   ])("keep the count of $algorithm when the plan changes", async (free, { expect }) => {
     const { call, passes } = service();
     expect(await passes(free)).toBe(2);
-    // At once, although the isolate remembers the refusal.
+    // Immediately, although the isolate has cached the rejection.
     const upgraded = await call({ ...free, limit: 6 });
     expect(upgraded.headers.get("RateLimit-Policy")).toContain('"plan";q=6');
     expect(upgraded.headers.get("RateLimit")).toContain('"plan";r=3');

@@ -1,6 +1,6 @@
 /**
  * @module
- * Several limiters of an app that have one name. A deployment is what `deployed` returns: it loads the modules anew, as an
+ * Several limiters of one app with the same name. `deployed` simulates a deployment by reloading the modules, as a new
  * isolate does.
  */
 import { Hono } from "hono";
@@ -26,7 +26,7 @@ beforeEach(() => {
 
 type Numbers = Omit<InlinePolicy, "name" | "algorithm"> & Partial<InlinePolicy>;
 
-/** An isolate of a version that makes these limiters, all called `api`, in this order. Returns how to call each. */
+/** An isolate that creates these limiters in this order, all named `api`. Returns a function to call each. */
 async function deployed(...limiters: readonly Numbers[]) {
   resetIsolate();
   const { rateLimit } = await import("../../middleware.ts");

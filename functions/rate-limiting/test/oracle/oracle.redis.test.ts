@@ -19,7 +19,7 @@ const POLICIES = [
   { limit: 3, windowMs: 7, burst: 50 },
   { limit: 999_983, windowMs: 2_678_400_000, burst: 1_000_000 },
   { limit: 1_000_000, windowMs: 1, burst: 1 },
-  // At the bounds of what is exact.
+  // At the limits of exact arithmetic.
   { limit: 7, windowMs: 60_001, burst: 149_997_500_034 },
   { limit: 999_999_999_999_989, windowMs: 4, burst: 999_999_999_999_999 },
 ];
@@ -49,7 +49,7 @@ async function runLane(
     const { allowed, verdicts } = await judgeGcra(
       fixture.request().store,
       asked.map(({ id, policy, cost }) => ({
-        // In two objects, so that most checks take both.
+        // The keys are in two objects, so that most checks span both.
         key: Number(id) % 2 === 0 ? "ann" : "acme",
         level: fixture.keys.level("trace", id),
         rate: { revision: 1, ...policy },

@@ -1,7 +1,7 @@
 /**
  * @module
  * The textbook version of the generic cell rate algorithm, with theoretical arrival times in exact integers. The script
- * counts in another way, and must give the same results.
+ * counts differently, and must give the same results.
  */
 export interface OraclePolicy {
   readonly limit: number;
@@ -26,7 +26,7 @@ export function createOracle() {
   /** Theoretical arrival times in units of 1/limit of a millisecond. */
   const arrivals = new Map<string, bigint>();
   return {
-    /** All pass or none; `nowMs` never falls. */
+    /** All checks are allowed or none. `nowMs` must never decrease. */
     judge(checks: readonly OracleCheck[], nowMs: number) {
       const planned = checks.map(({ id, policy, cost }) => {
         const limit = BigInt(policy.limit);

@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs the tests of the promise on Redis and on Durable Objects.
+ * Runs the tests of the limiter's guarantees on Redis and on Durable Objects.
  */
 import { it, type TestContext } from "vitest";
 import {
@@ -16,7 +16,7 @@ import { createObjectLookup, type ObjectLookup } from "../../../runtime/durable-
 import type { LimitCounterStub } from "../../durable-object/object-store.ts";
 import { present, type Way } from "../fixture.ts";
 
-/** One test of the promise, run on Redis and on Durable Objects. */
+/** Defines one test that runs on Redis and on Durable Objects. */
 export function itOnBoth(name: string, test: (context: TestContext) => Promise<void>): void {
   it(`${name} (Redis)`, (context) => test(context));
   it(`${name} (objects)`, async (context) => {
@@ -28,7 +28,7 @@ export function itOnBoth(name: string, test: (context: TestContext) => Promise<v
   });
 }
 
-/** Requests that have reached the store of the present test. */
+/** The number of requests that have reached the current test's store. */
 export async function roundTrips(redis: TestRedis, work: () => Promise<unknown>): Promise<number> {
   const spent = present.objects?.spent;
   if (spent === undefined) return await countRoundTrips(redis, work);
@@ -39,7 +39,7 @@ export async function roundTrips(redis: TestRedis, work: () => Promise<unknown>)
 
 /** The steps of `LimitCounter` on a real SQLite. Only the rows outlive a call, as if the object were killed after each. */
 export class TestObjects {
-  /** Calls that have arrived, and those that have written. */
+  /** The number of calls that have arrived, and of those that have written a row. */
   readonly spent = { calls: 0, writes: 0 };
   isFull = false;
   readonly #storage = new Map<string, MemorySql>();

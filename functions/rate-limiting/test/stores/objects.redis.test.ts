@@ -1,6 +1,6 @@
 /**
  * @module
- * What only the store in Durable Objects has: rows as the price, and checks whose keys are in several objects.
+ * Behaviour specific to the Durable Object store: billing by rows, and checks whose keys are in several objects.
  */
 import { beforeEach, describe, it } from "vitest";
 import { FaultyLink } from "../../../../local/testing/faulty-link.ts";

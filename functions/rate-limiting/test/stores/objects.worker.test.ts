@@ -60,7 +60,7 @@ describe("a limiter without Redis", () => {
       };
       return recording;
     };
-    // Another `env` is another isolate, and another revision is a definition that it has not stored.
+    // A new `env` is a new isolate, and a new revision is a definition that it has not stored yet.
     const cold = patterns({ ...bindings, LIMIT_COUNTER: { getByName } });
     const result = await cold.rateLimit("api", { ...rule, revision: 2 }).check("ann");
     expect(result).toMatchObject({ allowed: true, remaining: 8 });

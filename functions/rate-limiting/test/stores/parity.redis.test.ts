@@ -1,7 +1,7 @@
 /**
  * @module
- * The Lua scripts and the steps of the object are two texts of the same rules. Both get the same random calls, at the same
- * instants, and must answer alike.
+ * The Lua scripts and the Durable Object's steps implement the same rules. Both get the same random calls at the same
+ * instants, and must return the same replies.
  */
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
@@ -43,7 +43,10 @@ function createWorkload(seed: number) {
     const burst = { gcra: pick([5, 12]), "token-bucket": 12 }[algorithm as string] ?? limit;
     return definitionOf({ algorithm, limit, windowMs, burst });
   };
-  /** Mostly the newest policy, at times that of an isolate which is behind, or one that was made anew. */
+  /**
+   * Usually the newest policy, sometimes that of a lagging isolate, and sometimes one that was deleted and created
+   * again.
+   */
   const policyAt = (step: number, algorithm: PolicyDefinition["algorithm"]): Policy => ({
     ...definition(algorithm),
     name: algorithm,

@@ -19,7 +19,7 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
 const DAILY = quotaOf({ algorithm: "quota", limit: 10_000, period: "day", onError: "closed" });
-/** Not one unit comes back during a test. */
+/** No unit refills during a test. */
 const SLOW = definitionOf({ limit: 1, burst: 10_000, windowMs: DAY_MS });
 
 const redis = useDirectRedis();
@@ -30,7 +30,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
   const name = await createCalls(fixture).newPolicy(definition);
   const policy = await knownPolicy(fixture.request(), name);
   if (policy === null) throw new Error("no policy");
-  /** Another isolate remembers nothing. */
+  /** A new isolate has empty caches. */
   const isolate = () => (isOneIsolate ? fixture : fixture.another());
   const request = () => isolate().request();
   return {
