@@ -30,26 +30,26 @@ const asked = (
 ) =>
   costs.map((cost, i) => ({ cost, policy: { ...policy, algorithm, revision: revisions[i] ?? 0 } }));
 
-describe("a remembered refusal", () => {
-  it("is repeated with the time that is left", ({ expect }) => {
+describe("a cached rejection", () => {
+  it("is returned with the remaining delay", ({ expect }) => {
     expect(stillBlocked(blocked, asked([2, 1]), 5_150)?.map(({ verdict }) => verdict)).toEqual([
       { ...refused, resetMs: 750, retryAfterMs: 150 },
       { ...refused, allowed: true, resetMs: 0, retryAfterMs: 0 },
     ]);
   });
 
-  it("holds until the check may pass, and not when the clock went back", ({ expect }) => {
+  it("applies until the retry time, but not after the clock has stepped back", ({ expect }) => {
     expect(stillBlocked(blocked, asked([2, 1]), 5_199)).not.toBeNull();
     expect(stillBlocked(blocked, asked([2, 1]), 5_200)).toBeNull();
     expect(stillBlocked(blocked, asked([2, 1]), 4_999)).toBeNull();
   });
 
-  it("holds for the same cost or more", ({ expect }) => {
+  it("applies to the same cost or a higher one", ({ expect }) => {
     expect(stillBlocked(blocked, asked([3, 1]), 5_000)).not.toBeNull();
     expect(stillBlocked(blocked, asked([1, 1]), 5_000)).toBeNull();
   });
 
-  it("tells a higher cost its own waiting time", ({ expect }) => {
+  it("reports the retry delay of a higher cost", ({ expect }) => {
     const times = (costs: readonly number[], nowMs = 5_000) =>
       stillBlocked(blocked, asked(costs), nowMs)?.map(({ verdict }) => verdict.retryAfterMs);
     // One unit refills every 100 ms, and 9 units of the first policy are used.
@@ -62,7 +62,7 @@ describe("a remembered refusal", () => {
     expect(stillBlocked(window, asked([5], [7], "fixed-window"), 5_000)).toEqual(window.judged);
   });
 
-  it("ends when one of its levels has changed since the store was asked", ({ expect }) => {
+  it("is invalidated if one of its levels has changed since the check was sent", ({ expect }) => {
     const cache = boundedCache<Blocked>(BLOCKED);
     const find = () => recall(cache, ["a", "b"], asked([2, 1]), 5_010);
     cache.set(memoryKey(["a", "b"]), blocked, 4_900);
@@ -73,12 +73,12 @@ describe("a remembered refusal", () => {
     expect(find()).toBeNull();
   });
 
-  it("holds for the same policies or older ones", ({ expect }) => {
+  it("applies to the same policies or older ones", ({ expect }) => {
     expect(stillBlocked(blocked, asked([2, 1], [6, 1]), 5_000)).not.toBeNull();
     expect(stillBlocked(blocked, asked([2, 1], [7, 4]), 5_000)).toBeNull();
   });
 
-  it("has a short name that differs for each list of levels", ({ expect }) => {
+  it("has a short key that is unique to its list of levels", ({ expect }) => {
     const long = (last: string) => Array.from({ length: 8 }, () => `${"%E2".repeat(500)}${last}`);
     expect(memoryKey(long("a")).length).toBeLessThanOrEqual(256);
     expect(memoryKey(long("a"))).not.toBe(memoryKey(long("b")));

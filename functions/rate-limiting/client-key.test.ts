@@ -4,7 +4,7 @@ import { clientKey } from "./client-key.ts";
 const of = (address: string) => clientKey({ address });
 
 describe("the caller that a limit counts", () => {
-  it("is the API key, else the user, else the address, else one for all others", ({ expect }) => {
+  it("is the API key, else the user, else the address, else a shared key", ({ expect }) => {
     const address = "192.0.2.1";
     expect(clientKey({ apiKey: "k", user: "u", address })).toBe("key:k");
     expect(clientKey({ user: "u", address })).toBe("user:u");
@@ -25,7 +25,7 @@ describe("the caller that a limit counts", () => {
     expect(of("0:0:0:0:0:ffff:192.0.2.1")).toBe("ip:192.0.2.1");
   });
 
-  it("is the address that the nearest proxy has added, whatever port and list are around it", ({
+  it("is the address that the nearest proxy has added, without its port or the rest of the list", ({
     expect,
   }) => {
     for (const text of ["192.0.2.1:5123", "192.0.2.1:80", "made-up, 198.51.100.7,192.0.2.1"]) {

@@ -34,7 +34,7 @@ describe("the stored text of a policy", () => {
     expect(quotaOf(quota).timeZone).toBe("UTC");
   });
 
-  it("is refused when it is malformed", ({ expect }) => {
+  it("is rejected if it is malformed", ({ expect }) => {
     const good = "7 1 gcra 100 60000 50 closed";
     expect(parsePolicy("p", good)).toMatchObject({ revision: 7, limit: 100, burst: 50 });
     for (const [from, to] of [

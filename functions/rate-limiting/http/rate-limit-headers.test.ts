@@ -56,7 +56,7 @@ describe("the headers of a decision", () => {
     ]);
   });
 
-  it("say when more units than now may pass", ({ expect }) => {
+  it("report when more units become available", ({ expect }) => {
     const minute = parsePolicy("minute", "1 1 gcra 60 60000 20 open");
     const afterCheck = (remaining: number, resetMs: number) =>
       listsOf([minute, { ...passed, remaining, resetMs }])[1]?.[0]?.[1];
@@ -66,7 +66,7 @@ describe("the headers of a decision", () => {
     expect(afterCheck(20, 0)).toMatchObject({ a: 20, w: 0 });
   });
 
-  it("say when to try again, rounded up to whole seconds", ({ expect }) => {
+  it("report when to retry, rounded up to whole seconds", ({ expect }) => {
     const judged = [
       { policy: burst, verdict: { ...refused, retryAfterMs: 1 } },
       { policy: daily, verdict: refused },
@@ -77,7 +77,7 @@ describe("the headers of a decision", () => {
     });
   });
 
-  it("name a policy once, with the strictest of its verdicts", ({ expect }) => {
+  it("list a policy once, with its strictest result", ({ expect }) => {
     const other = { ...burst, name: "Burst" };
     const fewer = { ...passed, remaining: 2 };
     const policies = [["burst", { q: 10, w: 1 }]];
@@ -91,7 +91,7 @@ describe("the headers of a decision", () => {
     ]);
   });
 
-  it("say that the store did not answer, and not what is left", ({ expect }) => {
+  it("report that the store was unavailable, and omit the remaining units", ({ expect }) => {
     expect(rateLimitHeaders({ kind: "let_pass", policies: [burst] })).toEqual({
       "RateLimit-Policy": '"burst";q=10;w=1',
       "Kv-Limiter": "fail-open",

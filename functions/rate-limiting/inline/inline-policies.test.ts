@@ -8,8 +8,8 @@ const policiesOf = (...given: readonly object[]) =>
 const MINUTE = { name: "api", algorithm: "gcra", limit: 100, windowMs: 60_000 };
 const DAY = { name: "day", algorithm: "quota", limit: 100, period: "day" };
 
-describe("a policy of an app", () => {
-  it("needs no more than its numbers", ({ expect }) => {
+describe("an inline policy", () => {
+  it("needs only its required settings", ({ expect }) => {
     expect(policiesOf(MINUTE)).toMatchObject([{ burst: 100, onError: "closed", revision: 1 }]);
     const missing = { burst: undefined, onError: undefined, revision: undefined };
     expect(policiesOf({ ...MINUTE, ...missing })).toEqual(policiesOf(MINUTE));
@@ -18,7 +18,7 @@ describe("a policy of an app", () => {
     expect(policiesOf({ ...fixed, burst: 1 })).toMatchObject([{ burst: 100 }]);
   });
 
-  it("is refused at once, with what is wrong", ({ expect }) => {
+  it("is rejected immediately, with the reason", ({ expect }) => {
     for (const [wrong, said] of [
       [{ ...MINUTE, limit: undefined }, '`limit` of the policy "api" is missing'],
       [

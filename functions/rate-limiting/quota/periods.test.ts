@@ -51,7 +51,7 @@ function around(period: Period, timeZone: string, at: string): readonly string[]
 }
 
 describe("the periods of a time zone", () => {
-  it("begin when the date on the wall changes, in every zone and year", ({ expect }) => {
+  it("begin when the local date changes, in every zone and year", ({ expect }) => {
     const zones = [...Intl.supportedValuesOf("timeZone"), "UTC"];
     const [zone, period] = [fc.constantFrom(...zones), fc.constantFrom(...PERIODS)];
     fc.assert(
@@ -64,7 +64,7 @@ describe("the periods of a time zone", () => {
     );
   });
 
-  it("are right where clocks are set, and where zones have odd offsets", ({ expect }) => {
+  it("are correct at daylight saving changes, and in zones with odd offsets", ({ expect }) => {
     const day = (timeZone: string, at: string) => around("day", timeZone, at);
     const spring = ["2026-03-28T23:00", "2026-03-29T22:00"];
     expect(day("Europe/Berlin", "2026-03-29T12:00")).toEqual(spring);
@@ -83,14 +83,14 @@ describe("the periods of a time zone", () => {
     expect(day("Pacific/Apia", "2011-12-30T12:00")).toEqual(apia);
   });
 
-  it("are weeks from Monday on, and months", ({ expect }) => {
+  it("can be weeks, which start on Monday, or months", ({ expect }) => {
     const at = "2027-01-01T12:00";
     expect(around("week", "UTC", at)).toEqual(["2026-12-28T00:00", "2027-01-04T00:00"]);
     const may = ["2026-04-30T15:00", "2026-05-31T15:00"];
     expect(around("month", "Asia/Tokyo", "2026-04-30T15:00")).toEqual(may);
   });
 
-  it("have numbers that rise by one", ({ expect }) => {
+  it("are numbered consecutively", ({ expect }) => {
     for (const period of PERIODS) {
       const at = periodsAround(period, "Asia/Tokyo", utc("2026-12-31T12:00"));
       const next = periodsAround(period, "Asia/Tokyo", at.startsMs[2] ?? 0);
@@ -98,7 +98,7 @@ describe("the periods of a time zone", () => {
     }
   });
 
-  it("are remembered only while the present one lasts", ({ expect }) => {
+  it("are cached only until the current period ends", ({ expect }) => {
     for (const at of ["2026-12-20T10:00", "2026-12-20T23:59", "2026-12-21T00:00"]) {
       const known = knownPeriods("day", "UTC", utc(at));
       expect(known, at).toEqual(periodsAround("day", "UTC", utc(at)));

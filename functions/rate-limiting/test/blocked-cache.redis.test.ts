@@ -33,8 +33,8 @@ async function isolate() {
   return { fixture, calls, narrow, wide, units, asked: () => asked };
 }
 
-describe("a refusal from memory", () => {
-  it("tells a check its own waiting time, not that of a cheaper one", async ({ expect }) => {
+describe("a cached rejection", () => {
+  it("reports a check's own retry delay, not that of a cheaper check", async ({ expect }) => {
     const { narrow, units, asked } = await isolate();
     await units([narrow], 10);
     expect(await units([narrow], 1)).toBe(1);
@@ -44,7 +44,7 @@ describe("a refusal from memory", () => {
     expect(asked()).toBe(before);
   });
 
-  it("ends when a cheaper check has passed by one of its policies", async ({ expect }) => {
+  it("is invalidated when one of its policies allows a cheaper check", async ({ expect }) => {
     const { calls, narrow, wide, units } = await isolate();
     await units([narrow], 5);
     expect(await units([narrow, wide], 6)).toBe(1);
@@ -53,7 +53,7 @@ describe("a refusal from memory", () => {
     expect(await units([narrow, wide], 6)).toBe(5);
   });
 
-  it("ends when one of its policies was reset", async ({ expect }) => {
+  it("is invalidated when one of its policies is reset", async ({ expect }) => {
     const { fixture, narrow, wide, units } = await isolate();
     await units([narrow], 10);
     expect(await units([narrow, wide], 1)).toBe(1);

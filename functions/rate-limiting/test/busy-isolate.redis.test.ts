@@ -48,7 +48,9 @@ it("has time left for a second round trip after such a stall", async ({
   expect([await decision, sent.mock.calls.length]).toEqual([false, 2]);
 });
 
-it("outlasts its usual timeout on a clock that hides computing", async ({ expect }) => {
+it("waits beyond its usual timeout on a clock that stands still during computation", async ({
+  expect,
+}) => {
   const nowMs = Date.now();
   const decide = await setUp({ clock: () => nowMs });
   redis.faults.add({ target: "main", kind: "delay-response", delayMs: 2 * OPEN_BUDGET_MS });

@@ -62,7 +62,7 @@ describe("a decision", () => {
   );
 });
 
-describe("a check that cannot pass yet", () => {
+describe("a rejected check", () => {
   itOnBoth("is refused without a round trip, with the time that is left", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     await calls.check(policy, "ann", 2);
@@ -122,7 +122,7 @@ describe("a check that cannot pass yet", () => {
     }
   });
 
-  it("never gets a time from memory that is too short, however slow the store was", async ({
+  it("never gets a cached retry delay that is too short, however slow the store was", async ({
     expect,
   }) => {
     const policy = await calls.newPolicy({ limit: 1, windowMs: HOUR_MS });
@@ -163,7 +163,7 @@ describe("a check that cannot pass yet", () => {
 });
 
 describe("a reset", () => {
-  it("that arrives late does not forget newer usage", async ({ expect }) => {
+  it("that arrives late does not clear newer usage", async ({ expect }) => {
     const policy = await calls.newPolicy({ limit: 2, windowMs: HOUR_MS });
     const found = await readPolicy(fixture.request(), policy);
     if (found === null) throw new Error("no policy");
@@ -190,7 +190,7 @@ describe("a reset that arrives after its deadline", () => {
   });
 });
 
-describe("a store that does not answer", () => {
+describe("an unresponsive store", () => {
   const cases = [
     { kind: "drop-response", charged: 1 },
     { kind: "drop-request", charged: 0 },
@@ -198,7 +198,7 @@ describe("a store that does not answer", () => {
     { kind: "error", charged: 0 },
   ] as const;
   for (const { kind, charged } of cases) {
-    it(`is asked once (${kind}), and what was charged stays charged`, async ({ expect }) => {
+    it(`is called once (${kind}), and a charge stays in effect`, async ({ expect }) => {
       const open = await calls.newPolicy({ windowMs: HOUR_MS, onError: "open" });
       const closed = await calls.newPolicy({ windowMs: HOUR_MS });
       for (const policy of [open, closed]) await calls.check(policy, "warm");
@@ -212,7 +212,7 @@ describe("a store that does not answer", () => {
     });
   }
 
-  it("delays nobody beyond the budget; one closed policy is enough to refuse", async ({
+  it("delays no check beyond its budget, and one closed policy is enough to fail it", async ({
     expect,
   }) => {
     const open = await calls.newPolicy({ onError: "open" });
@@ -237,7 +237,7 @@ describe("a store that does not answer", () => {
     expect(second.tookMs).toBeGreaterThanOrEqual(deadlineMs - REFUSAL_MS - 5);
   });
 
-  it("is replaced by the last known policies for ten minutes", async ({ expect }) => {
+  it("leaves the decision to the last known policies for ten minutes", async ({ expect }) => {
     const open = await calls.newPolicy({ onError: "open" });
     const closed = await calls.newPolicy();
     fixture.setAhead(60_000);

@@ -6,7 +6,7 @@ import { createFixture } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
 
-it("the policy of the console's demonstration does what its sentence says", async ({ expect }) => {
+it("the policy of the console's demo matches its description", async ({ expect }) => {
   const said = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(RULE);
   const [atOnce, everyMs] = [Number(said?.[1]), Number(said?.[2]) * 1000];
   let sinceMs = 0;

@@ -67,7 +67,7 @@ async function managed(): Promise<Record<string, number>> {
 }
 
 describe("the commands that Redis runs", () => {
-  it("are as many as docs/costs.md says for a check", async ({ expect }) => {
+  it("match docs/costs.md for a check", async ({ expect }) => {
     const spent: Record<string, readonly number[]> = {};
     for (const algorithm of ALGORITHMS) spent[algorithm] = await judged(algorithm);
     expect(spent).toEqual({
@@ -78,7 +78,7 @@ describe("the commands that Redis runs", () => {
     });
   });
 
-  it("are as many as docs/costs.md says for a settlement", async ({ expect }) => {
+  it("match docs/costs.md for a settlement", async ({ expect }) => {
     const spent: Record<string, number> = {};
     for (const algorithm of ALGORITHMS) spent[algorithm] = await settled(algorithm);
     expect(spent).toEqual({

@@ -122,7 +122,7 @@ describe("definitions of a policy with revisions", () => {
 describe("a policy of an earlier version", () => {
   const quota = quotaOf({ algorithm: "quota", limit: 10, onError: "open", period: "day" });
 
-  it("gets a revision, and its text stays as that version reads it", async ({ expect }) => {
+  it("gets a revision, and its text stays readable by that version", async ({ expect }) => {
     const texts = {
       api: "1 1 gcra 10 60000 10 closed",
       daily: "2 1 fixed-window 10 86400000 10 open 2 UTC",
@@ -138,7 +138,9 @@ describe("a policy of an earlier version", () => {
     expect(await direct.hgetall(fixture.keys.policies)).toEqual(texts);
   });
 
-  it("that it has deleted leaves no revision to the next one", async ({ expect }) => {
+  it("passes no revision on to its successor after that version has deleted it", async ({
+    expect,
+  }) => {
     await put({}, 5);
     await direct.hdel(fixture.keys.policies, "api");
     expect(await put({})).not.toHaveProperty("policy.definitionRevision");

@@ -68,7 +68,7 @@ function setUp(definition: Partial<PolicyDefinition>, roundTripMs: number) {
 
 describe("a flood of checks for an exhausted key", () => {
   it.for(ALGORITHMS)(
-    "costs one call a second while nothing can pass: %s",
+    "costs one call a second while everything is rejected: %s",
     async (algorithm, { expect }) => {
       const { exhaust, flood } = setUp({ algorithm, windowMs: MONTH_MS }, 100);
       await exhaust();
@@ -77,7 +77,7 @@ describe("a flood of checks for an exhausted key", () => {
   );
 
   it.for(ALGORITHMS)(
-    "lets pass what the limit allows, in few more calls: %s",
+    "allows what the limit allows, with few extra calls: %s",
     async (algorithm, { expect }) => {
       const { exhaust, flood } = setUp({ algorithm, limit: 4, windowMs: 1_000 }, 100);
       await exhaust();
@@ -95,7 +95,7 @@ describe("a flood of checks for an exhausted key", () => {
     expect(calls).toBeLessThan(200);
   });
 
-  it("sends a burst at once when its units are back", async ({ expect }) => {
+  it("sends a burst without delay once its units have refilled", async ({ expect }) => {
     const { exhaust, start, finish, advance } = setUp({ limit: 10, windowMs: 5_000 }, 100);
     await exhaust();
     await advance(5_000);
@@ -103,7 +103,7 @@ describe("a flood of checks for an exhausted key", () => {
     expect(burst).toEqual(Array(10).fill({ result: "allowed", tookMs: 100 }));
   });
 
-  it("lets a whole burst pass a second after another isolate's reset", async ({ expect }) => {
+  it("allows a whole burst a second after another isolate's reset", async ({ expect }) => {
     const { exhaust, flood, finish, fixture, policy } = setUp({ windowMs: MONTH_MS }, 100);
     await exhaust();
     await finish(resetUsage(fixture.another().request(), [policy], "ann"), 1_000);
@@ -234,7 +234,7 @@ describe("a limiter that fails open", () => {
   });
 
   // Like Cloudflare's clock, virtual time does not advance during any computation before the check.
-  it("waits as long as any store may take for the first response that is missing", async ({
+  it("waits for the maximum timeout the first time that a response is missing", async ({
     expect,
   }) => {
     const { start, finish, network } = setUp(OPEN, 2);
@@ -245,7 +245,7 @@ describe("a limiter that fails open", () => {
     );
   });
 
-  it("fails open after 300 ms once a store nearby has stopped responding, or after `timeoutMs`", async ({
+  it("fails open after 300 ms once a nearby store has stopped responding, or after `timeoutMs`", async ({
     expect,
   }) => {
     const { start, finish, network } = setUp(OPEN, 2);

@@ -39,7 +39,7 @@ end`.replaceAll("\n", " ");
 }
 
 describe("a store that is full", () => {
-  it("never says that it has deleted a policy that is still there", async ({ expect }) => {
+  it("never reports a policy as deleted while it still exists", async ({ expect }) => {
     const fixture = createFixture(redis);
     const name = await createCalls(fixture).newPolicy({ algorithm: "fixed-window" });
     const hurried = fixture.request({ deadlineMs: 1_000 });
@@ -48,7 +48,7 @@ describe("a store that is full", () => {
     expect(await readPolicy(fixture.request(), name)).not.toBeNull();
   });
 
-  it("never remembers a settlement that it has refused", async ({ expect }) => {
+  it("never records a settlement that it has rejected", async ({ expect }) => {
     const fixture = createFixture(redis);
     const calls = createCalls(fixture);
     const name = await calls.newPolicy({ limit: 10, windowMs: MONTH_MS });

@@ -272,7 +272,7 @@ describe("a policy that changes", () => {
 });
 
 describe("what is left in the store", () => {
-  it("expires when it has drained, but not before every isolate knows the newest policy", async ({
+  it("expires when it has drained, but not before every isolate has seen the newest policy", async ({
     expect,
   }) => {
     const slow = await calls.newPolicy({ limit: 10, windowMs: HOUR_MS });

@@ -53,7 +53,7 @@ async function deployment(definition: PolicyDefinition) {
   return fixture;
 }
 
-describe("a check by a policy that the isolate has not cached", () => {
+describe("a check against a policy that the isolate has not cached", () => {
   itOnBoth("takes one call, cold and after idling, and shares its count", async ({ expect }) => {
     for (const definition of DEFINITIONS) {
       const warm = await deployment(definition);

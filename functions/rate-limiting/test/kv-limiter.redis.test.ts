@@ -98,7 +98,7 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
     );
 
     it.for(POLICIES)(
-      "charges nothing for a rejected check of $algorithm, and says exactly when it is allowed",
+      "charges nothing for a rejected check of $algorithm, and reports exactly when to retry",
       async (policy, { expect }) => {
         const { isolate, time } = frozen(store);
         const check = (cost: number) =>
@@ -188,7 +188,7 @@ describe.for<Store>(["redis", "durable-objects"])("kv.limiter on %s", (store) =>
     );
 
     it.for([GCRA, QUOTA])(
-      "lists only who has used up their own $algorithm",
+      "lists only callers who have used up their own $algorithm",
       async (free, { expect }) => {
         const kv = frozen(store).isolate();
         await kv.limiter(free).check("ann", { cost: 2 });
@@ -432,7 +432,7 @@ describe("kv.limiter", () => {
     expect(await limiter.check("ann")).toMatchObject({ allowed: true, remaining: 0 });
   });
 
-  it("says which argument is wrong, and takes a policy with fields of the app's own", async ({
+  it("reports which argument is invalid, and accepts a policy with extra fields", async ({
     expect,
   }) => {
     const kv = deployment("durable-objects").isolate();

@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000;
 
 const { redis } = useTestStores("redis");
 
-describe("a decision when the store knows a newer policy", () => {
+describe("a decision when the store has a newer policy", () => {
   const HOURLY = { limit: 10, windowMs: HOUR_MS, onError: "open" } as const;
 
   /** An isolate that has cached the older policy. */

@@ -10,7 +10,7 @@ afterEach(() => {
 });
 
 describe("the README's table of the algorithms", () => {
-  it("is what a new measurement gives", { timeout: 180_000 }, async ({ expect }) => {
+  it("matches a fresh measurement", { timeout: 180_000 }, async ({ expect }) => {
     vi.useFakeTimers({ toFake: ["Date"] });
     const redis = directRedis(inject("redis").port);
     onTestFinished(() => redis.close());

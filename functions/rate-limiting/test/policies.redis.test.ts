@@ -37,9 +37,7 @@ describe("a policy", () => {
     },
   );
 
-  it("is found also while a replica that can answer plain reads does not have it", async ({
-    expect,
-  }) => {
+  it("is found even while a lagging replica lacks it", async ({ expect }) => {
     const wrap = (port: RedisPort): RedisPort => ({
       ...port,
       command: async (args, options) =>
@@ -191,7 +189,7 @@ describe("an isolate", () => {
     expect(await ask("eve")).toMatchObject({ judged: [{ verdict: { limit: 5 } }] });
   });
 
-  it("caches a policy for five seconds from when it asked, however late the answer came", async ({
+  it("caches a policy for five seconds from the request, however late the reply arrived", async ({
     expect,
   }) => {
     const calls = createCalls(fixture);

@@ -241,7 +241,7 @@ describe("the policy of a quota", () => {
     },
   );
 
-  it("is a fixed window for versions that know no quotas", async ({ expect }) => {
+  it("is a fixed window for versions without quotas", async ({ expect }) => {
     const fixture = createFixture(redis);
     const policy = await createCalls(fixture).newPolicy(quota({ limit: 100 }));
     expect(await direct.hget(fixture.keys.policies, policy)).toBe(
@@ -249,7 +249,7 @@ describe("the policy of a quota", () => {
     );
   });
 
-  it("leaves what is used until an hour after the period", async ({ expect }) => {
+  it("retains usage until an hour after the period", async ({ expect }) => {
     const fixture = createFixture(redis);
     const calls = createCalls(fixture);
     const policy = await calls.newPolicy(quota({ period: "month" }));

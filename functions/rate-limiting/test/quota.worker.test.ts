@@ -20,7 +20,9 @@ describe("a quota over HTTP", () => {
   const put = (name: string, body: object) => call("PUT", `/policies/${name}`, { body });
   const check = (name: string, body: object) => call("POST", `/policies/${name}/check`, { body });
 
-  it("is created, says when its period ends, and cannot change it", async ({ expect }) => {
+  it("is created, reports when its period ends, and cannot change its period", async ({
+    expect,
+  }) => {
     const policy = newName();
     const berlin = { ...DAILY, timeZone: "Europe/Berlin" };
     const created = await put(policy, berlin);
@@ -45,7 +47,7 @@ describe("a quota over HTTP", () => {
     });
   });
 
-  it("says which field is wrong", async ({ expect }) => {
+  it("reports which field is invalid", async ({ expect }) => {
     const fault = async (definition: object) => {
       const { status, body } = await put(newName(), definition);
       return [status, ...(body.errors ?? []).map(({ at }: { at: string }) => at)];

@@ -112,7 +112,7 @@ describe("policies over HTTP", () => {
     });
   });
 
-  it("are accepted up to their limits and refused beyond them", async ({ expect }) => {
+  it("are accepted up to their limits and rejected beyond them", async ({ expect }) => {
     const put = async (definition: object) =>
       (await call("PUT", `/policies/${newName()}`, { ...HOURLY, ...definition })).status;
     const most = { limit: 1_000_000, burst: 1_000_000, windowMs: 2_678_400_000 };
@@ -140,7 +140,7 @@ describe("policies over HTTP", () => {
 });
 
 describe("checks over HTTP", () => {
-  it("pass or not, with the same numbers in the headers", async ({ expect }) => {
+  it("are allowed or rejected, with matching headers", async ({ expect }) => {
     const policy = await newPolicy();
     const first = await check(policy);
     expect(first).toMatchObject({
@@ -191,7 +191,7 @@ describe("checks over HTTP", () => {
     });
   });
 
-  it("say which field is wrong", async ({ expect }) => {
+  it("report which field is invalid", async ({ expect }) => {
     const [gcra, fixed] = [await newPolicy(), await newPolicy({ algorithm: "fixed-window" })];
     expect(await check("no-such")).toMatchObject({ status: 404, body: { outcome: "not_applied" } });
     expect(await check(gcra, { key: "ann", cost: 3 })).toMatchObject({
@@ -250,7 +250,7 @@ describe("checks over HTTP", () => {
     expect(await post(fixed, "settle", { units: 1, reservation })).toMatchObject(not);
   });
 
-  it("are settled when the caller knows what the work really took", async ({ expect }) => {
+  it("are settled once the caller knows the actual cost", async ({ expect }) => {
     const policy = await newPolicy({ limit: 1_000, windowMs: 31 * 24 * HOUR_MS });
     await check(policy, { key: "ann", cost: 800 });
     const settle = (body: object, key?: string) =>

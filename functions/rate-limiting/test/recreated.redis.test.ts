@@ -49,7 +49,7 @@ describe("a policy that is deleted and created again", () => {
     },
   );
 
-  it("leaves a mark for as long as its counters may live", async ({ expect }) => {
+  it("leaves a marker for as long as its counters may exist", async ({ expect }) => {
     const { fixture, put, remove } = limiter();
     const lifeMs = async (definition: Partial<PolicyDefinition>) => {
       await put("p", definition);
@@ -67,7 +67,7 @@ describe("a policy that is deleted and created again", () => {
 });
 
 describe("a policy that the first release has stored", () => {
-  it("keeps its counters, also when it is changed", async ({ expect }) => {
+  it("keeps its counters, even when it is changed", async ({ expect }) => {
     const { fixture, calls, put } = limiter();
     const { keys } = fixture;
     const window = Math.floor(Date.now() / HOURLY.windowMs);

@@ -73,7 +73,7 @@ for (const algorithm of ALGORITHMS) {
       });
     });
 
-    it("settles once, though the first answer is lost", async ({ expect }) => {
+    it("settles once, although the first reply is lost", async ({ expect }) => {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       await calls.check(policy, "ann", 8);
       await calls.settle(policy, 0);

@@ -107,7 +107,7 @@ export function describeBesideOthers(where: string, database: Database): void {
       }
     });
 
-    it("keeps them on the app's own refusal", async ({ expect }) => {
+    it("keeps them on the app's own rejection", async ({ expect }) => {
       const replies = [
         () => new Response("wait", { status: 429 }),
         async () => new Response("wait", { status: 429 }),
@@ -119,7 +119,7 @@ export function describeBesideOthers(where: string, database: Database): void {
       }
     });
 
-    it("keeps what others have set with c.header, also on a reply that Hono has not made", async ({
+    it("keeps headers set with c.header, even on a response that Hono has not created", async ({
       expect,
     }) => {
       const onLimited = () => new Response("wait", { status: 429 });
@@ -136,7 +136,7 @@ export function describeBesideOthers(where: string, database: Database): void {
       }
     });
 
-    it("keeps them when the store refuses, again and again", async ({ expect }) => {
+    it("keeps them when the store fails repeatedly", async ({ expect }) => {
       const get = appAround(limiterOver({ ...database, token: "wrong" }));
       for (let n = 0; n < 4; n += 1) {
         const failed = { status: 503, outer, policy, limit: null, retryAfter: "1" };
@@ -144,7 +144,7 @@ export function describeBesideOthers(where: string, database: Database): void {
       }
     });
 
-    it("adds its headers also when an error passes through it", async ({ expect }) => {
+    it("adds its headers even when an error passes through it", async ({ expect }) => {
       const failing = async () => {
         throw new Error("a bug of the app");
       };

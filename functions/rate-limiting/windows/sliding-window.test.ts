@@ -5,7 +5,7 @@ import { slidingWaitMs } from "./sliding-window.ts";
 
 const WINDOWS = [1, 7, 1_000];
 
-describe("the waiting time of a sliding window", () => {
+describe("the retry delay of a sliding window", () => {
   it("is the first millisecond at which the check passes", ({ expect }) => {
     const cases = fc.record({
       windowMs: fc.constantFrom(...WINDOWS),

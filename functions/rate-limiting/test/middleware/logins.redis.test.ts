@@ -42,7 +42,7 @@ function site({ policies = [LOGIN] as InlinePolicies, addressLimit = 1_000 } = {
   return { login, guesses, tap };
 }
 
-describe("a limiter of logins", () => {
+describe("a login limiter", () => {
   itOnBoth(
     "lets only as many of 100 guesses at once reach the route as it allows",
     async ({ expect }) => {
@@ -56,13 +56,16 @@ describe("a limiter of logins", () => {
   it.for([
     ...ALGORITHMS.map((algorithm) => ({ ...LOGIN, algorithm })),
     { name: "login", algorithm: "quota", limit: 3, period: "month" } as const,
-  ])("forgets the failures after the right password, by $algorithm", async (policy, { expect }) => {
-    const { login, guesses } = site({ policies: [policy] });
-    await login("ann", "wrong");
-    await login("ann", "wrong");
-    expect(await (await login("ann", "right")).json()).toBe(true);
-    expect(await guesses("ann")).toBe(3);
-  });
+  ])(
+    "clears the failures after the right password, with $algorithm",
+    async (policy, { expect }) => {
+      const { login, guesses } = site({ policies: [policy] });
+      await login("ann", "wrong");
+      await login("ann", "wrong");
+      expect(await (await login("ann", "right")).json()).toBe(true);
+      expect(await guesses("ann")).toBe(3);
+    },
+  );
 
   itOnBoth("keeps the failures of other accounts and of the address", async ({ expect }) => {
     const { login, guesses } = site({ addressLimit: 6 });
@@ -80,7 +83,9 @@ describe("a limiter of logins", () => {
     expect(await guesses("ann", "/?key=app")).toBe(2);
   });
 
-  it("forgets no newer failures when a copy of the reset arrives late", async ({ expect }) => {
+  it("does not clear newer failures when a duplicate of the reset arrives late", async ({
+    expect,
+  }) => {
     const { login, guesses, tap } = site();
     await login("ann", "right");
     await login("ann", "wrong");

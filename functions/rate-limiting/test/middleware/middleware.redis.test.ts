@@ -67,7 +67,7 @@ describe("the middleware", () => {
     expect(app.served).toBe(2);
   });
 
-  it("says at once what is no function", ({ expect }) => {
+  it("immediately rejects a callback that is not a function", ({ expect }) => {
     for (const option of ["access", "apiKey", "user", "cost", "onLimited"]) {
       const options = { policies: [policy()], [option]: "ann" };
       expect(() => rateLimit(options)).toThrow(`\`${option}\` must be a function`);
@@ -156,7 +156,7 @@ describe("the middleware", () => {
     expect(() => appOf([mars])).toThrow("must be an IANA time zone");
   });
 
-  it("says so when it cannot correct the cost", async ({ expect }) => {
+  it("reports when it cannot settle the cost", async ({ expect }) => {
     const tokens = rateLimit({
       access: () => fixture.request({ deadlineMs: 400 }),
       policies: [policy({ onError: "open" })],
@@ -185,7 +185,7 @@ describe("the middleware", () => {
     expect(refused.headers.get("Retry-After")).toBe("3600");
   });
 
-  it("adds its headers also to an immutable reply, such as those of fetch()", async ({
+  it("adds its headers even to an immutable response, such as one from fetch()", async ({
     expect,
   }) => {
     const app = new Hono()
@@ -206,7 +206,7 @@ describe("the middleware", () => {
     expect((await app.get()).status).toBe(429);
   });
 
-  it("passes or fails by onError while the store does not answer", async ({ expect }) => {
+  it("follows onError while the store is unavailable", async ({ expect }) => {
     redis.faults.add({ target: "main", kind: "refuse" });
     const open = await appOf([policy({ onError: "open" })]).get();
     expect([open.status, open.headers.get("Kv-Limiter")]).toEqual([200, "fail-open"]);
@@ -217,7 +217,7 @@ describe("the middleware", () => {
     expect(await closed.json()).toMatchObject({ code: "limiter_unavailable" });
   });
 
-  it("needs only the address and the token of a database in Node", async ({ expect }) => {
+  it("needs only a database's URL and token in Node", async ({ expect }) => {
     const { url, token } = redis;
     const limiter = createLimiter({ url: `${url}/`, token });
     const app = appOf([policy({ name: crypto.randomUUID() })], {}, () => limiter.access());

@@ -73,7 +73,7 @@ describe("policies that a function chooses", () => {
     ["a higher limit", { limit: 60 }, 60_000],
     ["a lower limit", { limit: 1 }, HOUR_MS],
     ["a shorter window", { windowMs: 60_000 }, 30_000],
-  ] as const)("tell the true waiting time under %s", async ([, numbers, waitMs], { expect }) => {
+  ] as const)("report the exact retry delay under %s", async ([, numbers, waitMs], { expect }) => {
     const { call, passes, time } = service();
     const plan = { ...HOURLY, burst: 2, ...numbers };
     await passes(HOURLY);
@@ -104,7 +104,7 @@ describe("policies that a function chooses", () => {
     expect((await app.request("/list")).headers.get("RateLimit")).toContain("r=1");
   });
 
-  it("take one round trip, and none for a refusal that is known", async ({ expect }) => {
+  it("take one round trip, and none for a cached rejection", async ({ expect }) => {
     const { call, tap } = service();
     for (let n = 0; n < 5; n += 1) await call(HOURLY);
     expect(tap.sent).toBe(3);

@@ -71,7 +71,7 @@ describe("two limiters with one name", () => {
     }
   });
 
-  it("leave to the first what an earlier version has counted", async ({ expect }) => {
+  it("give the first limiter the counts of an earlier version", async ({ expect }) => {
     const used = 3 * API.windowMs;
     const text = `${used} ${Date.now()} 1 ${API.limit} ${API.windowMs} ${API.burst} 0`;
     const { instance, tenant } = fixture.request().space;

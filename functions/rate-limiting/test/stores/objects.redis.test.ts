@@ -40,8 +40,8 @@ const left = async (policy: string, key: string) => {
   return settled.kind === "settled" ? settled.facts.remaining : null;
 };
 
-describe("a check in objects", () => {
-  it("writes nothing when it is refused", async ({ expect }) => {
+describe("a check in Durable Objects", () => {
+  it("writes nothing when it is rejected", async ({ expect }) => {
     for (const algorithm of ALGORITHMS) {
       const policy = await calls.newPolicy({ ...TEN, algorithm });
       await calls.check(policy, "ann", 10);
@@ -51,9 +51,7 @@ describe("a check in objects", () => {
     }
   });
 
-  it("passes or fails by onError when its answer is lost, and stays counted once", async ({
-    expect,
-  }) => {
+  it("follows onError when its reply is lost, and is counted once", async ({ expect }) => {
     const open = await calls.newPolicy({ ...TEN, onError: "open" });
     const closed = await calls.newPolicy(TEN);
     const ask = (policy: string) =>
@@ -99,13 +97,13 @@ describe("a check of several keys", () => {
     });
   });
 
-  it("takes two round trips in objects", async ({ expect }) => {
+  it("takes two round trips in Durable Objects", async ({ expect }) => {
     const both = ofBoth(await calls.newPolicy(TEN), await calls.newPolicy(TEN));
     await link.run(() => checkNamed(fixture.request(), both));
     expect(link.spent).toEqual({ roundTrips: 2, requests: 4 });
   });
 
-  it("counts for none when an object does not answer at first", async ({ expect }) => {
+  it("charges no key if an object fails in the first round trip", async ({ expect }) => {
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];
     const ask = () => checkNamed(fixture.request(), ofBoth(user, team));
     await expect(withFault(link, { kind: "drop-response" }, ask)).rejects.toThrow();
@@ -114,9 +112,7 @@ describe("a check of several keys", () => {
     expect(await left(user, "ann")).toBe(10);
   });
 
-  it("fails when it cannot charge, and stays refused when it cannot give back", async ({
-    expect,
-  }) => {
+  it("fails if it cannot charge, and stays rejected if it cannot refund", async ({ expect }) => {
     const ask = async (onError: "open" | "closed", usedOfTeam: number) => {
       const policy = await calls.newPolicy({ ...TEN, onError });
       await calls.check(policy, "acme", usedOfTeam);
@@ -127,7 +123,7 @@ describe("a check of several keys", () => {
     expect(await ask("open", 10)).toMatchObject({ kind: "judged", allowed: false });
   });
 
-  it("does not say `not_applied` when one object has charged and another is overloaded", async ({
+  it("does not report `not_applied` when one object has charged and another is overloaded", async ({
     expect,
   }) => {
     const [user, team] = [await calls.newPolicy(TEN), await calls.newPolicy(TEN)];

@@ -67,9 +67,7 @@ describe("a limiter without Redis", () => {
     expect(calls.sort()).toEqual(["guessed tokenBucket", "putPolicy"]);
   });
 
-  it("lets exactly the limit pass, though its objects are killed in between", async ({
-    expect,
-  }) => {
+  it("allows exactly the limit, although its objects are killed in between", async ({ expect }) => {
     const get = appOn(newEnv());
     const statuses: number[] = [];
     for (let round = 0; round < 4; round += 1) {
@@ -80,7 +78,7 @@ describe("a limiter without Redis", () => {
     expect(statuses).toEqual([...Array(10).fill(200), ...Array(6).fill(429)]);
   });
 
-  it("serves kv.rateLimit, and keeps policies and answers when it is killed", async ({
+  it("serves kv.rateLimit, and retains policies and stored results when it is killed", async ({
     expect,
   }) => {
     const kv = patterns(newEnv());
@@ -95,7 +93,7 @@ describe("a limiter without Redis", () => {
     expect(await api.check("ann")).toMatchObject({ allowed: true, remaining: 9 });
   });
 
-  it("writes one row for a check by two policies, and wakes twice to delete it", async ({
+  it("writes one row for a check against two policies, and wakes twice to delete it", async ({
     expect,
   }) => {
     const bindings = newEnv();
@@ -170,7 +168,7 @@ describe("the store of a deployment", () => {
     [{ ...redis, RATE_LIMIT_STORE: "objects" }, "it must be redis or durable-objects"],
     [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
   ] as const)(
-    "is none when they are incomplete (%#)",
+    "is missing if its settings are incomplete (%#)",
     async ([settings, said], { expect, onTestFinished }) => {
       const log = vi.spyOn(console, "error").mockImplementation(() => {});
       onTestFinished(() => log.mockRestore());

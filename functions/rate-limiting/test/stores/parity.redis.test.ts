@@ -99,9 +99,9 @@ function createWorkload(seed: number) {
 const textOf = (answer: unknown) =>
   JSON.stringify(answer, (name, value) => (name === "since" ? undefined : value));
 
-describe("Redis and the objects", () => {
+describe("Redis and Durable Objects", () => {
   it.for(Array.from({ length: SEEDS }, (_, seed) => seed))(
-    "give the same answers to the same calls (seed %i)",
+    "return the same replies to the same calls (seed %i)",
     async (seed, { expect }) => {
       // Ahead of the machine, so that no write has expired.
       let nowMs = Date.UTC(2100, 0, 1);
