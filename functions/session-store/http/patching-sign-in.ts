@@ -35,7 +35,7 @@ beginWithMiddleware();
  */
 export function signIn(c: Context, user: SignIn): Promise<SignedIn>;
 /**
- * The same with stores, secrets and a policy of your own.
+ * This overload takes your own stores, secrets and policy.
  *
  * @deprecated Use `signInOrThrow`, with a middleware in front of its route.
  */

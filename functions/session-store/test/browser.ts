@@ -27,9 +27,9 @@ export interface Answer {
 export interface Browser {
   /** `name=value`, or empty. */
   cookie: string;
-  /** Sends a request, and checks that the endpoint declares its reply. */
+  /** Sends a request, and checks that the endpoint declares its response. */
   call(method: string, path: string, options?: CallOptions): Promise<Answer>;
-  /** Begins a session as a backend does, and keeps its cookie. */
+  /** Creates a session as a backend does, and stores its cookie. */
   signIn(userId: string, more?: object, headers?: Record<string, string>): Promise<Answer>;
 }
 

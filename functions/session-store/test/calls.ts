@@ -105,7 +105,7 @@ export function createCalls(fixture: Fixture) {
   };
 }
 
-/** The new cookie of a reply; throws if there is none. */
+/** Returns the new cookie of a result, or throws if there is none. */
 export function nextCookie(reply: { readonly kind: string; readonly cookie?: string | null }) {
   if (typeof reply.cookie !== "string") throw new Error(`no cookie: ${reply.kind}`);
   return reply.cookie;

@@ -121,7 +121,7 @@ describe("the cookie", () => {
   });
 
   it("is not read from a name that begins with a Unicode space", async ({ expect }) => {
-    // workerd reads and writes headers as UTF-8, and says so.
+    // workerd reads and writes headers as UTF-8, and logs a warning about it.
     const Cookie = `a=1; \u00a0${await signedIn()}`;
     const read = await shell().call(`${HERE}/session`, { headers: { Cookie } });
     expect([read.status, read.headers.get("Kv-Cost")]).toEqual([401, "trips=0, requests=0"]);

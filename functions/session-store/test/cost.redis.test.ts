@@ -38,7 +38,7 @@ const CALLS = {
   end: (cookie: string) => calls().end(cookie),
 };
 
-/** What a backend does without the cookie, to a user with two sessions. */
+/** The backend operations that need no cookie, for a user with two sessions. */
 const BACKEND_CALLS = {
   "list for the backend": (userId: string) => calls().listOfUser(userId),
   "end of one by the backend": (userId: string) => calls().endOfUser(userId, "x".repeat(22)),

@@ -1,6 +1,6 @@
 /**
  * @module
- * The test isolate with the secrets and the policy of sessions. Work after a reply waits until a test asks for it.
+ * The test isolate with session secrets and a policy. Work after a response is deferred until the test runs it.
  */
 
 import type { SessionSecret } from "../../../shared/config/session-settings.ts";
@@ -16,7 +16,7 @@ import { SESSION_POLICY, type SessionPolicy } from "../lifetime-policy.ts";
 type Secrets = readonly [SessionSecret, ...SessionSecret[]];
 
 export interface Fixture extends Isolate<SessionAccess> {
-  /** Does the work that was left for after the replies, and returns how many pieces there were. */
+  /** Runs the work that was deferred until after the responses, and returns the number of tasks. */
   settled(): Promise<number>;
   /** Starts another Worker of the same deployment, with other options. */
   another(options?: FixtureOptions): Fixture;

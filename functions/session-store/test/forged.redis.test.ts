@@ -16,7 +16,7 @@ beforeAll(async () => {
 const COOKIES = Number(process.env["COOKIES"] ?? 500);
 const LANES = 2;
 
-/** Calls with these cookies. Returns the round trips to the store, and how often each reply came. */
+/** Sends a call with each cookie. Returns the round trips to the store, and a count of each result. */
 async function tried(count: number, cookieOf: (which: number) => string) {
   const told: Record<string, number> = {};
   let next = 0;
@@ -46,13 +46,13 @@ const CALLS = [
   ["DELETE", "/sessions", undefined],
 ] as const;
 
-/** One character of a text changed into another of the same alphabet. */
+/** Replaces one character with another from the same alphabet. */
 function altered(text: string, at: number): string {
   const swapped = text[at] === "A" ? "B" : "A";
   return text.slice(0, at) + swapped + text.slice(at + 1);
 }
 
-/** On a busy machine a few calls are repeated; each adds a round trip. */
+/** On a busy machine a few calls are retried; each adds a round trip. */
 const AGAIN_MAX = COOKIES / 100;
 
 describe(`${COOKIES} cookies that open nothing`, () => {
@@ -90,7 +90,7 @@ describe(`${COOKIES} cookies that open nothing`, () => {
     const digits = (which: number, length: number) => String(which).padStart(length, "0");
     if (known === null) throw new Error("the cookie was not made here");
     const unknown: ((which: number) => Partial<SessionCookie>)[] = [
-      // Fixed: the very session of somebody, with a token of the attacker's choice.
+      // Session fixation: a real user's session, with a token of the attacker's choice.
       (which: number) => ({ token: digits(which, 43) }),
       (which: number) => ({ publicId: digits(which, 22) }),
       (which: number) => ({ tenant: `tenant-${which}` }),

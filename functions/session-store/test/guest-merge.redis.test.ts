@@ -150,7 +150,7 @@ describe("a sign-in of a guest that is sent again", () => {
     expect(new Set(answers.map(nextCookie)).size).toBe(1);
     expect(answers.filter((answer) => "isReplay" in answer && answer.isReplay)).toHaveLength(3);
     expect(await calls.listOfUser(userId)).toHaveLength(1);
-    // Somebody else who signs in with the old cookie finds nothing.
+    // Another user who signs in with the old cookie adopts nothing.
     expect(await create({ adopts: old })).toMatchObject({ isAdopted: false, isReplay: false });
   });
 

@@ -10,7 +10,7 @@ const service = {
 
 const visit = (more = {}) => openSignedIn(service, { guest: true, ...more });
 
-/** As a backend does that hands on what the browser has sent. */
+/** Forwards the browser's headers, as a backend does. */
 const signIn = (browser: Browser, more = {}, headers = {}) =>
   browser.signIn(
     newUser(),

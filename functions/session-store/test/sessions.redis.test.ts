@@ -147,7 +147,7 @@ describe("the sessions of a user", () => {
   it("are listed for each of them, the oldest first", async ({ expect }) => {
     const userId = "list-user";
     const phone = await begin({ userId, device: "phone 1" });
-    // Of two that begin in the same millisecond, neither is the older.
+    // Two sessions created in the same millisecond have no defined order.
     await sleep(2);
     const laptop = await begin({ userId });
     await begin({ userId: "somebody-else" });

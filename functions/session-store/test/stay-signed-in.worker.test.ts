@@ -38,7 +38,7 @@ describe("a user who wants to stay signed in", () => {
       ["GET", "/sessions", undefined],
       ["PATCH", "/session", { set: { a: 1 } }],
       ["PUT", "/session/cart/pen", { quantity: 1 }],
-      // The last one: it ends all older cookies.
+      // This call comes last, because it invalidates all older cookies.
       ["DELETE", "/sessions", undefined],
     ] as const;
     for (const [method, path, body] of calls) {

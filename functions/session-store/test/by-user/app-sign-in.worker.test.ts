@@ -7,7 +7,7 @@ import { startShell } from "../../../http/test/app-fixture.ts";
 import { type SessionVariables, session, signIn } from "../../index.ts";
 import { newUser } from "../browser.ts";
 
-/** The text of each key is the name of its tenant. */
+/** Each API key is the name of its tenant. */
 const keyOf = (tenant: string) => ({
   id: tenant,
   sha256: bytesToHex(sha256(utf8ToBytes(tenant))),
@@ -24,7 +24,7 @@ const app = new Hono<{ Variables: SessionVariables }>()
 
 const context = { waitUntil() {}, passThroughOnException() {}, props: {} };
 
-/** Signs in with the middleware, as an app does that names no tenant. */
+/** Signs in with the middleware, like an app that sets no tenant. */
 async function signedIn() {
   const user = newUser();
   const ask = (path: string, init: RequestInit) => app.request(path, init, env, context);

@@ -7,7 +7,7 @@ const { redis, direct } = useTestStores("redis");
 
 afterEach(() => acceptAll());
 
-/** From here on Redis refuses this command, also in the middle of a script, as a store that is full refuses writes. */
+/** Makes Redis reject this command from now on, even in the middle of a script, as a full store rejects writes. */
 const refuse = (command: string) => direct.acl("SETUSER", "default", `-${command}`);
 const acceptAll = () => direct.acl("SETUSER", "default", "+@all");
 

@@ -48,7 +48,7 @@ describe("a Redis that is dead", () => {
       expect(outcome === undefined, String(outcome)).toBe(method === "GET");
       expect(browser.cookie).toBe(cookie);
     }
-    // The first call of an isolate takes its time.
+    // An isolate's first call is slow.
     const patient = { "Kv-Deadline-Ms": "1500" };
     const begun = await openBrowser(deployed(redis)).signIn("bob", {}, patient);
     expect(begun).toMatchObject({ status: 503, body: { code: "redis_unavailable" } });

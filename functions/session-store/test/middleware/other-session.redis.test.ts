@@ -9,7 +9,7 @@ const fixture = createFixture(inject("redis"));
 const access = () => fixture.request();
 const options = { tenant: "shop", data: [], device: null, idempotencyKey: null };
 
-/** Every route has a session: who comes without one gets that of a guest. */
+/** Every route has a session: a visitor without one gets a guest session. */
 const app = new Hono<{ Variables: SessionVariables }>()
   .use(
     session({

@@ -1,6 +1,6 @@
 /**
  * @module
- * Sign-in in routes that answer with a Response which Hono has not made. The same tests run in Node and in workerd.
+ * Sign-in in routes that return a Response that Hono has not created. The same tests run in Node and in workerd.
  */
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { setCookie } from "hono/cookie";
@@ -19,14 +19,14 @@ import { createFixture, type Fixture } from "../fixture.ts";
 const ORIGIN = "https://shop.test";
 const OPTIONS = { tenant: "shop", userId: "ann", data: [], device: null, idempotencyKey: null };
 
-/** With cookies of its own, and a wish that would show the session to everybody. */
+/** Has its own cookies, and cache headers that would expose the session to other users. */
 function ofLibrary(): Response {
   const headers = new Headers({ "Cache-Control": "public, max-age=60", Location: "/home" });
   for (const name of ["state", "theme"]) headers.append("Set-Cookie", `${name}=1; Path=/`);
   return new Response(null, { status: 302, headers });
 }
 
-/** What a route returns after the sign-in, with the status and the cookies that must arrive beside that of the session. */
+/** A route's response after the sign-in, with the expected status and the cookies that must accompany the session's. */
 const REPLIES: readonly [
   what: string,
   make: (c: Context) => Response,
@@ -51,7 +51,7 @@ const REPLIES: readonly [
   ],
 ];
 
-/** What stands before the route, with the cookie that it sets. */
+/** The middleware in front of the route, with the cookie that it sets. */
 function surroundings(
   fixture: Fixture,
 ): readonly [string, MiddlewareHandler | null, ...string[]][] {

@@ -23,7 +23,7 @@ const headersOf = (cookie: string) => ({ Origin: ORIGIN, Cookie: `__Host-sid=${c
 const cookieOf = ({ headers }: Response) =>
   /sid=([^;]*)/.exec(headers.get("Set-Cookie") ?? "")?.[1];
 
-/** Sends a request to a route that does `work`, and answers with its result. */
+/** Sends a request to a route that does `work`, and responds with its result. */
 async function route(cookie: string, work: (current: CurrentSession) => unknown, at = fixture) {
   const app = new Hono()
     .use(session({ access: () => at.request() }))

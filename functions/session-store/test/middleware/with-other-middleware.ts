@@ -20,7 +20,7 @@ import { createFixture, type Fixture } from "../fixture.ts";
 const PAGE = "https://www.shop.example";
 const API = "https://api.shop.example";
 
-/** Scripts of the current request that reach the store; each further one fails. */
+/** How many scripts of the current request reach the store. Any further ones fail. */
 let reachable = Number.POSITIVE_INFINITY;
 
 let fixture: Fixture;
@@ -105,7 +105,7 @@ async function signedIn(): Promise<string> {
   return cookie.split(";")[0] ?? "";
 }
 
-/** The headers of the other middleware that a reply lacks. */
+/** The headers of the other middleware that a response lacks. */
 function lacking({ headers }: Response): string[] {
   const wanted = {
     "Access-Control-Allow-Origin": PAGE,

@@ -98,7 +98,7 @@ function world(seed: number, expect: ExpectStatic) {
       await moves[move]?.(cookie);
       return move;
     },
-    /** Checks that each of the last cookies opens what the model says. */
+    /** Checks that each recent cookie opens the session that the model predicts. */
     async check() {
       for (const cookie of known.slice(-40)) {
         const found = await calls.read(cookie);
