@@ -32,7 +32,7 @@ const anyCookie = fc.record({
 });
 
 describe("a cookie", () => {
-  it("that has opened once still needs its instance and its secret", ({ expect }) => {
+  it("that was verified once still needs its instance and its secret", ({ expect }) => {
     const sealed = sealCookie(COOKIE, INSTANCE, K1);
     const open = (instance: string, secret: string) =>
       openCookie(sealed, { instance, secrets: [{ kid: K1.kid, secret }] });
@@ -43,7 +43,7 @@ describe("a cookie", () => {
     expect(open(INSTANCE, K1.secret)).toEqual(COOKIE);
   });
 
-  it("opens as what was sealed, whatever it names", ({ expect }) => {
+  it("round-trips, whatever names it contains", ({ expect }) => {
     fc.assert(
       fc.property(anyCookie, (cookie) => {
         const sealed = sealCookie(cookie, INSTANCE, K1);
@@ -53,7 +53,7 @@ describe("a cookie", () => {
     );
   });
 
-  it("is sealed by HMAC-SHA-256 over the instance and all that stands in it", ({ expect }) => {
+  it("is signed with HMAC-SHA-256 over the instance and all its content", ({ expect }) => {
     const sealed = sealCookie(COOKIE, INSTANCE, K1);
     const { tenant, userHash, publicId, token } = COOKIE;
     const said = `1+k1+${tenant}+${userHash}+${publicId}+${token}`;
@@ -61,7 +61,7 @@ describe("a cookie", () => {
     expect(sealed).toBe(`${said}+${seal.digest("base64url")}`);
   });
 
-  it("does not open once a single character is another one", ({ expect }) => {
+  it("is rejected if a single character is changed", ({ expect }) => {
     const sealed = sealCookie(COOKIE, INSTANCE, K1);
     const keys = { instance: INSTANCE, secrets: [K1, { ...K2, secret: K1.secret }] };
     for (let at = 0; at < sealed.length; at += 1) {
@@ -73,7 +73,7 @@ describe("a cookie", () => {
     }
   });
 
-  it("opens under the secret that its kid names, and no other", ({ expect }) => {
+  it("is verified only with the secret that its kid names", ({ expect }) => {
     const sealed = sealCookie(COOKIE, INSTANCE, K1);
     expect(openCookie(sealed, { instance: INSTANCE, secrets: [K2] })).toBeNull();
     const swapped = [
@@ -84,7 +84,7 @@ describe("a cookie", () => {
     expect(openCookie(sealed, { instance: "other", secrets: [K1] })).toBeNull();
   });
 
-  it("is refused at any length but its own", ({ expect }) => {
+  it("is rejected at any other length", ({ expect }) => {
     const sealed = sealCookie(COOKIE, INSTANCE, K1);
     const keys = { instance: INSTANCE, secrets: [K1] };
     for (const forged of ["", "1", sealed.slice(0, -1), `${sealed}A`, `${sealed} `, ` ${sealed}`]) {
@@ -117,7 +117,9 @@ describe("the name and the attributes of the cookie", () => {
     }
   });
 
-  it("stay secure with SESSION_LAN_HTTP, but for plain http to the local network", ({ expect }) => {
+  it("stay secure with SESSION_LAN_HTTP, except for plain http to the local network", ({
+    expect,
+  }) => {
     const plain = ["10.1.2.3", "172.16.0.1", "172.31.0.1:80", "192.168.1.20:8787", "mac.local:1"];
     const secure = [
       "172.32.0.1",
@@ -151,7 +153,7 @@ describe("a Cookie header", () => {
   const inHeader = (header: string | undefined, name: "sid" | "__Host-sid" = "sid") =>
     cookieIn(header, name, (text) => (text.startsWith("x") ? null : text));
 
-  it("gives the one cookie of a name", ({ expect }) => {
+  it("yields the cookie with the given name", ({ expect }) => {
     expect(inHeader(undefined)).toBeNull();
     expect(inHeader("")).toBeNull();
     expect(inHeader("sid=a")).toBe("a");
@@ -161,7 +163,7 @@ describe("a Cookie header", () => {
     expect(inHeader("__Host-sid=b", "__Host-sid")).toBe("b");
   });
 
-  it("gives none of a name that begins with a space which only Unicode knows", ({ expect }) => {
+  it("ignores a name that begins with a Unicode space", ({ expect }) => {
     for (const space of ["\u00a0", "\u0085", "\u2000", "\u3000", "\ufeff", "\v", "\f"]) {
       expect(inHeader(`${space}__Host-sid=a`, "__Host-sid"), JSON.stringify(space)).toBeNull();
       expect(inHeader(`__Host-sid=b; ${space}__Host-sid=a`, "__Host-sid")).toBe("b");
@@ -169,14 +171,16 @@ describe("a Cookie header", () => {
     expect(inHeader("a=1;\t sid=b \t; c=2")).toBe("b");
   });
 
-  it("gives the valid one of several, and none if two are valid: one was planted", ({ expect }) => {
+  it("yields the valid cookie among several, and none if two are valid, since one may be planted", ({
+    expect,
+  }) => {
     expect(inHeader("sid=x1; sid=a; sid=x2")).toBe("a");
     expect(inHeader("sid=x1; sid=x2")).toBeNull();
     expect(inHeader("sid=a; sid=b")).toBeNull();
     expect(inHeader("sid=a; sid=a")).toBe("a");
   });
 
-  it("has checked at most eight cookies of a name", ({ expect }) => {
+  it("has at most eight cookies of a name verified", ({ expect }) => {
     const opened: string[] = [];
     const header = Array.from({ length: 20 }, (_, which) => `sid=${which}`).join("; ");
     cookieIn(header, "sid", (text) => {
@@ -186,7 +190,7 @@ describe("a Cookie header", () => {
     expect(opened).toHaveLength(8);
   });
 
-  it("gives a cookie as it was made, in whatever form it was passed on", ({ expect }) => {
+  it("yields the original cookie, however it was encoded in transit", ({ expect }) => {
     fc.assert(
       fc.property(anyCookie, (cookie) => {
         const sealed = sealCookie(cookie, INSTANCE, K1);

@@ -17,7 +17,7 @@ describe("fields", () => {
     );
   });
 
-  it("refuse a number that is too large for a double", ({ expect }) => {
+  it("reject a number that is too large for a double", ({ expect }) => {
     const parsed: unknown = JSON.parse('{"deep":[{"n":-1e999}]}');
     expect(
       encodeFields([
@@ -27,7 +27,7 @@ describe("fields", () => {
     ).toEqual({ kind: "not_finite", field: "b" });
   });
 
-  it("say which one is no JSON, and why", ({ expect }) => {
+  it("report which one is not JSON, and why", ({ expect }) => {
     expect(() => fieldJson("id", { of: 7n })).toThrow(/^the value of the field "id" .*BigInt/);
     expect(() => fieldJson("id", () => 7)).toThrow('the value of the field "id" must be JSON');
   });

@@ -4,7 +4,7 @@ import { LIFE_MS_MAX, LIFE_MS_MIN, validateTimeouts } from "./lifetime-policy.ts
 const HOUR_MS = 3_600_000;
 const policy = { absoluteMs: 12 * HOUR_MS };
 
-describe("the life that the creator of a session chooses", () => {
+describe("the timeouts of a single session", () => {
   it("may be anything from a minute to 400 days", ({ expect }) => {
     const allowed = [
       {},
@@ -23,7 +23,7 @@ describe("the life that the creator of a session chooses", () => {
     }
   });
 
-  it("has no idle limit beyond the absolute one, which would never count", ({ expect }) => {
+  it("must not have an idle timeout above the absolute timeout", ({ expect }) => {
     const rule = /^idleMs must not exceed absoluteMs, which defaults to 43200000$/;
     expect(validateTimeouts({ idleMs: 12 * HOUR_MS + 1 }, policy)).toMatch(rule);
     expect(validateTimeouts({ idleMs: 2 * HOUR_MS, absoluteMs: HOUR_MS }, policy)).toMatch(rule);

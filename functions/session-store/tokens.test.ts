@@ -5,7 +5,7 @@ import { createdToken, successorOf, TOKEN_CHARACTERS, tokenHash } from "./tokens
 const SECRET = "s".repeat(32);
 const TOKEN = "t".repeat(TOKEN_CHARACTERS);
 
-describe("a token that is derived", () => {
+describe("a derived token", () => {
   it("is always the same for the same input, and different for any other input", ({ expect }) => {
     const creation = { idempotencyKey: "k", nonce: "n" };
     const tokens = [

@@ -5,7 +5,7 @@ const ANN = "a".repeat(22);
 const BOB = "b".repeat(22);
 
 describe("the entity tag of a session", () => {
-  it("stands for a version of that session and of no other", ({ expect }) => {
+  it("identifies a version of only that session", ({ expect }) => {
     const tag = entityTag({ publicId: ANN, version: "4" });
     expect(versionOf(tag, ANN)).toBe("4");
     expect(versionOf(tag, BOB)).not.toMatch(/^\d*$/);
@@ -15,7 +15,7 @@ describe("the entity tag of a session", () => {
     expect([versionOf("4", ANN), versionOf("4", BOB)]).toEqual(["4", "4"]);
   });
 
-  it("never stands for any version", ({ expect }) => {
+  it("never matches every version", ({ expect }) => {
     for (const tag of [`${ANN}.`, `${BOB}.`, ".", ANN]) expect(versionOf(tag, ANN)).toBe(tag);
   });
 });

@@ -73,7 +73,7 @@ describe("browsers of other origins", () => {
     expect(patched.status).toBe(200);
   });
 
-  it("get this answer to their preflight request", async ({ expect }) => {
+  it("get the expected response to their preflight request", async ({ expect }) => {
     const asked = await preflight("/session", "PATCH");
     expect(asked.status).toBe(204);
     expect(corsOf(asked.headers)).toMatchObject({
@@ -137,7 +137,7 @@ describe("the cookie", () => {
 });
 
 describe("a missing or malformed secret", () => {
-  it("is answered with not_configured and its name", async ({ expect }) => {
+  it("results in not_configured, with the secret's name", async ({ expect }) => {
     const Cookie = await signedIn();
     for (const SESSION_SECRETS of ["", "{", "{}", '{"k1":"short"}', '{"1":"x"}']) {
       const { call } = shell({ SESSION_SECRETS });

@@ -78,7 +78,9 @@ describe("one round trip is enough for", () => {
     });
   }
 
-  it("a sign-in that ends the oldest session, and one more after the reply", async ({ expect }) => {
+  it("a sign-in that ends the oldest session, and one more after the response", async ({
+    expect,
+  }) => {
     const userId = "full";
     for (let open = 0; open < SESSIONS_MAX; open += 1) await calls().begin({ userId });
     expect(await trips(() => calls().begin({ userId }))).toBe(1);
@@ -101,7 +103,9 @@ describe("one round trip is enough for", () => {
     expect(await trips(() => set(cookie, { a: 1 }))).toBe(1);
   });
 
-  it("a read after a tenth of the idle limit, and one more after the reply", async ({ expect }) => {
+  it("a read after a tenth of the idle timeout, and one more after the response", async ({
+    expect,
+  }) => {
     fixture = createFixture(redis, { policy: { idleMs: 2_000 } });
     const { begin, read } = calls();
     const cookie = await begin();
@@ -115,7 +119,7 @@ describe("one round trip is enough for", () => {
 });
 
 describe("the commands that Redis runs", () => {
-  it("are as many as docs/costs.md says", async ({ expect }) => {
+  it("match docs/costs.md", async ({ expect }) => {
     const spent: Record<string, number> = {};
     for (const [name, call] of Object.entries(CALLS)) {
       await call(await calls().begin());
@@ -161,7 +165,9 @@ describe("the commands that Redis runs", () => {
 });
 
 describe("the data in Redis", () => {
-  it("is the session, its user and answers, each with an expiry", async ({ expect }) => {
+  it("consists of the session, its user and stored results, each with an expiry", async ({
+    expect,
+  }) => {
     fixture = createFixture(redis);
     const { begin, set, update, rotate, endOthers, opened } = calls();
     const deadlineMs = 2_000;
@@ -212,7 +218,7 @@ describe("the data in Redis", () => {
     }
   });
 
-  it("holds nothing of an ended session but the answer to its creation", async ({ expect }) => {
+  it("holds nothing of an ended session except the result of its creation", async ({ expect }) => {
     fixture = createFixture(redis);
     const { begin, end } = calls();
     await end(await begin({ userId: "gone" }));

@@ -85,7 +85,7 @@ describe("a cookie whose session has ended", () => {
   });
 });
 
-describe("a repeated sign-in whose cookie needs a signing secret that this Worker does not have", () => {
+describe("a retried sign-in whose cookie needs a signing secret that this Worker does not have", () => {
   it("may succeed while the secret can still arrive with a deployment, and not later", async ({
     expect,
   }) => {

@@ -55,8 +55,8 @@ function altered(text: string, at: number): string {
 /** On a busy machine a few calls are retried; each adds a round trip. */
 const AGAIN_MAX = COOKIES / 100;
 
-describe(`${COOKIES} cookies that open nothing`, () => {
-  it("are refused without a call to the store if their signature is wrong", async ({ expect }) => {
+describe(`${COOKIES} invalid cookies`, () => {
+  it("are rejected without a call to the store if their signature is wrong", async ({ expect }) => {
     const real = (await openSignedIn(service, {}, "ann")).cookie.replace("__Host-sid=", "");
     const parts = openCookie(real, { instance: INSTANCE, secrets: [SECRET] });
     if (parts === null) throw new Error("the cookie was not made here");
@@ -76,7 +76,7 @@ describe(`${COOKIES} cookies that open nothing`, () => {
     expect(told).toEqual({ "401 no_session trips=0, requests=0": COOKIES });
   });
 
-  it("are refused in one round trip if there is no such session, and create none", async ({
+  it("are rejected in one round trip if there is no such session, and create none", async ({
     expect,
   }) => {
     const ann = await openSignedIn(service, {}, "ann");

@@ -21,7 +21,7 @@ const add = (cookie: string, name: `c:${string}`, value = 1) =>
   update(cookie, { changes: [{ kind: "add", name, value }] });
 
 describe("a sign-in of a guest", () => {
-  it("goes on with the cart and the fields, under a new id and a new token", async ({ expect }) => {
+  it("carries over the cart and the fields, under a new id and a new token", async ({ expect }) => {
     const userId = newUser();
     const old = await guest({ data: [["theme", '"dark"']] });
     await add(old, "c:pen", 2);
@@ -48,13 +48,13 @@ describe("a sign-in of a guest", () => {
     expect(await rotate(old)).toEqual({ kind: "no_session" });
   });
 
-  it("takes the fields of the sign-in where both have one", async ({ expect }) => {
+  it("lets the sign-in's fields override the guest's", async ({ expect }) => {
     const old = await guest({ data: [["theme", '"dark"']] });
     const next = await begin({ adopts: old, data: [["theme", '"light"']] });
     expect(await read(next)).toMatchObject({ session: { data: [["theme", '"light"']] } });
   });
 
-  it("takes over an edit of the same moment, or refuses it", async ({ expect }) => {
+  it("either carries over a concurrent edit or rejects it", async ({ expect }) => {
     const old = await guest();
     tap.beforeNext(() => add(old, "c:pen"));
     const next = await begin({ adopts: old });
@@ -72,7 +72,7 @@ describe("a sign-in of a guest", () => {
     expect(await lives(rotated)).toBe(false);
   });
 
-  it("begins empty if the guest's session has ended", async ({ expect }) => {
+  it("starts empty if the guest's session has ended", async ({ expect }) => {
     const ended = await guest({ data: [["a", "1"]] });
     await end(ended);
     const loggedIn = await guest({ data: [["a", "1"]] });
@@ -89,7 +89,7 @@ describe("a sign-in of a guest", () => {
     fixture.setAhead(0);
   });
 
-  it("is refused as a whole if both together are too large", async ({ expect }) => {
+  it("is rejected as a whole if the merged session is too large", async ({ expect }) => {
     const half = JSON.stringify("x".repeat(SESSION_BYTES_MAX / 2 - 3));
     const old = await guest({ data: [["a", half]] });
     const userId = newUser();
@@ -101,7 +101,7 @@ describe("a sign-in of a guest", () => {
   });
 });
 
-describe("a sign-in while somebody else is signed in", () => {
+describe("a sign-in while another user is signed in", () => {
   it("gets nothing of the other user's, and changes nothing", async ({ expect }) => {
     const bob = await begin({ userId: newUser(), data: [["address", '"Bern"']] });
     const userId = newUser();
@@ -139,8 +139,8 @@ describe("a second sign-in of the same user", () => {
   });
 });
 
-describe("a sign-in of a guest that is sent again", () => {
-  it("gets the same session, also with another idempotency key or none", async ({ expect }) => {
+describe("a retried sign-in of a guest", () => {
+  it("gets the same session, even with another idempotency key or none", async ({ expect }) => {
     const userId = newUser();
     const old = await guest({ data: [["a", "1"]] });
     const clicks = [{}, { idempotencyKey: "k1" }, { data: [["at", "2"]] as const }, {}];
@@ -174,7 +174,7 @@ describe("a sign-in of a guest that is sent again", () => {
     expect(await read(next)).toMatchObject({ session: { data: [["a", "1"]] } });
   });
 
-  it("does not bring back the session that it had begun", async ({ expect }) => {
+  it("does not revive the session that it had created", async ({ expect }) => {
     const userId = newUser();
     const old = await guest({ data: [["a", "1"]] });
     const first = await begin({ userId, adopts: old });

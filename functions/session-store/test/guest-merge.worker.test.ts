@@ -59,7 +59,7 @@ describe("a guest in a shop", () => {
     expect(await browser.call("GET", "/session")).toMatchObject({ status: 200 });
   });
 
-  it("gets nothing of somebody who is signed in", async ({ expect }) => {
+  it("adopts nothing from a signed-in user", async ({ expect }) => {
     const browser = await openSignedIn(service, { data: { address: "Bern" } });
     const refused = await signIn(browser);
     expect(refused).toMatchObject({

@@ -22,8 +22,8 @@ function timed(policy = {}) {
   return { fixture, later, ...createCalls(fixture) };
 }
 
-describe("the idle limit", () => {
-  it("ends a session that nobody uses, by the store's clock", async ({ expect }) => {
+describe("the idle timeout", () => {
+  it("ends an unused session, by the store's clock", async ({ expect }) => {
     const { begin, lives, later } = timed();
     const cookie = await begin();
     later(29 * MINUTE_MS);
@@ -33,7 +33,7 @@ describe("the idle limit", () => {
     expect(await lives(unused)).toBe(false);
   });
 
-  it("starts again with a read, but only after a tenth of it", async ({ expect }) => {
+  it("is renewed by a read, but only after a tenth of it has passed", async ({ expect }) => {
     const { begin, lives, later, fixture, read } = timed();
     const cookie = await begin();
     later(2 * MINUTE_MS);
@@ -51,7 +51,7 @@ describe("the idle limit", () => {
     expect(await lives(cookie)).toBe(true);
   });
 
-  it("starts again when the list is read, also on a Worker whose clock is slow", async ({
+  it("is renewed when the list is read, even on a Worker whose clock is slow", async ({
     expect,
   }) => {
     const { begin, lives, later, fixture, list, read } = timed();
@@ -67,7 +67,7 @@ describe("the idle limit", () => {
     expect([await lives(lister), await lives(reader)]).toEqual([true, true]);
   });
 
-  it("starts again with every write", async ({ expect }) => {
+  it("is renewed by every write", async ({ expect }) => {
     const { begin, lives, later, set } = timed();
     const cookie = await begin();
     later(2 * MINUTE_MS);
@@ -76,7 +76,7 @@ describe("the idle limit", () => {
     expect(await lives(cookie)).toBe(true);
   });
 
-  it("starts again with a write, also in the list of sessions", async ({ expect }) => {
+  it("is renewed by a write in the list of sessions too", async ({ expect }) => {
     const { begin, lives, later, set, list, fixture } = timed();
     const userId = "seen-user";
     const [cookie, other] = [await begin({ userId, device: "my phone" }), await begin({ userId })];
@@ -108,7 +108,7 @@ describe("the idle limit", () => {
   });
 });
 
-describe("the absolute limit", () => {
+describe("the absolute timeout", () => {
   it("ends a session however much it is used", async ({ expect }) => {
     const { begin, lives, later, fixture, read } = timed();
     const cookie = await begin();
@@ -133,7 +133,7 @@ describe("the absolute limit", () => {
     expect(await lives(cookie)).toBe(false);
   });
 
-  it("is not moved by a rotation", async ({ expect }) => {
+  it("is not extended by a rotation", async ({ expect }) => {
     const { begin, lives, later, rotate } = timed({ absoluteMs: HOUR_MS, idleMs: 2 * HOUR_MS });
     const cookie = await begin();
     later(50 * MINUTE_MS);
@@ -144,10 +144,10 @@ describe("the absolute limit", () => {
   });
 });
 
-describe("the limits that the creator of a session has chosen", () => {
+describe("the timeouts of a single session", () => {
   const stay = { idleMs: 30 * DAY_MS, absoluteMs: 90 * DAY_MS };
 
-  it("hold through rotations and a login", async ({ expect }) => {
+  it("survive rotations and a login", async ({ expect }) => {
     const { begin, lives, later, rotate, fixture } = timed();
     const cookie = await begin(stay);
     later(29 * DAY_MS);
@@ -212,7 +212,7 @@ describe("the grace period of a rotated token", () => {
 });
 
 describe("the store's own expiry", () => {
-  it("keeps the user's epoch for as long as any session can live that it has ended", async ({
+  it("retains the user's epoch for as long as any session that it has ended could live", async ({
     expect,
   }) => {
     const { begin, later, endOthers, endAllOfUser, opened, fixture } = timed();
@@ -238,7 +238,7 @@ describe("the store's own expiry", () => {
   const keysOf = async (fixture: Fixture, kind: string) =>
     [await fixture.request().redis.command(["KEYS", `${fixture.instance}:*:${kind}:*`])].flat();
 
-  it("moves with the use of a session, up to its absolute limit", async ({ expect }) => {
+  it("is extended when a session is used, up to its absolute timeout", async ({ expect }) => {
     const { begin, lives, later, fixture } = timed({ idleMs: HOUR_MS, absoluteMs: 2 * HOUR_MS });
     const cookie = await begin();
     const [key] = await keysOf(fixture, "session");

@@ -27,7 +27,7 @@ describe("the limits of a session", () => {
     expect(await set({ b: 2 })).toMatchObject({ status: 200 });
   });
 
-  it("apply to the number of fields and articles", async ({ expect }) => {
+  it("apply to the number of fields and items", async ({ expect }) => {
     const fields = (from: number, to: number) =>
       Object.fromEntries(Array.from({ length: to - from }, (_, i) => [`f${from + i}`, 1]));
     const browser = await signedIn({ data: fields(0, 1_000) });

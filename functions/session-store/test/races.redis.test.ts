@@ -86,7 +86,7 @@ describe("a sign-out during 100 concurrent edits", () => {
   });
 });
 
-describe("a late copy", () => {
+describe("a late duplicate", () => {
   it("of a write does not undo a newer write, nor count again", async ({ expect }) => {
     const cookie = await begin();
     await set(cookie, { a: 1 });
@@ -99,7 +99,7 @@ describe("a late copy", () => {
     expect(await cartOf(cookie)).toEqual([["pen", 1]]);
   });
 
-  it("of a refused write is refused again, even if the reason is gone", async ({ expect }) => {
+  it("of a rejected write is rejected again, even if the reason is gone", async ({ expect }) => {
     const cookie = await begin();
     const options = { changes: [{ kind: "set", name: "d:a", value: "1" }], version: "2" } as const;
     expect(await update(cookie, options)).toMatchObject({ kind: "version" });
@@ -143,7 +143,7 @@ describe("a late copy", () => {
     expect(await lives(other)).toBe(true);
   });
 
-  it("of ending all others does not end sessions that began since", async ({ expect }) => {
+  it("of ending all others does not end newer sessions", async ({ expect }) => {
     const userId = "since-user";
     const mine = await begin({ userId });
     await begin({ userId });
@@ -238,7 +238,7 @@ describe("a sign-out with a token that has been rotated", () => {
     expect(await lives(fresh)).toBe(true);
   });
 
-  it("is refused after the successor has ended all others", async ({ expect }) => {
+  it("is rejected after the successor has ended all others", async ({ expect }) => {
     const first = await begin();
     const second = nextCookie(await rotate(first));
     const third = nextCookie(await rotate(second));
@@ -248,7 +248,7 @@ describe("a sign-out with a token that has been rotated", () => {
   });
 });
 
-describe("the end of all others during rotations and edits in flight", () => {
+describe("ending all other sessions with rotations and edits in flight", () => {
   it("ends all of them", async ({ expect }) => {
     for (let round = 0; round < 20; round += 1) {
       const userId = `storm-${round}`;

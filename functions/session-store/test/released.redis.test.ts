@@ -106,7 +106,7 @@ async function storedWithCart(): Promise<string> {
 }
 
 describe("data of a released version", () => {
-  it("opens whole, and can be changed, listed and ended", async ({ expect }) => {
+  it("is read in full, and can be changed, listed and ended", async ({ expect }) => {
     const userId = "released";
     const cookie = await stored(userId, "p".repeat(22));
     expect(await calls.read(cookie)).toMatchObject({
@@ -123,7 +123,7 @@ describe("data of a released version", () => {
     expect(await calls.lives(next)).toBe(false);
   });
 
-  it("has its articles before those that are added now", async ({ expect }) => {
+  it("lists its cart items before newly added ones", async ({ expect }) => {
     const cookie = await storedWithCart();
     const before = Object.entries({ ink: 3, pen: 2 });
     expect(await calls.read(cookie)).toMatchObject({ session: { cart: before } });
@@ -134,7 +134,7 @@ describe("data of a released version", () => {
     expect(await calls.read(adopted)).toMatchObject({ session: { cart } });
   });
 
-  it("keeps the answers to repeated requests", async ({ expect }) => {
+  it("retains the stored results for retried requests", async ({ expect }) => {
     const userId = "repeated";
     const cookie = await stored(userId, "r".repeat(22));
     const keep = (key: string, request: unknown, answer: string) =>
@@ -162,7 +162,7 @@ describe("data of a released version", () => {
     expect(full).toEqual({ kind: "too_many_sessions", isReplay: true });
   });
 
-  it("has the answer to a request whose numbers an earlier version has rounded", async ({
+  it("replays the result of a request whose numbers an earlier version has rounded", async ({
     expect,
   }) => {
     const [rounded, written] = ["9007199254740992", "9007199254740993"].map(

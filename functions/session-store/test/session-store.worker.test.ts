@@ -11,7 +11,7 @@ const service = {
 const signedIn = (more?: object, userId?: string) => openSignedIn(service, more, userId);
 
 describe("a session over HTTP", () => {
-  it("needs an API key to begin, and then only the cookie", async ({ expect }) => {
+  it("needs an API key to be created, and then only the cookie", async ({ expect }) => {
     const browser = openBrowser(service);
     const userId = newUser();
     const data = { theme: "dark", n: 1.5, list: [1, null] };
@@ -43,7 +43,7 @@ describe("a session over HTTP", () => {
     expect(read.headers.get("Set-Cookie")).toBeNull();
   });
 
-  it("answers 401, not 204, if a newer cookie has replaced the one that signs out", async ({
+  it("responds with 401, not 204, if a newer cookie has replaced the one that signs out", async ({
     expect,
   }) => {
     const browser = await signedIn();
@@ -70,7 +70,7 @@ describe("a session over HTTP", () => {
     );
   });
 
-  it("has a cart that sets, adds and removes articles", async ({ expect }) => {
+  it("has a cart that sets, adds and removes items", async ({ expect }) => {
     const browser = await signedIn();
     const put = await browser.call("PUT", "/session/cart/pen", { body: { quantity: 2 } });
     expect(put).toMatchObject({ status: 200, body: { cart: { pen: 2 } } });
@@ -92,7 +92,7 @@ describe("a session over HTTP", () => {
     expect(await browser.call("GET", "/session")).toMatchObject({ body: { cart: { cup: 7 } } });
   });
 
-  it("takes the article numbers of a catalogue, percent-encoded", async ({ expect }) => {
+  it("accepts the SKUs of a catalogue, percent-encoded", async ({ expect }) => {
     const browser = await signedIn();
     const skus = ["Tür 80/200", "4711", "50%"];
     const paths = skus.map((sku) => `/session/cart/${encodeURIComponent(sku)}`);
@@ -103,7 +103,7 @@ describe("a session over HTTP", () => {
     expect(added.body).toEqual({ cart: { "Tür 80/200": 2, 4711: 1 }, skus: skus.slice(0, 2) });
   });
 
-  it("has a minus button: at zero the article leaves the cart, and a further click is no error", async ({
+  it("supports a minus button: the item is removed at zero, and a further click is not an error", async ({
     expect,
   }) => {
     const browser = await signedIn();
@@ -202,7 +202,7 @@ describe("a session over HTTP", () => {
     expect(await a.call("GET", "/session")).toMatchObject({ status: 401 });
   });
 
-  it("is created once for each Idempotency-Key, and a repeat gets the same cookie", async ({
+  it("is created once for each Idempotency-Key, and a retry gets the same cookie", async ({
     expect,
   }) => {
     const browser = openBrowser(service);
@@ -219,7 +219,7 @@ describe("a session over HTTP", () => {
   });
 });
 
-describe("a caller without the right", () => {
+describe("an unauthorized caller", () => {
   it("gets 401 without a call to the store", async ({ expect }) => {
     const browser = await signedIn();
     const own = browser.cookie;
@@ -262,7 +262,7 @@ describe("a caller without the right", () => {
     }
   });
 
-  it("cannot begin a session without an API key", async ({ expect }) => {
+  it("cannot create a session without an API key", async ({ expect }) => {
     const browser = await signedIn();
     const reply = await browser.call("POST", "/sessions", { body: { userId: "ann" } });
     expect(reply).toMatchObject({ status: 401, body: { code: "unauthorized" } });

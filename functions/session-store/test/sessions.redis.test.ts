@@ -53,7 +53,7 @@ describe("a session", () => {
     expect(await update(cookie, unset)).toMatchObject({ kind: "done", version: "2" });
   });
 
-  it("is changed only if it has the version that the caller asks for", async ({ expect }) => {
+  it("is changed only if it has the version that the caller expects", async ({ expect }) => {
     const cookie = await begin();
     const options = (version: string) =>
       ({ changes: [{ kind: "set", name: "d:a", value: "1" }], version }) as const;
@@ -62,7 +62,7 @@ describe("a session", () => {
     expect(await update(cookie, options("1"))).toMatchObject({ kind: "version", version: "2" });
   });
 
-  it("has a cart with a quantity for each article", async ({ expect }) => {
+  it("has a cart with a quantity for each item", async ({ expect }) => {
     const cookie = await begin();
     const add = (value: number) =>
       update(cookie, { changes: [{ kind: "add", name: "c:pen", value }], needsCart: true });
@@ -144,7 +144,7 @@ describe("a rotation", () => {
 });
 
 describe("the sessions of a user", () => {
-  it("are listed for each of them, the oldest first", async ({ expect }) => {
+  it("are listed for each of them, oldest first", async ({ expect }) => {
     const userId = "list-user";
     const phone = await begin({ userId, device: "phone 1" });
     // Two sessions created in the same millisecond have no defined order.

@@ -15,7 +15,7 @@ const maxAgeOf = ({ headers }: Answer) =>
   Number(/; Max-Age=(\d+);/.exec(headers.getSetCookie()[0] ?? "")?.[1]);
 
 describe("a user who wants to stay signed in", () => {
-  it("gets a session and a cookie that live as long as the backend says", async ({ expect }) => {
+  it("gets a session and a cookie with the lifetime that the backend sets", async ({ expect }) => {
     const browser = openBrowser(service);
     const begun = await browser.signIn(newUser(), MONTHS);
     expect(begun.status).toBe(201);
@@ -27,7 +27,7 @@ describe("a user who wants to stay signed in", () => {
     expect(maxAgeOf(begun)).toBe((365 * DAY_MS) / 1_000);
   });
 
-  it("keeps that cookie for as long when it is replaced, by whichever call", async ({ expect }) => {
+  it("keeps that lifetime when any call replaces the cookie", async ({ expect }) => {
     const browser = await openSignedIn(service, MONTHS);
     const old = browser.cookie;
     const rotated = await browser.call("POST", "/session/rotate");
@@ -48,7 +48,7 @@ describe("a user who wants to stay signed in", () => {
     expect(await browser.call("GET", "/session")).toMatchObject({ status: 200 });
   });
 
-  it("gets the same session again with the same Idempotency-Key, but not with other limits", async ({
+  it("gets the same session again with the same Idempotency-Key, but not with other timeouts", async ({
     expect,
   }) => {
     const [userId, headers] = [newUser(), { "Idempotency-Key": newUser() }];
@@ -61,7 +61,7 @@ describe("a user who wants to stay signed in", () => {
     expect(other).toMatchObject({ status: 422, body: { code: "idempotency_mismatch" } });
   });
 
-  it("gets a clear answer when the limits cannot be", async ({ expect }) => {
+  it("gets a clear error if the timeouts are invalid", async ({ expect }) => {
     const bounds = "must be between 60000 and 34560000000";
     const faults = [
       [{ idleMs: 59_999 }, "body.idleMs", bounds],

@@ -71,7 +71,7 @@ describe("a session", () => {
     });
   });
 
-  it("takes an edit again with the same Idempotency-Key and the version that it was told", async ({
+  it("accepts a retried edit with the same Idempotency-Key and the version that was reported", async ({
     expect,
   }) => {
     const browser = await signedIn();

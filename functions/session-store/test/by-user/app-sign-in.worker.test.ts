@@ -60,7 +60,7 @@ describe("a user whom the middleware has signed in", () => {
     expect(await again.status()).toBe(401);
   });
 
-  it("belongs to main, also if an API key has the tenant app", async ({ expect }) => {
+  it("belongs to main, even if an API key has the tenant app", async ({ expect }) => {
     const { sessions, status } = await signedIn();
     const [main, own] = [backendWith("main", "app"), backendWith("app", "main")];
     expect(await own("GET", sessions)).toEqual({ sessions: [] });

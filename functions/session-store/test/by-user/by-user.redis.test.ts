@@ -22,7 +22,7 @@ async function isStored({ instance, request }: Fixture, cookie: string): Promise
 }
 
 describe("a sign-in of a user who has as many sessions as allowed", () => {
-  it("ends the session that was used least lately, and no other", async ({ expect }) => {
+  it("ends only the least recently used session", async ({ expect }) => {
     let aheadMs = 0;
     const wrap = (port: RedisPort) => withStoreClock(port, () => aheadMs);
     const world = fixture.another({ wrap });
@@ -48,7 +48,7 @@ describe("a sign-in of a user who has as many sessions as allowed", () => {
     expect(await isStored(world, unused)).toBe(false);
   });
 
-  it("ends one session for each new one, also if many begin at once", async ({ expect }) => {
+  it("ends one session for each new one, even if many are created at once", async ({ expect }) => {
     const userId = "busy-user";
     const all = await Promise.all(Array.from({ length: 130 }, () => begin({ userId })));
     const alive = await Promise.all(all.map(lives));
@@ -56,10 +56,8 @@ describe("a sign-in of a user who has as many sessions as allowed", () => {
   });
 });
 
-describe("the end of all sessions of a user", () => {
-  it("ends them for requests that are under way, and removes them from Redis", async ({
-    expect,
-  }) => {
+describe("ending all sessions of a user", () => {
+  it("applies to requests in flight, and removes the sessions from Redis", async ({ expect }) => {
     const userId = "banned-user";
     const [a, b, other] = [await begin({ userId }), await begin({ userId }), await begin()];
     tap.beforeNext(() => endAllOfUser(userId));
@@ -71,7 +69,7 @@ describe("the end of all sessions of a user", () => {
     expect(await lives(other)).toBe(true);
   });
 
-  it("does not end sessions that began since, if a copy arrives late", async ({ expect }) => {
+  it("does not end newer sessions if a duplicate arrives late", async ({ expect }) => {
     const userId = "back-user";
     await begin({ userId });
     expect(await endAllOfUser(userId)).toBe(1);
@@ -81,7 +79,7 @@ describe("the end of all sessions of a user", () => {
     expect(await endAllOfUser("nobody")).toBe(0);
   });
 
-  it("does nothing after its expiry by the store's clock, nor does the end of one", async ({
+  it("does nothing after its expiry by the store's clock, and neither does ending one session", async ({
     expect,
   }) => {
     const userId = "late-end-user";

@@ -129,7 +129,7 @@ describe("a backend with an API key", () => {
     }
   });
 
-  it("gets no cookie for a repeated sign-in whose session has ended", async ({ expect }) => {
+  it("gets no cookie for a retried sign-in whose session has ended", async ({ expect }) => {
     const [userId, headers] = [newUser(), { "Idempotency-Key": newUser() }];
     const begun = openBrowser(acme.service);
     expect(await begun.signIn(userId, {}, headers)).toMatchObject({ status: 201 });

@@ -20,7 +20,9 @@ async function usersOf(fixture: Fixture, tenants = ["test"]): Promise<ListedUser
 }
 
 describe("the list of users", () => {
-  it("has who has open sessions, and nobody whose sessions have ended", async ({ expect }) => {
+  it("includes users with active sessions, but not those whose sessions have ended", async ({
+    expect,
+  }) => {
     let aheadMs = 0;
     const fixture = createFixture(redis, { wrap: (port) => withStoreClock(port, () => aheadMs) });
     const { begin, end, endAllOfUser, listOfUser } = createCalls(fixture);
@@ -40,9 +42,7 @@ describe("the list of users", () => {
     ]);
   });
 
-  it("goes through a large database for each tenant that is named, and no other", async ({
-    expect,
-  }) => {
+  it("scans a large database for only the given tenants", async ({ expect }) => {
     const fixture = createFixture(redis);
     const others = Array.from({ length: 3_000 }, (_, i) => [`other-${i}`, i]);
     await fixture.request().redis.command(["MSET", ...others.flat()]);

@@ -6,7 +6,7 @@ import { createFixture } from "../fixture.ts";
 const fixture = createFixture(inject("redis"));
 const { begin, rotate, end, lives, opened } = createCalls(fixture);
 
-describe("a write whose response is lost, and whose repeat finds no session", () => {
+describe("a write whose response is lost, and whose retry finds no session", () => {
   const lossy = (meanwhile: () => Promise<unknown>) => {
     let isFirst = true;
     return createCalls(
@@ -26,7 +26,7 @@ describe("a write whose response is lost, and whose repeat finds no session", ()
   };
   const AMBIGUOUS = { kind: "no_session", isAmbiguous: true };
 
-  it("does not say that it was not applied", async ({ expect }) => {
+  it("does not report not_applied", async ({ expect }) => {
     const userId = "ambiguous";
     const [mine, other] = [await begin({ userId }), await begin({ userId })];
     expect(await lossy(() => end(mine)).end(mine, opened(other).publicId)).toEqual(AMBIGUOUS);

@@ -26,7 +26,7 @@ async function failureOf(call: Promise<unknown>) {
 }
 
 describe("a sign-in whose responses are all lost", () => {
-  it("creates one session if its caller repeats it", async ({ expect }) => {
+  it("creates one session if its caller retries it", async ({ expect }) => {
     const options = { userId: "twice", idempotencyKey: "k" };
     redis.faults.add({ ...WRITES, kind: "drop-response" });
     expect(await failureOf(calls.create({ ...options, deadlineMs: 400 }))).toMatchObject({

@@ -11,9 +11,9 @@ afterEach(() => acceptAll());
 const refuse = (command: string) => direct.acl("SETUSER", "default", `-${command}`);
 const acceptAll = () => direct.acl("SETUSER", "default", "+@all");
 
-describe("a write that the store refuses in the middle", () => {
+describe("a write that the store rejects halfway", () => {
   for (const command of ["set", "hset"]) {
-    it(`(${command}) changes nothing, and counts once when it is repeated`, async ({ expect }) => {
+    it(`(${command}) changes nothing, and counts once when it is retried`, async ({ expect }) => {
       const { begin, create, update, read, listOfUser } = createCalls(createFixture(redis));
       const userId = "full";
       const cookie = await begin({ userId });
@@ -36,7 +36,7 @@ describe("a write that the store refuses in the middle", () => {
   }
 });
 
-describe("a sign-in that adopts the cart of a guest when the store refuses it in the middle", () => {
+describe("a sign-in that adopts a guest's cart, and that the store rejects halfway", () => {
   for (const command of ["set", "hset"]) {
     it(`(${command}) leaves the guest with the cart, and works when it is sent again`, async ({
       expect,
@@ -57,7 +57,7 @@ describe("a sign-in that adopts the cart of a guest when the store refuses it in
   }
 });
 
-describe("ending all other sessions when the store refuses it in the middle", () => {
+describe("ending all other sessions when the store rejects it halfway", () => {
   for (const command of ["set", "hset"]) {
     it(`(${command}) leaves the caller signed in, and works when it is sent again`, async ({
       expect,

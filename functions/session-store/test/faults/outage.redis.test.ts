@@ -25,7 +25,7 @@ const CALLS = [
 ] as const;
 
 describe("a Redis that is dead", () => {
-  it("answers 503 with the outcome of a write, and signs nobody out", async ({
+  it("results in 503 with the outcome of a write, and signs no user out", async ({
     expect,
     onTestFinished,
   }) => {

@@ -99,7 +99,7 @@ describe.for(DOORS)("a browser behind $door", (paths) => {
     expect([[...jar.keys()], await isValid(first)]).toEqual([[SHARED], false]);
   });
 
-  it("gets the host's cookie, and the log a warning, if the domain does not fit", async ({
+  it("gets the host's cookie and logs a warning if the domain does not match", async ({
     expect,
     onTestFinished,
   }) => {

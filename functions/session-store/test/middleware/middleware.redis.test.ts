@@ -79,7 +79,7 @@ async function visitor() {
 }
 
 describe("the session middleware", () => {
-  it("reads the session before a route runs, and stores it before the reply leaves", async ({
+  it("reads the session before a route runs, and stores it before the response is sent", async ({
     expect,
   }) => {
     const { call } = await visitor();
@@ -104,7 +104,7 @@ describe("the session middleware", () => {
     expect(await call("GET", "/my/page")).toMatchObject({ text: '{"user":"ann","n":7}' });
   });
 
-  it("answers instead of the route if the changes cannot be stored", async ({ expect }) => {
+  it("replaces the route's response if the changes cannot be stored", async ({ expect }) => {
     const { call, text } = await visitor();
     const large = await call("POST", "/my/large");
     expect(large).toMatchObject({ status: 413 });
@@ -134,7 +134,7 @@ describe("the session middleware", () => {
     expect(await read(present)).toEqual({ kind: "no_session" });
   });
 
-  it("refuses requests without a session, and changes from other origins", async ({ expect }) => {
+  it("rejects requests without a session, and changes from other origins", async ({ expect }) => {
     const { call } = await visitor();
     const codeOf = async (method: string, headers: Record<string, string>) => {
       const { status, text } = await call(
@@ -152,7 +152,9 @@ describe("the session middleware", () => {
     expect(await codeOf("POST", { Origin: "https://app.shop.test" })).toBe(204);
   });
 
-  it("keeps every reply out of caches unless the route decides otherwise", async ({ expect }) => {
+  it("keeps every response out of caches unless the route decides otherwise", async ({
+    expect,
+  }) => {
     const { text } = await visitor();
     const own = new Hono<{ Variables: SessionVariables }>();
     const onNoSession = () => new Response("nobody", { headers: { Vary: "Accept" } });
@@ -169,7 +171,7 @@ describe("the session middleware", () => {
     expect(await headersOf("/")).toEqual(["no-store", "Accept, Cookie"]);
   });
 
-  it("keeps its own replies out of caches, whatever the route has set", async ({ expect }) => {
+  it("keeps its own responses out of caches, whatever the route has set", async ({ expect }) => {
     const { text } = await visitor();
     const own = new Hono<{ Variables: SessionVariables }>();
     own.get("/in", async (c) => {
@@ -224,14 +226,14 @@ describe("the session middleware", () => {
     expect(await read(login.cookie)).toMatchObject({ kind: "session" });
   });
 
-  it("lets the app answer requests without a session", async ({ expect }) => {
+  it("lets the app handle requests without a session", async ({ expect }) => {
     const own = new Hono<{ Variables: SessionVariables }>();
     own.use(session({ access: () => fixture.request(), onNoSession: (c) => c.redirect("/in") }));
     own.get("/", (c) => c.text("in"));
     expect((await own.request(`${ORIGIN}/`)).headers.get("Location")).toBe("/in");
   });
 
-  it("refuses the field names that the HTTP API refuses", async ({ expect }) => {
+  it("rejects the field names that the HTTP API rejects", async ({ expect }) => {
     const cookie = await begin();
     const found = await read(cookie);
     if (found.kind !== "session") throw new Error("ended");
@@ -243,7 +245,7 @@ describe("the session middleware", () => {
     expect(current.changes()).toHaveLength(3);
   });
 
-  it("begins no session whose cookie could not be read", async ({ expect }) => {
+  it("creates no session whose cookie could not be parsed", async ({ expect }) => {
     const own = new Hono().get("/:tenant", async (c) => {
       const { tenant } = c.req.param();
       const options = { tenant, userId: "ann", data: [], device: null, idempotencyKey: null };
@@ -254,7 +256,7 @@ describe("the session middleware", () => {
     expect([await textOf("/shop"), await textOf("/a%3B%20b")]).toEqual(["created", "TypeError"]);
   });
 
-  it("does not let work after the reply fail with the store", async ({ expect }) => {
+  it("ignores store failures in work after the response", async ({ expect }) => {
     let [aheadMs, isDead] = [0, false];
     const world = createFixture(inject("redis"), {
       wrap: (port) => (isDead ? { ...port, script: failing } : withStoreClock(port, () => aheadMs)),
@@ -268,7 +270,7 @@ describe("the session middleware", () => {
     expect(await world.settled()).toBe(1);
   });
 
-  it("answers 503, not 401, if the store does not answer", async ({ expect }) => {
+  it("responds with 503, not 401, if the store is unavailable", async ({ expect }) => {
     const { text } = await visitor();
     const dead = fixture.another({ wrap: (port) => ({ ...port, script: failing }) });
     const reply = await shop(dead).request(`${ORIGIN}/my/page`, {

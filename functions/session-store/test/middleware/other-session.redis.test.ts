@@ -65,16 +65,14 @@ function browser(at: Pick<typeof app, "request"> = app) {
   };
 }
 
-describe("a request that begins another session", () => {
+describe("a request that creates another session", () => {
   it("gives a guest a cart at the first visit", async ({ expect }) => {
     const call = browser();
     expect(await call("POST", "/cart/pen")).toMatchObject({ status: 200, cookies: 1 });
     expect(await call("GET", "/who")).toMatchObject({ text: '{"user":"guest","cart":"pen"}' });
   });
 
-  it("goes on with the session of the user who has signed in, and with the cart", async ({
-    expect,
-  }) => {
+  it("continues with the signed-in user's session, including the cart", async ({ expect }) => {
     const call = browser();
     await call("POST", "/cart/pen");
     const text = '{"userId":"ann","cart":"cup"}';
@@ -82,14 +80,14 @@ describe("a request that begins another session", () => {
     expect(await call("GET", "/who")).toMatchObject({ text: '{"user":"ann","cart":"cup"}' });
   });
 
-  it("signs somebody else in who shares the browser, without the cart", async ({ expect }) => {
+  it("signs in another user of the same browser, without the cart", async ({ expect }) => {
     const call = browser();
     await call("POST", "/sign-in/ann?cart=cup");
     expect(await call("POST", "/sign-in/bob")).toMatchObject({ text: '{"userId":"bob"}' });
     expect(await call("GET", "/who")).toMatchObject({ text: '{"user":"bob"}' });
   });
 
-  it("sends one cookie: that of what the route did last", async ({ expect }) => {
+  it("sends only the cookie of the route's last action", async ({ expect }) => {
     const call = browser();
     await call("POST", "/sign-in/ann");
     expect(await call("POST", "/switch/bob")).toMatchObject({ status: 303, cookies: 1 });
@@ -98,7 +96,7 @@ describe("a request that begins another session", () => {
     expect(left.headers.getSetCookie()).toEqual([expect.stringMatching(/^__Host-sid=; Max-Age=0/)]);
   });
 
-  it("stores once, and sends one cookie, with the middleware inside itself", async ({ expect }) => {
+  it("stores once and sends one cookie if the middleware is nested", async ({ expect }) => {
     const call = browser();
     await call("POST", "/sign-in/ann");
     expect(await call("POST", "/inner/7")).toMatchObject({ status: 200, cookies: 1 });
@@ -136,7 +134,7 @@ describe("a request that begins another session", () => {
     expect(await call("GET", "/late/keys")).toMatchObject({ status: 401 });
   });
 
-  it("finds the session that a middleware before it has begun", async ({ expect }) => {
+  it("finds the session that an earlier middleware has created", async ({ expect }) => {
     const own = new Hono<{ Variables: SessionVariables }>();
     own.use(async (c, next) => {
       await signIn(c, access(), { ...options, userId: "ann" });
@@ -146,7 +144,7 @@ describe("a request that begins another session", () => {
     expect(await browser(own)("GET", "/")).toMatchObject({ status: 200, text: "ann", cookies: 1 });
   });
 
-  it("takes origins as people write them, and no part of one", async ({ expect }) => {
+  it("accepts origins in their common spellings, but no substring of one", async ({ expect }) => {
     const unset = [undefined as never, "https://www.shop.example"];
     for (const origins of [["https://WWW.shop.example/"], unset, unset[1] as never]) {
       const own = new Hono<{ Variables: SessionVariables }>().post("/sign-in", async (c) => {
@@ -164,7 +162,7 @@ describe("a request that begins another session", () => {
     }
   });
 
-  it("answers 503 while the store does not answer", async ({ expect }) => {
+  it("responds with 503 while the store is unavailable", async ({ expect }) => {
     const fault = { dependency: "redis", fault: "timeout", outcome: "unknown" } as const;
     const script = () => Promise.reject(new UpstreamError(fault));
     const silent = createFixture(inject("redis"), { wrap: (port) => ({ ...port, script }) });

@@ -67,7 +67,7 @@ describe("an optional session", () => {
     }
   });
 
-  it("takes nobody for signed out while the store does not answer", async ({ expect }) => {
+  it("never treats a user as signed out while the store is unavailable", async ({ expect }) => {
     expect(await greeting(await begin(), dead)).toEqual([503, undefined]);
     expect(await greeting("", dead)).toEqual(["visitor", undefined]);
   });
@@ -138,7 +138,7 @@ describe("the cart of a route", () => {
     expect([body, scripts]).toEqual([{ pen: 1 }, 3]);
   });
 
-  it("adds once for an idempotency key, also one that the HTTP route got", async ({ expect }) => {
+  it("adds once for an idempotency key, even if the HTTP route has used it", async ({ expect }) => {
     const cookie = await begin();
     const click = { idempotencyKey: "click" };
     await update(cookie, {
@@ -155,7 +155,7 @@ describe("the cart of a route", () => {
     expect(other).toMatchObject({ status: 422, body: { code: "idempotency_mismatch" } });
   });
 
-  it("refuses what the HTTP routes refuse, and stays as it was", async ({ expect }) => {
+  it("rejects what the HTTP routes reject, and stays unchanged", async ({ expect }) => {
     const cookie = await begin();
     const skus = Array.from({ length: SKUS_MAX }, (_, n) => `c:${n}` as const);
     await update(cookie, { changes: skus.map((name) => ({ kind: "set", name, value: "1" })) });
@@ -183,7 +183,9 @@ describe("the cart of a route", () => {
     expect([caught.body, await items(cookie)]).toEqual(["cart_full", before]);
   });
 
-  it("answers 401 without a cookie when a login has replaced the session's", async ({ expect }) => {
+  it("responds with 401 and no cookie if a login has replaced the session's cookie", async ({
+    expect,
+  }) => {
     const old = await begin();
     const present = nextCookie(await rotate(old));
     const late = await route(old, async ({ cart }) => {
@@ -193,7 +195,7 @@ describe("the cart of a route", () => {
     expect(late).toMatchObject({ status: 401, body: { code: "no_session" }, cookie: undefined });
   });
 
-  it("answers 503 when the store fails behind the read", async ({ expect }) => {
+  it("responds with 503 if the store fails after the read", async ({ expect }) => {
     const at = { ...fixture };
     const failing = ({ cart }: CurrentSession) => {
       at.request = dead.request;

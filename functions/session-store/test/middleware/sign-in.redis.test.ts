@@ -49,9 +49,7 @@ async function visitor(): Promise<string> {
 }
 
 describe("signIn", () => {
-  it("begins a session that lives as long as the app says, and so does its cookie", async ({
-    expect,
-  }) => {
+  it("creates a session and a cookie with the lifetime that the app sets", async ({ expect }) => {
     const [begun = ""] = (await post("/stay/30")).headers.getSetCookie();
     expect(begun).toContain("; Max-Age=2592000;");
     const rotated = await post("/my/rotate", begun.split(";")[0]);
@@ -61,9 +59,7 @@ describe("signIn", () => {
     expect(tooLong.headers.getSetCookie()).toEqual([]);
   });
 
-  it("refuses what is no id of a user, which no compiler has seen in JavaScript", async ({
-    expect,
-  }) => {
+  it("rejects an invalid user id from a JavaScript caller", async ({ expect }) => {
     for (const userId of [undefined, null, 7, ""] as never[]) {
       const own = new Hono().get("/", async (c) =>
         c.text((await signIn(c, fixture.request(), { ...options, userId })).kind),

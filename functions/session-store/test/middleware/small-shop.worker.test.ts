@@ -37,9 +37,7 @@ function browserAt(origin: string, bindings: object = env) {
 }
 
 describe("a shop with a catalogue of its own", () => {
-  it("keeps its article numbers, in the order of adding, also through a sign-in", async ({
-    expect,
-  }) => {
+  it("keeps its SKUs in the order they were added, even across a sign-in", async ({ expect }) => {
     const { post } = browserAt("https://shop.example");
     await post("sign-in", `guest-${crypto.randomUUID()}`);
     for (const sku of ["Tür 80/200", "4711", "a=b 100%", "A%2F1"]) await post("cart", sku, 1);
@@ -67,7 +65,7 @@ describe("a shop with a catalogue of its own", () => {
   });
 });
 
-describe("a phone in the network of a developer", () => {
+describe("a phone on a developer's local network", () => {
   it("signs in over plain http with SESSION_LAN_HTTP", async ({ expect }) => {
     const { post, setCookie } = browserAt("http://192.168.1.20:8787", {
       ...env,
@@ -78,7 +76,7 @@ describe("a phone in the network of a developer", () => {
     expect(await post("cart", "pen", 1)).toEqual(["pen"]);
   });
 
-  it("gets a Secure cookie without the variable, as behind a proxy that ends TLS", async ({
+  it("gets a Secure cookie without the variable, as behind a proxy that terminates TLS", async ({
     expect,
   }) => {
     const { post, setCookie } = browserAt("http://10.0.0.5");

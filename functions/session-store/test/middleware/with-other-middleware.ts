@@ -126,7 +126,7 @@ export function describeBeside(
 ): void {
   fixture = createFixture(database, { wrap: failing });
 
-  describe(`the session middleware beside that of others, in ${runtime}`, () => {
+  describe(`the session middleware among other middleware, in ${runtime}`, () => {
     const replies: [what: string, status: number, ask: (cookie: string) => Promise<Response>][] = [
       ["a page", 200, async (cookie) => visit("GET", "/my/page", { cookie })],
       ["a Response of the route's own", 200, async (cookie) => visit("GET", "/my/own", { cookie })],
@@ -138,7 +138,7 @@ export function describeBeside(
       ["changes that are too large", 413, async (cookie) => visit("POST", "/my/large", { cookie })],
     ];
     for (const [what, status, ask] of replies) {
-      it(`leaves their headers on the reply to ${what}`, async ({ expect }) => {
+      it(`leaves their headers on the response to ${what}`, async ({ expect }) => {
         const reply = await ask(await signedIn());
         expect([reply.status, lacking(reply)]).toEqual([status, []]);
         expect(reply.headers.get("Cache-Control")).toBe("no-store");
@@ -146,7 +146,7 @@ export function describeBeside(
       });
     }
 
-    it("leaves them on the replies to a store that fails, and says what became of the request", async ({
+    it("leaves them on the response to a store failure, and reports the request's outcome", async ({
       expect,
     }) => {
       const cookie = await signedIn();
@@ -169,7 +169,7 @@ export function describeBeside(
       ]);
     });
 
-    it("removes what belonged to the content of a reply that it replaces", async ({ expect }) => {
+    it("removes the content headers of a response that it replaces", async ({ expect }) => {
       seen.isCancelled = false;
       const reply = await visit("POST", "/my/large", { cookie: await signedIn() });
       expect(await reply.json()).toMatchObject({ code: "too_large", outcome: "unknown" });
@@ -187,7 +187,7 @@ export function describeBeside(
       expect(await page.json()).toEqual({ n: 1 });
     });
 
-    it("sends a new cookie also with a 304", async ({ expect }) => {
+    it("sends a new cookie even with a 304", async ({ expect }) => {
       const cookie = await signedIn();
       const { headers } = await visit("GET", "/my/page", { cookie });
       await visit("POST", "/my/rotate", { cookie });

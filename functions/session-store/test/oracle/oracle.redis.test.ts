@@ -118,7 +118,7 @@ function world(seed: number, expect: ExpectStatic) {
 
 describe("sessions", () => {
   for (const seed of [1, 2, 3]) {
-    it(`are what the oracle says after ${STEPS} random calls with late copies, seed ${seed}`, async ({
+    it(`match the oracle after ${STEPS} random calls with late copies, seed ${seed}`, async ({
       expect,
     }) => {
       const { step, check, close, repeats } = world(seed, expect);
