@@ -37,7 +37,7 @@ export interface PatternsOptions extends Pick<Caller, "tenant"> {
 export function patternsOf<Id extends keyof PatternMembers>(
   ...given: readonly Pattern<Id>[]
 ): (env: unknown, options?: PatternsOptions) => Pick<Kv, PatternMembers[Id]> & RequestApi<Id> {
-  const serviceIn = serviceOf(given);
+  const serviceIn = createDirectService(given);
   const missing = missingMembers(given.map(({ id }) => id));
   const membersIn = (env: WorkerEnv, options: PatternsOptions): object => {
     const service = serviceIn(env, options);
@@ -78,7 +78,7 @@ function outlivingLock(lock: Kv["lock"]): Kv["lock"] {
 const REDIS_SETTINGS = ["UPSTASH_REDIS_REST_URL", "UPSTASH_REDIS_REST_TOKEN"];
 
 /** Creates the in-process service that the client calls instead of a deployed one. */
-export function serviceOf(
+export function createDirectService(
   given: readonly Pattern<string>[],
 ): (env: unknown, options: PatternsOptions) => Service {
   const endpoints = new Map(given.map(endpointsById));

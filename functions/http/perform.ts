@@ -48,7 +48,7 @@ export interface CallOutcome {
    * The outcome that the alert evaluates instead of this one, such as a per-key failure inside a 200 response. If null,
    * the alert ignores the call.
    */
-  readonly judged?: CallOutcome | null | undefined;
+  readonly alertOutcome?: CallOutcome | null | undefined;
 }
 
 export interface CallResult extends CallOutcome {
@@ -91,7 +91,7 @@ export async function perform(
     // alert.
     const isAnonymous = call.principal === ANONYMOUS && call.credential === null;
     const isUnused = isAnonymous && error instanceof NotConfigured && call.deps.keyring !== null;
-    return isUnused ? { ...result, judged: null } : result;
+    return isUnused ? { ...result, alertOutcome: null } : result;
   } finally {
     memory?.release();
   }
@@ -111,12 +111,12 @@ async function readBody(incoming: IncomingCall, spec: EndpointSpec, { hasRoomFor
 export function recordMetrics(
   { isolate, traffic, requestId, waitUntil }: Deps,
   operation: string,
-  { status, code, error, judged = { status, code, error } }: CallOutcome,
+  { status, code, error, alertOutcome = { status, code, error } }: CallOutcome,
   durationMs: number,
 ): void {
   const { trips, requests } = traffic.spent();
   isolate.metrics.countReply(operation, { status, code, durationMs, trips, requests });
-  const cause = judged && classifyFailure(judged, durationMs);
+  const cause = alertOutcome && classifyFailure(alertOutcome, durationMs);
   if (cause !== null) isolate.metrics.countFailure(operation, cause);
   isolate.flush?.plan(waitUntil);
   if (status >= 500) logFailure({ requestId, operation, status, code: code ?? "none", error });
@@ -126,8 +126,8 @@ function toResult(call: CheckedCall, given: Reply, error?: unknown): CallResult 
   const reply = given instanceof ErrorReply ? completeProblem(given, call) : given;
   const code = "code" in reply ? (reply.code ?? null) : null;
   const headers = Object.assign(call.replyHeaders, reply.headers);
-  const judged = reply.kind === "json" ? reply.failedKey : undefined;
-  return { reply, status: reply.status, code, error, judged, headers, cookies: call.cookies };
+  const alertOutcome = reply.kind === "json" ? reply.failedKey : undefined;
+  return { reply, status: reply.status, code, error, alertOutcome, headers, cookies: call.cookies };
 }
 
 const ANONYMOUS: Principal = { keyId: "", tenant: "", scopes: new Set() };

@@ -99,14 +99,14 @@ export async function callNamedObject<Stub, Reply>(
   scope: ObjectCallScope,
   object: NamedObject<Stub>,
   options: ObjectCallOptions,
-  ask: (stub: Stub) => Promise<Reply>,
+  invoke: (stub: Stub) => Promise<Reply>,
 ): Promise<Reply> {
   const stubs = object.objects(object.of);
   if (stubs === null) throw notBound(object.of);
   const link = options.timeoutMs === undefined ? newLink(scope.clock) : linkTo(object, scope.clock);
   // Created outside `callObject`, so that a configuration error is not reported as an outage.
   const stub = stubs(object.name);
-  return await callObject(scope, options, () => ask(stub), link);
+  return await callObject(scope, options, () => invoke(stub), link);
 }
 
 /**

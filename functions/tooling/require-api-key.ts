@@ -26,7 +26,7 @@ export const requireApiKey: MiddlewareHandler<AppEnv> = async (c, next) => {
     if (!(error instanceof NotConfigured)) throw error;
     // A Worker may be deployed without keys on purpose, so anonymous callers must not be able to trigger its alert.
     const result = toErrorResult(c, toProblem(error, c.get("deps")));
-    return respond(c, { ...result, error, judged: null });
+    return respond(c, { ...result, error, alertOutcome: null });
   }
   return caller instanceof ErrorReply ? respond(c, toErrorResult(c, caller)) : await next();
 };

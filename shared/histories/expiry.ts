@@ -33,7 +33,7 @@ export function withExpiries(
 }
 
 /** Finds a call that observed a value which had expired before the call began. Returns the write and that call. */
-export function outlived(
+export function findOutlivedValue(
   operations: readonly KeyOperation[],
   skewMs: number,
 ): readonly [write: KeyOperation, shown: KeyOperation] | null {

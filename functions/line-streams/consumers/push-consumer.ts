@@ -20,7 +20,7 @@ import { Consumer, type Message } from "../../../shared/client/consumer/poll-loo
 import { type Dispatch, requester } from "../../../shared/client/methods/invoke.ts";
 import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { exponentialDelayMs } from "../../../shared/kernel/backoff.ts";
-import { serviceOf } from "../../direct/patterns-of.ts";
+import { createDirectService } from "../../direct/patterns-of.ts";
 import { logFailure } from "../../http/log.ts";
 import { type Deps, depsFor } from "../../runtime/deps.ts";
 import { createContext } from "../http/request-context.ts";
@@ -48,7 +48,7 @@ const BACKOFF_MS_MAX = 300_000;
 const FETCH_MS = 10_000;
 const OPERATION = "line-streams.deliver";
 
-const createService = serviceOf([lineStreams]);
+const createService = createDirectService([lineStreams]);
 
 export class PushConsumer {
   readonly #ctx: DurableObjectState;

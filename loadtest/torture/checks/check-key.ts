@@ -12,7 +12,7 @@
  *
  * The result `undecided` means that the search for an order reached its step limit. It does not count as a pass.
  */
-import { outlived, withExpiries } from "../../../shared/histories/expiry.ts";
+import { findOutlivedValue, withExpiries } from "../../../shared/histories/expiry.ts";
 import type { Operation } from "../../../shared/histories/history.ts";
 import { checkLinearizable } from "../../../shared/histories/linearizability.ts";
 import { checkRegister, type RegisterOperation } from "../../../shared/histories/register-check.ts";
@@ -188,7 +188,7 @@ function findVersionConflict(operations: readonly KeyOperation[]): Violation | n
 }
 
 function findExpiredRead(operations: readonly KeyOperation[]): Violation | null {
-  const found = outlived(operations, CLOCK_TOLERANCE_MS);
+  const found = findOutlivedValue(operations, CLOCK_TOLERANCE_MS);
   if (found === null) return null;
   const [{ key }] = found;
   return { key, operations: found, reason: "a value was still there after it had expired" };

@@ -3,7 +3,7 @@
  * One simulated run: some clients use some keys while nodes, clocks and the network fail. The seed decides everything.
  */
 
-import { outlived, withExpiries } from "../../../histories/expiry.ts";
+import { findOutlivedValue, withExpiries } from "../../../histories/expiry.ts";
 import { History } from "../../../histories/history.ts";
 import { checkLinearizable } from "../../../histories/linearizability.ts";
 import {
@@ -77,7 +77,7 @@ export async function chaosRun(
   else if (world.chance(0.7)) loseWhatCounted(cluster, world.pick(clients));
   await world.run(Promise.all(work));
   const operations = history.operations();
-  const late = outlived(operations, APART_MS);
+  const late = findOutlivedValue(operations, APART_MS);
   if (late !== null) return { kind: "violation", operations: late } as const;
   const all = withExpiries(operations, APART_MS);
   return checkLinearizable(registerModel, all, { stepsMax: STEPS_MAX });
