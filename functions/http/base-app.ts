@@ -3,7 +3,7 @@ import { getPath } from "hono/utils/url";
 import type { DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { unmatched } from "./not-found.ts";
-import { normalizePath } from "./paths/normalize-path.ts";
+import { normalizePath } from "./paths/allowed-methods.ts";
 import { toProblem } from "./problems/common-problems.ts";
 import { requestMiddleware } from "./request-middleware.ts";
 import { respond, toErrorResult } from "./respond.ts";

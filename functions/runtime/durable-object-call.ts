@@ -6,6 +6,7 @@
  */
 import { exportedNamespace } from "../../shared/config/exported-objects.ts";
 import { readLocationHint } from "../../shared/config/location-hint.ts";
+import { shareInTick } from "../../shared/kernel/batching/tick.ts";
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import type { Deadline } from "../../shared/kernel/deadline.ts";
 import {
@@ -19,8 +20,7 @@ import {
 } from "../../shared/kernel/errors.ts";
 import type { StoreTraffic } from "../../shared/kernel/store-calls/store-call-counter.ts";
 import { type StoreLink, storeLink } from "../../shared/kernel/store-calls/store-link.ts";
-import type { After, Clock } from "../../shared/kernel/time.ts";
-import { TimedOut } from "../../shared/kernel/time.ts";
+import { type After, type Clock, TimedOut, within } from "../../shared/kernel/time.ts";
 import { NotConfigured, notBoundMessage } from "../http/problems/not-configured.ts";
 
 export interface ObjectCallScope {
@@ -203,4 +203,25 @@ const USED_UP = /^Exceeded allowed .+ in Durable Objects free tier/;
 
 function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): UpstreamError {
   return new UpstreamError({ dependency: "durable-object", fault, outcome, storeCode });
+}
+
+// Deduplicates a Durable Object read that parallel calls all need, such as loading a map in a cold isolate.
+
+/**
+ * Returns a function that runs a single `read` for all callers that pass the same key in one tick. It uses the `read`
+ * of the caller with the latest deadline, and each caller waits only until its own deadline.
+ */
+export function sharedObjectRead<Reply>(): (
+  scope: Pick<ObjectCallScope, "deadline" | "after">,
+  key: string,
+  read: () => Promise<Reply>,
+) => Promise<Reply> {
+  const share = shareInTick<Reply>();
+  return async ({ deadline, after }, key, read) => {
+    try {
+      return await within(after, deadline.remainingMs(), share(key, read, deadline.expiresAtMs));
+    } catch (error) {
+      throw error instanceof TimedOut ? toFailure(error, "not_applied") : error;
+    }
+  };
 }

@@ -17,9 +17,9 @@ import { type MetricsFlush, metricsFlush } from "../http/metrics/flush.ts";
 import { findMetricsHub, type MetricsHubStub } from "../http/metrics/hub-binding.ts";
 import { type MetricsRegistry, metricsRegistry } from "../http/metrics/registry.ts";
 import { type Keyring, VERIFIED_KEYS_MAX, VERIFIED_TTL_MS } from "../http/request/auth.ts";
-import { requestIds } from "../http/request-id.ts";
 import { createObjectLookup, type ObjectLookup } from "./durable-object-call.ts";
 import { mainDatabase } from "./middleware-redis.ts";
+import { requestIds } from "./new-id.ts";
 
 export interface Isolate {
   readonly config: Config;

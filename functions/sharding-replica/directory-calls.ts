@@ -11,8 +11,8 @@ import {
   type ObjectCallScope,
   type ObjectLookup,
   objectBinding,
+  sharedObjectRead,
 } from "../runtime/durable-object-call.ts";
-import { sharedObjectRead } from "../runtime/shared-object-read.ts";
 
 export type ShardDirectoryStub = Pick<
   ShardDirectory,

@@ -1,16 +1,18 @@
 /** @module The routes of the tooling mount: the patterns' own endpoints, the backup routes and the manifest. */
-import { Hono } from "hono";
+import { type Context, Hono } from "hono";
 import { isPatternId } from "../../shared/config/scopes-and-tenants.ts";
-import { MANIFEST_PATH } from "../../shared/tooling.ts";
+import type { PatternId } from "../../shared/patterns.ts";
+import { MANIFEST_PATH, type Manifest } from "../../shared/tooling.ts";
+import { VERSION } from "../../shared/version.ts";
 import { backupRoutes } from "../backup-routes.ts";
 import type { AppEnv } from "../http/app-env.ts";
 import { type Endpoint, withPrefix } from "../http/endpoint.ts";
 import type { Pattern } from "../http/hono/pattern-type.ts";
-import { toHono } from "../http/hono-routes.ts";
+import { callerByKey, toHono } from "../http/hono-routes.ts";
 import { notFound } from "../http/problems/common-problems.ts";
+import { ErrorReply } from "../http/problems/problem.ts";
 import { respond, toErrorResult } from "../http/respond.ts";
 import type { TenantSource } from "../runtime/tenant-source.ts";
-import { manifestResponse } from "./manifest.ts";
 import { keyOnly, requireApiKey } from "./require-api-key.ts";
 
 export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv> {
@@ -36,4 +38,20 @@ export function toolingRoutes(patterns: readonly Pattern<string>[]): Hono<AppEnv
     })
     .get(MANIFEST_PATH, (c) => manifestResponse(c, [...byId.keys()].filter(isPatternId)))
     .route("/", toHono(endpoints.map(keyOnly)));
+}
+
+/** Responds with the manifest. It is not an endpoint, because any valid key may read it, whatever its scopes. */
+function manifestResponse(c: Context<AppEnv>, patterns: readonly PatternId[]): Response {
+  const caller = callerByKey(c);
+  if (caller instanceof ErrorReply) return respond(c, toErrorResult(c, caller));
+  const { instance, isWithoutRedis, faults } = c.get("deps").config;
+  const manifest: Manifest = {
+    patterns,
+    version: VERSION,
+    instance,
+    tenant: caller.tenant,
+    scopes: [...caller.scopes],
+    databases: { redis: !isWithoutRedis, postgres: faults.postgres?.kind !== "unset" },
+  };
+  return Response.json(manifest);
 }

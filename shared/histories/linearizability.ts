@@ -15,10 +15,9 @@
  */
 import { groupBy } from "./group-by.ts";
 import type { Operation } from "./history.ts";
-import type { Model } from "./model.ts";
+import type { Model, Trace } from "./model.ts";
 import { searchOrder } from "./search/order-search.ts";
 import { shrink } from "./shrink.ts";
-import type { Trace } from "./state-dependencies.ts";
 
 export type LinearizabilityResult<Call, Result> =
   | { readonly kind: "linearizable" }

@@ -8,8 +8,7 @@
  * - Each write has a unique version. The version of a write whose response was lost is unknown until a later response
  *   reveals it.
  */
-import type { Model } from "./model.ts";
-import type { Trace } from "./state-dependencies.ts";
+import type { Model, Trace } from "./model.ts";
 
 export type Condition =
   /** `If-None-Match: *` */

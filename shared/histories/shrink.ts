@@ -6,7 +6,7 @@
  * with every call that may have produced that state.
  */
 import { groupBy } from "./group-by.ts";
-import { foundAmong, type Trace } from "./state-dependencies.ts";
+import { foundAmong, type Trace } from "./model.ts";
 
 /**
  * Removes operations for as long as the rest is still invalid, and preserves their order. The result is minimal:

@@ -22,9 +22,12 @@ import type { Call } from "../../http/endpoint.ts";
 import { firstTimeoutMs } from "../../http/key-value/timeout.ts";
 import { NotConfigured } from "../../http/problems/not-configured.ts";
 import { type Deps, missingStore } from "../../runtime/deps.ts";
-import { callNamedObject, objectBinding } from "../../runtime/durable-object-call.ts";
+import {
+  callNamedObject,
+  objectBinding,
+  sharedObjectRead,
+} from "../../runtime/durable-object-call.ts";
 import { rejectedTokens } from "../../runtime/rejected-tokens.ts";
-import { sharedObjectRead } from "../../runtime/shared-object-read.ts";
 import { timeoutMaxAmong } from "../../runtime/unmeasured-node.ts";
 import { type MapSource, type MapText, RingMapCache } from "../ring-map.ts";
 

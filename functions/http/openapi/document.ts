@@ -3,14 +3,20 @@
  * Generates an app's OpenAPI 3.1 document from the same declarations that validate its requests.
  */
 import type { RouterRoute } from "hono/types";
+import * as z from "zod";
 import { SINGLE_TENANT_EQUIVALENTS } from "../../../shared/config/scopes-and-tenants.ts";
 import { PATTERNS } from "../../../shared/patterns.ts";
 import { VERSION } from "../../../shared/version.ts";
 import type { EndpointSpec } from "../endpoint.ts";
 import { getEndpointSpec } from "../hono-routes.ts";
-import { buildParameters } from "./parameters.ts";
+import { DEADLINE, type RequestHeader } from "../request/headers.ts";
 import { buildResponses, COMMON_HEADERS, ProblemSchema } from "./responses.ts";
-import { type OpenApiDocument, type Operation, toJsonSchema } from "./spec-types.ts";
+import {
+  type OpenApiDocument,
+  type Operation,
+  type Parameter,
+  toJsonSchema,
+} from "./spec-types.ts";
 
 const SERVICE_TAG = "service";
 
@@ -145,5 +151,46 @@ function buildOperation(spec: EndpointSpec, order: number): Operation {
         }),
     responses: buildResponses(spec),
     "x-order": order,
+  };
+}
+
+/** Path, query and header parameters of an operation; every operation takes a deadline. */
+function buildParameters({ params, query, headers = [] }: EndpointSpec): Parameter[] {
+  return [
+    ...buildFieldParameters("path", params),
+    ...buildFieldParameters("query", query),
+    ...[...headers, DEADLINE].map(headerParameter),
+  ];
+}
+
+function buildFieldParameters(place: "path" | "query", schema: z.ZodType | undefined): Parameter[] {
+  if (!(schema instanceof z.ZodObject)) return [];
+  const { properties = {}, required = [] } = toJsonSchema(schema, "input");
+  return Object.entries(properties).map(([name, field]) => {
+    const { description } = schema.shape[name];
+    const [example] = field.examples ?? [];
+    return {
+      in: place,
+      name,
+      schema: field,
+      ...(required.includes(name) ? { required: true as const } : {}),
+      ...(description === undefined ? {} : { description }),
+      ...(example === undefined ? {} : { example }),
+    };
+  });
+}
+
+function headerParameter({
+  name,
+  pattern,
+  usual = pattern,
+  rule,
+  description,
+}: RequestHeader): Parameter {
+  return {
+    name,
+    in: "header",
+    description: `${description} It ${rule}.`,
+    schema: { type: "string", pattern: usual.source },
   };
 }

@@ -18,3 +18,27 @@ export function routeFor(router: MethodTable, method: string, path: string): Rou
   }
   return null;
 }
+
+/**
+ * Returns the path to route by. Two kinds of extra slash are dropped: leading ones from a base URL that ends in a slash
+ * (`//leaderboard/…`), and a trailing one after a complete path (`/docs/`). Any other slash may mark a missing
+ * parameter or be part of a key.
+ */
+export function normalizePath(request: Request, router: MethodTable, path: string): string {
+  const trimmed = path.startsWith("//") ? path.replace(/^\/+/, "/") : path;
+  if (!trimmed.endsWith("/") || trimmed === "/") return trimmed;
+  const method = routingMethod(request);
+  const whole = trimmed.slice(0, -1);
+  const route = routeFor(router, method, whole);
+  const isComplete =
+    route !== null &&
+    !/:[^/]*$/.test(route.path) &&
+    routeFor(router, method, `${trimmed}x`) === null;
+  return isComplete ? whole : trimmed;
+}
+
+/** Returns the method to route by: GET for HEAD, as in Hono, and the requested method for a preflight. */
+function routingMethod({ method, headers }: Request): string {
+  if (method === "OPTIONS") return headers.get("Access-Control-Request-Method") ?? "GET";
+  return method === "HEAD" ? "GET" : method;
+}

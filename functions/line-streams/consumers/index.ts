@@ -12,7 +12,7 @@ import { PushConsumer } from "./push-consumer.ts";
 import { declare, type Handlers } from "./registry.ts";
 import type { ConsumedGroup, ConsumerObject, WakeupResult } from "./schedule-wakeup.ts";
 
-export { PermanentError } from "../../../shared/client/consumer/permanent-error.ts";
+export { PermanentError } from "../../../shared/client/consumer/failure.ts";
 export type { ConsumedMessage } from "./registry.ts";
 
 /**

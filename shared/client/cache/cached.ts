@@ -11,6 +11,7 @@ import { throttledWarning } from "../../kernel/warnings.ts";
 import type { CallOptions, TypedCall } from "../call-types.ts";
 import type { JsonOf } from "../json-of.ts";
 import { CACHED_MS, CACHED_MS_MAX, FORGET_BATCH_MAX } from "../limits.ts";
+import { storedCacheId } from "../methods/stored-name.ts";
 import { checkOptions } from "../methods/unknown-options.ts";
 import { mayLack } from "../older-services.ts";
 import { clock } from "../platform.ts";
@@ -18,7 +19,6 @@ import { isUnavailable, type Problem, Refused } from "../problem.ts";
 import { awaitValueOrGrant, holdLease, LOAD_MS_MAX } from "./lease.ts";
 import { evicting, type LocalScope, readLocally } from "./local-copies.ts";
 import { loadScope } from "./nested-loads.ts";
-import { storedCacheId } from "./stored-id.ts";
 
 const warn = /* @__PURE__ */ throttledWarning(clock);
 

@@ -3,7 +3,18 @@
  * Turns what a handler threw into the failure that is stored with its message.
  */
 import { asRecord } from "../../kernel/as-record.ts";
-import { PermanentError } from "./permanent-error.ts";
+import { BrandedError } from "../../kernel/isolate-wide.ts";
+
+/**
+ * Throw it from a message handler when no retry can help. The message becomes a dead letter at once.
+ *
+ * @example
+ * if (!user) throw new PermanentError(`User ${payload.userId} does not exist.`);
+ */
+export class PermanentError extends BrandedError {
+  protected static override readonly brand: string = "PermanentError@1";
+  override readonly name: string = "PermanentError";
+}
 
 export const ERROR_CHARACTERS_MAX = 1_000;
 /** How deep to follow `error.cause`. */

@@ -5,8 +5,8 @@
 export type { CachedOptions, CachedOptionsFor } from "../cache/cached.ts";
 export type { CallOptions } from "../call-types.ts";
 export type { ConsumeOptions, ConsumeWish } from "../consumer/consume.ts";
+export { PermanentError } from "../consumer/failure.ts";
 export { MessageLost } from "../consumer/held-messages.ts";
-export { PermanentError } from "../consumer/permanent-error.ts";
 export type { Message } from "../consumer/poll-loop.ts";
 export type { JsonOf } from "../json-of.ts";
 export type { IdempotentOptions } from "../methods/options.ts";

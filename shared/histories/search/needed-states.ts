@@ -3,7 +3,7 @@
  * Tracks the states that unplaced calls still need. An order that permanently leaves such a state cannot be valid, and
  * detecting that early prunes everything that could follow.
  */
-import { BEGINNING, foundAmong, type Trace } from "../state-dependencies.ts";
+import { BEGINNING, foundAmong, type Trace } from "../model.ts";
 
 export interface Witness {
   readonly trace: Trace;
