@@ -1,5 +1,5 @@
 import { UpstreamError } from "../../shared/kernel/errors.ts";
-import { metricsTotals } from "../http/metrics/hub-binding.ts";
+import { metricsTotals } from "../http/metrics/hub-client.ts";
 import type { Deps } from "../runtime/deps.ts";
 import { countPending } from "./outbox.ts";
 import type { CacheStores } from "./stores.ts";

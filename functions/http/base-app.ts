@@ -3,10 +3,10 @@ import { getPath } from "hono/utils/url";
 import type { DepsFor } from "../runtime/deps.ts";
 import type { AppEnv } from "./app-env.ts";
 import { unmatched } from "./not-found.ts";
-import { normalizePath } from "./paths/allowed-methods.ts";
 import { toProblem } from "./problems/common-problems.ts";
 import { requestMiddleware } from "./request-middleware.ts";
 import { respond, toErrorResult } from "./respond.ts";
+import { normalizePath } from "./route-lookup.ts";
 
 /**
  * Creates an app with no routes yet, but with everything that routes share: the deadline, stores, cost headers and

@@ -14,7 +14,7 @@ import type { Endpoint } from "./endpoint.ts";
 import { checkCallbacks } from "./hono/check-callbacks.ts";
 import { getExecutionContext } from "./hono/execution-context.ts";
 import type { Pattern } from "./hono/pattern-type.ts";
-import { joinHeaders } from "./hono/raw-response-headers.ts";
+import { joinHeaders } from "./hono/response-headers.ts";
 import { toHono } from "./hono-routes.ts";
 import type { Authentication } from "./request/auth.ts";
 import { type MountOptions, toAuthentication } from "./request/principal.ts";

@@ -8,9 +8,9 @@ import * as z from "zod";
 import type { AppEnv } from "./app-env.ts";
 import type { EndpointSpec } from "./endpoint.ts";
 import { getEndpointSpec } from "./hono-routes.ts";
-import { type MethodTable, routeFor } from "./paths/allowed-methods.ts";
 import { methodNotAllowed, notFound } from "./problems/common-problems.ts";
 import { respond, toErrorResult } from "./respond.ts";
+import { type MethodTable, routeFor } from "./route-lookup.ts";
 
 // Hints for a 404 whose cause is hard to spot: a path parameter was empty, or contained a slash. Hints show paths as
 // `/docs` does, and never echo the caller's input.

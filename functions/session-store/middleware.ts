@@ -10,7 +10,7 @@ import { traced, tracer } from "../../shared/kernel/trace-hook.ts";
 import type { AnyEnv } from "../http/hono/any-env.ts";
 import { checkCallbacks } from "../http/hono/check-callbacks.ts";
 import { watched } from "../http/hono/monitoring-hook.ts";
-import { joinHeaders } from "../http/hono/raw-response-headers.ts";
+import { joinHeaders } from "../http/hono/response-headers.ts";
 import type { SessionAccess } from "./context.ts";
 import { type SessionCookie, setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";

@@ -4,7 +4,7 @@
  */
 import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
-import { writableHeaders } from "../../http/hono/raw-response-headers.ts";
+import { writableHeaders } from "../../http/hono/response-headers.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { LISTS } from "./rate-limit-headers.ts";
 

@@ -8,7 +8,7 @@ import { allowsLanHttp, parseOrigins } from "../../../shared/config/origins.ts";
 import { readCookieDomain } from "../../../shared/config/session-settings.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
-import { writableHeaders } from "../../http/hono/raw-response-headers.ts";
+import { writableHeaders } from "../../http/hono/response-headers.ts";
 import type { SessionAccess } from "../context.ts";
 import { type CookieContext, openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
 import type { CurrentSession } from "../current-session.ts";

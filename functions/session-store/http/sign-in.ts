@@ -5,7 +5,7 @@
 import type { Context } from "hono";
 import { traced } from "../../../shared/kernel/trace-hook.ts";
 import { watched } from "../../http/hono/monitoring-hook.ts";
-import { joinHeaders } from "../../http/hono/raw-response-headers.ts";
+import { joinHeaders } from "../../http/hono/response-headers.ts";
 import { isLoneHandler } from "../../http/hono/router-patch.ts";
 import type { SessionAccess } from "../context.ts";
 import { openCookie, type SessionCookie, setCookie } from "../cookie.ts";

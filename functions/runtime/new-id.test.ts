@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { requestIds } from "../runtime/new-id.ts";
+import { requestIds } from "./new-id.ts";
 
 describe("request ids", () => {
   it("never repeat within an isolate, and share its random part", ({ expect }) => {

@@ -1,5 +1,5 @@
 import type { RouterRoute } from "hono/types";
-import { getEndpointSpec } from "../hono-routes.ts";
+import { getEndpointSpec } from "./hono-routes.ts";
 
 /** The part of Hono's router that reports which methods a path has. */
 export interface MethodTable {
