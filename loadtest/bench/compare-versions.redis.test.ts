@@ -52,7 +52,7 @@ it("gets right answers to every row from two Workers on the same stores", async 
   expect([...results].map(([id, timings]) => [id, timings.length])).toEqual(
     ROWS.map(({ id }) => [id, 1]),
   );
-  // Scripts name these with --only.
+  // Scripts pass these IDs to --only.
   const released =
     "cache-hit leaderboard-submit leaderboard-top lock-turn lsm-group lsm-read lsm-write quorum-read quorum-write rate-check ring-read ring-write session-patch session-read shard-get shard-mget shard-put stream-poll-ack stream-produce";
   expect([...results.keys()]).toEqual(expect.arrayContaining(released.split(" ")));

@@ -6,7 +6,7 @@ import { classifyChange, formatComparison, isSuspect } from "./regression-check.
 const timings = (...ratios: number[]) => ratios.map((ratio) => ({ ratio, oldMs: 2 }));
 
 describe("timing in turns", () => {
-  /** The machine gets slower with every call, and stands still for a while in every 21st. */
+  /** The simulated machine slows down with every call, and stalls on every 21st. */
   function machine() {
     let [nowMs, calls] = [0, 0];
     const work = (ms: number) => async () => {

@@ -68,7 +68,7 @@ describe("steadiness", () => {
   });
 });
 
-/** Requests of one caller, one after the other, with a sample every second. */
+/** Sequential requests from one caller, with a memory sample every second. */
 function longLoad(durationMs: number): LongLoad {
   const requests = toColumns(
     Array.from({ length: HEAVY.requests }, (_, place) => ({

@@ -3,7 +3,7 @@ import { API_KEY, startDeployments } from "../../local/testing/lock-deployments.
 import { runLockTraffic } from "./clients/lock-traffic.ts";
 import { Tally } from "./run-totals.ts";
 
-/** Locks that are granted between two faults. */
+/** The number of locks to grant between two faults. */
 const GRANTS = 15;
 
 describe("a run against locks", () => {

@@ -43,7 +43,7 @@ const [early, late] = [new Date("2026-01-01T10:00:00Z"), new Date("2026-01-02T10
 describe("the outages that torture has measured", () => {
   it("are read back, the newest of each pattern", ({ expect }) => {
     const [here, other] = [newFolder(), newFolder()];
-    // A Worker that restarts says nothing about a lost node.
+    // A Worker restart does not count as a lost node.
     const restart = { ...fault, kind: "worker", waitMs: 9_000 } as const;
     writeOutage(here, { ...report, faults: [fault, restart] }, late);
     writeOutage(other, { ...report, faults: [fault, fault] }, early);

@@ -98,7 +98,7 @@ const PATTERNS: readonly (readonly [pattern: string, kinds: readonly FaultKind[]
   ["quorum-consistency", ["down", ...LOSSLESS]],
   ["distributed-lock", ["down", ...LOSSLESS]],
 ];
-/** The first has databases of its own, the others share theirs. */
+/** The first pattern has dedicated databases, and the others share theirs. */
 const AT_ONCE = ["sharding-replica", "coordinator-ring"];
 
 describe("a run", () => {

@@ -90,7 +90,7 @@ describe("a copy of a store", () => {
     );
     expect(started).toEqual({ isComplete: false, records: 500 });
     expect(existsSync(fileOf("copy.jsonl"))).toBe(false);
-    // A killed export may have written more than its progress says.
+    // A killed export may have written more than its progress file records.
     appendFileSync(fileOf("copy.jsonl.partial"), '{"key":"user/9');
     const ended = await storeAt("users").exportTo(copying("copy.jsonl", "users"));
     expect(ended).toEqual({ isComplete: true, records: 1_200 });
@@ -222,7 +222,7 @@ describe("a copy of a store", () => {
     );
     const store = client.store("half");
     let files = 0;
-    /** What the repeated command says, and how many records it has after its first step. */
+    /** Returns the output of the rerun command, and its record count after the first step. */
     const repeated = async (
       how: "importFrom" | "exportTo",
       change: () => Promise<unknown>,

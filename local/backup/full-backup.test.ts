@@ -1,6 +1,7 @@
 /**
  * @module
- * The commands of docs/backups.md on a local stack, and the drill: the main Redis is emptied under traffic.
+ * Runs the commands of docs/backups.md on a local stack, including the drill in which the main Redis is emptied under
+ * traffic.
  */
 
 import { execFile } from "node:child_process";
@@ -43,10 +44,10 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Only these does an export read twice. */
+/** These are the only requests that an export sends twice. */
 const isList = (url: string) => /\/(items|top)\?/.test(url);
 
-/** Paths that answer with this problem instead. */
+/** Paths that respond with the given problem instead. */
 interface Refused {
   readonly path: string;
   readonly detail: string;
@@ -72,7 +73,7 @@ const clientOf = (tenant = "main", refused?: Refused): Client =>
     },
   });
 
-/** Runs the first command below a heading of the page. Returns what it has said. */
+/** Runs the first command below a heading of the page, and returns its output. */
 async function follow(heading: string): Promise<string> {
   const section = PAGE.slice(PAGE.indexOf(`## ${heading}`));
   const [, name, line = ""] = /npx edge-kv-patterns (\w+) (.*)/.exec(section) ?? [];
@@ -100,7 +101,7 @@ function editIndex(name: string, fields: object): void {
   writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), ...fields }));
 }
 
-/** Copies a backup of the boards of one tenant, as a version wrote it that did not record resets. */
+/** Copies one tenant's boards from a backup, in the format of a version that did not record resets. */
 function copyAsLegacy(from: string, to: string): void {
   cpSync(join(folder, from), join(folder, to), { recursive: true });
   const [listed] = JSON.parse(readFileSync(join(folder, to, "backup.json"), "utf8")).files;
@@ -387,10 +388,10 @@ describe("a backup", () => {
       orders.group(group, definition).consume(({ payload }) => received[group].add(payload), {
         parallel: 20,
         signal: stop.signal,
-        // A receipt from before the restore is gone.
+        // Receipts from before the restore are no longer valid.
         onError() {},
       });
-    // This consumer runs all the time.
+    // This consumer runs throughout the test.
     const consumers = [consume("audit", LATEST)];
     await orders.send(-1);
     await vi.waitFor(() => expect(received.audit.delete(-1)).toBe(true), PATIENT);
@@ -405,7 +406,7 @@ describe("a backup", () => {
       accepted.push(accepted.length);
       await kv.leaderboard("increment", SUMS).submit("ann", 1);
     };
-    // The producer creates the topic anew. Then a consumer creates its group anew, behind these messages.
+    // The producer recreates the topic. Then a consumer recreates its group, which starts after these messages.
     for (const _ of [1, 2, 3]) await sell();
     for (const mode of ["best", "set"] as const) {
       await kv.leaderboard(mode, { ...SUMS, mode }).submitAll([
@@ -415,7 +416,7 @@ describe("a backup", () => {
     }
     await orders.group("mails", LATEST).deadLetters();
     await sell();
-    // This consumer holds a message while its group goes back.
+    // This consumer holds a message while its group is rewound.
     await kv.request("POST /line-streams/topics/{topic}/groups/{group}/poll", {
       path: { topic: "orders", group: "mails" },
       body: { consumer: "slow", max: 1, waitMs: 0 },
@@ -439,7 +440,7 @@ describe("a backup", () => {
     stop.abort();
     await Promise.all(consumers);
 
-    // A repeat adds nothing, and delivers nothing again.
+    // A second restore adds nothing, and redelivers nothing.
     await importAll(
       backupIn("backup", { tenants: ["main"], patterns: ["leaderboard", "line-streams"] }),
     );
@@ -460,5 +461,5 @@ describe("a backup", () => {
 
 const PATIENT = { timeout: 30_000 };
 
-/** So that a slow import does not make the test costly. */
+/** Keeps the test cheap even if the import is slow. */
 const SALES_MAX = 200;

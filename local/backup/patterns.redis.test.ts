@@ -13,7 +13,7 @@ let service: { readonly url: string; readonly key: string };
 let client: Client;
 
 beforeAll(async () => {
-  // Its own, because a page of the list of boards looks through 10,000 keys of any deployment.
+  // A dedicated Redis, because one page of the board list scans 10,000 keys of all deployments.
   const redis = await startTestRedis();
   const bindings = {
     ...inject("workerBindings"),
@@ -144,7 +144,7 @@ describe("a copy of", () => {
     const path = { board: "paged" };
     const lines = Array.from({ length: 1_100 }, (_, n) => entryLine("paged", `m${n}`, 2_000 - n));
     await imported("leaderboard", [boardLine("paged", "earliest"), ...lines]);
-    /** Stops behind the first page of entries, and goes on when the board has changed. */
+    /** Stop after the first page of entries, and resume after the board has changed. */
     const exportedAround = async (change: () => Promise<unknown>) => {
       files += 1;
       const stopping = new AbortController();
@@ -317,7 +317,7 @@ describe("a copy of", () => {
     const definition = { order: "desc", mode: "increment", tie: "member" } as const;
     const lines = (board: string, score: number, createdAt = 1) => [
       JSON.stringify({ board, ...definition, createdAt }),
-      // Its score has changed during the export.
+      // This member's score changed during the export.
       entryLine(board, "ann", 1),
       JSON.stringify({ board, member: "ann", score, metadata: "old" }),
     ];

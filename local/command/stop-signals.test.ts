@@ -6,7 +6,7 @@ import { describe, it, onTestFinished } from "vitest";
 
 const MODULE = pathToFileURL(join(import.meta.dirname, "stop-signals.ts")).href;
 const SOON = { timeout: 10_000, interval: 10 };
-/** Says what it was asked, and ends when its input does. */
+/** A program that logs stop requests, and exits when its input ends. */
 const PROGRAM = `
   const { onStopSignal } = await import(${JSON.stringify(MODULE)});
   onStopSignal(() => console.log("stopping"));

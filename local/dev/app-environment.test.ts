@@ -136,7 +136,7 @@ describe("local data", () => {
     const { open, dir, dataDir } = projectWith({ [counter]: "" });
     const { variables, close } = await open(["redis"]);
     const { UPSTASH_REDIS_REST_URL: url = "", UPSTASH_REDIS_REST_TOKEN: token = "" } = variables;
-    // As a Worker stored it under `start --dev-vars`.
+    // The data as a Worker stored it under `start --dev-vars`.
     await callRedis({ url, token }, "SET", "dev:leaderboard:-:main:wins", "1").finally(close);
     expect(readConfig(variables)).toMatchObject({
       instance: "main",

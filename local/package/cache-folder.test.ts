@@ -33,7 +33,7 @@ describe("the cache folder", () => {
     markUsed(join(folder, "a".repeat(16)));
     deleteOldVersions(folder);
     expect(readdirSync(folder).sort()).toEqual(["a".repeat(16), "bin", "c".repeat(16)]);
-    // One that a command may still run from stays, and so does a folder of the user.
+    // A version that a command may still be running from is retained, and so is a user's folder.
     mkdirSync(join(folder, "d".repeat(16)));
     utimesSync(join(folder, "d".repeat(16)), 0, 0);
     deleteOldVersions(folder, 0);

@@ -35,11 +35,11 @@ function folderIn(parent: string): string {
   return folder;
 }
 
-/** A tarball with the commands alone. Not built in `dist/`, which other tests may be packing. */
+/** A tarball with only the commands. It is not built in `dist/`, which other tests may be packing. */
 async function pack(): Promise<string> {
-  // The Worker of the present sources, so that the build finds it.
+  // Provide a bundle of the current sources for the build to reuse.
   await copyBundle(join(DATA_DIR, "package"));
-  // In the project, because the build runs the commands for their --help.
+  // Build inside the project, because the build runs the commands to capture their --help.
   const folder = folderIn(DATA_DIR);
   await run(process.execPath, [join(import.meta.dirname, "build-stack.ts"), folder]);
   copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
@@ -48,7 +48,10 @@ async function pack(): Promise<string> {
   return join(folder, packed?.filename ?? "");
 }
 
-/** What a command says behind a registry that only the project's `.npmrc` names, and the tokens that arrive there. */
+/**
+ * Runs a command against a registry that only the project's `.npmrc` configures. Returns its output and the tokens that
+ * the registry received.
+ */
 async function behindRegistry(app: string, command: readonly [string, ...string[]]) {
   const tokens = new Set<string | undefined>();
   const registry = createServer((request, response) => {
@@ -118,7 +121,7 @@ describe("the installed package", () => {
     const running = readStack(data);
     const answer = await fetch(`${running?.url}/health/ready`);
     expect(answer.status).toBe(200);
-    // It may be the user's own. The end of a stack removes the one that it has written.
+    // The file may be the user's own. A stopping stack removes only a file that it wrote itself.
     expect(existsSync(join(app, ".dev.vars"))).toBe(false);
     expect(await (await fetch(`${running?.url}`)).text()).toContain(
       `content="${running?.faults.url}"`,

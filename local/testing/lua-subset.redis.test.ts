@@ -4,7 +4,7 @@ import { useDirectRedis } from "./use-test-stores.ts";
 
 const redis = useDirectRedis();
 
-/** The result of an expression, or its error. */
+/** Returns the result of a Lua expression, or its error. */
 const evaluate = (expression: string) =>
   redis.command([
     "EVAL",

@@ -9,7 +9,7 @@ import { countCurlCommands, expectLinesWork, readCurlExamples } from "./readme-e
 import { freeBases, type StartedStack, startStack } from "./started-stack.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
-/** The lines of the examples need their apps, which another test starts. */
+/** The curl commands in examples/ need their apps, which another test starts. */
 const PAGES = execFileSync(
   "git",
   ["grep", "-l", "curl ", "--", "*.md", "*/curl-examples.sh", ":!examples"],
@@ -35,7 +35,7 @@ afterAll(async () => {
   rmSync(dataDir, { recursive: true, force: true });
 });
 
-// At the same time, because each page has names of its own and some of them wait.
+// The pages run concurrently, because each uses unique names and some of them wait.
 describe.concurrent("the curl examples", () => {
   it("are all lines that can be run", async ({ expect }) => {
     for (const page of PAGES) {

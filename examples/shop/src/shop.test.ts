@@ -34,7 +34,7 @@ async function visitor() {
 
 const page = async () => (await fetch(url)).text();
 
-/** All invoices, once the consumer has nothing left to do. */
+/** Returns all invoices, once the consumer has drained the topic. */
 async function invoices() {
   expect(await app.drain("orders", { timeoutMs: 50_000 })).toEqual([]);
   return await sql`SELECT number, customer, cents::integer FROM invoices ORDER BY number`;

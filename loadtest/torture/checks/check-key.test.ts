@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { KeyValueCall, KeyValueResult } from "../../../shared/histories/register-model.ts";
 import { checkKey, type KeyHistory, type KeyOperation, reduceHistory } from "./check-key.ts";
 
-/** Calls that follow each other. Each takes one unit of time. */
+/** Builds sequential calls that each take one unit of time. */
 function history(
   calls: readonly (readonly [KeyValueCall, KeyValueResult | null])[],
   settledAt: Readonly<Record<string, number>> = {},

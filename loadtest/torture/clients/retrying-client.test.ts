@@ -13,7 +13,7 @@ it("reports a repeated write whose answer the contract does not allow", async ({
   const client = { hasSessions: false, send: async () => replies.shift() } as unknown as KeyClient;
   const tally = new Tally(0);
   const clock = () => 0;
-  // With this `random` every write has an Idempotency-Key and is repeated.
+  // With this `random`, every write has an Idempotency-Key and is replayed.
   const caller = new Caller({ name: "client", client, random: () => 0, clock, tally });
   const key = new LiveKey("k", "busy", { clock, lateMs: 0 });
   await caller.call(key, { kind: "write", value: "a" });

@@ -1,7 +1,7 @@
 /**
  * @module
- * A program for tests: the local stack with a Worker that also serves `one-node` and three patterns that are wrong on
- * purpose (`functions/http/key-value/test/one-node/`). Takes `--port`, `--redis-port`, `--data` and `--clock-skew`.
+ * A test program that runs the local stack with a Worker that also serves `one-node` and three deliberately broken
+ * patterns (`functions/http/key-value/test/one-node/`). Takes `--port`, `--redis-port`, `--data` and `--clock-skew`.
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";

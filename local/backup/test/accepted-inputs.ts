@@ -11,7 +11,7 @@ const between = (min: number, max: number) =>
   fc.oneof(fc.constantFrom(min, max), fc.integer({ min, max }));
 const isPathPart = (text: string) => !/^\.{0,2}$/.test(text);
 
-/** What URLs, JSON, lines of text, Redis and JavaScript objects treat specially. */
+/** Strings that are special in URLs, JSON, lines of text, Redis or JavaScript objects. */
 const SPECIAL = [
   ..."\0\t\n\r\x01\x7f\x85\xa0\u2028\ufeff\ufffd\uffff /\\\"'%+?#&.,:;*[{é請😀",
   "%2e",
@@ -28,7 +28,7 @@ const character = fc.oneof(
   fc.string({ unit: "binary", minLength: 1, maxLength: 1 }),
 );
 
-/** Short, or repeated and padded to exactly `bytesMax` bytes. */
+/** Generates text that is either short, or repeated and padded to exactly `bytesMax` bytes. */
 function text(bytesMax: number, unit = character) {
   const short = fc.string({ unit, minLength: 1, maxLength: 4 }).filter(isPathPart);
   const filled = (adapterOptions: string) => {
@@ -40,7 +40,7 @@ function text(bytesMax: number, unit = character) {
 
 const PLAIN = [..."Az09._~:@-", "__proto__"];
 const plainName = text(128, fc.constantFrom(...PLAIN));
-/** With the escapes that the library writes for other characters. */
+/** Includes the escapes that the library writes for other characters. */
 const name = text(128, fc.constantFrom(...PLAIN, "=7C", "=2F", "=FF"));
 const timeZone = optional(fc.constantFrom("UTC", "utc", "Asia/Kathmandu", "Pacific/Kiritimati"));
 const revision = optional(between(1, Number.MAX_SAFE_INTEGER));
@@ -69,7 +69,7 @@ export const keyRecord = fc.record({
   ttlMs: optional(between(3_600_000, LIMITS.ttlMs)),
 });
 
-/** Too rare in a random sample: each special text at both ends of a key, and as a value. */
+/** Cases that are too rare in a random sample: each special string at both ends of a key, and as a value. */
 export const specialKeyRecords = SPECIAL.map((special) => ({
   key: `${special}k${special}`,
   contentType: "text/plain",
@@ -107,7 +107,7 @@ const entry = fc.record({
     character.filter((one) => !/\p{Cc}/u.test(one)),
   ),
   score: fc.oneof(between(-1, 1), between(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)),
-  // The body of a submit is one level.
+  // The body of a submit adds one level of nesting.
   metadata: optional(json({ bytesMax: LIMITS.metadataBytes, depthMax: LIMITS.jsonDepth - 1 })),
 });
 

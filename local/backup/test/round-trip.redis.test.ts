@@ -45,7 +45,7 @@ beforeAll(async () => {
   };
 });
 
-/** Values with different names. They share one export, because one for each would take minutes. */
+/** Values with distinct names. They share one export, because an export per value would take minutes. */
 function sample<Value>(
   value: fc.Arbitrary<Value>,
   nameField: keyof Value,

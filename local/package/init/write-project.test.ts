@@ -7,7 +7,7 @@ import { type InitOptions, writeProject } from "./write-project.ts";
 
 const GIT = "git+https://example.com/kv.git#v1";
 
-/** A folder with these files. The package lies in `npx/`, as npx installs it from `source`. */
+/** Creates a folder with these files. The package is in `npx/`, as npx would install it from `source`. */
 function machine(files: Files = {}, source = GIT) {
   const npx = JSON.stringify({ dependencies: { "edge-kv-patterns": source } });
   const { dir: root, read, write } = projectFolder({ "npx/package.json": npx, ...files });
@@ -81,7 +81,7 @@ describe("a new project", () => {
   });
 });
 
-/** An existing project, by paths within it. */
+/** Creates an existing project from files keyed by relative path. */
 function existing(files: Files) {
   const app = machine(
     Object.fromEntries(Object.entries(files).map(([path, text]) => [`app/${path}`, text])),

@@ -32,7 +32,7 @@ let running: StartedStack;
 
 beforeAll(async () => {
   installed = await installPackage(join(ROOT, "examples"));
-  // What `npm install` adds for each of them. This repository has it already.
+  // The packages that `npm install` would add for each example. This repository already has them.
   for (const name of ["@types/node", "undici-types", "vite", "vitest", "wrangler"]) {
     const place = join("node_modules", name);
     await mkdir(dirname(join(installed.folder, place)), { recursive: true });
@@ -54,7 +54,7 @@ async function stopped(child: ChildProcess): Promise<number | null> {
   return child.exitCode;
 }
 
-/** Runs a command of an example's page, such as `npm run dev`, until the test ends. Without npm, which only costs time. */
+/** Runs a command from an example's page, such as `npm run dev`, until the test ends. It bypasses npm to save time. */
 function start(example: string, command: string, env: NodeJS.ProcessEnv = {}, more = "") {
   const cwd = join(installed.folder, example);
   const read = (file: string) => readFileSync(join(cwd, file), "utf8");
@@ -163,7 +163,7 @@ describe("the service in the installed package", () => {
 });
 
 describe("the programs of the pages, with the installed package", () => {
-  /** Runs a program beside the package. Resolves with what it prints. */
+  /** Runs a program next to the installed package, and resolves with its output. */
   const node = async (program: string, env: Readonly<Record<string, string>>) => {
     const args = ["--input-type=module-typescript", "--eval", program];
     const options = { cwd: installed.folder, env: { ...process.env, ...env } };

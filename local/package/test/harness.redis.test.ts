@@ -9,14 +9,14 @@ import { createTestApp, type TestApp, type TestAppOptions } from "../harness/ind
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 
 const ONE_PER_HOUR = { name: "api", algorithm: "gcra", limit: 1, windowMs: 3_600_000 } as const;
-/** Nothing listens there. */
+/** Nothing listens on this address. */
 const CLOSED_URL = "http://127.0.0.1:1";
 
 let installed: InstalledPackage;
 let app: TestApp;
 let devToken: string;
 
-/** Like `exec`, it provides the stores of `stores`. */
+/** Provides `stores` to the harness, as `exec` does. */
 function newApp(options: TestAppOptions = {}, stores = inject("workerBindings")): TestApp {
   vi.stubEnv(RUN_STORES, JSON.stringify(pickStoreVariables(stores)));
   return createTestApp({ root: installed.folder, mount: "/admin/kv", ...options });
@@ -94,7 +94,7 @@ describe("a test app", () => {
   });
 
   it("does not start with another store under the app's own names", async () => {
-    // Reserved names, which no resolver knows.
+    // Reserved domain names, which never resolve.
     const vars = {
       MY_URL: "https://a.upstash.io.invalid",
       MY_DB: "postgres://a.neon.tech.invalid",

@@ -85,13 +85,13 @@ describe("the project that init writes", () => {
   it("limits and locks without any store, and passes its own test", async () => {
     await init("small");
     const projectDir = join(installed.folder, "small");
-    // As earlier versions of `start` told users to.
+    // Follow the instructions that earlier versions of `start` printed.
     const own = "INSTANCE='dev'\n";
     await writeFile(join(projectDir, ".dev.vars"), own);
     const { call, said, running, stop } = await dev("small");
     const fence = async () => JSON.parse((await call("POST", "/invoices")).body).fence;
     expect(await fence()).toBeLessThan(await fence());
-    // A busy machine may let some pass uncounted, and the limit refills meanwhile.
+    // On a busy machine, some requests may pass uncounted, and the limit refills in the meantime.
     await expect.poll(async () => (await call("GET", "/")).status, WITHIN).toBe(429);
     expect([...running("redis"), ...running("postgres")]).toEqual([]);
     expect(said()).toMatch(/Console +http:\/\/\S+\n {2}API +\S+\/_kv /);
@@ -100,7 +100,7 @@ describe("the project that init writes", () => {
     expect(await stop("SIGHUP")).toEqual([0, null]);
     expect(running("workerd")).toEqual([]);
     expect(await readFile(join(projectDir, ".dev.vars"), "utf8")).toBe(own);
-    // The Durable Objects alone show which instance the project has used.
+    // Only the Durable Objects show which instance the project has used.
     expect(await appInstance({ dataDir: projectDir, projectDir })).toBe("dev");
     await rm(join(projectDir, ".dev.vars"));
     const env = { PATH: process.env["PATH"], ...QUIET_WRANGLER, NO_COLOR: "1" };

@@ -1,6 +1,6 @@
 /**
  * @module
- * The package in an empty folder, packed and installed as a user has it.
+ * Packs the package and installs it in an empty folder, as a user would.
  */
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, globSync, readFileSync } from "node:fs";
@@ -13,10 +13,10 @@ import { DATA_DIR, ROOT } from "../../command/install-location.ts";
 import { lockFolder } from "../../supervisor/processes/folder-lock.ts";
 import { sourcesHash } from "../../supervisor/worker/worker-bundle.ts";
 
-/** One installation for all test files, kept until a source changes. */
+/** All test files share one installation, which is cached until a source file changes. */
 const SHARED = join(DATA_DIR, "test-package");
 const INSTALL_TIMEOUT_MS = 120_000;
-/** What the installation is made from, beside the sources of the Worker. */
+/** The inputs of the installation, in addition to the Worker's sources. */
 const RECIPE = [
   "package.json",
   "tsconfig.base.json",
@@ -33,19 +33,19 @@ const execute = promisify(execFile);
 
 export interface InstalledPackage {
   readonly folder: string;
-  /** Checks the types of the files in it, those of the package included. Resolves with what the compiler says. */
+  /** Type-checks the folder's files, including the package's. Resolves with the compiler's output. */
   readonly typeFaults: (
     moduleResolution: "bundler" | "nodenext",
     options?: object,
   ) => Promise<string>;
-  /** Bundles a file as `wrangler deploy` does, once. */
+  /** Bundles a file as `wrangler deploy` does, and caches the result. */
   readonly bundle: (file: string) => Promise<Bundle>;
   readonly remove: () => Promise<void>;
 }
 
 export interface Bundle {
   readonly code: string;
-  /** Names of the packages that are in it. */
+  /** The names of the packages in the bundle. */
   readonly packages: readonly string[];
 }
 
@@ -70,7 +70,7 @@ export async function installPackage(app: string): Promise<InstalledPackage> {
   };
 }
 
-/** The folder of that installation. Do not write to it. */
+/** Returns the folder of the shared installation. Do not write to it. */
 export async function sharedInstallation(): Promise<string> {
   const recipe = RECIPE.map((path) => readFileSync(join(ROOT, path), "utf8")).join();
   const installed = join(SHARED, sourcesHash(ROOT, recipe));
@@ -91,13 +91,13 @@ async function install(installed: string): Promise<void> {
   await mkdir(draft);
   await writeFile(join(draft, "package.json"), JSON.stringify({ private: true, type: "module" }));
   const { devDependencies } = JSON.parse(await readFile(join(ROOT, "package.json"), "utf8"));
-  // These are in npm's cache since this repository was installed.
+  // These packages are in npm's cache from installing this repository.
   const wanted = [tarball, `hono@${devDependencies.hono}`];
   await run("npm", ["install", "--prefer-offline", "--no-audit", "--no-fund", ...wanted], draft);
   await rename(draft, installed);
 }
 
-/** Builds what can be imported, and packs it. Not in `dist/`, which other tests may be packing. */
+/** Builds and packs the importable part. It does not use `dist/`, which other tests may be packing. */
 async function pack(source: string): Promise<string> {
   await run(process.execPath, [join(ROOT, "local", "package", "build.ts"), source], ROOT);
   await cp(join(ROOT, "package.json"), join(source, "package.json"));

@@ -80,7 +80,10 @@ async function printed(): Promise<string[]> {
   return calls.map((values) => formatWithOptions(oneLine, ...values));
 }
 
-/** The expected lines from the first one that was not printed in its turn. Examples may print other lines too. */
+/**
+ * Returns the expected lines, starting at the first one that was not printed in order. Examples may print other lines
+ * too.
+ */
 function missing(expected: readonly string[], lines: readonly string[]) {
   const found = lines.reduce((count, line) => count + Number(line === expected[count]), 0);
   return found === expected.length ? null : { expected: expected.slice(found), printed: lines };

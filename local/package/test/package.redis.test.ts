@@ -13,7 +13,7 @@ import { PROJECT_PARSERS } from "../on-demand-dependencies.ts";
 import { type InstalledPackage, installPackage } from "./installed-package.ts";
 import { machinePathsIn } from "./machine-paths.ts";
 
-/** Declared, and not bound. */
+/** These classes are declared but not bound. */
 const OBJECTS = [
   "LockServer",
   "QuorumKeeper",
@@ -106,7 +106,7 @@ describe("the installed package", () => {
 });
 
 describe("what a Worker carries", () => {
-  /** Each is part of something that the library must leave out. */
+  /** Markers of code that the library must not include. */
   const NEVER_BUNDLED = {
     "a summary": "Read an item through the cache",
     "a description": "Changes with every write",
@@ -189,7 +189,7 @@ describe("a Worker with the installed package", () => {
   let redis: TestRedis;
 
   beforeAll(async () => {
-    // Its own, because a page of the list of boards looks through 10,000 keys of any deployment.
+    // A dedicated Redis, because one page of the board list scans 10,000 keys of all deployments.
     redis = await startTestRedis();
     const bindings = {
       ...inject("workerBindings"),
@@ -368,7 +368,10 @@ describe("the recipe for a cron job, without any secret", () => {
 });
 
 describe("the recipe for a token budget, without any secret", () => {
-  /** Says each word of the prompt, for 1,000 tokens. It fails at `fail`, and at `more` it never ends. */
+  /**
+   * A fake model that echoes each word of the prompt, at 1,000 tokens per word. It fails at `fail`, and never ends at
+   * `more`.
+   */
   const MODEL = `async function* askModel(prompt: string, _: number) {
     for (const text of prompt.split(" ")) {
       if (text === "fail") throw new Error("the model fails");
@@ -391,7 +394,7 @@ describe("the recipe for a token budget, without any secret", () => {
     );
     await writeFile(join(installed.folder, "budget.ts"), `// @ts-nocheck\n${code}`);
     const origin = await start("budget.ts", {}, ["LimitCounter"]);
-    // While Miniflare compresses a reply, it hides from the Worker that the caller has hung up.
+    // While Miniflare compresses a response, the Worker cannot see that the caller has disconnected.
     const headers = { "Accept-Encoding": "identity" };
     const chat = (body: string) => fetch(`${origin}/chat`, { method: "POST", body, headers });
     const said = async (body: string) => await (await chat(body)).text();

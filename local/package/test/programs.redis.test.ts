@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(() => installed?.remove());
 
-/** A new key from `make-secret`: what the Worker gets, and what a program gets. */
+/** Generates a key with `make-secret`, and returns the Worker's entry and the client's key. */
 async function newKey() {
   const command = join(ROOT, "local", "make-secret.ts");
   const made = await promisify(execFile)(process.execPath, [command, "API_KEYS"]);

@@ -11,7 +11,7 @@ import { cacheDir } from "../cache-folder.ts";
 
 const run = promisify(execFile);
 
-/** The project's `npm test`. It tells what it has found, and the processes of its stack. */
+/** The project's `npm test`. It prints its findings and the processes of its stack. */
 const TEST = `const { URL, KEY, CONTROL, PATH, NODE_COMPILE_CACHE } = process.env;
 const { status } = await fetch(URL + "/health/ready");
 const listed = await fetch(CONTROL + "/processes", { headers: { Authorization: "Bearer " + KEY } });
@@ -25,7 +25,7 @@ interface Told {
   readonly env: object;
 }
 
-/** No stack of `app` may run. */
+/** No stack may be running in `app`. */
 export async function expectWorkflowPasses(
   expect: ExpectStatic,
   app: string,

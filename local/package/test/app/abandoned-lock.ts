@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker whose request ends while work under a lock goes on, as when the visitor leaves.
+ * A Worker whose request ends while work under a lock continues, as when the client disconnects.
  */
 import { patternsOf } from "edge-kv-patterns";
 import { distributedLock } from "edge-kv-patterns/distributed-lock";

@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker of somebody who has installed the package: a limiter, sessions, and the routes of all patterns.
+ * A Worker that uses the installed package: a limiter, sessions, and the routes of all patterns.
  */
 import { bloomSstable } from "edge-kv-patterns/bloom-sstable";
 import { cacheAside } from "edge-kv-patterns/cache-aside";
@@ -20,7 +20,7 @@ export * from "edge-kv-patterns/durable-objects";
 const HOUR_MS = 3_600_000;
 const gcra = { algorithm: "gcra", onError: "closed" } as const;
 
-/** Called by the routes of the app, and by nobody else. */
+/** Called only by the app's own routes. */
 const inside = new Hono();
 inside.route("/leaderboard", leaderboard({ caller: () => ({ tenant: "shop" }) }));
 
@@ -73,7 +73,7 @@ app.route("/rate-limiting", rateLimiting());
 app.route("/session-store", sessionStore());
 app.route("/sharding-replica", shardingReplica());
 
-// The users of this app play on the boards that it has: a session says who calls.
+// The app's users play on its boards, and the session identifies the caller.
 app.use("/game/*", session({ onNoSession: (c) => c.text("Sign in first.", 401) }));
 app.route("/game/boards", leaderboard({ caller: () => ({ tenant: "game" }) }));
 app.route("/closed", leaderboard({ caller: () => null }));

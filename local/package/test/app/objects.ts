@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker without Hono that has one pattern as objects.
+ * A Worker without Hono that uses one pattern through the library.
  */
 import { KvError, patternsOf } from "edge-kv-patterns";
 import { leaderboard } from "edge-kv-patterns/leaderboard";

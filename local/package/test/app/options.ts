@@ -1,7 +1,7 @@
 /**
  * @module
- * An option that is `undefined` is one that is left out, for an app whose compiler tells the two apart. This file does not
- * compile if an option of the package may be left out and refuses `undefined`: the message has its name.
+ * Checks that every optional option accepts `undefined`, which matters for apps with `exactOptionalPropertyTypes`.
+ * Otherwise this file fails to compile, and the error names the option.
  */
 import type { Client, Operations } from "edge-kv-patterns/client";
 import type { SignIn } from "edge-kv-patterns/session-store";
@@ -22,13 +22,13 @@ export type Refused = [
   Nothing<OptionsOf<typeof import("edge-kv-patterns/session-store")>>,
   Nothing<OptionsOf<typeof import("edge-kv-patterns/sharding-replica")>>,
   Nothing<OptionsOf<Client>>,
-  // The first of two overloads: the compiler sees the last one above.
+  // Covers the first of two overloads, because the check above sees only the last.
   Nothing<Refusing<SignIn>>,
   Nothing<{ [Route in keyof Operations]: Refusing<Operations[Route]["input"]> }[keyof Operations]>,
 ];
 
 type Callback = (...args: never) => unknown;
-/** What has no options of ours. */
+/** Types that contain none of the package's options. */
 type Foreign =
   | AbortSignal
   | ArrayBuffer
@@ -39,7 +39,7 @@ type Foreign =
   | Response
   | Uint8Array;
 
-/** Of the functions of a module or an object: the options that refuse `undefined`. */
+/** The options that reject `undefined`, across the functions of a module or an object. */
 type OptionsOf<Functions> = {
   [Name in keyof Functions]: Functions[Name] extends (...args: infer Args) => unknown
     ? Refusing<Args[number]>
@@ -47,8 +47,8 @@ type OptionsOf<Functions> = {
 }[keyof Functions];
 
 /**
- * Also among what callbacks return: `caller` returns options. Its `tenant` refuses `undefined` on purpose: a caller whose tenant
- * is unknown must not get that of all others.
+ * Also checks the options that callbacks such as `caller` return. Its `tenant` deliberately rejects `undefined`, so
+ * that a caller with an unknown tenant never falls back to the shared one.
  */
 type Refusing<Given, HasCallbacks = true> = Given extends Foreign
   ? never

@@ -1,4 +1,7 @@
-/** @module An app with a Durable Object of its own that has the name of one of ours. */
+/**
+ * @module
+ * An app whose own Durable Object has the same name as one of the package's.
+ */
 import { DurableObject } from "cloudflare:workers";
 import { KvError, patternsOf } from "edge-kv-patterns";
 import { distributedLock } from "edge-kv-patterns/distributed-lock";

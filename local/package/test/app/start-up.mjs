@@ -23,7 +23,7 @@ const { patterns } = await import("edge-kv-patterns");
 const { lineStreams } = await import("edge-kv-patterns/line-streams");
 lineStreams();
 const atStart = schemas;
-// Without a database it fails, but only after its input has been validated.
+// Without a database the call fails, but only after its input has been validated.
 await patterns({})
   .leaderboard("arena")
   .top()

@@ -1,6 +1,6 @@
 /**
  * @module
- * A Worker whose limiters all have the name of the example: two are made at the start, two for each request.
+ * A Worker whose limiters all share one name. Two are created at start-up, and two for each request.
  */
 import { rateLimit } from "edge-kv-patterns/rate-limiting";
 import { Hono } from "hono";

@@ -1,7 +1,7 @@
 /**
  * @module
- * An app with types of its own. This file does not compile if a callback refuses the context of the app, or if a middleware of
- * the package takes the app's types from the routes behind it.
+ * An app with its own types. This file fails to compile if a callback rejects the app's context, or if one of the
+ * package's middlewares erases the app's types for later routes.
  */
 import { leaderboard } from "edge-kv-patterns/leaderboard";
 import { rateLimit } from "edge-kv-patterns/rate-limiting";
@@ -48,12 +48,12 @@ const app = new Hono<AppEnv>()
 app.route("/a", leaderboard({ caller: (c) => ({ tenant: c.get("session").userId }) }));
 app.route("/b", leaderboard({ caller: (c: Context<AppEnv>) => ({ tenant: c.get("plan") }) }));
 
-/** An app without types gets those of the session. */
+/** An untyped app gets the session's types. */
 export const untyped = new Hono()
   .use("/my/*", session(), tokens)
   .get("/my/name", (c) => c.text(c.get("session").userId));
 
-/** With `optional` the session may be missing, also when the compiler does not know the value. */
+/** With `optional`, the session may be missing, even if the option's value is unknown at compile time. */
 export const open = [true as const, Math.random() < 0.5].map((optional) =>
   new Hono().use(session({ optional })).get("/", (c) => {
     // @ts-expect-error: a visitor has none

@@ -1,7 +1,6 @@
 /**
  * @module
- * A Worker that passes `undefined` for every option that it could leave out. A new option is missing here until it is added:
- * this file does not compile before.
+ * A Worker that passes `undefined` for every optional option. It fails to compile until each new option is added here.
  */
 import {
   type CallOptions,
