@@ -31,7 +31,9 @@ it("compares the working tree with the last commit that differs from it", ({ exp
   expect(() => titles({ against: "mian" })).toThrow('git cannot find the commit "mian".');
 });
 
-it("gets right answers to every row from two Workers on the same stores", async ({ expect }) => {
+it("runs every operation successfully on two Workers that share their stores", async ({
+  expect,
+}) => {
   const bundle = await copyBundle(folder());
   const given = (name: string) => inject("workerBindings")[name] ?? "";
   const main = { url: given("UPSTASH_REDIS_REST_URL"), token: given("UPSTASH_REDIS_REST_TOKEN") };

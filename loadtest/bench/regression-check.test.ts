@@ -5,7 +5,7 @@ import { classifyChange, formatComparison, isSuspect } from "./regression-check.
 
 const timings = (...ratios: number[]) => ratios.map((ratio) => ({ ratio, oldMs: 2 }));
 
-describe("timing in turns", () => {
+describe("interleaved timing", () => {
   /** The simulated machine slows down with every call, and stalls on every 21st. */
   function machine() {
     let [nowMs, calls] = [0, 0];
@@ -17,7 +17,7 @@ describe("timing in turns", () => {
   }
   const limits = { ms: 2_000, signal: new AbortController().signal };
 
-  it("finds 10 % on a machine that changes its speed, and leaves out what prepares a call", async ({
+  it("detects a 10 % slowdown despite machine noise, and excludes set-up time", async ({
     expect,
   }) => {
     const { work, clock } = machine();
@@ -26,7 +26,7 @@ describe("timing in turns", () => {
     expect((await timeInterleaved(sides, limits, clock)).ratio).toBeCloseTo(1.1, 3);
   });
 
-  it("sends no further round after a stop", async ({ expect }) => {
+  it("starts no further round after a stop", async ({ expect }) => {
     const stop = new AbortController();
     let calls = 0;
     const run = async () => {
@@ -41,7 +41,7 @@ describe("timing in turns", () => {
   });
 });
 
-describe("the verdict", () => {
+describe("the result of a comparison", () => {
   it.for([
     ["slower", [1.03, 1.06, 1.1, 1.08]],
     ["faster", [0.97, 0.94, 0.9, 0.92]],
@@ -52,13 +52,13 @@ describe("the verdict", () => {
     expect(classifyChange(timings(...ratios))).toBe(verdict);
   });
 
-  it("is never a difference for a row that was left out of later pairs", ({ expect }) => {
+  it("is never a difference for an operation that was skipped in later pairs", ({ expect }) => {
     for (let ratio = 0.8; ratio < 1.2; ratio += 0.001) {
       expect(isSuspect(timings(ratio)) || classifyChange(timings(ratio)) === "same").toBe(true);
     }
   });
 
-  it("ends the table with what differs", ({ expect }) => {
+  it("is summarized below the table", ({ expect }) => {
     const results = new Map([["ring-read", timings(1.01)]]);
     expect(formatComparison(results)).toMatch(/No difference of 5 % or more was found\.$/);
     results.set("cache-hit", timings(1.1, 1.2, 1.1));

@@ -11,7 +11,7 @@ import {
 
 const [, , HEAVY] = TIERS;
 
-describe("steadiness", () => {
+describe("the soak test", () => {
   const even = longLoad(4);
 
   it("compares the last ten thousand requests with the second ten thousand", ({ expect }) => {
@@ -59,7 +59,7 @@ describe("steadiness", () => {
     expect(summarizeSoakRuns([run]).isMemoryStable).toBe(false);
   });
 
-  it("is judged by the median of the runs", ({ expect }) => {
+  it("uses the median of the runs", ({ expect }) => {
     const run = (pace: number, growthMib: number) => ({ pace, growthMib });
     const kept = summarizeSoakRuns([run(0.5, 500), run(PACE_MIN, GROWTH_MAX_MIB), run(1, 0)]);
     expect(kept).toMatchObject({ isPaceStable: true, isMemoryStable: true, growthWorstMib: 500 });

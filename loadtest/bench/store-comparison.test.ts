@@ -1,7 +1,7 @@
 import { it } from "vitest";
 import { compareStores, comparisonTable } from "./store-comparison.ts";
 
-it("the comparison loads both stores, and prints a figure of each for every row", {
+it("the comparison loads both stores, and prints both figures in every row", {
   timeout: 120_000,
 }, async ({ expect, signal }) => {
   const options = { keys: 1_000, rounds: 1, callsPerRound: 5, say: () => {}, signal };

@@ -7,7 +7,7 @@ import { Tally } from "./run-totals.ts";
 const GRANTS = 15;
 
 describe("a run against locks", () => {
-  it("passes without Redis and with it, while the objects are killed and Redis is added and removed", {
+  it("passes with and without Redis, while the Durable Objects are killed and Redis is added and removed", {
     timeout: 240_000,
   }, async ({ expect }) => {
     const { urls, kill, deploy, stop } = await startDeployments(inject("redis"));

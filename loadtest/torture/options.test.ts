@@ -5,9 +5,7 @@ import { readTortureOptions } from "./options.ts";
 const RING = ["--pattern", "coordinator-ring"];
 
 describe("the command line", () => {
-  it("selects the faults that the promise of the pattern covers, unless told otherwise", ({
-    expect,
-  }) => {
+  it("defaults to the faults that the pattern's guarantees cover", ({ expect }) => {
     const ring = readTortureOptions(["--pattern", "coordinator-ring", "--minutes", "20"]);
     expect(ring).toMatchObject({ durationMs: 1_200_000, targets: ["node-1", "node-2", "node-3"] });
     expect(ring.kinds).toContain("empty");

@@ -40,8 +40,8 @@ const report: TortureReport = {
 
 const [early, late] = [new Date("2026-01-01T10:00:00Z"), new Date("2026-01-02T10:00:00Z")];
 
-describe("the outages that torture has measured", () => {
-  it("are read back, the newest of each pattern", ({ expect }) => {
+describe("recorded outages", () => {
+  it("are read back, with the newest for each pattern", ({ expect }) => {
     const [here, other] = [newFolder(), newFolder()];
     // A Worker restart does not count as a lost node.
     const restart = { ...fault, kind: "worker", waitMs: 9_000 } as const;
@@ -56,7 +56,7 @@ describe("the outages that torture has measured", () => {
     ]);
   });
 
-  it("stay as they are after a run that failed, or in which no node was lost", ({ expect }) => {
+  it("are unchanged after a run that failed or lost no node", ({ expect }) => {
     const here = newFolder();
     expect(writeOutage(here, { ...report, failures: ["the run was stopped"] }, late)).toBeNull();
     expect(writeOutage(here, { ...report, faults: [] }, late)).toBeNull();
@@ -66,7 +66,7 @@ describe("the outages that torture has measured", () => {
     expect(readdirSync(here)).toEqual([]);
   });
 
-  it("are ignored if a file holds something else", ({ expect }) => {
+  it("are ignored if their file is malformed", ({ expect }) => {
     const here = newFolder();
     writeFileSync(join(here, "torture-coordinator-ring.json"), '{"pattern":"coordinator-ring"}');
     writeFileSync(join(here, "torture-quorum-consistency.json"), "");

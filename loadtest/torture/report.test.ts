@@ -55,7 +55,7 @@ function runOf(
 }
 
 describe("the report of a run", () => {
-  it("shows how long writes had to wait after each fault, and how to run the faults again", ({
+  it("shows how long writes had to wait after each fault, and how to reproduce the faults", ({
     expect,
   }) => {
     const run = runOf((tally) => tally.judged({ kind: "right" }, 40));
@@ -85,7 +85,7 @@ describe("the report of a run", () => {
     expect(text).toContain("  longest time without a lease   9.0 s\n");
   });
 
-  it("shows the contradicting calls", ({ expect }) => {
+  it("shows the conflicting calls", ({ expect }) => {
     const run = runOf((tally) =>
       tally.judged(
         {

@@ -63,14 +63,16 @@ describe.concurrent("a run against a real stack", () => {
     expect(violations.length).toBeGreaterThan(0);
   });
 
-  it("finds a pattern that reads from a replica which is behind", async ({ expect }) => {
+  it("finds a pattern that reads from a lagging replica", async ({ expect }) => {
     const lag = { target: "shard-1-replica-1", kind: "lag", delayMs: 300 };
     expect((await callControl(own.stack, "POST", "/faults", lag)).status).toBe(201);
     const { violations } = await run({ pattern: "lagging", durationMs: 3_000 });
     expect(violations.length).toBeGreaterThan(0);
   });
 
-  it("finds a pattern that reports writes with lost answers as not applied", async ({ expect }) => {
+  it("finds a pattern that reports writes with lost responses as not applied", async ({
+    expect,
+  }) => {
     const { violations } = await run({
       pattern: "denying",
       targets: ["node-3"],
@@ -137,7 +139,7 @@ describe("a run", () => {
     },
   );
 
-  it("ends its fault when it is stopped, and does not count as a pass", async ({ expect }) => {
+  it("clears its fault when it is stopped, and does not count as a pass", async ({ expect }) => {
     const command = spawn(process.execPath, [
       join(import.meta.dirname, "..", "torture.ts"),
       "--data",

@@ -65,8 +65,8 @@ const command = (name: "export" | "import", ...args: string[]) => {
   return { status, said };
 };
 
-describe("a copy of a store", () => {
-  it("is whole although the export and the import were interrupted", async ({ expect }) => {
+describe("exporting and importing a store", () => {
+  it("copies everything even if both are interrupted", async ({ expect }) => {
     const lines = Array.from({ length: 1_200 }, (_, at) =>
       JSON.stringify({ key: `user/${at}`, value: `${at}`.repeat(20) }),
     );
@@ -100,7 +100,7 @@ describe("a copy of a store", () => {
     expect(existsSync(fileOf("copy.jsonl.progress"))).toBe(false);
   });
 
-  it("starts over when a power failure has shortened its file", async ({ expect }) => {
+  it("starts over when a power failure has truncated the file", async ({ expect }) => {
     const lines = Array.from({ length: 600 }, (_, at) => `{"key":"${at}","value":"1"}`);
     writeFileSync(fileOf("cut.jsonl"), lines.join("\n"));
     await storeAt("cut").importFrom(copying("cut.jsonl", "cut"));
@@ -113,7 +113,7 @@ describe("a copy of a store", () => {
     expect(adapter.map((line) => JSON.parse(line).key)).toHaveLength(600);
   });
 
-  it("starts over with another file under the name of an interrupted one", async ({ expect }) => {
+  it("starts over if the interrupted file was replaced by a different one", async ({ expect }) => {
     const fileWith = (prefix: string) =>
       writeFileSync(
         fileOf("replaced.jsonl"),
@@ -133,7 +133,7 @@ describe("a copy of a store", () => {
     expect(records.filter(({ key }) => key.startsWith("new-"))).toHaveLength(300);
   });
 
-  it("has the same bytes and types, whatever they are", async ({ expect }) => {
+  it("preserves arbitrary bytes and content types", async ({ expect }) => {
     const lines = [
       { key: "a/b c", contentType: "text/plain", value: "\ufeffa\r\n\0" },
       { key: "binary", contentType: "image/png", valueBase64: "/wCA" },
@@ -157,7 +157,7 @@ describe("a copy of a store", () => {
     );
   });
 
-  it("has values that expire when they did, and none that have expired", async ({ expect }) => {
+  it("preserves expiry times, and skips expired values", async ({ expect }) => {
     const expiresAt = new Date(Date.now() + 3_600_000).toISOString();
     const lines = [
       { key: "soon", value: "1", expiresAt },
@@ -177,7 +177,7 @@ describe("a copy of a store", () => {
     }
   });
 
-  it("can be a file that somebody wrote by hand", async ({ expect }) => {
+  it("accepts a hand-written file", async ({ expect }) => {
     const text =
       '{"key":"a","value":"1"}\r\n\r\n{"key":"ü","value":"日本"}\r\n{"key":"a","value":"2"}';
     const files = {
@@ -196,7 +196,7 @@ describe("a copy of a store", () => {
     }
   });
 
-  it("changes nothing if a line is wrong, and says which", async ({ expect }) => {
+  it("changes nothing if a line is invalid, and reports its number", async ({ expect }) => {
     writeFileSync(fileOf("wrong.jsonl"), '{"key":"a","value":"1"}\n{"key":"b","value":1}\n');
     expect(command("import", "--store", "wrong")).toEqual({
       status: 1,
@@ -205,7 +205,7 @@ describe("a copy of a store", () => {
     expect(await recordsIn("wrong")).toEqual([]);
   });
 
-  it("changes nothing if the service would refuse a line", async ({ expect }) => {
+  it("changes nothing if the service would reject a line", async ({ expect }) => {
     const line = (key: string) => JSON.stringify({ key, value: "1" });
     writeFileSync(fileOf("long.jsonl"), [line("a"), line("x".repeat(513))].join("\n"));
     const { status, said } = command("import", "--store", "long");
@@ -214,7 +214,7 @@ describe("a copy of a store", () => {
     expect(await recordsIn("long")).toEqual([]);
   });
 
-  it("goes on only if the part before is still in the store", async ({ expect }) => {
+  it("resumes only if the finished part is still in the store", async ({ expect }) => {
     const keys = Array.from({ length: 600 }, (_, at) => `${1_000 + at}`);
     writeFileSync(
       fileOf("half.jsonl"),
@@ -252,7 +252,7 @@ describe("a copy of a store", () => {
     );
   });
 
-  it("is refused for a store that was never written, and not for an emptied one", async ({
+  it("fails for a store that was never written, but not for an emptied store", async ({
     expect,
   }) => {
     await client.store("emptied").set("a", 1);
@@ -264,14 +264,14 @@ describe("a copy of a store", () => {
     expect(await exported("emptied")).toEqual({ records: 0, isComplete: true });
   });
 
-  it("names the file that is missing", ({ expect }) => {
+  it("reports a missing file", ({ expect }) => {
     expect(command("import", "--store", "none")).toEqual({
       status: 1,
       said: "The file none.jsonl does not exist. Check the path.",
     });
   });
 
-  it("names the arguments that are missing or wrong", ({ expect }) => {
+  it("reports missing or invalid arguments", ({ expect }) => {
     const refused = (...args: string[]) => {
       const { status, said } = command("export", ...args);
       return [status, said];

@@ -17,7 +17,7 @@ function saved(content: string | Uint8Array): string {
   return file;
 }
 
-it("a file that has no lines of JSON is named as what it is", async ({ expect }) => {
+it("a file that is not JSON Lines is rejected with the name of its format", async ({ expect }) => {
   const record = { key: "a", value: "1" };
   const line = `${JSON.stringify(record)}\n`;
   const files: readonly (readonly [string | Uint8Array, string])[] = [
@@ -111,14 +111,17 @@ describe("a board as CSV", () => {
     ["Windows-1254", "49fefd6b", "Işık"],
     ["Windows-1255", "e3e5e3", "דוד"],
     ["Windows-1256", "e3cde3cf", "محمد"],
-  ] as const)("in %s is rejected with that name", async ([name, hex, member], { expect }) => {
-    const file = Buffer.concat([Buffer.from("member,score\n"), Buffer.from(`${hex}2c35`, "hex")]);
-    const message = await rowsOf(file).catch(String);
-    expect(message).toContain(`${name} ("${member}")`);
-    if (!name.startsWith("Windows")) expect(message).not.toContain("Windows-1252");
-  });
+  ] as const)(
+    "in %s is rejected with the name of that encoding",
+    async ([name, hex, member], { expect }) => {
+      const file = Buffer.concat([Buffer.from("member,score\n"), Buffer.from(`${hex}2c35`, "hex")]);
+      const message = await rowsOf(file).catch(String);
+      expect(message).toContain(`${name} ("${member}")`);
+      if (!name.startsWith("Windows")) expect(message).not.toContain("Windows-1252");
+    },
+  );
 
-  it("is refused where it could be misread", async ({ expect }) => {
+  it("is rejected if it is ambiguous", async ({ expect }) => {
     const files = {
       "member;score\nann;1.000": "line 2: score must be a whole number without separators",
       "member,score\nann,1,200": "line 2: the row has more than 2 cells",

@@ -157,7 +157,7 @@ describe("a backup", () => {
     exportSaid = await follow("Make a backup");
   });
 
-  it("says what it leaves out", ({ expect }) => {
+  it("lists what it excludes", ({ expect }) => {
     expect(exportSaid).toContain("topic unread are not exported: 1 waiting, 1 delayed.");
     expect(exportSaid).not.toContain("topic orders");
     expect(exportSaid).toMatch(
@@ -165,7 +165,7 @@ describe("a backup", () => {
     );
   });
 
-  it("has every tenant, and restores what is missing without replacing what is newer", async ({
+  it("includes every tenant, and restores missing data without replacing newer data", async ({
     expect,
   }) => {
     const kv = clientOf();
@@ -191,7 +191,7 @@ describe("a backup", () => {
     expect(await scoresOf(kv, "increment")).toEqual(["ann 100", "ben 50"]);
   });
 
-  it("adds its scores to a board that was reset after it, also if an earlier version made it", async ({
+  it("adds its scores to a board that was reset later, even if an earlier version made the backup", async ({
     expect,
   }) => {
     const kv = clientOf("resets");
@@ -232,7 +232,7 @@ describe("a backup", () => {
     expect(await restored("never-reset")).toEqual(["ada 70"]);
   });
 
-  it("fails unless what it cannot read has no database at all", async ({ expect }) => {
+  it("fails on an unreadable pattern, unless that pattern has no database", async ({ expect }) => {
     const without = (detail: string) =>
       backupIn("part", {
         tenants: ["main"],
@@ -279,7 +279,7 @@ describe("a backup", () => {
     );
   });
 
-  it("has only the patterns of a tooling mount, and names the others", async ({ expect }) => {
+  it("includes only the patterns of a tooling mount, and lists the others", async ({ expect }) => {
     const databases = { redis: true, postgres: true };
     const mount = {
       patterns: ["rate-limiting"],
@@ -324,7 +324,7 @@ describe("a backup", () => {
     expect(find).toThrow("its own Worker");
   });
 
-  it("says how to pass a missing API key", async ({ expect }) => {
+  it("explains how to pass a missing API key", async ({ expect }) => {
     const line = [join(import.meta.dirname, "export.ts"), "--all", "--target", running.stack.url];
     const args = [...line, "--data", join(folder, "no-stack")];
     await expect(promisify(execFile)(process.execPath, args, { env: {} })).rejects.toMatchObject({
@@ -360,7 +360,7 @@ describe("a backup", () => {
     expect(await clientOf().ring.get("lost")).toBe(0);
   });
 
-  it("names a damaged store, and restores the other stores", async ({ expect }) => {
+  it("reports a damaged store, and restores the other stores", async ({ expect }) => {
     await clientOf().store("notes").delete("lost");
     const refused = { path: "/stores/Notes/", code: "corrupt", detail: "It is damaged." };
     const damaged: Partial<BackupOptions> = {
@@ -373,7 +373,7 @@ describe("a backup", () => {
     await expect(exportAll(backupIn("damaged", damaged))).rejects.toThrow(named);
   });
 
-  it("brings back an emptied main Redis under traffic, and no group skips a message", async ({
+  it("restores an emptied main Redis under traffic, and no group skips a message", async ({
     expect,
   }) => {
     const kv = clientOf();

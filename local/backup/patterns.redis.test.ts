@@ -83,8 +83,8 @@ const boardLine = (board: string, tie: string) =>
 const entryLine = (board: string, member: string, score: number) =>
   JSON.stringify({ board, member, score });
 
-describe("a copy of", () => {
-  it("boards has every window, and equal scores in their order", async ({ expect }) => {
+describe("export and import", () => {
+  it("preserve every window of a board, and the order of equal scores", async ({ expect }) => {
     const path = { board: "copied" };
     const definition = { order: "desc", mode: "increment", tie: "latest" } as const;
     for (const board of ["copied", "copied-2"]) {
@@ -118,7 +118,9 @@ describe("a copy of", () => {
     expect(lines.filter((line) => line.includes('{"id":76561198012345679}'))).toHaveLength(1);
   });
 
-  it("a board has its time zone and dense ranks, and fits no board in UTC", async ({ expect }) => {
+  it("preserve a board's time zone and dense ranks, which conflict with a board in UTC", async ({
+    expect,
+  }) => {
     const path = { board: "zoned" };
     const inUtc = { ...JSON.parse(boardLine("zoned", "earliest")), windows: ["monthly"] };
     const dense = { ...inUtc, rankMode: "competition", dense: true };
@@ -138,9 +140,7 @@ describe("a copy of", () => {
     await expect(imported("leaderboard", [JSON.stringify(dense)])).rejects.toThrow("timeZone");
   });
 
-  it("a board with several pages has each entry once, and is whole although it changes", async ({
-    expect,
-  }) => {
+  it("copy each entry of a multi-page board once, even while it changes", async ({ expect }) => {
     const path = { board: "paged" };
     const lines = Array.from({ length: 1_100 }, (_, n) => entryLine("paged", `m${n}`, 2_000 - n));
     await imported("leaderboard", [boardLine("paged", "earliest"), ...lines]);
@@ -174,7 +174,7 @@ describe("a copy of", () => {
     expect(afterReset).toEqual([entryLine("paged", "m1099", 9_000)]);
   });
 
-  it("boards is imported in steps, and the last line of a member counts", async ({ expect }) => {
+  it("write boards in steps, and use a member's last line", async ({ expect }) => {
     const steps: number[] = [];
     const equal = Array.from({ length: 600 }, (_, n) => entryLine("steps", `m${n}`, 5));
     await imported("leaderboard", [boardLine("steps", "earliest"), ...equal], (records) =>
@@ -188,9 +188,7 @@ describe("a copy of", () => {
     expect((await exported("leaderboard", "last")).slice(1)).toEqual([again, ...lines.slice(0, 2)]);
   });
 
-  it("boards has each once, although the list of a large database can have one twice", async ({
-    expect,
-  }) => {
+  it("copy each board once, although a large database can list it twice", async ({ expect }) => {
     await imported("leaderboard", [boardLine("twice", "member")]);
     let pages = 0;
     const listing = createClient({
@@ -209,7 +207,7 @@ describe("a copy of", () => {
     expect(pages).toBe(2);
   });
 
-  it("boards is written although an answer is lost", async ({ expect }) => {
+  it("write a board even if a response is lost", async ({ expect }) => {
     let lost = 0;
     const losing = createClient({
       ...service,
@@ -227,9 +225,7 @@ describe("a copy of", () => {
     expect(lost).toBe(1);
   });
 
-  it("boards leaves out days that are over, and names the line that is refused", async ({
-    expect,
-  }) => {
+  it("skip expired days of a board, and report the rejected line", async ({ expect }) => {
     const board = '{"board":"old","order":"desc","mode":"set","tie":"member","windows":["daily"]}';
     const day =
       '{"board":"old","window":"daily","endsAt":"2020-01-01T00:00:00Z","member":"a","score":1}';
@@ -246,7 +242,7 @@ describe("a copy of", () => {
     );
   });
 
-  it("a file writes nothing if the service would refuse its last line", async ({ expect }) => {
+  it("write nothing if the service would reject the file's last line", async ({ expect }) => {
     const policy = (name: string, more = "") =>
       `{"policy":"${name}","algorithm":"fixed-window","limit":5,"onError":"open","windowMs":1000${more}}`;
     const group = (from: string) =>
@@ -290,7 +286,7 @@ describe("a copy of", () => {
     }
   });
 
-  it("a file says what is written when a refusal comes that no check foresees", async ({
+  it("report what was written after a rejection that validation could not predict", async ({
     expect,
   }) => {
     const path = { board: "gone" };
@@ -311,7 +307,7 @@ describe("a copy of", () => {
     );
   });
 
-  it("a backup is added to the sums of a lost board once, and never to another copy", async ({
+  it("add a backup to the sums of a lost board once, and never on top of another import", async ({
     expect,
   }) => {
     const definition = { order: "desc", mode: "increment", tie: "member" } as const;
@@ -353,7 +349,7 @@ describe("a copy of", () => {
     expect(await restored("late-sums", 100).finally(() => vi.useRealTimers())).toBe("100 old");
   });
 
-  it("a group from latest gets what its topic has, also from a file without its time", async ({
+  it("deliver a topic's messages to a group from latest, even if the file lacks createdAt", async ({
     expect,
   }) => {
     const line =
@@ -382,7 +378,7 @@ describe("a copy of", () => {
     return said.join("\n");
   };
 
-  it("a backup without a revision replaces the first definition, and no raised one", async ({
+  it("let a backup without a revision replace revision 1, but no higher revision", async ({
     expect,
   }) => {
     const policy = { algorithm: "gcra", limit: 5, windowMs: 1_000, onError: "open" } as const;
@@ -398,7 +394,7 @@ describe("a copy of", () => {
     expect(said).toEqual(["", expect.stringContaining("has a higher revision")]);
   });
 
-  it("a group says that it keeps a raised revision", async ({ expect }) => {
+  it("report that a group keeps its higher revision", async ({ expect }) => {
     const line = {
       topic: "raised",
       group: "g",
@@ -410,7 +406,7 @@ describe("a copy of", () => {
     expect(await restoredLine("line-streams", line)).toContain("has a higher revision");
   });
 
-  it("a topic keeps the retention of a higher revision", async ({ expect }) => {
+  it("leave a topic's retention unchanged if it has a higher revision", async ({ expect }) => {
     await client.topic("retained", { retentionMs: 60_000, revision: 2 }).stats();
     const line = { topic: "retained", partitions: 4, retentionMs: 1, definitionRevision: 1 };
     expect(await restoredLine("line-streams", line)).toContain("has a higher revision");
@@ -420,7 +416,7 @@ describe("a copy of", () => {
     expect(data?.retentionMs).toBe(60_000);
   });
 
-  it("a group from earliest gets what it has skipped since it was made from latest", async ({
+  it("deliver the messages that a group from earliest skipped when it was recreated from latest", async ({
     expect,
   }) => {
     const path = { topic: "remade", group: "g" };
@@ -439,7 +435,7 @@ describe("a copy of", () => {
     expect(said).toContain('exists with from "latest" instead of "earliest"');
   });
 
-  it("items has their numbers as they were written", async ({ expect }) => {
+  it("preserve the exact digits of numbers in items", async ({ expect }) => {
     const ids = ["copied-1", "copied-2"];
     await imported("cache-aside", [
       '{"id":"copied-1","value":{"id":12345678901234567890,"price":1.50}}',
@@ -455,7 +451,7 @@ describe("a copy of", () => {
     );
   });
 
-  it("policies and topics has their settings", async ({ expect }) => {
+  it("preserve the settings of policies and topics", async ({ expect }) => {
     const policies = [
       '{"policy":"copied-a","algorithm":"gcra","limit":5,"onError":"closed","windowMs":1000,"burst":2,"definitionRevision":3}',
       '{"policy":"copied-b","algorithm":"quota","limit":5,"onError":"open","period":"month","timeZone":"Europe/Berlin"}',

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { it, onTestFinished } from "vitest";
 import { buildTransferId, readProgress, writeProgress } from "./progress-file.ts";
 
-it("the progress of a copy is not that of a copy with another API key", ({ expect }) => {
+it("progress is not shared between transfers with different API keys", ({ expect }) => {
   const folder = mkdtempSync(join(tmpdir(), "progress-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "items.jsonl");

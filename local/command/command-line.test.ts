@@ -43,7 +43,7 @@ describe("parseCommandLine", () => {
     });
   });
 
-  it("answers --help wherever it stands, with every option and its default", ({ expect }) => {
+  it("handles --help in any position, and lists every option with its default", ({ expect }) => {
     const outcome = parseCommandLine(OPEN, ["--nonsense", "--help"]);
     expect(outcome.kind).toBe("help");
     const text = outcome.kind === "help" ? outcome.text : "";
@@ -71,7 +71,7 @@ describe("parseCommandLine", () => {
     [["--times", "9"], "--times must be between 1 and 3, not 9."],
     [["--quiet=yes"], "--quiet takes no value."],
     [["stray"], 'Unexpected argument "stray".'],
-  ] as const)("refuses %j and says %s", ([argv, message], { expect }) => {
+  ] as const)("rejects %j with the message %s", ([argv, message], { expect }) => {
     expect(parseCommandLine(COMMAND, argv)).toEqual({ kind: "wrong", message });
   });
 
@@ -80,7 +80,7 @@ describe("parseCommandLine", () => {
     expect(parseCommandLine(COMMAND, ["--version"])).toEqual({ kind: "help", text });
   });
 
-  it("leaves everything behind -- to the other program, also --help", ({ expect }) => {
+  it("forwards everything after -- to the other program, including --help", ({ expect }) => {
     expect(parseCommandLine(OPEN, ["a", "--", "--help", "b"])).toMatchObject({
       kind: "run",
       operands: ["a"],
@@ -90,7 +90,7 @@ describe("parseCommandLine", () => {
 });
 
 describe("nearest", () => {
-  it("offers the name that was meant, and none when nothing is near", ({ expect }) => {
+  it("suggests a similar name, or none if no name is close", ({ expect }) => {
     expect(nearest("redis-prt", ["port", "redis-port", "data"])).toBe("redis-port");
     expect(nearest("xyz", ["redis-port"])).toBeNull();
     expect(nearest("port", [])).toBeNull();

@@ -8,7 +8,7 @@ describe("--cors", () => {
     "http://localhost:3000",
     "https://app.example,http://[::1]:5173 localhost",
     "HTTPS://App.example/",
-  ])("takes %s", (value, { expect }) => {
+  ])("accepts %s", (value, { expect }) => {
     expect(corsProblem(value)).toBeNull();
   });
 
@@ -24,11 +24,11 @@ describe("--cors", () => {
     ["http://a b", "Write http://b instead of b."],
     ["*", "must list each origin, such as http://localhost:3000"],
     [" , ", "must be an origin, such as http://localhost:3000."],
-  ] as const)("refuses %s and says what to write", ([value, sentence], { expect }) => {
+  ] as const)("rejects %s and suggests a correction", ([value, sentence], { expect }) => {
     expect(corsProblem(value)).toContain(sentence);
   });
 
-  it("ends the command with that sentence", ({ expect }) => {
+  it("makes the command exit with that message", ({ expect }) => {
     const command = { usage: "npm start", summary: "", options: { cors: CORS_OPTION } };
     expect(parseCommandLine(command, ["--cors", "3000"])).toEqual({
       kind: "wrong",

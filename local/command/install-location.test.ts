@@ -4,7 +4,7 @@ import { delimiter, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { makeDataDir, npxText } from "./install-location.ts";
 
-it("hides a new data folder from git, but no folder that has files of the user", () => {
+it("hides a new data folder from git, but not a folder that contains the user's files", () => {
   const parent = mkdtempSync(join(tmpdir(), "origin-"));
   onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
   const data = join(parent, "data");
@@ -16,7 +16,7 @@ it("hides a new data folder from git, but no folder that has files of the user",
   expect(readdirSync(parent).sort()).toEqual(["data", "index.ts"]);
 });
 
-it("hides the keys of a stack from git when Redis alone has run there before", () => {
+it("hides a stack's keys from git even if standalone Redis used the folder first", () => {
   const parent = mkdtempSync(join(tmpdir(), "origin-"));
   onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
   const data = join(parent, ".edge-kv-patterns");
@@ -25,7 +25,7 @@ it("hides the keys of a stack from git when Redis alone has run there before", (
   expect(readFileSync(join(data, ".gitignore"), "utf8")).toBe("*\n");
 });
 
-it("names the tarball, and not the package, to somebody who ran npx outside a project", () => {
+it("suggests the tarball instead of the package name when npx ran outside a project", () => {
   const parent = mkdtempSync(join(tmpdir(), "origin-"));
   onTestFinished(() => rmSync(parent, { recursive: true, force: true }));
   const cache = join(parent, "_npx", "1f");

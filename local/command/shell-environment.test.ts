@@ -11,8 +11,8 @@ async function serve(said: string): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-describe("a proxy of the shell", () => {
-  it("gets no request to this machine", async ({ expect }) => {
+describe("a proxy that the shell configures", () => {
+  it("is bypassed for loopback requests", async ({ expect }) => {
     const [url, proxy] = [await serve("direct"), await serve("proxy")];
     const module = new URL("./shell-environment.ts", import.meta.url).href;
     const script = `const { bypassProxyForLoopback } = await import(${JSON.stringify(module)});
@@ -28,7 +28,7 @@ describe("a proxy of the shell", () => {
     expect(said).toBe("direct\ndirect\n");
   });
 
-  it("keeps its other exceptions, and is not mentioned where there is none", ({ expect }) => {
+  it("keeps its other exceptions, and NO_PROXY is not set without a proxy", ({ expect }) => {
     const environment = { HTTP_PROXY: "http://proxy.example", NO_PROXY: ".example" };
     bypassProxyForLoopback(environment);
     bypassProxyForLoopback(environment);

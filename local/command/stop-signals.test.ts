@@ -13,9 +13,9 @@ const PROGRAM = `
   console.log("running");
   process.stdin.on("data", (text) => console.log(String(text))).on("end", () => console.log("stopped"));`;
 
-describe("a program that is asked to stop", () => {
+describe("a program that receives a stop signal", () => {
   it.for(["SIGINT", "SIGTERM", "SIGHUP"] as const)(
-    "by %s hears it once, and is not cut short by being asked again",
+    "handles %s once, and is not interrupted by a second signal",
     async (name, { expect }) => {
       const child = spawn(process.execPath, ["--input-type=module", "-e", PROGRAM]);
       onTestFinished(() => void child.kill("SIGKILL"));

@@ -4,7 +4,7 @@ import { closingLine, countTests } from "./test-count.ts";
 const passed = { status: "passed", assertionResults: [{ status: "passed" }] };
 
 describe("countTests", () => {
-  it("counts what vitest counted", ({ expect }) => {
+  it("reports vitest's counts", ({ expect }) => {
     const failedFile = { status: "failed", assertionResults: [{ status: "failed" }] };
     const report = { numPassedTests: 7, numFailedTests: 1, testResults: [passed, failedFile] };
     expect(countTests(report, 1)).toEqual({ passed: 7, failed: 1 });
@@ -12,9 +12,7 @@ describe("countTests", () => {
     expect(countTests(allPassed, 0)).toEqual({ passed: 7, failed: 0 });
   });
 
-  it("counts a file that could not be loaded as a failure, beside the tests that failed", ({
-    expect,
-  }) => {
+  it("counts a file that failed to load, in addition to the failed tests", ({ expect }) => {
     const broken = { status: "failed", assertionResults: [] };
     const failedFile = { status: "failed", assertionResults: [{ status: "failed" }] };
     const testResults = [passed, broken, failedFile];
@@ -39,7 +37,7 @@ describe("countTests", () => {
 });
 
 describe("closingLine", () => {
-  it("is the line that a continuous integration reads", ({ expect }) => {
+  it("is the summary line that CI parses", ({ expect }) => {
     expect(closingLine({ passed: 12, failed: 3 })).toBe("12 passed, 3 failed");
   });
 });

@@ -9,11 +9,11 @@ describe("a text file", () => {
     ["UTF-8 with a byte-order mark", Buffer.from(`\uFEFF${TEXT}`)],
     ["UTF-16, little-endian", Buffer.from(`\uFEFF${TEXT}`, "utf16le")],
     ["UTF-16, big-endian", Buffer.from(`\uFEFF${TEXT}`, "utf16le").swap16()],
-  ] as const)("is read without its mark: %s", ([, bytes], { expect }) => {
+  ] as const)("is read without its byte-order mark: %s", ([, bytes], { expect }) => {
     expect(decodeText(bytes, "f")).toBe(TEXT);
   });
 
-  it("is refused with a sentence when it is not there, or not text", ({ expect }) => {
+  it("is rejected with a clear message if it is missing or not text", ({ expect }) => {
     const latin1 = Buffer.from("a\nb\né", "latin1");
     expect(() => decodeText(latin1, "f")).toThrow("f is not valid UTF-8 (line 3).");
     expect(() => decodeText(Buffer.from("ab", "utf16le"), "f")).toThrow("f contains NUL bytes");

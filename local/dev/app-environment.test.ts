@@ -38,7 +38,7 @@ function projectWith(files: Files = {}, shell: NodeJS.ProcessEnv = {}) {
 }
 
 describe("the variables of dev", () => {
-  it("add to the user's own, which keep working", async ({ expect }) => {
+  it("extend the user's own variables, which keep working", async ({ expect }) => {
     const own = `API_KEYS='${OWN_KEYS}'\nUPSTASH_REDIS_REST_URL=https://redis.example\nDATABASE_URL=mine\n`;
     const { open, read, dataDir } = projectWith({
       ".dev.vars": own,
@@ -130,7 +130,7 @@ describe("local data", () => {
     expect(variables["RATE_LIMIT_STORE"]).toBe("durable-objects");
   });
 
-  it("stays visible when Redis is added, and that of an earlier version is found", async ({
+  it("stays visible when Redis is added, including data from an earlier version", async ({
     expect,
   }) => {
     const { open, dir, dataDir } = projectWith({ [counter]: "" });

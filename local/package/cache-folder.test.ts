@@ -16,12 +16,12 @@ describe("the cache folder", () => {
     else expect(found).toMatch(folder);
   });
 
-  it("can be one that this user cannot change", ({ expect }) => {
+  it("may be read-only", ({ expect }) => {
     expect(() => markUsed(join(tmpdir(), crypto.randomUUID()))).not.toThrow();
     expect(() => deleteOldVersions(join(tmpdir(), crypto.randomUUID()))).not.toThrow();
   });
 
-  it("keeps the two versions that were used last, and what is no version", ({ expect }) => {
+  it("retains the two most recently used versions, and all other files", ({ expect }) => {
     const folder = mkdtempSync(join(tmpdir(), "package-cache-"));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
     const versions = ["a", "b", "c"].map((letter) => letter.repeat(16));

@@ -47,7 +47,7 @@ it.for([
   ["wrangler.toml", "a = 1\nb", /wrangler\.toml is not valid TOML \(line 2/],
   ["wrangler.jsonc", '{\n"a": 1\n"b": 2}', /wrangler\.jsonc is not valid JSON \(line 3/],
   ["package.json", "{,}", /package\.json is not valid JSON/],
-] as const)("a broken %s is named", ([name, text, message], { expect }) => {
+] as const)("a malformed %s is reported", ([name, text, message], { expect }) => {
   const { dir } = projectFolder({ "wrangler.toml": "", [name]: text });
   const config = name === "package.json" ? "wrangler.toml" : name;
   expect(() => readProject(join(dir, config))).toThrow(message);

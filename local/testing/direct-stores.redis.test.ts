@@ -1,7 +1,7 @@
 import { inject, it } from "vitest";
 import { directRedis } from "./direct-stores.ts";
 
-it("fails what is under way at close as a port does, so that work in the background may end", async ({
+it("rejects in-flight commands on close like a real port, so that background work can end", async ({
   expect,
 }) => {
   const redis = directRedis(inject("redis").port);

@@ -13,7 +13,7 @@ const evaluate = (expression: string) =>
   ]);
 
 describe("the checks for the Lua subset", () => {
-  it("reject a string where gopher-lua needs a number, and name the line", async ({ expect }) => {
+  it("reject a string where gopher-lua needs a number, and report the line", async ({ expect }) => {
     for (const wrong of ["math.min(3, '2')", "string.format('%s %% %015.0f', 'a', '12')"]) {
       expect(await evaluate(wrong)).toMatch(/user_script:2: .* needs tonumber\(\)/);
     }
@@ -28,7 +28,7 @@ describe("the checks for the Lua subset", () => {
     expect(() => withSubsetChecks("#!lua\nreturn redis.sha1hex('')")).toThrow("sha1hex");
   });
 
-  it("are in the scripts that tests import", async ({ expect }) => {
+  it("are applied to the scripts that tests import", async ({ expect }) => {
     const script = await vi.importActual("../../functions/cache-aside/redis/lease.lua");
     expect(script["default"]).toContain("needs tonumber()");
   });

@@ -37,7 +37,7 @@ afterAll(async () => {
 
 // The pages run concurrently, because each uses unique names and some of them wait.
 describe.concurrent("the curl examples", () => {
-  it("are all lines that can be run", async ({ expect }) => {
+  it("are all in a runnable format", async ({ expect }) => {
     for (const page of PAGES) {
       expect([page, (await readCurlExamples(page)).length]).toEqual([
         page,

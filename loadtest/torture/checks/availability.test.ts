@@ -9,7 +9,7 @@ const writes =
     availability.settled({ key, startedAt, endedAt, isAcknowledged });
 
 describe("the longest time without an acknowledged write", () => {
-  it("is measured between acknowledged writes on any key, and from the beginning and to the end", ({
+  it("is measured between acknowledged writes on any key, including the start and end of the run", ({
     expect,
   }) => {
     const availability = new Availability(0);
@@ -34,7 +34,7 @@ describe("the longest time without an acknowledged write", () => {
   });
 });
 
-describe("the log of faults", () => {
+describe("the fault log", () => {
   it("assigns to each fault the waits until the next one", ({ expect }) => {
     const availability = new Availability(0);
     const write = writes(availability);

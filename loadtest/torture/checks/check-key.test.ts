@@ -41,7 +41,7 @@ const stale = [
   [read, found("a", "1")],
 ] as const;
 
-describe("the verdict on a key", () => {
+describe("checking a key", () => {
   it.for([true, false])("finds a stale read (plain key: %s)", (isPlain, { expect }) => {
     expect(checkKey(history(stale.slice(0, 2), {}, isPlain))).toEqual({ kind: "right" });
     const verdict = checkKey(history(stale, {}, isPlain));
@@ -80,7 +80,7 @@ describe("the verdict on a key", () => {
     });
   });
 
-  it("finds the effect of a write that was answered as not applied", ({ expect }) => {
+  it("finds the effect of a write that was reported as not applied", ({ expect }) => {
     const whole = history([
       [write("a"), { kind: "refused" }],
       [read, found("a", "1")],
@@ -120,7 +120,7 @@ describe("the verdict on a key", () => {
     );
   });
 
-  it("checks the values and versions of reads with a session", ({ expect }) => {
+  it("checks the values and versions of session reads", ({ expect }) => {
     const whole = history([[write("a"), done("1")]], {}, true);
     const [denied] = history([[write("b"), { kind: "refused" }]]).operations;
     if (denied === undefined) throw new Error("there is a call");
@@ -145,7 +145,7 @@ describe("the verdict on a key", () => {
     [read, found("a", "1")],
   ] as const;
 
-  it("allows a write of unknown outcome to take effect late, unless a later write ended it", ({
+  it("allows a write with an unknown outcome to take effect late, but not after a later write", ({
     expect,
   }) => {
     expect(checkKey(history(reappearing)).kind).toBe("right");
@@ -164,7 +164,7 @@ describe("a value that expires", () => {
     return { ...whole, operations: [...whole.operations, seen] };
   };
 
-  it("is there until its end, and not later", ({ expect }) => {
+  it("is readable until it expires, and not afterwards", ({ expect }) => {
     expect(checkKey(showing(10, found("a", "1"))).kind).toBe("right");
     expect(checkKey(showing(10, nothing)).kind).toBe("violation");
     expect(checkKey(showing(50, nothing)).kind).toBe("right");
@@ -173,7 +173,9 @@ describe("a value that expires", () => {
     });
   });
 
-  it("may be gone at the end of a run, although the read before still showed it", ({ expect }) => {
+  it("may be gone at the end of a run, although the previous read still returned it", ({
+    expect,
+  }) => {
     const whole = showing(10, found("a", "1"));
     const last = whole.operations[1] as KeyOperation;
     const kept = reduceHistory(whole, last);
@@ -193,7 +195,7 @@ describe("the reduced history of a key", () => {
     return checkKey({ ...kept, operations: [...kept.operations, again] }).kind;
   };
 
-  it("shows at the end whether an acknowledged write is lost", ({ expect }) => {
+  it("detects a lost acknowledged write in the final read", ({ expect }) => {
     const whole = history([
       [write("a"), done("1")],
       [write("b"), done("2")],
@@ -204,7 +206,7 @@ describe("the reduced history of a key", () => {
     expect(readBack(whole, nothing)).toBe("violation");
   });
 
-  it("shows at the end whether a deleted record came back", ({ expect }) => {
+  it("detects a resurrected record in the final read", ({ expect }) => {
     const whole = history([
       [write("a"), done("1")],
       [{ kind: "delete" }, { kind: "done" }],
@@ -214,7 +216,7 @@ describe("the reduced history of a key", () => {
     expect(readBack(whole, found("a", "1"))).toBe("violation");
   });
 
-  it("allows only those open writes that may still take effect", ({ expect }) => {
+  it("allows only the unresolved writes that may still take effect", ({ expect }) => {
     const calls = [
       [write("a"), null],
       [write("b"), done("2")],

@@ -16,8 +16,8 @@ function newWitness() {
   return { witness, grant, at, breaches };
 }
 
-describe("the judge of locks", () => {
-  it("reports nothing for leases that follow each other", ({ expect }) => {
+describe("the lock checker", () => {
+  it("reports nothing for consecutive leases", ({ expect }) => {
     const { witness, grant, at, breaches } = newWitness();
     grant("l1", 1, 1_000);
     at(500);
@@ -29,7 +29,7 @@ describe("the judge of locks", () => {
     expect(breaches).toEqual([]);
   });
 
-  it("reports a second holder, a lease that ends too early, and fencing tokens that do not rise", ({
+  it("reports a second holder, a lease that ends too early, and fencing tokens that do not increase", ({
     expect,
   }) => {
     const { witness, grant, at, breaches } = newWitness();
@@ -49,7 +49,7 @@ describe("the judge of locks", () => {
     ]);
   });
 
-  it("reports a lease without a fencing token or an end, and still judges the others", ({
+  it("reports a lease without a fencing token or an expiry, and still checks the other leases", ({
     expect,
   }) => {
     const { witness, grant, breaches } = newWitness();
@@ -67,7 +67,7 @@ describe("the judge of locks", () => {
     ]);
   });
 
-  it("reports a lease that is promised beyond its hold limit", ({ expect }) => {
+  it("reports a lease that extends beyond its hold limit", ({ expect }) => {
     const { witness, grant, breaches } = newWitness();
     grant("l1", 1, 9_000);
     witness.kept("a", "l1", 10_000);
@@ -75,7 +75,7 @@ describe("the judge of locks", () => {
     expect(breaches).toEqual(["a: leased for 500 ms beyond its hold limit"]);
   });
 
-  it("reports a resource that accepts an old fencing token or refuses a new one", ({ expect }) => {
+  it("reports a resource that accepts an old fencing token or rejects a new one", ({ expect }) => {
     const { witness, breaches } = newWitness();
     witness.shown("a", 7, witness.shows("a", 7), true);
     witness.shown("a", 6, witness.shows("a", 6), true);

@@ -23,7 +23,7 @@ const reply = (status: number, text: string, etag: string | null = null): KeyRes
 const problem = (status: number, code: string, outcome?: string): KeyResponse =>
   reply(status, JSON.stringify({ code, outcome }));
 
-describe("a call as a request", () => {
+describe("the request for a call", () => {
   const options = { deadlineMs: 700, idempotencyKey: null };
   const headers = { "kv-deadline-ms": "700" };
 
@@ -57,7 +57,7 @@ describe("a call as a request", () => {
   });
 });
 
-describe("the meaning of a reply", () => {
+describe("the outcome of a response", () => {
   const cases: readonly [what: string, KeyValueCall, KeyResponse, CallOutcome][] = [
     [
       "the value and version that were read",
@@ -139,18 +139,18 @@ describe("the meaning of a reply", () => {
     ["different versions in body and header", write, reply(200, '{"version":"w"}', '"v"')],
     ["an unknown route", read, problem(404, "no_such_endpoint")],
     ["a body that is not JSON", read, reply(502, "<html>")],
-  ])("is a breach of the contract: %s", ([, call, given], { expect }) => {
+  ])("is a contract violation: %s", ([, call, given], { expect }) => {
     expect(interpretResponse(call, given).kind).toBe("breach");
   });
 });
 
-describe("a write that was sent several times", () => {
+describe("a retried write", () => {
   const lost: CallOutcome = { kind: "unknown", code: "no_reply", isSettled: false };
   const over: CallOutcome = { kind: "unknown", code: "deadline", isSettled: true };
   const denied: CallOutcome = { kind: "not applied", code: "no_leader" };
   const done: CallOutcome = { kind: "answered", answer: { kind: "done", version: "v" } };
 
-  it("has the outcome of the last answer, if that covers all attempts", ({ expect }) => {
+  it("has the outcome of the last response, if that covers all attempts", ({ expect }) => {
     expect(combineOutcomes([lost, done])).toEqual(done);
     expect(combineOutcomes([denied, denied])).toEqual(denied);
     expect(combineOutcomes([denied, over])).toEqual(over);

@@ -17,7 +17,7 @@ function ticking() {
 }
 
 describe("a key in use", () => {
-  it("keeps every call that may have had an effect, and the time after which it may not", ({
+  it("records every call that may have had an effect, and when its outcome became final", ({
     expect,
   }) => {
     const key = new LiveKey("k", "busy", ticking());
@@ -34,7 +34,7 @@ describe("a key in use", () => {
     expect([...denied.keys()]).toEqual(["3"]);
   });
 
-  it("is used up after a number of calls, or after a few of unknown outcome", ({ expect }) => {
+  it("is exhausted after a number of calls, or after a few unknown outcomes", ({ expect }) => {
     const { callsMax, unknownMax } = KEY_USES.busy;
     for (const [meaning, calls] of [
       [done, callsMax],
@@ -68,8 +68,8 @@ describe("a key in use", () => {
   });
 });
 
-describe("the keys in use", () => {
-  it("replace a used-up key, and hand it over once its last call has ended", ({ expect }) => {
+describe("the key pool", () => {
+  it("replaces an exhausted key, and releases it once its last call has ended", ({ expect }) => {
     const pool = new KeyPool({ keyPrefix: "p", ...ticking() });
     const random = seededRandom(1);
     let key = pool.pick(random);

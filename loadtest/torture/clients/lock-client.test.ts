@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { it } from "vitest";
 import { LockClient } from "./lock-traffic.ts";
 
-it("returns an error whose body is not JSON as an answer", async ({ expect }) => {
+it("returns an error response even if its body is not JSON", async ({ expect }) => {
   const server = createServer((_, reply) => reply.writeHead(500).end("Internal Server Error"));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

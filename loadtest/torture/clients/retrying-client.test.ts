@@ -8,7 +8,7 @@ import { Caller } from "./retrying-client.ts";
 const DONE: KeyResponse = { status: 201, etag: '"1"', isReplayed: false, text: '{"version":"1"}' };
 const FAILED: KeyResponse = { status: 500, etag: null, isReplayed: false, text: "Internal error" };
 
-it("reports a repeated write whose answer the contract does not allow", async ({ expect }) => {
+it("reports a replayed write whose response violates the contract", async ({ expect }) => {
   const replies = [DONE, FAILED];
   const client = { hasSessions: false, send: async () => replies.shift() } as unknown as KeyClient;
   const tally = new Tally(0);

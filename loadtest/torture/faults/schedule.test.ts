@@ -26,13 +26,13 @@ function rounds(changes: Partial<ScheduleSettings> = {}): readonly (readonly Pla
   return first;
 }
 
-describe("the schedule of faults", () => {
+describe("the fault schedule", () => {
   it("depends only on the seed", ({ expect }) => {
     expect(rounds()).toEqual(rounds());
     expect(rounds()).not.toEqual(rounds({ seed: 8 }));
   });
 
-  it("has one fault at a time, which lasts at least half of the longest time", ({ expect }) => {
+  it("has one fault at a time, which lasts at least half of the maximum duration", ({ expect }) => {
     for (const round of rounds()) {
       expect(round.length).toBe(1);
       const lasting = round.filter(({ kind }) => FAULTS[kind].isMomentary === undefined);
@@ -51,7 +51,7 @@ describe("the schedule of faults", () => {
     expect([...targets].sort()).toEqual(["node-1", "node-2", "node-3", "worker"]);
   });
 
-  it("can let several nodes fail together, at most one of them with loss of data", ({ expect }) => {
+  it("can fail several nodes together, at most one of them with data loss", ({ expect }) => {
     for (const round of rounds({ atOnce: 2, kinds: ["empty", "down", "pause"] })) {
       expect(new Set(round.map(({ target }) => target)).size).toBe(2);
       expect(round.filter(({ kind }) => kind === "empty").length).toBeLessThan(2);

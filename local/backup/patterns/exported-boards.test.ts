@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import { createWrittenBoards } from "./board-pages.ts";
 
-it("an entry is written once to a ranking, and a board each time it is read", () => {
+it("an entry is written once per ranking, and a board each time it is read", () => {
   const written = createWrittenBoards();
   const board = '{"board":"a","order":"desc"}';
   const ann = '{"board":"a","member":"ann","score":1}';
@@ -20,7 +20,7 @@ it("an entry is written once to a ranking, and a board each time it is read", ()
   ]);
 });
 
-it("no entry of a large ranking is taken for another one", () => {
+it("entries of a large ranking do not collide", () => {
   const written = createWrittenBoards();
   const random = seededRandom(7);
   let left = 0;

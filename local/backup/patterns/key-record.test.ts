@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { parseRecord, serializeRecord } from "./key-record.ts";
 
 describe("a record in a file", () => {
-  it("is read as it was written", ({ expect }) => {
+  it("survives a round trip", ({ expect }) => {
     const values = ["", "text", '\ufeff\r\n\0"', "日本"].map((text) =>
       new TextEncoder().encode(text),
     );
@@ -12,7 +12,7 @@ describe("a record in a file", () => {
     }
   });
 
-  it("shows text as text", ({ expect }) => {
+  it("stores text as text", ({ expect }) => {
     const value = new TextEncoder().encode("Grüße");
     expect(serializeRecord({ key: "a", contentType: "text/plain", value, expiresAtMs: null })).toBe(
       '{"key":"a","contentType":"text/plain","value":"Grüße"}',
@@ -30,7 +30,7 @@ describe("a record in a file", () => {
     });
   });
 
-  it("says what is wrong with it", ({ expect }) => {
+  it("is rejected with a reason if it is invalid", ({ expect }) => {
     const value = "1";
     const faults: readonly [unknown, string][] = [
       [{ key: "b", value: 1 }, "value must be a string"],

@@ -52,7 +52,7 @@ describe("a new project", () => {
     expect(machine({}, "file:kv.tgz").init).toThrow(/kv\.tgz, which no longer exists/);
   });
 
-  it("has a name that Cloudflare takes", ({ expect }) => {
+  it("has a name that Cloudflare accepts", ({ expect }) => {
     const { init, root, read } = machine();
     const { said } = init({ folder: join(root, 'My "App"') });
     expect(read('My "App"/wrangler.toml')).toContain('name = "my-app"\n');
@@ -114,7 +114,7 @@ describe("a Vite app", () => {
     ".gitignore": "node_modules/",
   };
 
-  it("keeps every file without --apply, and is shown each change", ({ expect }) => {
+  it("is left unchanged without --apply, and each change is printed", ({ expect }) => {
     const { init, read, names } = existing(OWN);
     const { said, isComplete } = init();
     for (const [path, text] of Object.entries(OWN)) expect(read(path)).toBe(text);
@@ -194,7 +194,7 @@ describe("a Worker from 2024", () => {
     );
   });
 
-  it("is told to raise a date that is too old", ({ expect }) => {
+  it("gets advice to raise a compatibility date that is too old", ({ expect }) => {
     const { said, isComplete } = existing({
       "wrangler.toml": toml("2024-01-01"),
       "index.js": entry,
@@ -203,7 +203,7 @@ describe("a Worker from 2024", () => {
     expect(isComplete).toBe(false);
   });
 
-  it("gets only settings that its Wrangler knows", ({ expect }) => {
+  it("gets only settings that its Wrangler supports", ({ expect }) => {
     const old = { "node_modules/wrangler/package.json": '{"version":"4.21.0"}', "index.js": entry };
     const { apply, read } = existing({ ...withMain("index.js"), ...old });
     expect(apply().said).toContain("Update Wrangler to 4.141");
@@ -274,14 +274,14 @@ it("prints the lines for a cloudflare.config.ts, and writes no other configurati
 });
 
 describe("a project that init has scaffolded", () => {
-  it("needs nothing by hand if it only had the package", ({ expect }) => {
+  it("needs no manual changes if it only had the package", ({ expect }) => {
     const own = { "package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
     const { said, isComplete } = existing(own).init();
     expect(isComplete).toBe(true);
     expect(said).toMatch(/npm install 'hono@.*\n {2}npm install -D 'wrangler@.*vitest@/);
   });
 
-  it("is told the recommended settings only if it lacks them", ({ expect }) => {
+  it("gets advice on the recommended settings only if it lacks them", ({ expect }) => {
     const settings = ["global_fetch_strictly_public", "code_update_strategy", "RATE_LIMIT_STORE"];
     const { init, read, write } = machine();
     init();
@@ -307,7 +307,7 @@ describe("a project that init has scaffolded", () => {
     expect(manifest().scripts.test).toContain("exec --stores-only");
   });
 
-  it("leaves a file of the user's that has a template's name", ({ expect }) => {
+  it("keeps a user's file that has the name of a template", ({ expect }) => {
     const { init, write, read } = machine();
     init();
     write("app/src/leaderboard.ts", "// mine");

@@ -60,7 +60,7 @@ describe("a lazy schema", () => {
     'import * as all from "./schema.ts"; export const Id = all.Name;',
     'export * from "./schema.ts";',
     'export { Name as Id } from "./schema.ts";',
-  ])("fails the build if its users would not know that: %s", async (between, { expect }) => {
+  ])("fails the build if its importers cannot be rewritten: %s", async (between, { expect }) => {
     const index = 'import "./between.ts";';
     const files = { "index.ts": index, "between.ts": between, "schema.ts": schema };
     await expect(built(files)).rejects.toThrow(/its own name/);

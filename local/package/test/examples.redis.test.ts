@@ -112,7 +112,7 @@ describe("the examples, with the installed package", () => {
   });
 
   it.runIf(RUNS_BROWSER_TESTS)(
-    "the shop does what its page says",
+    "the shop behaves as documented",
     { timeout: 180_000 },
     async ({ expect }) => {
       const { port, redisPort } = await freeBases();

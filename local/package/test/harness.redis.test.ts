@@ -93,7 +93,7 @@ describe("a test app", () => {
     await expect(alone.signIn({ userId: "ada" })).rejects.toThrow("need a tooling mount");
   });
 
-  it("does not start with another store under the app's own names", async () => {
+  it("does not start if a custom variable points at another store", async () => {
     // Reserved domain names, which never resolve.
     const vars = {
       MY_URL: "https://a.upstash.io.invalid",
@@ -144,7 +144,7 @@ describe("drain", () => {
     ]);
   });
 
-  it("says what is left when it times out", async () => {
+  it("lists the remaining work when it times out", async () => {
     const drain = (options = {}) => app.drain("later", { timeoutMs: 1, ...options });
     await expect(drain()).rejects.toMatchObject({ code: "no_such_topic" });
     const topic = app.kv.topic("later");

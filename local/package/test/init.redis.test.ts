@@ -217,12 +217,12 @@ describe("init", () => {
     [["--with", "streams"], 2, '--with has no pattern "streams". Did you mean line-streams?'],
     [["--with", "leaderboard", "cache-aside"], 2, "Write --with leaderboard,cache-aside"],
     [["package.json"], 1, "package.json is a file. Pass a folder."],
-  ] as const)("refuses %j", async ([args, code, said]) => {
+  ] as const)("rejects %j", async ([args, code, said]) => {
     const stderr = expect.stringContaining(said);
     await expect(init(...args)).rejects.toMatchObject({ code, stderr });
   });
 
-  it("ends with 3 if lines must be added by hand", async () => {
+  it("exits with 3 if lines must be added by hand", async () => {
     await init("again");
     await expect(init("again", "--with", "leaderboard")).rejects.toMatchObject({ code: 3 });
   });

@@ -94,7 +94,7 @@ describe("the examples in the pages", () => {
     expect(await installed.typeFaults("bundler", { skipLibCheck: true })).toBe("");
   });
 
-  it.for(PAGES)("do what $path says", async ({ name, examples }, { expect }) => {
+  it.for(PAGES)("behave as $path documents", async ({ name, examples }, { expect }) => {
     for (const { code, source } of examples)
       if (source !== null) expect(read(source)).toContain(code);
     expect(await get(name)).toEqual([]);

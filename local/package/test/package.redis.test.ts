@@ -105,7 +105,7 @@ describe("the installed package", () => {
   });
 });
 
-describe("what a Worker carries", () => {
+describe("a Worker's bundle", () => {
   /** Markers of code that the library must not include. */
   const NEVER_BUNDLED = {
     "a summary": "Read an item through the cache",
@@ -132,7 +132,7 @@ describe("what a Worker carries", () => {
   );
 });
 
-describe("a Worker with one pattern as objects", () => {
+describe("a Worker that uses one pattern through the library", () => {
   it("has neither the endpoints nor the methods of another pattern", async ({ expect }) => {
     const { code } = await installed.bundle("objects.ts");
     const carried = PATTERNS.filter(({ id }) => code.includes(`"${id}.`));
@@ -140,7 +140,7 @@ describe("a Worker with one pattern as objects", () => {
     expect(code).not.toMatch(/deadLetters|Neon-Connection-String/);
   });
 
-  it("calls it, and catches its errors", async ({ expect }) => {
+  it("calls the pattern, and catches its errors", async ({ expect }) => {
     const bindings = { ...inject("workerBindings"), INSTANCE: `one-${crypto.randomUUID()}` };
     const origin = await start("objects.ts", bindings);
     expect(await (await fetch(`${origin}?score=7`)).json()).toMatchObject({ score: 7, rank: 1 });
@@ -148,7 +148,7 @@ describe("a Worker with one pattern as objects", () => {
   });
 });
 
-describe("a sign-in route that returns a Response of its own", () => {
+describe("a sign-in route that returns its own Response", () => {
   const startAlone = (file: string) =>
     start(file, { ...inject("workerBindings"), INSTANCE: `own-${crypto.randomUUID()}` });
   const get = (url: string, Cookie = "") => fetch(url, { redirect: "manual", headers: { Cookie } });
@@ -176,7 +176,7 @@ describe("a sign-in route that returns a Response of its own", () => {
 });
 
 describe("work under a lock in a Worker", () => {
-  it("is finished also when its request has ended", async ({ expect }) => {
+  it("finishes even after its request has ended", async ({ expect }) => {
     const bindings = { ...inject("workerBindings"), INSTANCE: `left-${crypto.randomUUID()}` };
     const origin = await start("abandoned-lock.ts", bindings, ["LockServer"]);
     await (await fetch(origin, { method: "POST" })).text();
@@ -232,7 +232,7 @@ describe("a Worker with the installed package", () => {
     expect((await fetch(`${origin}/my/theme`)).status).toBe(401);
   });
 
-  it("says itself who calls the routes of a pattern", async ({ expect }) => {
+  it("identifies the callers of a pattern's routes itself", async ({ expect }) => {
     const put = async (path: string, Cookie = "") => {
       const body = JSON.stringify({ order: "desc", mode: "best", tie: "earliest" });
       const headers = { Cookie, Origin: origin, "Content-Type": "application/json" };
@@ -249,7 +249,7 @@ describe("a Worker with the installed package", () => {
     ]);
   });
 
-  it("calls a pattern from a route of its own", async ({ expect }) => {
+  it("calls a pattern from its own route", async ({ expect }) => {
     const signedIn = await fetch(`${origin}/sign-in/cid`, { method: "POST" });
     const Cookie = signedIn.headers.getSetCookie()[0]?.split(";")[0] ?? "";
     const scored = await fetch(`${origin}/my/score/7`, {
@@ -270,7 +270,7 @@ describe("a Worker with the installed package", () => {
 });
 
 describe("an option that is undefined", () => {
-  it("is one that is left out", async ({ expect }) => {
+  it("behaves as if it were omitted", async ({ expect }) => {
     const origin = await start("undefined-options.ts", inject("workerBindings"), OBJECTS);
     const said = async (path: string, init?: RequestInit) => {
       const reply = await fetch(`${origin}${path}`, init);
@@ -285,8 +285,8 @@ describe("an option that is undefined", () => {
   });
 });
 
-describe("limiters with one name and other numbers", () => {
-  it("count apart, and alike in all isolates, whichever request comes first", async ({
+describe("limiters with the same name and different limits", () => {
+  it("count separately, and consistently across isolates, whichever request comes first", async ({
     expect,
   }) => {
     const bindings = { ...inject("workerBindings"), INSTANCE: `two-${crypto.randomUUID()}` };
@@ -380,7 +380,7 @@ describe("the recipe for a token budget, without any secret", () => {
     }
   }`;
 
-  it("is charged what was streamed, also when the model fails or the caller hangs up", async ({
+  it("charges for what was streamed, even if the model fails or the caller disconnects", async ({
     expect,
   }) => {
     const user = 'const authenticate = () => ({ id: "ann" });';
@@ -415,7 +415,7 @@ describe("a Worker that lacks a binding", () => {
     ["/leaderboard/boards/a", /^API_KEYS is not set\. /],
   ] as const;
 
-  it("says what to do about a secret", async ({ expect }) => {
+  it("explains how to set a missing secret", async ({ expect }) => {
     const origin = await start("index.ts", {});
     for (const [path, said] of cases) {
       const reply = await fetch(`${origin}${path}`);
@@ -425,7 +425,7 @@ describe("a Worker that lacks a binding", () => {
     }
   });
 
-  it("has the lines for a Durable Object", async ({ expect }) => {
+  it("prints the configuration for a missing Durable Object", async ({ expect }) => {
     const origin = await start("index.ts", inject("workerBindings"));
     const headers = { Authorization: `Bearer ${inject("apiKey")}` };
     const reply = await fetch(`${origin}/distributed-lock/s/locks/a`, { headers });
@@ -436,7 +436,7 @@ describe("a Worker that lacks a binding", () => {
     expect(detail).toContain('new_sqlite_classes = ["LockServer"]');
   });
 
-  it("does not take a class of its own for ours", async ({ expect }) => {
+  it("does not mistake the app's own class for the package's", async ({ expect }) => {
     const origin = await start("own-class.ts", inject("workerBindings"), ["LockServer"]);
     expect(await (await fetch(origin)).text()).toBe("not_configured");
   });

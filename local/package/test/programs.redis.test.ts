@@ -56,7 +56,7 @@ async function stopped(child: ChildProcess): Promise<void> {
 }
 
 describe("the Worker with mounted routes and the Node program of docs/service.md", () => {
-  it("meet: what the Worker sends, the Node program receives", async ({ expect }) => {
+  it("work together: the Node program receives what the Worker sends", async ({ expect }) => {
     const { API_KEYS, key } = await newKey();
     const examples = await readCodeBlocks("docs/service.md");
     const [worker = "", consumer = ""] = examples.filter((code) => code.includes("purchases"));
