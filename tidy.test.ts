@@ -1,7 +1,7 @@
 /**
  * @module
- * The house rules that no compiler or linter checks, each with its reason. Each rule is also tested on files that break
- * it.
+ * Repository rules that no compiler or linter checks, each with its reason. Each rule is also tested against example
+ * files that violate it.
  */
 import { basename, dirname, relative } from "node:path";
 import {
@@ -15,7 +15,7 @@ import { fragmentProblems } from "./local/testing/lua-fragments.ts";
 import { PATTERNS } from "./shared/patterns.ts";
 
 const PATTERN_IDS: readonly string[] = PATTERNS.map(({ id }) => id);
-/** Objects and protocols that several patterns use. */
+/** Folders of Durable Objects and protocols that several patterns share. */
 const SHARED_FOLDERS = ["metrics", "records", "hash-ring", "waiting"];
 const LINES_USUAL_MAX = 400;
 const FOLDER_ENTRIES_MAX = 25;
@@ -47,8 +47,8 @@ const importOf = (path: string) => `"${path.startsWith(".") ? path : `./${path}`
 
 const RULES: readonly Rule[] = [
   {
-    name: "a source file of more than 400 lines says why, after `Long because`",
-    reason: "a file explains one thing; it is split where a second thing begins, not at a number",
+    name: "a source file of more than 400 lines gives a reason, starting with `Long because`",
+    reason: "a file should cover one concept; split it at a concept boundary, not at a line count",
     broken: perFile(
       (path) => isCode(path) && !isTest(path),
       ({ text }) => {
@@ -59,8 +59,8 @@ const RULES: readonly Rule[] = [
     example: [{ path: "shared/long.ts", text: "\n".repeat(LINES_USUAL_MAX + 1) }],
   },
   {
-    name: "a folder has at most 25 entries, without its tests",
-    reason: "a reader sees how the thing is built from one listing",
+    name: "a folder has at most 25 entries, excluding tests",
+    reason: "a folder listing should show the module's structure at a glance",
     broken: (files) => {
       const entries = new Map<string, Set<string>>();
       for (const { path } of files.filter((file) => !isTest(file.path))) {
@@ -80,8 +80,8 @@ const RULES: readonly Rule[] = [
     })),
   },
   {
-    name: "file names are kebab-case and say what is inside",
-    reason: "utils, helpers and common collect what nobody could name",
+    name: "file names are kebab-case and descriptive",
+    reason: "names like utils, helpers and common attract unrelated code",
     broken: perFile(isCode, ({ path }) => {
       const name = basename(path).split(".")[0] ?? "";
       if (!/^[a-z0-9]+(?:-[a-z0-9]+)*$/.test(name)) return "not kebab-case";
@@ -90,7 +90,7 @@ const RULES: readonly Rule[] = [
     example: [{ path: "shared/utils.ts", text: "" }],
   },
   {
-    name: "time and random numbers are arguments",
+    name: "time and randomness are passed in as arguments",
     reason: "a test cannot replay a race if the code reads the clock itself",
     broken: perFile(
       (path) =>
@@ -99,17 +99,16 @@ const RULES: readonly Rule[] = [
         path !== "shared/client/platform.ts" &&
         (path.startsWith("shared/") ||
           PATTERN_IDS.some((id) => path.startsWith(`functions/${id}/`))),
-      // Not in a docstring: its example shows what to hand in.
+      // Docstrings are exempt, because their examples show what to pass in.
       matches(/^(?!\s*\*).*\b(?:Math\.random\b|Date\.now\b|new Date\(\)|performance\.now\b)/m),
     ),
     example: [{ path: "functions/leaderboard/submit-scores.ts", text: "const now = Date.now();" }],
   },
   {
     name: "a pattern never imports another pattern",
-    reason:
-      "whoever imports one pattern gets nothing of the others; what two of them need is in shared/",
+    reason: "importing one pattern must not bundle the others; move common code to shared/",
     broken: perFile(
-      // `functions/direct/` and `functions/monitoring/` join them all, and so do the tests of `functions/tooling/`.
+      // `functions/direct/` and `functions/monitoring/` import all patterns, and so do the tests of `functions/tooling/`.
       (path) =>
         isCode(path) &&
         !path.startsWith("functions/tooling/test/") &&
@@ -124,8 +123,8 @@ const RULES: readonly Rule[] = [
     ],
   },
   {
-    name: "a pattern's object and protocol are in folders of its name",
-    reason: "one name finds all parts of a pattern",
+    name: "a pattern's Durable Object and protocol are in folders named after it",
+    reason: "searching for a pattern's name should find all of its parts",
     broken: perFile(
       (path) => /^(?:durable-objects|shared\/protocols)\/[^/]+\//.test(path),
       ({ path }) =>
@@ -186,13 +185,13 @@ const RULES: readonly Rule[] = [
   },
   {
     name: "a Lua fragment lists what it needs from other files and what it defines for them",
-    reason: "fragments share their top-level locals, and a reader sees one file at a time",
+    reason: "fragments share their top-level locals, but are read one file at a time",
     broken: (files) => fragmentProblems(files.filter(({ path }) => path.endsWith(".lua"))),
     example: [{ path: "functions/leaderboard/x.lua", text: "return { now }\n" }],
   },
   {
     name: "a built pattern has routes, schema, README, tests, journey and a README row",
-    reason: "a pattern without one of them cannot be used, trusted or measured",
+    reason: "a pattern needs all of these to be usable, tested and measured",
     broken: (files) =>
       builtPatterns(files).flatMap((id) => {
         const has = (path: string) => files.some((file) => file.path === path);
@@ -224,7 +223,7 @@ const RULES: readonly Rule[] = [
   },
   {
     name: "there is no TODO in the code",
-    reason: "nobody reads it; write an issue",
+    reason: "TODO comments get forgotten; file an issue instead",
     broken: perFile(
       (path) => (isCode(path) || path.endsWith(".lua")) && path !== "tidy.test.ts",
       matches(/\b(?:TODO|FIXME|XXX|HACK)\b/),
@@ -232,8 +231,8 @@ const RULES: readonly Rule[] = [
     example: [{ path: "shared/x.ts", text: "// TODO later" }],
   },
   {
-    name: "a path is never taken from a URL as it is",
-    reason: "a URL is percent-encoded: the file is not found in a folder with a space or an umlaut",
+    name: "a URL's pathname is never used as a file path",
+    reason: "a URL is percent-encoded, which breaks paths with spaces or non-ASCII characters",
     broken: perFile(
       (path) => isCode(path) && path !== "tidy.test.ts",
       matches(/import\.meta\.url\)\.pathname/),
@@ -241,7 +240,7 @@ const RULES: readonly Rule[] = [
     example: [{ path: "local/x.ts", text: 'new URL("./y.ts", import.meta.url).pathname' }],
   },
   {
-    name: "no test is skipped or run alone",
+    name: "no test is skipped or marked as the only one to run",
     reason: "a skipped test protects nothing",
     broken: perFile(
       (path) => path.endsWith(".test.ts") && path !== "tidy.test.ts",
@@ -250,8 +249,8 @@ const RULES: readonly Rule[] = [
     example: [{ path: "shared/x.test.ts", text: "it.only('x', () => {})" }],
   },
   {
-    name: "the lock file names no download address",
-    reason: "an address of a mirror that only one machine reaches breaks everyone else's install",
+    name: "the lock file contains no download URLs",
+    reason: "the URL of a private mirror breaks installation for everyone else",
     broken: perFile((path) => path === "package-lock.json", matches(/"resolved": "http[^"]*"/)),
     example: [{ path: "package-lock.json", text: '"resolved": "https://mirror/x.tgz"' }],
   },
@@ -261,7 +260,7 @@ const RULES: readonly Rule[] = [
     broken: perFile(
       (path) => path === "package.json",
       ({ text }) => {
-        // A range there says what fits an app that has the package.
+        // Peer dependencies are exempt, because their ranges describe compatible apps.
         const { peerDependencies, ...own } = JSON.parse(text);
         return /"(?:[@a-z0-9/._-]+)":"[\^~*][^"]*"/i.exec(JSON.stringify(own))?.[0] ?? null;
       },
@@ -269,9 +268,8 @@ const RULES: readonly Rule[] = [
     example: [{ path: "package.json", text: '{"dependencies":{"hono": "^4.0.0"}}' }],
   },
   {
-    name: "install scripts of dependencies are allowed or refused by name",
-    reason:
-      "npm 12 skips every other one without an error, and the first command then finds no node",
+    name: "install scripts of dependencies are allowed or denied by name",
+    reason: "npm 12 silently skips unlisted scripts, and the first command then cannot find node",
     broken: (files) => {
       const textOf = (name: string) => files.find(({ path }) => path === name)?.text ?? "{}";
       const { allowScripts = {} } = JSON.parse(textOf("package.json"));

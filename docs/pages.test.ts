@@ -9,7 +9,7 @@ import {
 
 const isPage = ({ path }: SourceFile) => path.endsWith(".md");
 
-/** The links of a page to files of this repository, with the heading that each of them names. */
+/** Finds a page's links to files in this repository, each with its anchor. */
 const findLinks = ({ path, text }: SourceFile) =>
   [
     ...text.replace(/^```[\s\S]*?^```/gm, "").matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g),
@@ -18,7 +18,7 @@ const findLinks = ({ path, text }: SourceFile) =>
     heading,
   }));
 
-/** As GitHub names them in links. */
+/** Returns the anchors that GitHub generates for a page's headings. */
 const findAnchors = (page: SourceFile | undefined) =>
   [...(page?.text ?? "").matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
     heading
@@ -27,7 +27,7 @@ const findAnchors = (page: SourceFile | undefined) =>
       .replaceAll(" ", "-"),
   );
 
-/** Whether npm puts a file into the package, by `files` of package.json. */
+/** Whether npm includes a file in the package, according to `files` in package.json. */
 function isPacked(path: string, files: readonly SourceFile[]): boolean {
   const manifest = files.find((file) => file.path === "package.json")?.text ?? "";
   const globs: readonly string[] = ["README.md", "LICENSE", ...JSON.parse(manifest).files];
@@ -36,7 +36,7 @@ function isPacked(path: string, files: readonly SourceFile[]): boolean {
 }
 
 const INSTALL = { path: "docs/getting-started.md", heading: "install" };
-/** Commands that download the package by its name, in any project, or in CI without asking. */
+/** Commands that download the package by its name, in any project, or in CI without a prompt. */
 const BY_NAME =
   /\b(?:(?:npm|pnpm|yarn|bun) (?:install|i|add|dlx)|npx (?:-y|--yes)|run: npx(?! --no))(?: -[\w-]+)* edge-kv-patterns(?![\w@-])|edge-kv-patterns(?:@latest|": "(?:[\d^~*]|latest))/;
 
@@ -45,7 +45,7 @@ const RULES: readonly Rule[] = [
     name: "a Markdown file has exactly one title",
     reason: "the title is what a reader searches for",
     broken: perFile(
-      // The summary of a load run becomes a part of another text.
+      // The summary of a load run is embedded in another page.
       (path) => path.endsWith(".md") && !path.startsWith("loadtest/results/"),
       ({ text }) => {
         const prose = text.replace(/^```[\s\S]*?^```/gm, "");
@@ -56,8 +56,8 @@ const RULES: readonly Rule[] = [
     example: [{ path: "x.md", text: "# a\n# b\n" }],
   },
   {
-    name: "a link in a page leads to a file and a heading that exist",
-    reason: "who follows it needs what is there",
+    name: "a link in a page points to an existing file and heading",
+    reason: "a broken link leaves the reader without the information",
     broken: (files) => {
       const paths = new Set(files.map(({ path }) => path));
       return files.filter(isPage).flatMap((page) =>
@@ -75,9 +75,9 @@ const RULES: readonly Rule[] = [
     example: [{ path: "docs/x.md", text: "# x\n[a](../x.ts)\n[b](#y)" }],
   },
   {
-    name: "a page of the package links only to files of the package",
+    name: "a packaged page links only to packaged files",
     reason:
-      "it is read in node_modules too: add the file to `files` of package.json, or only name it",
+      "the page is also read in node_modules: add the file to `files` in package.json, or remove the link",
     broken: (files) =>
       files
         .filter((file) => isPage(file) && isPacked(file.path, files))
@@ -93,7 +93,7 @@ const RULES: readonly Rule[] = [
   },
   {
     name: "nothing installs the package by its name",
-    reason: "the name is on no registry yet, so a stranger could publish under it",
+    reason: "the name is not registered yet, so anyone could publish under it",
     broken: perFile(
       (path) => path !== INSTALL.path && !path.endsWith(".test.ts"),
       matches(BY_NAME),
@@ -116,8 +116,8 @@ const RULES: readonly Rule[] = [
     example: [{ path: "x.md", text: "npx edge-kv-patterns start" }],
   },
   {
-    name: "a page names files by paths that exist",
-    reason: "a reader looks for them",
+    name: "the file paths in a page exist",
+    reason: "readers use these paths to find the code",
     broken: (files) => {
       const paths = new Set(files.map(({ path }) => path));
       return files.filter(isPage).flatMap(({ path, text }) =>

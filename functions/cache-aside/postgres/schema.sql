@@ -1,21 +1,22 @@
--- The items, and the outbox: items whose old value may still be cached, because Redis has not confirmed its removal.
+-- The items table and its outbox. The outbox lists items whose old value may still be cached, because Redis has not
+-- confirmed the invalidation.
 --
--- This is one statement, because Neon over HTTP takes one statement a request. It can be applied again at any time, also
--- by several clients at once. A function that changes its behaviour gets a new version in its name: during a deployment
--- Workers of two versions run side by side.
+-- This is a single statement, because Neon's HTTP API accepts one statement per request. It is idempotent, and safe to
+-- apply concurrently. A function whose behavior changes gets a new version in its name, because two versions of the
+-- Worker run side by side during a deploy.
 --
--- Before format 5 the names had no `edge_kv_` in front. A database with such tables keeps their names, because other
--- programs change the rows, and Workers of the version before may be running. `auto-migrate.ts` finds out which names there are.
+-- Before format 5, the names had no `edge_kv_` prefix. Existing tables keep their names, because other programs write to
+-- them and older Workers may still be running. `auto-migrate.ts` detects which names are in use.
 DO $schema$
 DECLARE
-  -- Of the table `items` of an earlier version; null if there is none.
+  -- Whether the legacy `items` table is visible in the search path; null if there is no such table.
   is_visible boolean;
 BEGIN
-  -- Requests wait for this statement. If another transaction has locked the tables, it is tried again later.
+  -- Requests wait for this statement, so fail fast if another transaction has locked the tables. It is retried later.
   PERFORM set_config('lock_timeout', '500ms', true);
   PERFORM pg_advisory_xact_lock(5205101901);
 
-  -- A table `items` may be anybody's. Ours has all these columns, and its outbox beside it.
+  -- A table named `items` may belong to another application. Ours has all these columns, and an outbox next to it.
   SELECT pg_table_is_visible(c.oid) INTO is_visible
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
     WHERE to_regclass('edge_kv_items') IS NULL
@@ -32,12 +33,12 @@ BEGIN
   EXECUTE replace($tables$
   CREATE SEQUENCE IF NOT EXISTS edge_kv_items_version;
 
-  -- value       the JSON text exactly as it was sent (json, because jsonb rewrites numbers and refuses \u0000);
-  --             null for a tombstone, which remembers the writes of an item that does not exist
+  -- value       the JSON text exactly as it was sent (json, because jsonb rewrites numbers and rejects \u0000);
+  --             null for a tombstone, which records the writes to an item that does not exist
   -- version     from the sequence; 0 if the item never had a value
-  -- ops         the writes that the item remembers, by op id: {"u": latest expiry of its copies, ms; "b": hash of the
-  --             body, or "" for a write without an idempotency key; "n": nonce of the request that was answered first;
-  --             "k": kind of that answer; "v": its version; "c": whether it created the item}
+  -- ops         recent writes, by operation ID: {"u": latest expiry of its copies, in ms; "b": hash of the body, or ""
+  --             for a write without an idempotency key; "n": nonce of the request that got the first result;
+  --             "k": kind of that result; "v": its version; "c": whether it created the item}
   -- deleted_at  null while there is a value
   CREATE TABLE IF NOT EXISTS edge_kv_items (
     instance   text        NOT NULL,
@@ -52,9 +53,9 @@ BEGIN
     CHECK ((value IS NULL) = (deleted_at IS NOT NULL))
   );
 
-  -- A value that another program writes gets a version too, so that a version always belongs to one value. The writes of
-  -- this service set value and version together. Another program may have another search_path, or no right to use the
-  -- sequence.
+  -- Assigns a new version when another program writes a value, so that a version always identifies one value. This
+  -- service sets value and version together. The other program may have a different search_path, or lack the privilege
+  -- to use the sequence.
   CREATE OR REPLACE FUNCTION edge_kv_items_new_version() RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $version$
   BEGIN
@@ -72,7 +73,7 @@ BEGIN
   CREATE INDEX IF NOT EXISTS edge_kv_items_tombstones
     ON edge_kv_items (instance, updated_at) WHERE deleted_at IS NOT NULL;
 
-  -- An item is here from the commit of a write until Redis has confirmed that no older value is cached.
+  -- An item stays in the outbox from the commit of a write until Redis confirms that no older value is cached.
   CREATE TABLE IF NOT EXISTS edge_kv_items_outbox (
     instance  text        NOT NULL,
     tenant    text        NOT NULL,
@@ -84,22 +85,23 @@ BEGIN
 
   CREATE INDEX IF NOT EXISTS edge_kv_items_outbox_age ON edge_kv_items_outbox (instance, queued_at);
 
-  -- Writes an item, or deletes it if the value is null. Does so once per op id, and only before the expiry and if the
-  -- condition holds. Safe to send again and to arrive late: a remembered op gets its first answer and changes nothing.
+  -- Writes an item, or deletes it if the value is null. The write is applied once per operation ID, and only before its
+  -- expiry and if its condition holds. Retries and late copies are safe: a recorded operation returns its first result
+  -- and changes nothing.
   --
-  -- p_op             names the write. The item remembers it with its answer until the latest expiry of its copies. A
-  --                  write with an idempotency key is remembered for a minute more, because its caller may repeat it;
-  --                  less long if the item has more than 128 ops
+  -- p_op             the operation ID. The item records it with its result until the latest expiry of its copies. A
+  --                  write with an idempotency key is retained a minute longer, because its caller may retry it,
+  --                  unless the item has more than 128 operations
   -- p_body           hash of the body, or '' for a write without an idempotency key
-  -- p_nonce          names the request: a copy of the same request is not a replay
-  -- p_expires_at_ms  the write is refused from this time on, by the clock of this server, after the row is locked
-  -- p_only_if        the condition: 'any' | 'exists' | 'absent' | 'version', and then p_only_version
+  -- p_nonce          identifies the request: a copy of the same request is not a replay
+  -- p_expires_at_ms  the write is rejected from this time on, by this server's clock, checked after the row is locked
+  -- p_only_if        the condition: 'any' | 'exists' | 'absent' | 'version', which uses p_only_version
   --
-  -- kind           'written' | 'deleted' | 'refused' (the condition does not hold) | 'mismatch' (the op id was used with
-  --                another body) | 'expired' (also if the expiry is further ahead than the clocks may differ)
-  -- at_version     the version of the write; when refused, that of the item; null if there is no item
-  -- replayed       whether this is the answer to another request
-  -- Raises KV001 if the item has 64 unexpired ops. Then nothing was applied or remembered.
+  -- kind           'written' | 'deleted' | 'refused' (the condition does not hold) | 'mismatch' (the operation ID was
+  --                used with another body) | 'expired' (also if the expiry is further ahead than clock skew allows)
+  -- at_version     the version of the write; for 'refused', the item's version; null if there is no item
+  -- replayed       whether this is the stored result of an earlier request
+  -- Raises KV001 if the item has 64 unexpired operations. In that case, nothing was applied or recorded.
   CREATE OR REPLACE FUNCTION edge_kv_items_write_v3(
     p_instance text, p_tenant text, p_id text, p_value json, p_op text, p_body text, p_nonce text,
     p_expires_at_ms bigint, p_only_if text, p_only_version text,
@@ -207,8 +209,8 @@ BEGIN
   $write$;
   $tables$, 'edge_kv_', CASE WHEN is_visible THEN '' ELSE 'edge_kv_' END);
 
-  -- Keeps Workers of earlier versions from making tables of their own, whose items nobody would find later: they would
-  -- replace one of these functions, and Postgres refuses that because of the type.
+  -- Stops older Workers from creating unprefixed tables, whose items would later be unreachable. Their schema would have
+  -- to replace one of these functions, which Postgres rejects because the return type differs.
   IF is_visible IS NULL AND to_regproc('items_new_version') IS NULL THEN
     CREATE FUNCTION items_new_version() RETURNS void LANGUAGE sql AS '';
   END IF;
