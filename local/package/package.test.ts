@@ -104,18 +104,18 @@ describe("the installed package", () => {
       { cwd: app, env },
     );
     onTestFinished(() => void stack.kill("SIGTERM"));
-    let said = "";
+    let printed = "";
     for (const stream of [stack.stdout, stack.stderr])
       stream.setEncoding("utf8").on("data", (text: string) => {
-        said += text;
+        printed += text;
       });
     const data = join(app, ".edge-kv-patterns");
     await expect
-      .poll(() => stack.exitCode !== null || said.includes("For your own Worker"), {
+      .poll(() => stack.exitCode !== null || printed.includes("For your own Worker"), {
         timeout: TIMEOUT_MS,
       })
       .toBe(true);
-    expect(said).toContain("Ready after");
+    expect(printed).toContain("Ready after");
     const parts = ["libraries", "miniflare", "postgres", "redis"] as const;
     expect(readdirSync(join(app, "cache")).sort()).toEqual(["code", ...parts]);
     const running = readStack(data);

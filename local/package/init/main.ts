@@ -48,14 +48,14 @@ if (stray !== undefined) {
   fail(`Unexpected argument "${second}". Pass only one folder.`, EXIT.usage);
 else {
   try {
-    const { said, isComplete } = writeProject({
+    const { output, isComplete } = writeProject({
       folder,
       patterns: (options.with?.split(",") ?? []) as PatternId[],
       appliesEdits: options.apply,
       packageDir: IS_PACKAGE ? resolve(ROOT, "..", "..") : ROOT,
       nodeVersion: process.versions.node,
     });
-    process.stdout.write(said);
+    process.stdout.write(output);
     if (!isComplete)
       fail(
         `\nThe Worker is not complete yet: make the changes above first${options.apply ? "" : ", or run this again with --apply"}.`,

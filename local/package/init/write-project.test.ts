@@ -54,9 +54,9 @@ describe("a new project", () => {
 
   it("has a name that Cloudflare accepts", ({ expect }) => {
     const { init, root, read } = machine();
-    const { said } = init({ folder: join(root, 'My "App"') });
+    const { output } = init({ folder: join(root, 'My "App"') });
     expect(read('My "App"/wrangler.toml')).toContain('name = "my-app"\n');
-    expect(said).toContain(`cd '${root}/My "App"'\n`);
+    expect(output).toContain(`cd '${root}/My "App"'\n`);
   });
 
   it.for([
@@ -74,10 +74,10 @@ describe("a new project", () => {
     ["22.19.0", false],
   ] as const)("on Node %s needs another Node: %s", ([nodeVersion, isOld], { expect }) => {
     const { init, manifest } = machine();
-    expect(init({ nodeVersion }).said).toContain("\n  npm install\n  npm run dev\n");
+    expect(init({ nodeVersion }).output).toContain("\n  npm install\n  npm run dev\n");
     expect("node" in manifest().devDependencies).toBe(isOld);
     const existing = machine({ "app/package.json": "{}" }).init({ nodeVersion });
-    expect(/-D .*'node@/.test(existing.said)).toBe(isOld);
+    expect(/-D .*'node@/.test(existing.output)).toBe(isOld);
   });
 });
 
@@ -116,7 +116,7 @@ describe("a Vite app", () => {
 
   it("is left unchanged without --apply, and each change is printed", ({ expect }) => {
     const { init, read, names } = existing(OWN);
-    const { said, isComplete } = init();
+    const { output, isComplete } = init();
     for (const [path, text] of Object.entries(OWN)) expect(read(path)).toBe(text);
     expect(names().filter((name) => /toml|src|tsconfig/.test(name))).toEqual([]);
     expect(isComplete).toBe(false);
@@ -130,7 +130,7 @@ describe("a Vite app", () => {
       `npm install 'edge-kv-patterns@${GIT}' 'hono@^4.12.0'\n  npx edge-kv-patterns dev -- npm run dev\n`,
       "curl -X POST http://localhost:3000/_kv-examples/invoices",
     ])
-      expect(said).toContain(line);
+      expect(output).toContain(line);
   });
 
   it("is complete after --apply, and a second run changes nothing", ({ expect }) => {
@@ -138,7 +138,7 @@ describe("a Vite app", () => {
     init();
     expect(apply("leaderboard")).toMatchObject({
       isComplete: true,
-      said: expect.stringContaining("Changed wrangler.jsonc:"),
+      output: expect.stringContaining("Changed wrangler.jsonc:"),
     });
     expect(read("wrangler.jsonc")).toContain(OWN["wrangler.jsonc"].split('"assets"')[0]);
     const project = config("wrangler.jsonc");
@@ -160,7 +160,7 @@ describe("a Vite app", () => {
       'app.route("/_kv-examples", leaderboard);',
     );
     expect(read("worker/kv-patterns/tooling.ts")).toContain("distributedLock, leaderboard]");
-    expect(apply("leaderboard").said).toMatch(/^No file was changed\./);
+    expect(apply("leaderboard").output).toMatch(/^No file was changed\./);
   });
 });
 
@@ -195,27 +195,27 @@ describe("a Worker from 2024", () => {
   });
 
   it("gets advice to raise a compatibility date that is too old", ({ expect }) => {
-    const { said, isComplete } = existing({
+    const { output, isComplete } = existing({
       "wrangler.toml": toml("2024-01-01"),
       "index.js": entry,
     }).apply();
-    expect(said).toContain("Raise compatibility_date to 2024-04-03");
+    expect(output).toContain("Raise compatibility_date to 2024-04-03");
     expect(isComplete).toBe(false);
   });
 
   it("gets only settings that its Wrangler supports", ({ expect }) => {
     const old = { "node_modules/wrangler/package.json": '{"version":"4.21.0"}', "index.js": entry };
     const { apply, read } = existing({ ...withMain("index.js"), ...old });
-    expect(apply().said).toContain("Update Wrangler to 4.141");
+    expect(apply().output).toContain("Update Wrangler to 4.141");
     expect(read("wrangler.jsonc").match(/migrations|exports|code_update/g)).toEqual(["migrations"]);
   });
 
   it("keeps its locks in Redis, and gets no example that writes to its topics", ({ expect }) => {
     const code = `import { patterns } from "edge-kv-patterns";\nkv.lock("a", kv.topic("b"));\n${entry}`;
     const { apply, read } = existing({ ...withMain("index.js"), "index.js": code });
-    const { said } = apply("line-streams");
-    expect(said).not.toMatch(/line-streams\.ts|StreamMonitor/);
-    expect(said).toContain('to "redis" if the deployed Worker already has Redis');
+    const { output } = apply("line-streams");
+    expect(output).not.toMatch(/line-streams\.ts|StreamMonitor/);
+    expect(output).toContain('to "redis" if the deployed Worker already has Redis');
     expect(read("wrangler.jsonc")).not.toContain("LOCK_STORE");
     expect(read("kv-patterns/tooling.ts")).toContain("lineStreams");
   });
@@ -233,7 +233,7 @@ describe("an entry that cannot be edited", () => {
     expect(setting(config("wrangler.jsonc"), "main")).toBe("worker/entry.js");
     expect(read("worker/entry.js")).toContain(`import worker from "${imported}";`);
     expect(read("generated/worker.js")).toBe("export default {};");
-    expect(apply().said).toMatch(/^No file was changed\./);
+    expect(apply().output).toMatch(/^No file was changed\./);
   });
 
   it.for([
@@ -244,7 +244,7 @@ describe("an entry that cannot be edited", () => {
       ...withMain(main),
       "old.js": 'addEventListener("fetch", a);',
     });
-    expect(apply()).toEqual({ isComplete: false, said: expect.stringContaining(advice) });
+    expect(apply()).toEqual({ isComplete: false, output: expect.stringContaining(advice) });
     expect(read("wrangler.jsonc")).toContain(main);
     expect(read("wrangler.jsonc")).not.toContain("LockServer");
   });
@@ -252,7 +252,10 @@ describe("an entry that cannot be edited", () => {
   it("is not wrapped if it is a class", ({ expect }) => {
     const code = "export default class extends WorkerEntrypoint {}\n";
     const { apply, read } = existing({ ...withMain("a.ts"), "a.ts": code });
-    expect(apply()).toEqual({ isComplete: false, said: expect.stringContaining("kvRoutes.fetch") });
+    expect(apply()).toEqual({
+      isComplete: false,
+      output: expect.stringContaining("kvRoutes.fetch"),
+    });
     expect(read("a.ts").startsWith(code)).toBe(true);
   });
 });
@@ -266,30 +269,30 @@ it("prints the lines for a cloudflare.config.ts, and writes no other configurati
     "a.ts": "export default {};",
     "package.json": "{}",
   });
-  const { said, isComplete } = apply("leaderboard");
+  const { output, isComplete } = apply("leaderboard");
   expect([isComplete, read("cloudflare.config.ts")]).toEqual([false, text]);
-  expect(said).toContain('LockServer: exports.durableObject({ storage: "sqlite" }),');
-  expect(said).toContain("UPSTASH_REDIS_REST_URL: bindings.secret(),");
+  expect(output).toContain('LockServer: exports.durableObject({ storage: "sqlite" }),');
+  expect(output).toContain("UPSTASH_REDIS_REST_URL: bindings.secret(),");
   expect(`${names()} ${read("package.json")}`).not.toContain("wrangler");
 });
 
 describe("a project that init has scaffolded", () => {
   it("needs no manual changes if it only had the package", ({ expect }) => {
     const own = { "package.json": '{"dependencies":{"edge-kv-patterns":"file:../kv.tgz"}}' };
-    const { said, isComplete } = existing(own).init();
+    const { output, isComplete } = existing(own).init();
     expect(isComplete).toBe(true);
-    expect(said).toMatch(/npm install 'hono@.*\n {2}npm install -D 'wrangler@.*vitest@/);
+    expect(output).toMatch(/npm install 'hono@.*\n {2}npm install -D 'wrangler@.*vitest@/);
   });
 
   it("gets advice on the recommended settings only if it lacks them", ({ expect }) => {
     const settings = ["global_fetch_strictly_public", "code_update_strategy", "RATE_LIMIT_STORE"];
     const { init, read, write } = machine();
     init();
-    expect(init().said).toMatch(/^No file was changed\.\n\nNext:/);
+    expect(init().output).toMatch(/^No file was changed\.\n\nNext:/);
     const lines = new RegExp(`^.*(${settings.join("|")}).*$`, "gm");
     write("app/wrangler.toml", read("app/wrangler.toml").replace(lines, ""));
-    const { said, isComplete } = init();
-    expect(settings.filter((name) => said.includes(name))).toEqual(settings);
+    const { output, isComplete } = init();
+    expect(settings.filter((name) => output.includes(name))).toEqual(settings);
     expect(isComplete).toBe(true);
   });
 
@@ -297,10 +300,10 @@ describe("a project that init has scaffolded", () => {
     const { init, read, write, manifest } = machine();
     init();
     write("app/src/distributed-lock.ts", `${read("app/src/distributed-lock.ts")}// changed`);
-    const { said } = init({ patterns: ["coordinator-ring"] });
-    expect(said).toContain("+[exports.RingCoordinator]\n");
-    expect(said).toContain("change the test script in package.json to:\n  edge-kv-patterns exec");
-    expect(said).not.toMatch(/\+.*LockServer/);
+    const { output } = init({ patterns: ["coordinator-ring"] });
+    expect(output).toContain("+[exports.RingCoordinator]\n");
+    expect(output).toContain("change the test script in package.json to:\n  edge-kv-patterns exec");
+    expect(output).not.toMatch(/\+.*LockServer/);
     expect(init({ patterns: ["coordinator-ring"], appliesEdits: true }).isComplete).toBe(true);
     expect(read("app/src/index.ts")).toContain('app.route("/", coordinatorRing);');
     expect(read("app/src/tooling.ts")).toContain("distributedLock, coordinatorRing]");
@@ -311,8 +314,8 @@ describe("a project that init has scaffolded", () => {
     const { init, write, read } = machine();
     init();
     write("app/src/leaderboard.ts", "// mine");
-    const { said } = init({ patterns: ["leaderboard"], appliesEdits: true });
-    expect(said).toContain("src/leaderboard.ts already exists with your own content.");
+    const { output } = init({ patterns: ["leaderboard"], appliesEdits: true });
+    expect(output).toContain("src/leaderboard.ts already exists with your own content.");
     expect(read("app/src/index.ts")).not.toContain("leaderboard");
   });
 });

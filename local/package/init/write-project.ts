@@ -26,7 +26,7 @@ export interface InitOptions {
 }
 
 export interface InitOutcome {
-  readonly said: string;
+  readonly output: string;
   /** False if the user must still change existing files. */
   readonly isComplete: boolean;
 }
@@ -67,7 +67,7 @@ export function writeProject(options: InitOptions): InitOutcome {
   if (manifest !== null) planManifest(plan, setup);
 
   const { paragraphs, isComplete } = plan.carryOut(options.appliesEdits);
-  return { said: `${[...paragraphs, ...nextSteps(options, setup)].join("\n\n")}\n`, isComplete };
+  return { output: `${[...paragraphs, ...nextSteps(options, setup)].join("\n\n")}\n`, isComplete };
 }
 
 function planIgnored(plan: Plan): void {

@@ -58,7 +58,7 @@ export function lightStart(withEffects: Set<string>): Rolldown.Plugin {
       }
       // Bundlers ignore such an import because of `"sideEffects": false`, and warn about it.
       const withoutBareImports = code.replace(/^import "\.[^"]*";\n/gm, "");
-      const marked = pureConstants(withoutBareImports, this.parse(withoutBareImports));
+      const marked = markConstantsPure(withoutBareImports, this.parse(withoutBareImports));
       return eagerCompile(marked, this.parse(marked));
     },
   };
@@ -106,7 +106,7 @@ async function importedNames(
 // whole files only, and a chunk holds hundreds of modules: without the marks, every Worker would get all of their
 // constants.
 
-function pureConstants(code: string, program: Program): string {
+function markConstantsPure(code: string, program: Program): string {
   const edits = findConstants(program)
     .filter(({ init }) => !isPlain(init) && !isMarked(code, init))
     .flatMap(({ init }) => wrap(init, "/* @__PURE__ */ (() => (", "))()"));

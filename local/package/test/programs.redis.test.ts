@@ -66,13 +66,13 @@ describe("the Worker with mounted routes and the Node program of docs/service.md
       env: { ...process.env, URL: url, KEY: key },
     });
     onTestFinished(() => stopped(child));
-    let said = "";
+    let printed = "";
     for (const stream of [child.stdout, child.stderr])
       stream.on("data", (text: Buffer) => {
-        said += text;
+        printed += text;
       });
     const ordered = await fetch(`${url}/purchases`, { method: "POST", body: '{"book":"Dune"}' });
     expect([ordered.status, await ordered.text()]).toEqual([200, "ordered"]);
-    await expect.poll(() => said, WITHIN).toBe("mailing { book: 'Dune' }\n");
+    await expect.poll(() => printed, WITHIN).toBe("mailing { book: 'Dune' }\n");
   });
 });

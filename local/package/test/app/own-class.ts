@@ -13,9 +13,9 @@ const patterns = patternsOf(distributedLock);
 
 export default {
   async fetch(_request: Request, env: object): Promise<Response> {
-    const said = await patterns(env)
+    const result = await patterns(env)
       .lock("a", async () => "held", { waitMs: 0 })
       .catch((error) => (error instanceof KvError ? error.code : String(error)));
-    return new Response(said);
+    return new Response(result);
   },
 };
