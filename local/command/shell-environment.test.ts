@@ -4,8 +4,8 @@ import type { AddressInfo } from "node:net";
 import { describe, it, onTestFinished } from "vitest";
 import { bypassProxyForLoopback } from "./shell-environment.ts";
 
-async function serve(said: string): Promise<string> {
-  const server = createServer((_, response) => response.end(said)).listen(0, "127.0.0.1");
+async function serve(body: string): Promise<string> {
+  const server = createServer((_, response) => response.end(body)).listen(0, "127.0.0.1");
   await new Promise((resolve) => server.once("listening", resolve));
   onTestFinished(() => void server.close());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -250,9 +250,8 @@ async function runApp(
   return exitCode;
 }
 
-// What `dev` prints once the app responds.
-
-export interface Summary {
+/** The details that `dev` prints once the app responds. */
+interface Summary {
   readonly origin: string;
   readonly app: RunningApp;
   readonly consoleLink: string;

@@ -221,9 +221,10 @@ function findLateWrite(
   return null;
 }
 
-// Reduces a checked history to what is needed to check one final read of the key at the end of the run.
-
-/** Returns the reduced history. `last` is the read that ended the full history. */
+/**
+ * Reduces a checked history to the operations needed to check one final read of the key at the end of the run. `last`
+ * is the read that ended the full history.
+ */
 export function reduceHistory(history: KeyHistory, last: KeyOperation): KeyHistory {
   const { operations, denied, settledAt, isPlain } = history;
   const shown = last.ended?.answer.kind === "found" ? last.ended.answer.record : null;

@@ -12,8 +12,6 @@ import type { Random } from "../../../shared/kernel/time.ts";
 import { LockChecker } from "../checks/lock-checker.ts";
 import type { Tally } from "../run-totals.ts";
 
-// Sends requests to the lock service, without retries.
-
 export interface LockService {
   /** Base URL of the Worker. */
   readonly url: string;
@@ -30,6 +28,7 @@ export interface LockResponse {
 /** How long to wait for a response, in addition to the time that the request may wait for a lock. */
 const REQUEST_TIMEOUT_MS = 8_000;
 
+/** Sends requests to the lock service, without retries. */
 export class LockClient {
   readonly #service: LockService;
   readonly #clock: () => number;

@@ -6,13 +6,14 @@
 import type { AdapterOptions } from "../pattern-adapter.ts";
 import { readLines } from "../read-lines.ts";
 
-// Parses a score from a spreadsheet, in the digits of any script: `4200`, `４２００`, `٤٢٠٠`.
-
 const DIGIT = /\p{Nd}/u;
 /** Right-to-left locales put these around a number. */
 const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
 
-/** Returns the score, or an error message without a final period. */
+/**
+ * Parses a score in the digits of any script: `4200`, `４２００`, `٤٢٠٠`. Returns the score, or an error message without a
+ * final period.
+ */
 function parseScore(cell: string): number | string {
   const text = cell
     .replace(DIRECTION_MARKS, "")
@@ -150,9 +151,8 @@ function splitCells(row: string, separator: string): string[] | null {
   }
 }
 
-// Detects a row of totals by its number alone, because its label can be in any language.
-
-export interface Totals {
+/** Detects a row of totals by its number alone, because its label can be in any language. */
+interface Totals {
   /** Adds the next row. True if its score is the sum of two or more rows above it. */
   add(score: number): boolean;
 }

@@ -177,9 +177,10 @@ async function readEntries(
   return { lines, next: rest.length > 0 ? following : afterBoard(position) };
 }
 
-// Tracks which boards and entries an export has written. A ranking can have a million entries, so only their hashes are
-// stored.
-
+/**
+ * Tracks which boards and entries an export has written. A ranking can have a million entries, so only their hashes are
+ * stored.
+ */
 export interface WrittenBoards {
   has(board: string): boolean;
   /** Records a line. Returns false if the line duplicates an entry of the same ranking. */

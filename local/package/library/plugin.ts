@@ -102,10 +102,10 @@ async function importedNames(
   return { lazy, builders };
 }
 
-// Marks the initializers of a chunk's constants as free of side effects. `"sideEffects": false` lets a bundler drop
-// whole files only, and a chunk holds hundreds of modules: without the marks, every Worker would get all of their
-// constants.
-
+/**
+ * Marks the initializers of a chunk's constants as free of side effects. `"sideEffects": false` only lets a bundler drop
+ * whole files, and a chunk holds hundreds of modules. Without the marks, every Worker would get all of their constants.
+ */
 function markConstantsPure(code: string, program: Program): string {
   const edits = findConstants(program)
     .filter(({ init }) => !isPlain(init) && !isMarked(code, init))
