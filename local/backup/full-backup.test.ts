@@ -44,7 +44,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** These are the only requests that an export sends twice. */
+/** These are the only responses whose body an export reads twice. */
 const isList = (url: string) => /\/(items|top)\?/.test(url);
 
 /** Paths that respond with the given problem instead. */
