@@ -22,7 +22,7 @@ const UNDECLARED_CODES: Readonly<Record<string, Row>> = {
   store_unavailable: ["503", "`session()`"],
 };
 
-/** A code that more patterns share is not attributed to each of them. */
+/** If more patterns than this share a code, the table does not list them individually. */
 const NAMED_PATTERNS_MAX = 4;
 
 export function errorCodeTable({ paths = {} }: ApiDocument): string {

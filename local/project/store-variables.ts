@@ -8,12 +8,12 @@ export const STORE_VARIABLES: Readonly<Record<Store, readonly string[]>> = {
 };
 
 /**
- * Holds the store variables of an `exec` run as JSON. The variables themselves prove nothing: a shell may have set them
- * for a deployment, and a test setup that loads `.env` may replace them.
+ * Holds the store variables of an `exec` run as JSON. The individual variables cannot be trusted: a shell may have set
+ * them for a deployment, and a test setup that loads `.env` may replace them.
  */
 export const RUN_STORES = "EDGE_KV_PATTERNS_STORES";
 
-/** Every store variable. Those of a missing store are empty, which the library treats as unset. */
+/** Returns every store variable. The variables of a missing store are empty, which the library treats as unset. */
 export function pickStoreVariables(from: Readonly<Record<string, string>>): Record<string, string> {
   const names = Object.values(STORE_VARIABLES).flat();
   return Object.fromEntries(names.map((name) => [name, from[name] ?? ""]));
