@@ -34,8 +34,8 @@ export interface Endpoint {
  * @param spec the package's build wraps it in a function, which is called when the endpoint is first used
  * @example
  * endpoint("GET /boards/{board}", GET_BOARD, async (call) => {
- *   const found = await find(accessOf(call), call.params.board);
- *   return found === null ? refuse("no_such_board") : json(found, 200);
+ *   const found = await find(createContext(call), call.params.board);
+ *   return found === null ? reject("no_such_board") : json(found, 200);
  * });
  */
 export function endpoint<const Spec extends EndpointSpec>(

@@ -12,11 +12,48 @@ import { methodNotAllowed, notFound } from "./problems/common-problems.ts";
 import { respond, toErrorResult } from "./respond.ts";
 import { type MethodTable, routeFor } from "./route-lookup.ts";
 
-// Hints for a 404 whose cause is hard to spot: a path parameter was empty, or contained a slash. Hints show paths as
-// `/docs` does, and never echo the caller's input.
+const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
+
+/** @param routes all routes of the app, used to suggest the one that the caller meant */
+export function unmatched(
+  c: Context<AppEnv>,
+  router: MethodTable,
+  routes: readonly RouterRoute[] = [],
+): Response {
+  const specs = METHODS.map((method) => specFor(router, method, c.req.path));
+  const supported = METHODS.filter((_, index) => specs[index] !== null);
+  if (supported.length === 0)
+    return respond(c, toErrorResult(c, notFound(pathHints(c.req.path, routes))));
+  if (takesCookie(c, specs)) c.set("isCookiePreflight", true);
+  const allowed = [...supported, ...(supported.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
+  if (c.req.method !== "OPTIONS") return respond(c, toErrorResult(c, methodNotAllowed(allowed)));
+  return c.body(null, 204, { Allow: allowed.join(", ") });
+}
+
+/**
+ * For a preflight, the requested method decides, because a path may take a cookie for one method and an API key for
+ * another.
+ */
+function takesCookie(c: Context<AppEnv>, specs: readonly (EndpointSpec | null)[]): boolean {
+  const requestedMethod = c.req.header("Access-Control-Request-Method");
+  return specs.some(
+    (spec, index) =>
+      spec?.credential !== undefined &&
+      (requestedMethod === undefined || METHODS[index] === requestedMethod),
+  );
+}
+
+function specFor(router: MethodTable, method: string, path: string): EndpointSpec | null {
+  const route = routeFor(router, method, path);
+  return route === null ? null : getEndpointSpec(route);
+}
 
 const DOCS = "/docs";
 
+/**
+ * Returns a hint for a 404 whose cause is hard to spot: a path parameter was empty, or contained a slash. Hints show
+ * paths as `/docs` does, and never echo the caller's input.
+ */
 function pathHints(path: string, routes: readonly RouterRoute[]): string {
   const given = path.split("/").slice(1);
   const known = routes.filter((route) => getEndpointSpec(route) !== null);
@@ -78,40 +115,4 @@ function mayHaveSlash(route: RouterRoute, name: string): boolean {
   const params = getEndpointSpec(route)?.params;
   const schema = params instanceof z.ZodObject ? params.shape[name] : undefined;
   return schema instanceof z.ZodType && schema.safeParse("a/b").success;
-}
-
-const METHODS = ["GET", "PUT", "POST", "PATCH", "DELETE"] as const;
-
-/** @param routes all routes of the app, used to suggest the one that the caller meant */
-export function unmatched(
-  c: Context<AppEnv>,
-  router: MethodTable,
-  routes: readonly RouterRoute[] = [],
-): Response {
-  const specs = METHODS.map((method) => specFor(router, method, c.req.path));
-  const supported = METHODS.filter((_, index) => specs[index] !== null);
-  if (supported.length === 0)
-    return respond(c, toErrorResult(c, notFound(pathHints(c.req.path, routes))));
-  if (takesCookie(c, specs)) c.set("isCookiePreflight", true);
-  const allowed = [...supported, ...(supported.includes("GET") ? ["HEAD"] : []), "OPTIONS"];
-  if (c.req.method !== "OPTIONS") return respond(c, toErrorResult(c, methodNotAllowed(allowed)));
-  return c.body(null, 204, { Allow: allowed.join(", ") });
-}
-
-/**
- * For a preflight, the requested method decides, because a path may take a cookie for one method and an API key for
- * another.
- */
-function takesCookie(c: Context<AppEnv>, specs: readonly (EndpointSpec | null)[]): boolean {
-  const requestedMethod = c.req.header("Access-Control-Request-Method");
-  return specs.some(
-    (spec, index) =>
-      spec?.credential !== undefined &&
-      (requestedMethod === undefined || METHODS[index] === requestedMethod),
-  );
-}
-
-function specFor(router: MethodTable, method: string, path: string): EndpointSpec | null {
-  const route = routeFor(router, method, path);
-  return route === null ? null : getEndpointSpec(route);
 }

@@ -1,3 +1,7 @@
+/**
+ * @module
+ * Looks up routes in Hono's router, and normalizes a request's path before routing.
+ */
 import type { RouterRoute } from "hono/types";
 import { getEndpointSpec } from "./hono-routes.ts";
 

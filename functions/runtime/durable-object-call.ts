@@ -205,9 +205,9 @@ function failure(fault: UpstreamFault, outcome: Outcome, storeCode?: string): Up
   return new UpstreamError({ dependency: "durable-object", fault, outcome, storeCode });
 }
 
-// Deduplicates a Durable Object read that parallel calls all need, such as loading a map in a cold isolate.
-
 /**
+ * Deduplicates a Durable Object read that parallel calls all need, such as loading a map in a cold isolate.
+ *
  * Returns a function that runs a single `read` for all callers that pass the same key in one tick. It uses the `read`
  * of the caller with the latest deadline, and each caller waits only until its own deadline.
  */

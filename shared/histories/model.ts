@@ -1,7 +1,34 @@
-// Describes the state that an operation found and the state that it left. This determines which operations depend on
-// each other: a read of "b" depends on the write of "b".
+/**
+ * @module
+ * The sequential model that a history is checked against, and the dependencies between its operations.
+ */
 
-/** State names are arbitrary strings. */
+/** The sequential behaviour of one key: which responses are valid if its calls come one after the other. */
+export interface Model<State, Call, Result> {
+  readonly initial: State;
+  /**
+   * Returns the states that the call can lead to, or none if this result is impossible in this state. A `null` result
+   * means that the response was lost: the call took effect, but its result is unknown.
+   */
+  step(state: State, call: Call, answer: Result | null): readonly State[];
+  /** Identifies a state. Two states may share a key only if no call can distinguish them. */
+  key(state: State): string;
+  /**
+   * Describes the states before and after the call (see `Trace`). If this method is omitted, searches take much longer,
+   * and a reported violation may lack the write of a value that was read.
+   */
+  trace?(call: Call, answer: Result | null): Trace;
+  /**
+   * A model that checks less of each result. If it also finds a violation, that violation has fewer calls and is
+   * reported instead.
+   */
+  readonly simpler?: Model<State, Call, Result>;
+}
+
+/**
+ * Describes the state that an operation found and the state that it left, by arbitrary names. This determines which
+ * operations depend on each other: a read of "b" depends on the write of "b".
+ */
 export interface Trace {
   /**
    * Candidate names for the state that the operation found. The first name that any operation leaves is used, or else
@@ -24,26 +51,4 @@ export function foundAmong(traces: readonly Trace[]): (trace: Trace) => string |
   const left = new Set(traces.flatMap(({ leaves }) => leaves));
   return ({ shows }) =>
     shows.length === 0 ? null : (shows.find((name) => left.has(name)) ?? BEGINNING);
-}
-
-/** The sequential behaviour of one key: which responses are valid if its calls come one after the other. */
-export interface Model<State, Call, Result> {
-  readonly initial: State;
-  /**
-   * Returns the states that the call can lead to, or none if this result is impossible in this state. A `null` result
-   * means that the response was lost: the call took effect, but its result is unknown.
-   */
-  step(state: State, call: Call, answer: Result | null): readonly State[];
-  /** Identifies a state. Two states may share a key only if no call can distinguish them. */
-  key(state: State): string;
-  /**
-   * Describes the states before and after the call (see `Trace`). If this method is omitted, searches take much longer,
-   * and a reported violation may lack the write of a value that was read.
-   */
-  trace?(call: Call, answer: Result | null): Trace;
-  /**
-   * A model that checks less of each result. If it also finds a violation, that violation has fewer calls and is
-   * reported instead.
-   */
-  readonly simpler?: Model<State, Call, Result>;
 }

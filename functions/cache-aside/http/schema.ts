@@ -17,7 +17,7 @@ import {
 } from "../../http/request/utf8-text.ts";
 import { PAGE_BYTES_MAX } from "../postgres/item-list.ts";
 
-/** The escaped form in which the library sends strings that are not valid ids (`shared/client/cache/stored-id.ts`). */
+/** The escaped form in which the library sends strings that are not valid ids (`storedCacheId`). */
 const ESCAPED = /^[\w.~:@=-]{128}={129}$/;
 
 /**

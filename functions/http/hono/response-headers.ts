@@ -1,12 +1,16 @@
 /**
  * @module
- * Preserves headers when a route returns a raw Response, such as `Response.json(…)` or one from an auth library. Hono
- * then drops headers (honojs/hono#4992): all those set with `c.header` if `c.res` was never read, and otherwise the
- * Response's cookies if `c` has any.
+ * Lets middleware set response headers reliably and cheaply, whatever kind of Response a route returns.
  */
 import type { Context } from "hono";
 
-/** After this call, a Response that replaces `c.res` keeps the headers of `c` and the cookies of both. */
+/**
+ * Preserves headers when a route returns a raw Response, such as `Response.json(…)` or one from an auth library. Hono
+ * then drops headers (honojs/hono#4992): all those set with `c.header` if `c.res` was never read, and otherwise the
+ * Response's cookies if `c` has any.
+ *
+ * After this call, a Response that replaces `c.res` keeps the headers of `c` and the cookies of both.
+ */
 export function joinHeaders(c: Context): void {
   void c.res;
   if (Object.hasOwn(c, "res")) return;

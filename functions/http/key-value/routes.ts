@@ -3,8 +3,8 @@
  * The HTTP routes that all key-value patterns share. A route parses the request, makes one call into the pattern, and
  * chooses a status.
  *
- * A pattern sets its own response headers with `call.setHeader`. For a pattern-specific problem, it returns a
- * `Rejection`.
+ * A pattern sets its own response headers with `call.setHeader`. For a pattern-specific problem, it returns an
+ * `ErrorReply`.
  */
 import type { ZodType } from "zod";
 import { fromBase64, toBase64 } from "../../../shared/kernel/encoding/base64.ts";

@@ -1,3 +1,7 @@
+/**
+ * @module
+ * Finds the metrics hub, and reads its totals.
+ */
 import { METRICS_HUB_NAME } from "../../../durable-objects/metrics/ledger.ts";
 import type { MetricsHub } from "../../../durable-objects/metrics/metrics-hub.ts";
 import { after } from "../../../shared/kernel/time.ts";
@@ -6,25 +10,6 @@ import type { Stores } from "../../runtime/deps.ts";
 import { callObject, type ObjectLookup, objectBinding } from "../../runtime/durable-object-call.ts";
 import type { Isolate } from "../../runtime/isolate-state.ts";
 import { NotConfigured } from "../problems/not-configured.ts";
-
-/** Timeout of one call to the hub. */
-const HUB_CALL_MS = 1_000;
-
-/**
- * Reads the all-time totals, including this isolate's latest counts.
- *
- * @throws UpstreamError, NotConfigured
- */
-export async function metricsTotals(
-  { metricsHub, flush }: Pick<Isolate, "metricsHub" | "flush">,
-  { traffic, attempts: { deadline } }: Stores,
-): Promise<Totals> {
-  if (metricsHub === null || flush === null) throw new NotConfigured(NO_HUB);
-  const scope = { traffic, deadline, after };
-  const options = { timeoutMs: HUB_CALL_MS, outcome: "not_applied" } as const;
-  await callObject(scope, options, () => flush.now());
-  return await callObject(scope, options, () => metricsHub().read());
-}
 
 export type MetricsHubStub = Pick<MetricsHub, "add" | "read" | "check" | "report">;
 
@@ -43,4 +28,23 @@ export const NO_HUB =
 export function findMetricsHub(objects: ObjectLookup): (() => MetricsHubStub) | null {
   const hubs = objects(METRICS_HUB);
   return hubs === null ? null : () => hubs(METRICS_HUB_NAME);
+}
+
+/** Timeout of one call to the hub. */
+const HUB_CALL_MS = 1_000;
+
+/**
+ * Reads the all-time totals, including this isolate's latest counts.
+ *
+ * @throws UpstreamError, NotConfigured
+ */
+export async function metricsTotals(
+  { metricsHub, flush }: Pick<Isolate, "metricsHub" | "flush">,
+  { traffic, attempts: { deadline } }: Stores,
+): Promise<Totals> {
+  if (metricsHub === null || flush === null) throw new NotConfigured(NO_HUB);
+  const scope = { traffic, deadline, after };
+  const options = { timeoutMs: HUB_CALL_MS, outcome: "not_applied" } as const;
+  await callObject(scope, options, () => flush.now());
+  return await callObject(scope, options, () => metricsHub().read());
 }

@@ -123,8 +123,9 @@ export type ProblemDetails = Partial<Omit<Problem, "code">>;
  * Creates a function that builds rejections from a table of problems.
  *
  * @example
- * const reject = defineProblems({ board_full: { status: 409, title: "Board full", detail: "Remove some members first."
- * } });
+ * const reject = defineProblems({
+ *   board_full: { status: 409, title: "Board full", detail: "Remove some members first." },
+ * });
  * return reject("board_full");
  */
 export function defineProblems<Code extends string>(table: Readonly<Record<Code, ProblemEntry>>) {

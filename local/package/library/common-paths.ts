@@ -17,7 +17,7 @@ const COMMON_PATHS: Readonly<Record<string, string>> = {
   "functions/direct": "call-endpoint patterns",
   "functions/runtime": "assert-env deps isolate-state middleware-redis new-id",
   "functions/http":
-    "definition-revision endpoint hono/ metrics/failure-cause metrics/registry perform reply request-id request/headers request/json-depth request/memory-limit request/names request/principal request/utf8-text",
+    "definition-revision endpoint hono/ metrics/failure-cause metrics/registry perform reply request/headers request/json-depth request/memory-limit request/names request/principal request/utf8-text",
   "functions/cache-aside":
     "custom-loader entry freshness http/custom-loader-routes http/request-context lookup redis/",
   "functions/leaderboard":

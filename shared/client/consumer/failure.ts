@@ -6,7 +6,7 @@ import { asRecord } from "../../kernel/as-record.ts";
 import { BrandedError } from "../../kernel/isolate-wide.ts";
 
 /**
- * Throw it from a message handler when no retry can help. The message becomes a dead letter at once.
+ * Throw this from a message handler when no retry can help. The message becomes a dead letter at once.
  *
  * @example
  * if (!user) throw new PermanentError(`User ${payload.userId} does not exist.`);

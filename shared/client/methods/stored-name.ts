@@ -8,26 +8,6 @@
 import { NAME_LENGTH_MAX, PLAIN_NAME } from "../../kernel/name-rule.ts";
 import { sha256Hex } from "./sha256.ts";
 
-// Lets a program cache a value under any string. These ids are stored data: never change how they are made.
-
-/** The longest id that the service stores as it is. */
-const ID_BYTES_MAX = 256;
-/** The character class matches control characters and lone surrogates. Bundlers rewrite `\p{…}` for old browsers. */
-const UNUSABLE = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
-
-/**
- * Returns the id unchanged if the service accepts it. Any other id is escaped like a name, and padded with `=` to one
- * byte beyond the maximum length of an unchanged id, so that two different ids never collide.
- */
-export async function storedCacheId(id: string): Promise<string> {
-  // In JavaScript, an id may be a number. The service rejects anything else that is not a string.
-  if (typeof id !== "string") return typeof id === "number" ? `${id}` : id;
-  const isShort =
-    id.length <= ID_BYTES_MAX / 3 || new TextEncoder().encode(id).length <= ID_BYTES_MAX;
-  if (isShort && !UNUSABLE.test(id)) return id;
-  return (await storedName(id)).padEnd(ID_BYTES_MAX + 1, "=");
-}
-
 /**
  * Separates the prefix of a long name from its digest. Neither this byte nor the marker for a lone surrogate occurs in
  * UTF-8.
@@ -63,4 +43,23 @@ function escapeCharacter(character: string): string {
   // UTF-8 would turn all lone surrogates into the same character.
   if (/[\ud800-\udfff]/u.test(character)) return SURROGATE_MARK + hex(character.charCodeAt(0));
   return Array.from(ENCODER.encode(character), (byte) => `=${hex(byte)}`).join("");
+}
+
+/** The longest cache id that the service stores as it is. */
+const ID_BYTES_MAX = 256;
+/** The character class matches control characters and lone surrogates. Bundlers rewrite `\p{…}` for old browsers. */
+const UNUSABLE = /^\.\.?$|[^ -~\xa0-\ud7ff\ue000-\u{10ffff}]/u;
+
+/**
+ * Returns a cache id unchanged if the service accepts it. Any other id is escaped like a name, and padded with `=` to one
+ * byte beyond the maximum length of an unchanged id, so that two different ids never collide. Like names, these ids
+ * are stored data: never change how they are made.
+ */
+export async function storedCacheId(id: string): Promise<string> {
+  // In JavaScript, an id may be a number. The service rejects anything else that is not a string.
+  if (typeof id !== "string") return typeof id === "number" ? `${id}` : id;
+  const isShort =
+    id.length <= ID_BYTES_MAX / 3 || new TextEncoder().encode(id).length <= ID_BYTES_MAX;
+  if (isShort && !UNUSABLE.test(id)) return id;
+  return (await storedName(id)).padEnd(ID_BYTES_MAX + 1, "=");
 }
