@@ -103,7 +103,7 @@ async function hold<Result>(
   const stop = new AbortController();
   const unlisten = forwardAbort(workSignal, stop);
   const body = { lease, ttlMs };
-  const beating = sendHeartbeats(service, granted, { path, body, signal: over.signal }, (why) =>
+  const heartbeats = sendHeartbeats(service, granted, { path, body, signal: over.signal }, (why) =>
     stop.abort(new LockLost(`The lock is lost: ${why}.`)),
   );
   try {
@@ -114,7 +114,7 @@ async function hold<Result>(
   } finally {
     over.abort();
     unlisten();
-    const leftMs = (await beating) - service.clock();
+    const leftMs = (await heartbeats) - service.clock();
     const deadlineMs = Math.max(RESPONSE_MS_MIN, leftMs);
     await call({ ...service, deadlineMs }, `POST ${LOCK}/release`, { path, body: { lease } });
   }

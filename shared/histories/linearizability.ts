@@ -41,11 +41,11 @@ export function checkLinearizable<State, Call, Result>(
   { stepsMax }: { readonly stepsMax: number },
 ): LinearizabilityResult<Call, Result> {
   const undecided: string[] = [];
-  for (const [key, ofKey] of groupBy(operations, (operation) => operation.key)) {
-    const found = searchOrder(model, ofKey, stepsMax);
+  for (const [key, keyOperations] of groupBy(operations, (operation) => operation.key)) {
+    const found = searchOrder(model, keyOperations, stepsMax);
     if (found.kind === "undecided") undecided.push(key);
     if (found.kind !== "none") continue;
-    const fewest = minimizeViolation(model, ofKey, stepsMax);
+    const fewest = minimizeViolation(model, keyOperations, stepsMax);
     return {
       kind: "violation",
       key,

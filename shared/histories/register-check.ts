@@ -43,11 +43,11 @@ export type RegisterCheckResult =
 
 /** Throws if two writes of one key have the same value. */
 export function checkRegister(operations: readonly RegisterOperation[]): RegisterCheckResult {
-  for (const [key, ofKey] of groupBy(operations, (operation) => operation.key)) {
-    const conflict = findConflict(ofKey);
+  for (const [key, keyOperations] of groupBy(operations, (operation) => operation.key)) {
+    const conflict = findConflict(keyOperations);
     if (conflict === null) continue;
     const needed = new Set(evidence(conflict));
-    const few = ofKey.filter((operation) => needed.has(operation));
+    const few = keyOperations.filter((operation) => needed.has(operation));
     const fewest = shrink(few, traceOf, (some) => findConflict(some) !== null);
     return {
       kind: "violation",

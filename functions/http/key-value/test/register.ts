@@ -33,13 +33,13 @@ export function registerRoutes() {
   let versions = 0;
   const write = (asked: RecordWrite): WriteOutcome => {
     const { record, ops } = registers.get(asked.key) ?? { record: null, ops: [] };
-    const judged = { ...asked, expiresAtMs: Number.MAX_SAFE_INTEGER - 100_000 };
-    const verdict = evaluateWrite({ version: record?.version ?? null, ops }, judged, Date.now());
-    if (verdict.kind === "answered") return verdict.written;
-    if (verdict.kind === "expired") return { kind: "ambiguous" };
-    if (verdict.kind === "refused") {
-      registers.set(asked.key, { record, ops: verdict.ops });
-      return verdict.written;
+    const expiring = { ...asked, expiresAtMs: Number.MAX_SAFE_INTEGER - 100_000 };
+    const decision = evaluateWrite({ version: record?.version ?? null, ops }, expiring, Date.now());
+    if (decision.kind === "answered") return decision.written;
+    if (decision.kind === "expired") return { kind: "ambiguous" };
+    if (decision.kind === "refused") {
+      registers.set(asked.key, { record, ops: decision.ops });
+      return decision.written;
     }
     const version = asked.content === null ? null : `v${++versions}`;
     const effect = version === null ? "deleted" : record === null ? "created" : "updated";
@@ -47,7 +47,7 @@ export function registerRoutes() {
     registers.set(asked.key, {
       record:
         asked.content === null ? null : { ...asked.content, version: version ?? "", expiresAtMs },
-      ops: [...verdict.ops, knownOp(judged, effect, version)],
+      ops: [...decision.ops, knownOp(expiring, effect, version)],
     });
     if (version === null) return { kind: "deleted", isReplayed: false };
     return { kind: "written", version, isCreated: record === null, isReplayed: false };

@@ -44,8 +44,8 @@ return { 'done', effect, ARGV[8] }
 const writeScript = defineScript<[string], (string | number)[], RecordWritten | Expired>(
   conditionalScript(WRITE),
   (reply) => {
-    const judged = decodeConditionReply(reply);
-    if (judged !== null) return judged;
+    const conditionResult = decodeConditionReply(reply);
+    if (conditionResult !== null) return conditionResult;
     const [, effect, version] = list(reply);
     return effect === "deleted"
       ? { kind: "deleted", isReplayed: false }
