@@ -1,4 +1,4 @@
-/** @module Checks that a session exercised what defines its pattern. Otherwise its numbers describe something else. */
+/** @module Checks that a session exercised its pattern's defining behavior, without which its numbers would mislead. */
 import type { EvidenceMeta } from "../protocol/journey-meta.ts";
 import type { Counts, RequestRecord } from "../protocol/k6-output.ts";
 import type { Load, Session } from "../run-file/schema.ts";

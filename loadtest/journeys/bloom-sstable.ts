@@ -40,10 +40,10 @@ export const meta = {
 
 const SHARES = meta.operations.map((operation) => operation.share);
 const [READ, WRITE, INSERT, REREAD, MISS] = [0, 1, 2, 3, 4] as const;
-/** `operation` is independent of the draws in `register-journey.ts`. */
+/** These salts differ from those in `register-journey.ts`, so that the random choices are independent. */
 const SALT = { operation: 11, name: 12, reread: 13 } as const;
 const PREFIX = "new-";
-/** The most keys that a page lists and a batch deletes. */
+/** Maximum number of keys per listed page and per batch delete. */
 const PAGE = 1_000;
 
 /** Each session has its own store, so that the statistics cover only its requests. */
@@ -95,7 +95,7 @@ function request(service: Client, run: Run, index: number): Outcome {
 }
 
 function verify(service: Client, run: FinishedRun) {
-  // Before any other read, which would add to the statistics.
+  // Read the statistics first, because any other read would add to them.
   const counts = readStatistics(service, run);
   const { findings, final } = hotKeys.verify(service, run);
   const expected = new Set(

@@ -41,7 +41,7 @@ export interface EvidenceMeta {
   readonly label: string;
   /** `heavy`: only the heavy tier is long enough. `never`: the count depends on how the target is configured. */
   readonly required: "always" | "heavy" | "never";
-  /** Whether each of these adds to the stored data. */
+  /** Whether each counted event adds to the stored data. */
   readonly isGrowth?: boolean;
 }
 

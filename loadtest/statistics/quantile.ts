@@ -8,7 +8,7 @@
 const TAIL_SAMPLES_MIN = 10;
 
 export function isShowable(count: number, p: number): boolean {
-  // Rounded, because 1 - 0.99 is a little less than 0.01.
+  // Round away floating-point error: 1 - 0.9, for example, is slightly less than 0.1.
   return Math.round(count * (1 - p) * 1e6) / 1e6 >= TAIL_SAMPLES_MIN;
 }
 

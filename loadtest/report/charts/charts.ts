@@ -159,7 +159,7 @@ function tailRow({ p95Ms, p99Ms }: ResponseResult): Omit<Row, "name"> {
   return { ends, label };
 }
 
-/** Only some journeys add data, so a flat line shows more for them than for the others. */
+/** Explains what a flat line means. It is stronger evidence for the journeys whose data grows during the load. */
 function trendNote(patterns: readonly PatternResult[]): string {
   const growing = patterns
     .filter(({ evidence }) => evidence.some(({ isGrowth, count }) => isGrowth && count > 0))

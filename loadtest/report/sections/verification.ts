@@ -13,7 +13,7 @@ const CONSISTENCY_TEXT: Readonly<Record<ConsistencyLevel, string>> = {
   eventual: "replicas converge some time after the last write",
 };
 
-/** `null` for runs that recorded no evidence. */
+/** Returns `null` for runs that recorded no evidence. */
 export function evidenceSection(patterns: readonly PatternResult[]): Markup | null {
   const rows = patterns
     .filter(({ evidence }) => evidence.length > 0)
