@@ -17,7 +17,7 @@ import type { JourneyMeta } from "../protocol/journey-meta.ts";
 import type { RequestRecord } from "../protocol/k6-output.ts";
 import type { Load, Resources, Run, Session } from "../run-file/schema.ts";
 import { percent, whole } from "../statistics/format.ts";
-import { loadSpan, type Span, singleLoad, sumOf } from "../statistics/load-numbers.ts";
+import { loadSpan, type Span, singleLoad, sumBy } from "../statistics/load-numbers.ts";
 import {
   CALLERS_IDLE_MAX,
   cpusUsedBy,
@@ -190,7 +190,7 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
       Math.min(atMs, toMs) - Math.max(timesMs[index - 1] ?? atMs, fromMs);
     return Math.max(
       most,
-      sumOf(spans, (span) => Math.max(0, within(span))),
+      sumBy(spans, (span) => Math.max(0, within(span))),
     );
   }, 0);
   return [
@@ -201,7 +201,7 @@ function resourceDoubts(loads: readonly Load[], resources: Resources): (string |
       `k6 was the bottleneck for a single caller: it used ${percent(share)} of the ${allowedCpus} CPUs that it may use${limit}`,
     stoppedSamples > 0 &&
       `k6 was slowed down: it was suspended by a signal in ${stoppedSamples} samples`,
-    throttledMs > sumOf(spans, ({ fromMs, toMs }) => toMs - fromMs) * THROTTLED_SHARE_MAX &&
+    throttledMs > sumBy(spans, ({ fromMs, toMs }) => toMs - fromMs) * THROTTLED_SHARE_MAX &&
       `k6 was slowed down: a cgroup quota throttled it for ${Math.round(throttledMs)} ms`,
     pinnedBusy > PINNED_BUSY_MAX &&
       `k6 was slowed down: it may use only ${allowedCpus} of ${machineCpus} CPUs${limit}, and these were ${percent(pinnedBusy)} busy`,

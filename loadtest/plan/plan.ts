@@ -9,7 +9,7 @@ import type { Schedule } from "../protocol/tasks.ts";
 import { STEADY_FRACTIONS, TARGET_UTILIZATION, TIERS, type TierId } from "../protocol/tiers.ts";
 import type { Load, Run } from "../run-file/schema.ts";
 import { highest, meetsLimit } from "../statistics/capacity.ts";
-import { singleLoad, sumOf } from "../statistics/load-numbers.ts";
+import { singleLoad, sumBy } from "../statistics/load-numbers.ts";
 import { SDK_NAME } from "../statistics/sdk-comparison.ts";
 import type { DiscoveredJourney } from "./discover.ts";
 import { defaultRepeats, type LabOptions } from "./options.ts";
@@ -142,7 +142,7 @@ export async function sendLoads(send: SendLoad, plan: PlannedSession): Promise<v
 /** Upper bound on the requests that a session sends, including one per caller to open its connection. */
 export function requestsAtMost({ hasWarmup, isLong, isSdk, tiers, vus }: PlannedSession): number {
   const callers = isLong || isSdk ? [] : [...levelsUpTo(vus), ...STEADY_FRACTIONS.map(() => vus)];
-  const timed = sumOf(callers, (count) => count + LEVEL_REQUESTS_MAX);
+  const timed = sumBy(callers, (count) => count + LEVEL_REQUESTS_MAX);
   return (hasWarmup ? WARMUP.requests + WARMUP.callers : 0) + requestCount(tiers) + timed;
 }
 

@@ -3,7 +3,7 @@
  * Computes 95 % confidence intervals. Requests within one repeat are correlated, because they share a process and its
  * pauses. Intervals are therefore derived from the variation between repeats.
  */
-import { mergedUs, quantileMs, type SingleLoad, sumOf } from "./load-numbers.ts";
+import { mergedUs, quantileMs, type SingleLoad, sumBy } from "./load-numbers.ts";
 import { isShowable, mean } from "./quantile.ts";
 
 /** A measured number with its 95 % interval. `low <= value <= high`. */
@@ -32,7 +32,7 @@ export function overRepeats(
   const logs = values.map(Math.log);
   const middle = mean(logs);
   const degrees = logs.length - 1;
-  const error = Math.sqrt(sumOf(logs, (log) => (log - middle) ** 2) / degrees / logs.length);
+  const error = Math.sqrt(sumBy(logs, (log) => (log - middle) ** 2) / degrees / logs.length);
   const half =
     degrees === 0 ? NORMAL * typicalDeviation : (STUDENT[degrees - 1] ?? STUDENT_FALLBACK) * error;
   return { value: Math.exp(middle), low: Math.exp(middle - half), high: Math.exp(middle + half) };

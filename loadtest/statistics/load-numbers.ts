@@ -71,7 +71,7 @@ function withFirstTiers(load: Load): Load[] {
 export function singleLoad(load: Load): SingleLoad {
   const { endStepMs, durationUs, outcome, outcomes } = load.requests;
   const durationsUs = Float64Array.from(durationUs).sort();
-  const lastEndMs = sumOf(endStepMs, (stepMs) => stepMs);
+  const lastEndMs = sumBy(endStepMs, (stepMs) => stepMs);
   const counted = countedSpan(load, lastEndMs, quantileMs(durationsUs, 0.5));
   let endMs = 0;
   let wrong = 0;
@@ -81,7 +81,7 @@ export function singleLoad(load: Load): SingleLoad {
     if (outcomes[outcome[index] ?? -1]?.error !== null) wrong += 1;
     else if (endMs > counted.fromMs && endMs <= counted.toMs) correct += 1;
   }
-  const busyMs = sumOf(durationUs, (us) => us) / 1_000;
+  const busyMs = sumBy(durationUs, (us) => us) / 1_000;
   return {
     load,
     span: loadSpan(load),
@@ -97,7 +97,7 @@ export function singleLoad(load: Load): SingleLoad {
 /** Returns the interval from the start of the load to its last response. */
 export const loadSpan = ({ startMs, requests }: Load): Span => ({
   fromMs: startMs,
-  toMs: startMs + sumOf(requests.endStepMs, (stepMs) => stepMs),
+  toMs: startMs + sumBy(requests.endStepMs, (stepMs) => stepMs),
 });
 
 /**
@@ -113,7 +113,7 @@ function countedSpan({ kind, plannedMs }: Load, lastEndMs: number, medianMs: num
 
 /** Merges the durations of several loads, in microseconds and ascending order. */
 export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Float64Array {
-  const merged = new Float64Array(sumOf(loads, ({ durationsUs }) => durationsUs.length));
+  const merged = new Float64Array(sumBy(loads, ({ durationsUs }) => durationsUs.length));
   let at = 0;
   for (const { durationsUs } of loads) {
     merged.set(durationsUs, at);
@@ -123,9 +123,9 @@ export function mergedUs(loads: readonly Pick<SingleLoad, "durationsUs">[]): Flo
 }
 
 export const overallErrorRate = (loads: readonly SingleLoad[]): number =>
-  sumOf(loads, ({ wrong }) => wrong) / sumOf(loads, ({ requests }) => requests);
+  sumBy(loads, ({ wrong }) => wrong) / sumBy(loads, ({ requests }) => requests);
 
-export const sumOf = <Item>(items: readonly Item[], number: (item: Item) => number): number =>
+export const sumBy = <Item>(items: readonly Item[], number: (item: Item) => number): number =>
   items.reduce((sum, item) => sum + number(item), 0);
 
 /** Returns the nearest-rank quantile, even if few requests were slower. */

@@ -10,7 +10,7 @@ import { OBJECT_TIME, PRICES } from "../../local/costs/prices.ts";
 import { readRecordedCounts } from "../../local/costs/recorded-counts.ts";
 import type { PatternId } from "../../shared/patterns.ts";
 import type { MeasuredPattern, Session } from "../run-file/schema.ts";
-import { sumOf } from "./load-numbers.ts";
+import { sumBy } from "./load-numbers.ts";
 
 /**
  * The operation in `counts.json` that is equivalent to a journey's operation, and the fraction of its cost that
@@ -118,7 +118,7 @@ function countedCommands(sessions: readonly Session[]): number | null {
       if (store.commands === null) return null;
       commands += store.commands;
     }
-    requests += warmupRequests + sumOf(loads, (load) => load.requests.endStepMs.length);
+    requests += warmupRequests + sumBy(loads, (load) => load.requests.endStepMs.length);
   }
   return requests === 0 ? null : commands / requests;
 }
@@ -133,7 +133,7 @@ function commandsFromResponses(
   operation: number,
 ): number | null {
   const costs = sessions.flatMap(({ cost }) => cost.filter((one) => one.operation === operation));
-  const replies = sumOf(costs, (cost) => cost.replies);
+  const replies = sumBy(costs, (cost) => cost.replies);
   if (replies === 0 || redisRequests === 0) return null;
-  return (sumOf(costs, ({ requests }) => requests) / replies) * (redisCommands / redisRequests);
+  return (sumBy(costs, ({ requests }) => requests) / replies) * (redisCommands / redisRequests);
 }

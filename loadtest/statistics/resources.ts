@@ -4,7 +4,7 @@
  * entirely within a load, because k6 restarts between loads.
  */
 import type { Resources, Role } from "../run-file/schema.ts";
-import { type LoadNumbers, type Span, sumOf } from "./load-numbers.ts";
+import { type LoadNumbers, type Span, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
 /** Maximum fraction of the machine's CPU time that other programs may use. */
@@ -35,7 +35,7 @@ function cpusWithin(
   for (const [index, toMs] of timesMs.entries()) {
     const fromMs = timesMs[index - 1] ?? Number.NEGATIVE_INFINITY;
     if (!spans.some((span) => fromMs >= span.fromMs && toMs <= span.toMs)) continue;
-    usedMs += sumOf(series, (cpuMs) => cpuMs[index] ?? 0);
+    usedMs += sumBy(series, (cpuMs) => cpuMs[index] ?? 0);
     lengthMs += toMs - fromMs;
   }
   return lengthMs === 0 || series.length === 0 ? null : usedMs / lengthMs;
@@ -72,7 +72,7 @@ export function otherProgramsShare(resources: Resources, spans: readonly Span[])
 /** Returns the total resident KiB of the given roles at each sample. */
 export function rssSeries(resources: Resources, ...roles: Role[]): number[] {
   const series = selectSeries(resources, roles);
-  return resources.timesMs.map((_, index) => sumOf(series, ({ rssKib }) => rssKib[index] ?? 0));
+  return resources.timesMs.map((_, index) => sumBy(series, ({ rssKib }) => rssKib[index] ?? 0));
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   type LoadNumbers,
   overallErrorRate,
   type RepeatedLoad,
-  sumOf,
+  sumBy,
 } from "./load-numbers.ts";
 import { usdPerMillion } from "./price.ts";
 import { mean } from "./quantile.ts";
@@ -129,12 +129,12 @@ function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult
     roundTrips: computeRoundTrips(sessions),
     capacity: computeCapacity(groups, run.limit),
     steady: groups.flatMap(toSteadyResult),
-    answers: sumOf(loads, ({ requests }) => requests.outcome.length),
-    wrongAnswers: sumOf(errors, ({ count }) => count),
+    answers: sumBy(loads, ({ requests }) => requests.outcome.length),
+    wrongAnswers: sumBy(errors, ({ count }) => count),
     errors,
     failures: [...new Set(sessions.flatMap((session) => session.failures))],
-    checked: sumOf(findings, ({ checked }) => checked),
-    violations: sumOf(findings, ({ violations }) => violations.length),
+    checked: sumBy(findings, ({ checked }) => checked),
+    violations: sumBy(findings, ({ violations }) => violations.length),
     evidence:
       sessions.findLast(({ loads }) => loads.some(({ tier }) => tier === response.at(-1)?.tier))
         ?.evidence ?? [],
@@ -144,12 +144,12 @@ function computePatternResult(run: Run, pattern: MeasuredPattern): PatternResult
       const costs = sessions.flatMap(({ cost }) =>
         cost.filter((one) => one.operation === operation),
       );
-      const replies = sumOf(costs, (cost) => cost.replies);
+      const replies = sumBy(costs, (cost) => cost.replies);
       return {
         label,
         share,
-        roundTrips: replies === 0 ? null : sumOf(costs, ({ trips }) => trips) / replies,
-        storeRequests: replies === 0 ? null : sumOf(costs, ({ requests }) => requests) / replies,
+        roundTrips: replies === 0 ? null : sumBy(costs, ({ trips }) => trips) / replies,
+        storeRequests: replies === 0 ? null : sumBy(costs, ({ requests }) => requests) / replies,
       };
     }),
   };

@@ -1,6 +1,6 @@
 /** @module How many network round trips a request waits for, and how long it would take with distant stores. */
 import type { Session } from "../run-file/schema.ts";
-import { sumOf } from "./load-numbers.ts";
+import { sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 
 /** Round-trip times to a store in the Worker's region, and to one on another continent. */
@@ -25,10 +25,10 @@ export function computeRoundTrips(sessions: readonly Session[]): RoundTrips | nu
     .flatMap(({ roundTrips }) => roundTrips ?? []);
   if (counted.length > 0) return { mean: mean(counted), isLowerBound: false };
   const costs = sessions.flatMap(({ cost }) => cost);
-  const replies = sumOf(costs, (cost) => cost.replies);
+  const replies = sumBy(costs, (cost) => cost.replies);
   return replies === 0
     ? null
-    : { mean: sumOf(costs, ({ trips }) => trips) / replies, isLowerBound: true };
+    : { mean: sumBy(costs, ({ trips }) => trips) / replies, isLowerBound: true };
 }
 
 /**

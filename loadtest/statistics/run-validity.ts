@@ -1,5 +1,5 @@
 import type { Run, Session } from "../run-file/schema.ts";
-import { loadSpan, sumOf } from "./load-numbers.ts";
+import { loadSpan, sumBy } from "./load-numbers.ts";
 import { mean } from "./quantile.ts";
 import { otherProgramsShare } from "./resources.ts";
 import { SDK_NAME } from "./sdk-comparison.ts";
@@ -54,9 +54,9 @@ export function assessTrust(run: Run, patterns: readonly Counts[]): Trust {
     isTrustworthy: doubts.length === 0,
     repeats: fewestRepeats(sessions),
     otherProgramsShare: others.length === 0 ? null : mean(others),
-    answers: sumOf(patterns, ({ answers }) => answers),
-    wrongAnswers: sumOf(patterns, ({ wrongAnswers }) => wrongAnswers),
-    violations: sumOf(patterns, ({ violations }) => violations),
+    answers: sumBy(patterns, ({ answers }) => answers),
+    wrongAnswers: sumBy(patterns, ({ wrongAnswers }) => wrongAnswers),
+    violations: sumBy(patterns, ({ violations }) => violations),
     doubts,
     resumed: Math.max(0, parts.length - 1),
     discarded: [

@@ -4,7 +4,7 @@
  */
 import type { Load, Run, Session } from "../run-file/schema.ts";
 import { type Estimate, overRepeats, percentileMs } from "./interval.ts";
-import { sumOf } from "./load-numbers.ts";
+import { sumBy } from "./load-numbers.ts";
 
 export const SDK_NAME = "@upstash/ratelimit";
 
@@ -34,7 +34,7 @@ export function compareWithSdk({ sdkSessions = [] }: Run): LimiterResult[] {
     );
     return {
       name,
-      requests: sumOf(repeats, ({ durationsUs }) => durationsUs.length),
+      requests: sumBy(repeats, ({ durationsUs }) => durationsUs.length),
       meanMs: overRepeats(meansMs),
       p50Ms: percentileMs(repeats, 0.5),
       p99Ms: percentileMs(repeats, 0.99),
@@ -55,6 +55,6 @@ function operationDurations(
 
 function meanRoundTrips(sessions: readonly Session[], operation: number): number | null {
   const costs = sessions.flatMap(({ cost }) => cost.filter((one) => one.operation === operation));
-  const replies = sumOf(costs, (cost) => cost.replies);
-  return replies === 0 ? null : sumOf(costs, ({ trips }) => trips) / replies;
+  const replies = sumBy(costs, (cost) => cost.replies);
+  return replies === 0 ? null : sumBy(costs, ({ trips }) => trips) / replies;
 }
