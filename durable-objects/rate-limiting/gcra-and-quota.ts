@@ -13,12 +13,12 @@ import {
   type Rate,
   type ReplyOf,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { effective, settleOnce, type Work } from "./idempotency.ts";
+import { effectiveUnits, type StepContext, settleOnce } from "./idempotency.ts";
 
 /** How long a quota's level is retained after its period ends. */
 const QUOTA_MARGIN_MS = 3_600_000;
 
-interface Stored {
+interface StoredLevel {
   /** The usage. Each unit adds `windowMs`, and each millisecond drains `limit`. */
   level: number;
   /** The time at which `level` was computed. For a quota, the number of the period. */
@@ -31,7 +31,7 @@ interface Stored {
 }
 
 /** A stored level, advanced to the current time. */
-interface CurrentLevel extends Stored {
+interface CurrentLevel extends StoredLevel {
   /** What one unit adds to `level`. A quota is stored in multiples of its window, and computed in units. */
   readonly unit: number;
   readonly rules: LevelRules;
@@ -48,61 +48,70 @@ interface CurrentLevel extends Stored {
 }
 
 export function judgeLevels(
-  work: Work,
+  context: StepContext,
   { checks, charges, ends = 0 }: CallOf<"judgeLevels">,
 ): ReplyOf<"judgeLevels"> {
-  const judged = [];
+  const evaluated = [];
   for (const { cost, ...rules } of checks) {
-    let found = readLevel(work, rules, ends);
+    let found = readLevel(context, rules, ends);
     // Other objects are already charging this check, so it cannot be restarted. Apply the newer rate instead.
     if (found?.wasHeld && found.newer)
-      found = readLevel(work, { ...rules, rate: found.newer }, ends);
-    if (found === null) return { kind: "clock", storeNowMs: work.nowMs };
-    const waitMs = found.wasHeld ? 0 : waitMsOf(found, cost, typeof charges === "object");
-    judged.push({ found, cost, waitMs });
+      found = readLevel(context, { ...rules, rate: found.newer }, ends);
+    if (found === null) return { kind: "clock", storeNowMs: context.nowMs };
+    const waitMs = found.wasHeld ? 0 : computeWaitMs(found, cost, typeof charges === "object");
+    evaluated.push({ found, cost, waitMs });
   }
-  const newer = judged.map(({ found }) => found.newer);
+  const newer = evaluated.map(({ found }) => found.newer);
   if (newer.some((rate) => rate !== null)) return { kind: "stale", newer };
-  const allowed = judged.every(({ waitMs }) => waitMs === 0);
+  const allowed = evaluated.every(({ waitMs }) => waitMs === 0);
   const charge = allowed && charges;
-  for (const { found, cost } of judged) {
+  for (const { found, cost } of evaluated) {
     if (charge === true) found.level += cost * found.unit;
     else if (charge) {
-      const hold = { id: charge.id, units: cost, untilMs: work.nowMs + charge.ttlMs };
+      const hold = { id: charge.id, units: cost, untilMs: context.nowMs + charge.ttlMs };
       found.holds = [...found.holds, hold].sort((a, b) => a.untilMs - b.untilMs);
     }
-    if (charge || (charges && found.isOutdated) || found.wasHeld) store(work, found);
+    if (charge || (charges && found.isOutdated) || found.wasHeld) store(context, found);
   }
-  const verdicts = judged.map(({ found, waitMs }) => verdictOf(found, waitMs));
+  const verdicts = evaluated.map(({ found, waitMs }) => toResult(found, waitMs));
   return { kind: "judged", allowed, verdicts };
 }
 
-export function settleLevel(work: Work, call: CallOf<"settleLevel">): ReplyOf<"settleLevel"> {
-  const found = readLevel(work, call, call.ends);
-  if (found === null) return { kind: "clock", storeNowMs: work.nowMs };
+export function settleLevel(
+  context: StepContext,
+  call: CallOf<"settleLevel">,
+): ReplyOf<"settleLevel"> {
+  const found = readLevel(context, call, call.ends);
+  if (found === null) return { kind: "clock", storeNowMs: context.nowMs };
   if (found.newer) return { kind: "stale", newer: [found.newer] };
-  return settleOnce(work, call, () => {
+  return settleOnce(context, call, () => {
     const { limit, burst } = found.rate;
     const usage = { used: found.level, usedMax: (burst + limit) * found.unit };
-    const by = effective(call.units * found.unit, usage);
+    const by = effectiveUnits(call.units * found.unit, usage);
     found.level += by;
-    if (by !== 0 || found.wasHeld) store(work, found);
-    const { allowed, ...rest } = verdictOf(found, waitMsOf(found, 1, false));
+    if (by !== 0 || found.wasHeld) store(context, found);
+    const { allowed, ...rest } = toResult(found, computeWaitMs(found, 1, false));
     return { units: Math.floor(by / found.unit + 0.5), facts: { allowed, limit, ...rest } };
   });
 }
 
 /** Returns null if the call's periods do not include the current one. */
-function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): CurrentLevel | null {
+function readLevel(
+  { rows, nowMs }: StepContext,
+  rules: LevelRules,
+  ends: number,
+): CurrentLevel | null {
   const { revision, since = 0, limit, windowMs, burst } = rules.rate;
-  const stored = rows.ofKey(rules.key).get<Stored>(rules.level);
-  const isOurs = ({ rate }: Stored) =>
+  const stored = rows.ofKey(rules.key).get<StoredLevel>(rules.level);
+  const isOurs = ({ rate }: StoredLevel) =>
     rate.revision >= since &&
     !rules.others.includes(`${rate.limit} ${rate.windowMs} ${rate.burst}`);
-  const kept = stored && isOurs(stored) ? stored : undefined;
-  const now = rules.periods ? inPeriod(kept, rules.periods, nowMs) : drained(kept, rules, nowMs);
+  const previous = stored && isOurs(stored) ? stored : undefined;
+  const now = rules.periods
+    ? inPeriod(previous, rules.periods, nowMs)
+    : drained(previous, rules, nowMs);
   if (now === null) return null;
-  const running = kept?.holds.filter(({ untilMs }) => untilMs > nowMs) ?? [];
+  const running = previous?.holds.filter(({ untilMs }) => untilMs > nowMs) ?? [];
   const holds = running.filter(({ id }) => id !== ends);
   return {
     ...now,
@@ -112,43 +121,44 @@ function readLevel({ rows, nowMs }: Work, rules: LevelRules, ends: number): Curr
     rate: { revision, limit, windowMs, burst },
     holds,
     wasHeld: holds.length < running.length,
-    newer: kept && kept.rate.revision > revision ? kept.rate : null,
+    newer: previous && previous.rate.revision > revision ? previous.rate : null,
     isOutdated:
-      kept !== undefined &&
-      (now.isOutdated || kept.rate.limit !== limit || kept.rate.revision < revision),
+      previous !== undefined &&
+      (now.isOutdated || previous.rate.limit !== limit || previous.rate.revision < revision),
   };
 }
 
 type Now = Pick<CurrentLevel, "level" | "at" | "backMs" | "behindMs" | "leftMs" | "isOutdated">;
 
-function drained(kept: Stored | undefined, { rate }: LevelRules, nowMs: number): Now {
-  if (kept === undefined) return { level: 0, at: nowMs, backMs: 0, behindMs: 0, isOutdated: false };
-  let { level, at, backMs } = kept;
+function drained(previous: StoredLevel | undefined, { rate }: LevelRules, nowMs: number): Now {
+  if (previous === undefined)
+    return { level: 0, at: nowMs, backMs: 0, behindMs: 0, isOutdated: false };
+  let { level, at, backMs } = previous;
   if (at <= nowMs) backMs = 0;
   else if (backMs === 0 || backMs > nowMs) backMs = nowMs;
   const fromMs = backMs > 0 ? Math.min(at, backMs + rate.windowMs) : at;
   if (nowMs >= fromMs) {
-    [level, at, backMs] = [Math.max(0, level - kept.rate.limit * (nowMs - fromMs)), nowMs, 0];
+    [level, at, backMs] = [Math.max(0, level - previous.rate.limit * (nowMs - fromMs)), nowMs, 0];
   }
-  const isOtherWindow = kept.rate.windowMs !== rate.windowMs;
+  const isOtherWindow = previous.rate.windowMs !== rate.windowMs;
   if (isOtherWindow) {
     const levelMax = Math.max(EXACT_MAX, (rate.burst + rate.limit) * rate.windowMs);
-    level = Math.min(levelMax, Math.ceil((level / kept.rate.windowMs) * rate.windowMs));
+    level = Math.min(levelMax, Math.ceil((level / previous.rate.windowMs) * rate.windowMs));
   }
-  const isOutdated = isOtherWindow || kept.backMs !== backMs;
+  const isOutdated = isOtherWindow || previous.backMs !== backMs;
   return { level, at, backMs, behindMs: Math.max(0, fromMs - nowMs), isOutdated };
 }
 
 function inPeriod(
-  kept: Stored | undefined,
+  previous: StoredLevel | undefined,
   [first = 0, ...startsMs]: readonly number[],
   nowMs: number,
 ): Now | null {
   const i = startsMs.findLastIndex((startMs) => startMs <= nowMs);
   const [endMs, nextEndMs] = startsMs.slice(i + 1);
   if (i < 0 || endMs === undefined || nextEndMs === undefined) return null;
-  const level = kept ? Math.floor(kept.level / kept.rate.windowMs + 0.5) : 0;
-  const at = kept?.at ?? 0;
+  const level = previous ? Math.floor(previous.level / previous.rate.windowMs + 0.5) : 0;
+  const at = previous?.at ?? 0;
   const current = first + i;
   const plain = { backMs: 0, behindMs: 0, isOutdated: false };
   if (at === current + 1) return { ...plain, level, at, leftMs: nextEndMs - nowMs };
@@ -159,10 +169,10 @@ function inPeriod(
  * Returns the time until `cost` can be allowed. It considers the current time and the expiry of each hold, allows for
  * the time that the level needs to drain, and picks the earliest.
  */
-function waitMsOf(found: CurrentLevel, cost: number, isHold: boolean): number {
+function computeWaitMs(found: CurrentLevel, cost: number, isHold: boolean): number {
   const { level, unit, holds, nowMs, leftMs, behindMs } = found;
   const { limit, burst } = found.rate;
-  let held = heldOf(found);
+  let held = heldUnits(found);
   let bestMs = Number.POSITIVE_INFINITY;
   for (const [i, { units, untilMs }] of [{ units: 0, untilMs: nowMs }, ...holds].entries()) {
     held -= units;
@@ -174,27 +184,27 @@ function waitMsOf(found: CurrentLevel, cost: number, isHold: boolean): number {
   return bestMs;
 }
 
-function heldOf({ holds }: CurrentLevel): number {
+function heldUnits({ holds }: CurrentLevel): number {
   return holds.reduce((sum, { units }) => sum + units, 0);
 }
 
-function resetMsOf({ level, rate, holds, nowMs, leftMs, behindMs }: CurrentLevel): number {
+function computeResetMs({ level, rate, holds, nowMs, leftMs, behindMs }: CurrentLevel): number {
   const drainMs = level > 0 ? Math.ceil(level / rate.limit) + behindMs : 0;
   return leftMs ?? Math.max(drainMs, (holds.at(-1)?.untilMs ?? nowMs) - nowMs);
 }
 
-function verdictOf(found: CurrentLevel, retryAfterMs: number) {
-  const used = Math.ceil(found.level / found.unit) + heldOf(found);
+function toResult(found: CurrentLevel, retryAfterMs: number) {
+  const used = Math.ceil(found.level / found.unit) + heldUnits(found);
   const remaining = Math.max(0, found.rate.burst - used);
-  return { allowed: retryAfterMs === 0, remaining, resetMs: resetMsOf(found), retryAfterMs };
+  return { allowed: retryAfterMs === 0, remaining, resetMs: computeResetMs(found), retryAfterMs };
 }
 
-function store({ rows }: Work, found: CurrentLevel): void {
+function store({ rows }: StepContext, found: CurrentLevel): void {
   const { at, backMs, rate, holds, rules, leftMs } = found;
   const level = found.level * (rate.windowMs / found.unit);
   const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;
-  const ttlMs = Math.max(resetMsOf(found), KEEP_MS_MIN) + marginMs;
+  const ttlMs = Math.max(computeResetMs(found), KEEP_MS_MIN) + marginMs;
   rows
     .ofKey(rules.key)
-    .set(rules.level, { level, at, backMs, rate, holds } satisfies Stored, ttlMs);
+    .set(rules.level, { level, at, backMs, rate, holds } satisfies StoredLevel, ttlMs);
 }

@@ -11,20 +11,24 @@ import type {
 import type { Rows } from "./rows.ts";
 
 /** The context of one step. */
-export interface Work {
+export interface StepContext {
   readonly rows: Rows;
   /** The current time by the Durable Object's clock. */
   readonly nowMs: number;
 }
 
 /** Performs a write, unless it was already applied or has expired. A retry gets the first result. */
-export function idempotent<Reply>(work: Work, call: Once, write: () => Reply): Reply | Expired {
-  const row = work.rows.named(call.operation);
+export function idempotent<Reply>(
+  context: StepContext,
+  call: Once,
+  write: () => Reply,
+): Reply | Expired {
+  const row = context.rows.named(call.operation);
   const known = row.get<Reply>("answer");
   if (known !== undefined) return known;
-  if (work.nowMs > call.expiresAtMs) return { kind: "expired", storeNowMs: work.nowMs };
+  if (context.nowMs > call.expiresAtMs) return { kind: "expired", storeNowMs: context.nowMs };
   const reply = write();
-  row.set("answer", reply, call.answerUntilMs - work.nowMs);
+  row.set("answer", reply, call.answerUntilMs - context.nowMs);
   return reply;
 }
 
@@ -33,12 +37,12 @@ export function idempotent<Reply>(work: Work, call: Once, write: () => Reply): R
  * counts as a separate operation.
  */
 export function settleOnce<State>(
-  work: Work,
+  context: StepContext,
   call: Settle,
   settle: () => { readonly units: number; readonly facts: State },
 ): SettleReply<State> | Expired {
   const { fingerprint, nonce } = call;
-  const first = idempotent(work, { ...call, operation: `${call.operation} ${call.key}` }, () => {
+  const first = idempotent(context, { ...call, operation: `${call.operation} ${call.key}` }, () => {
     return { kind: "settled", ...settle(), fingerprint, nonce } as const;
   });
   if (first.kind === "expired") return first;
@@ -51,7 +55,7 @@ export function settleOnce<State>(
  * Returns the part of `units` that takes effect. A refund never exceeds the usage, and a charge never raises the usage
  * above `usedMax`.
  */
-export function effective(units: number, { used, usedMax }: Usage): number {
+export function effectiveUnits(units: number, { used, usedMax }: Usage): number {
   return units < 0 ? Math.max(units, 0 - used) : Math.max(0, Math.min(units, usedMax - used));
 }
 

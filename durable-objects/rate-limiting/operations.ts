@@ -5,13 +5,13 @@ import {
   type StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { judgeLevels, settleLevel } from "./gcra-and-quota.ts";
-import { idempotent, type Work } from "./idempotency.ts";
+import { idempotent, type StepContext } from "./idempotency.ts";
 import { deletePolicy, policyTexts, putPolicy, readPolicies } from "./policies.ts";
 import { countWindow, readWindows, settleBucket, settleCounter, takeTokens } from "./windows.ts";
 
 /** The function for each step. It changes `work.rows`, which its caller then saves. */
 export const STEPS: {
-  readonly [Name in StepName]: (work: Work, call: CallOf<Name>) => ReplyOf<Name>;
+  readonly [Name in StepName]: (context: StepContext, call: CallOf<Name>) => ReplyOf<Name>;
 } = {
   judgeLevels,
   fixedWindow: countWindow,
@@ -22,9 +22,9 @@ export const STEPS: {
   settleBucket,
   scanCounts,
   readWindows,
-  reset: (work, call) =>
-    idempotent(work, call, () => {
-      for (const name of call.counts) work.rows.ofKey(call.key).delete(name);
+  reset: (context, call) =>
+    idempotent(context, call, () => {
+      for (const name of call.counts) context.rows.ofKey(call.key).delete(name);
       return { kind: "reset" };
     }),
   putPolicy,
@@ -35,7 +35,7 @@ export const STEPS: {
 
 /** `next` is null when this object has no more keys. */
 function scanCounts(
-  { rows }: Work,
+  { rows }: StepContext,
   { prefix, part, after }: CallOf<"scanCounts">,
 ): ReplyOf<"scanCounts"> {
   const keys = rows.keysAfter(after, KEYS_PER_SCAN);

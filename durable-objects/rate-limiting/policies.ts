@@ -8,11 +8,11 @@ import type {
   PolicyRow,
   ReplyOf,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { idempotent, type Work } from "./idempotency.ts";
+import { idempotent, type StepContext } from "./idempotency.ts";
 
 type PolicyWrite = CallOf<"putPolicy">;
 
-interface Stored
+interface StoredPolicy
   extends Pick<PolicyWrite, "definition" | "continuity" | "timeZone" | "definitionRevision"> {
   readonly revision: number;
   readonly since: number;
@@ -20,68 +20,83 @@ interface Stored
 
 const POLICIES = "policies";
 
-export function putPolicy(work: Work, wanted: PolicyWrite): ReplyOf<"putPolicy"> {
-  return idempotent(work, wanted, () => {
-    const { name, definition, continuity, timeZone } = wanted;
-    const policies = work.rows.named(POLICIES);
-    const stored = policies.get<Stored>(name);
-    if (!stored && policies.entries.length >= wanted.policiesMax) return { kind: "too_many" };
-    const kind = stored ? compared(stored, wanted) : "created";
-    const definitionRevision = Math.max(wanted.definitionRevision, stored?.definitionRevision ?? 0);
+export function putPolicy(context: StepContext, requested: PolicyWrite): ReplyOf<"putPolicy"> {
+  return idempotent(context, requested, () => {
+    const { name, definition, continuity, timeZone } = requested;
+    const policies = context.rows.named(POLICIES);
+    const stored = policies.get<StoredPolicy>(name);
+    if (!stored && policies.entries.length >= requested.policiesMax) return { kind: "too_many" };
+    const kind = stored ? classifyWrite(stored, requested) : "created";
+    const definitionRevision = Math.max(
+      requested.definitionRevision,
+      stored?.definitionRevision ?? 0,
+    );
     if (stored && kind !== "changed") {
       if (kind === "differs" || definitionRevision === stored.definitionRevision) {
-        return { kind, ...rowOf(stored) };
+        return { kind, ...toPolicyRow(stored) };
       }
       policies.set(name, { ...stored, definitionRevision });
-      return { kind, ...rowOf(stored), definitionRevision };
+      return { kind, ...toPolicyRow(stored), definitionRevision };
     }
-    const revision = nextRevision(work);
+    const revision = nextRevision(context);
     const since = stored?.since ?? revision;
     const policy = { revision, since, definition, continuity, timeZone, definitionRevision };
     policies.set(name, policy);
-    return { kind, ...rowOf(policy) };
+    return { kind, ...toPolicyRow(policy) };
   });
 }
 
-function compared(stored: Stored, wanted: PolicyWrite) {
-  const olderBy = stored.definitionRevision - wanted.definitionRevision;
-  const isNumbered = wanted.definitionRevision > 0;
+function classifyWrite(stored: StoredPolicy, requested: PolicyWrite) {
+  const olderBy = stored.definitionRevision - requested.definitionRevision;
+  const isNumbered = requested.definitionRevision > 0;
   if (isNumbered && olderBy > 0) return "unchanged";
-  if (stored.continuity !== wanted.continuity) return "differs";
-  if (stored.definition === wanted.definition) return "unchanged";
+  if (stored.continuity !== requested.continuity) return "differs";
+  if (stored.definition === requested.definition) return "unchanged";
   return isNumbered && olderBy === 0 ? "same_revision" : "changed";
 }
 
-function nextRevision({ rows }: Work): number {
+function nextRevision({ rows }: StepContext): number {
   const row = rows.named("revision");
   const revision = (row.get<number>("last") ?? 0) + 1;
   row.set("last", revision);
   return revision;
 }
 
-export function deletePolicy(work: Work, call: CallOf<"deletePolicy">): ReplyOf<"deletePolicy"> {
-  return idempotent(work, call, () => {
-    work.rows.named(POLICIES).delete(call.name);
+export function deletePolicy(
+  context: StepContext,
+  call: CallOf<"deletePolicy">,
+): ReplyOf<"deletePolicy"> {
+  return idempotent(context, call, () => {
+    context.rows.named(POLICIES).delete(call.name);
     return { kind: "deleted" };
   });
 }
 
 export function readPolicies(
-  { rows }: Work,
+  { rows }: StepContext,
   { name: only }: CallOf<"readPolicies">,
 ): ReplyOf<"readPolicies"> {
   const policies = rows.named(POLICIES);
   return (only === "" ? policies.entries.map(([name]) => name) : [only]).flatMap((name) => {
-    const stored = policies.get<Stored>(name);
-    return stored ? [{ name, ...rowOf(stored) }] : [];
+    const stored = policies.get<StoredPolicy>(name);
+    return stored ? [{ name, ...toPolicyRow(stored) }] : [];
   });
 }
 
-export function policyTexts(work: Work, { names }: CallOf<"policyTexts">): ReplyOf<"policyTexts"> {
-  return names.map((name) => readPolicies(work, { name })[0]?.text ?? null);
+export function policyTexts(
+  context: StepContext,
+  { names }: CallOf<"policyTexts">,
+): ReplyOf<"policyTexts"> {
+  return names.map((name) => readPolicies(context, { name })[0]?.text ?? null);
 }
 
 /** The text format is defined in `functions/rate-limiting/policy.ts`. */
-function rowOf({ revision, definition, since, timeZone, definitionRevision }: Stored): PolicyRow {
+function toPolicyRow({
+  revision,
+  definition,
+  since,
+  timeZone,
+  definitionRevision,
+}: StoredPolicy): PolicyRow {
   return { text: `${revision} ${definition} ${since} ${timeZone}`.trimEnd(), definitionRevision };
 }

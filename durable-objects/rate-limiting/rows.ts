@@ -9,12 +9,12 @@ import { readRows, type Sql } from "../sql.ts";
 /** The maximum number of rows that one sweep deletes. */
 export const SWEEP_ROWS_MAX = 5_000;
 
-const FOR_EVER = Number.MAX_SAFE_INTEGER;
+const FOREVER = Number.MAX_SAFE_INTEGER;
 
 /** The platform rejects alarms later than this. */
 const ALARM_MS_MAX = Date.UTC(2189, 0, 1);
 
-type Entry = readonly [name: string, value: unknown, untilMs: number];
+type RowEntry = readonly [name: string, value: unknown, untilMs: number];
 
 export function createRows(sql: Sql): void {
   sql.exec(
@@ -45,7 +45,7 @@ export class Rows {
     return readRows<Record<"name" | "entries", string>>(this.#sql, query, `key ${key}`, limit).map(
       (row) => [
         row.name.slice("key ".length),
-        new Row(JSON.parse(row.entries) as Entry[], this.#nowMs),
+        new Row(JSON.parse(row.entries) as RowEntry[], this.#nowMs),
       ],
     );
   }
@@ -72,19 +72,19 @@ export class Rows {
     return changed.length > 0;
   }
 
-  #read(name: string): readonly Entry[] {
+  #read(name: string): readonly RowEntry[] {
     const query = "SELECT entries FROM counts WHERE name = ?";
     const [row] = readRows<{ entries: string }>(this.#sql, query, name);
-    return row === undefined ? [] : (JSON.parse(row.entries) as Entry[]);
+    return row === undefined ? [] : (JSON.parse(row.entries) as RowEntry[]);
   }
 }
 
 export class Row {
-  entries: readonly Entry[];
+  entries: readonly RowEntry[];
   isChanged = false;
   readonly #nowMs: number;
 
-  constructor(stored: readonly Entry[], nowMs: number) {
+  constructor(stored: readonly RowEntry[], nowMs: number) {
     this.entries = stored.filter(([, , untilMs]) => untilMs >= nowMs);
     this.#nowMs = nowMs;
   }
@@ -94,10 +94,10 @@ export class Row {
   }
 
   /** An entry without `ttlMs` never expires. */
-  set(name: string, value: unknown, ttlMs = FOR_EVER): void {
+  set(name: string, value: unknown, ttlMs = FOREVER): void {
     this.delete(name);
     if (ttlMs <= 0) return;
-    this.entries = [...this.entries, [name, value, Math.min(this.#nowMs + ttlMs, FOR_EVER)]];
+    this.entries = [...this.entries, [name, value, Math.min(this.#nowMs + ttlMs, FOREVER)]];
     this.isChanged = true;
   }
 

@@ -10,25 +10,31 @@ import {
   type Tokens,
   weighted,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { effective, settleOnce, type Work } from "./idempotency.ts";
+import { effectiveUnits, type StepContext, settleOnce } from "./idempotency.ts";
 
 /** A fixed window is treated as a sliding window without a previous counter. */
-export function countWindow(work: Work, call: CallOf<"fixedWindow">): ReplyOf<"slidingWindow"> {
+export function countWindow(
+  context: StepContext,
+  call: CallOf<"fixedWindow">,
+): ReplyOf<"slidingWindow"> {
   const { limit, windowMs, nowMs, cost, charges } = call;
-  const { used, usedBefore, ttlMs } = readCounters(work, call);
+  const { used, usedBefore, ttlMs } = readCounters(context, call);
   const allowed = weighted(usedBefore, nowMs % windowMs, windowMs) + used + cost <= limit;
   if (!allowed || !charges) return { allowed, used, usedBefore };
-  work.rows.ofKey(call.key).set(call.counter, used + cost, ttlMs);
+  context.rows.ofKey(call.key).set(call.counter, used + cost, ttlMs);
   return { allowed, used: used + cost, usedBefore };
 }
 
-export function settleCounter(work: Work, call: CallOf<"settleCounter">): ReplyOf<"settleCounter"> {
-  return settleOnce(work, call, () => {
+export function settleCounter(
+  context: StepContext,
+  call: CallOf<"settleCounter">,
+): ReplyOf<"settleCounter"> {
+  return settleOnce(context, call, () => {
     const { key, counter, previous, limit, nowMs, units } = call;
-    const { used, usedBefore, ttlMs } = readCounters(work, call);
-    const by = effective(units, { used, usedMax: 2 * limit });
-    const earlier = effective(units - by, { used: usedBefore, usedMax: usedBefore });
-    const row = work.rows.ofKey(key);
+    const { used, usedBefore, ttlMs } = readCounters(context, call);
+    const by = effectiveUnits(units, { used, usedMax: 2 * limit });
+    const earlier = effectiveUnits(units - by, { used: usedBefore, usedMax: usedBefore });
+    const row = context.rows.ofKey(key);
     if (by !== 0) row.set(counter, used + by, ttlMs);
     if (earlier !== 0 && previous !== undefined) row.set(previous, usedBefore + earlier, ttlMs);
     const facts = { limit, nowMs, used: used + by, usedBefore: usedBefore + earlier };
@@ -36,7 +42,7 @@ export function settleCounter(work: Work, call: CallOf<"settleCounter">): ReplyO
   });
 }
 
-function readCounters({ rows }: Work, call: CallOf<"fixedWindow" | "settleCounter">) {
+function readCounters({ rows }: StepContext, call: CallOf<"fixedWindow" | "settleCounter">) {
   const { key, counter, previous, windowMs } = call;
   const row = rows.ofKey(key);
   const used = row.get<number>(counter) ?? 0;
@@ -44,38 +50,50 @@ function readCounters({ rows }: Work, call: CallOf<"fixedWindow" | "settleCounte
   return { used, usedBefore: row.get<number>(previous) ?? 0, ttlMs: 2 * windowMs + 1_000 };
 }
 
-export function takeTokens(work: Work, call: CallOf<"tokenBucket">): ReplyOf<"tokenBucket"> {
-  const found = readBucket(work, call);
+export function takeTokens(
+  context: StepContext,
+  call: CallOf<"tokenBucket">,
+): ReplyOf<"tokenBucket"> {
+  const found = readBucket(context, call);
   const allowed = found.tokens >= call.cost;
   if (!allowed || !call.charges) return { allowed, ...found };
-  return { allowed, ...storeBucket(work, call, { ...found, tokens: found.tokens - call.cost }) };
+  return { allowed, ...storeBucket(context, call, { ...found, tokens: found.tokens - call.cost }) };
 }
 
-export function settleBucket(work: Work, call: CallOf<"settleBucket">): ReplyOf<"settleBucket"> {
-  return settleOnce(work, call, () => {
+export function settleBucket(
+  context: StepContext,
+  call: CallOf<"settleBucket">,
+): ReplyOf<"settleBucket"> {
+  return settleOnce(context, call, () => {
     const { limit, burst, nowMs } = call;
-    const found = readBucket(work, call);
-    const units = effective(call.units, { used: burst - found.tokens, usedMax: burst + limit });
+    const found = readBucket(context, call);
+    const units = effectiveUnits(call.units, {
+      used: burst - found.tokens,
+      usedMax: burst + limit,
+    });
     const left = { ...found, tokens: found.tokens - units };
-    if (units !== 0) storeBucket(work, call, left);
+    if (units !== 0) storeBucket(context, call, left);
     return { units, facts: { limit, nowMs, ...left } };
   });
 }
 
 type BucketCall = CallOf<"tokenBucket" | "settleBucket">;
 
-function readBucket({ rows }: Work, call: BucketCall): Tokens {
+function readBucket({ rows }: StepContext, call: BucketCall): Tokens {
   return refilled(rows.ofKey(call.key).get<Tokens>(call.bucket), call);
 }
 
 /** The bucket expires once it has refilled completely. */
-function storeBucket({ rows }: Work, call: BucketCall, left: Tokens): Tokens {
+function storeBucket({ rows }: StepContext, call: BucketCall, left: Tokens): Tokens {
   const { key, bucket, limit, windowMs, burst, base = 0 } = call;
   const ttlMs = Math.ceil((burst - left.tokens) / limit) * windowMs;
   rows.ofKey(key).set(bucket, { ...left, tokens: left.tokens - base }, ttlMs);
   return left;
 }
 
-export function readWindows({ rows }: Work, call: CallOf<"readWindows">): ReplyOf<"readWindows"> {
+export function readWindows(
+  { rows }: StepContext,
+  call: CallOf<"readWindows">,
+): ReplyOf<"readWindows"> {
   return call.checks.map(({ key, name }) => rows.ofKey(key).get<number | Tokens>(name) ?? null);
 }

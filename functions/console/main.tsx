@@ -16,12 +16,12 @@ import { render } from "preact";
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import { PATTERNS } from "../../shared/patterns.ts";
 import { key, signOut } from "./app/api-key.ts";
-import { linkTo, place } from "./app/hash-route.ts";
+import { currentRoute, linkTo } from "./app/hash-route.ts";
 import { Home } from "./app/home.tsx";
 import { PanelPage } from "./app/panel-page.tsx";
 import { SignIn } from "./app/sign-in.tsx";
 import { StoreStatusBar } from "./app/store-status-bar.tsx";
-import { pacedClient } from "./demo-runtime/demo-context.ts";
+import { throttledClient } from "./demo-runtime/demo-context.ts";
 import { LabReport } from "./stack/lab-report-page.tsx";
 
 const REPORT = "lab-report";
@@ -31,8 +31,8 @@ function Console() {
 }
 
 function Frame({ apiKey }: { readonly apiKey: string }) {
-  const kv = useMemo(() => pacedClient(apiKey), [apiKey]);
-  const [first, ...at] = place.value;
+  const kv = useMemo(() => throttledClient(apiKey), [apiKey]);
+  const [first, ...at] = currentRoute.value;
   const pattern = PATTERNS.find(({ id }) => id === first);
   return (
     <>

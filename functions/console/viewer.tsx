@@ -6,9 +6,9 @@ import type { PatternId } from "../../shared/patterns.ts";
 import { CONSOLE_API_PATH, CONSOLE_TARGET_PATH, type ConsoleTarget } from "../../shared/tooling.ts";
 import { key } from "./app/api-key.ts";
 import { exactClient } from "./app/exact-client.ts";
-import { linkTo, place } from "./app/hash-route.ts";
+import { currentRoute, linkTo } from "./app/hash-route.ts";
 import { loadData, useModule } from "./app/panels.ts";
-import { type Answer, Loaded, pendingLoads, refresh } from "./view/data/data-loader.tsx";
+import { Loaded, type LoadResult, pendingLoads, refresh } from "./view/data/data-loader.tsx";
 import { ViewedTarget } from "./view/data/viewed-target.ts";
 
 /** The sections in navigation order, named after what an app stores in each pattern. */
@@ -60,7 +60,7 @@ function RefreshButton() {
   );
 }
 
-async function loadTarget(token: string): Promise<Answer<ConsoleTarget>> {
+async function loadTarget(token: string): Promise<LoadResult<ConsoleTarget>> {
   try {
     const headers = { Authorization: `Bearer ${token}` };
     const response = await fetch(CONSOLE_TARGET_PATH, { headers });
@@ -76,12 +76,12 @@ function Sections({ kv, target }: { readonly kv: Client; readonly target: Consol
   const { url, patterns, mount } = target;
   const order = Object.keys(SECTIONS);
   const served = patterns.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
-  const open = served.find((id) => id === place.value[0]);
+  const open = served.find((id) => id === currentRoute.value[0]);
   const { host } = new URL(url);
   useEffect(() => {
     if (open !== undefined) document.title = `${SECTIONS[open]} – ${host}`;
     else if (served[0] !== undefined) location.replace(linkTo(served[0], "data"));
-  }, [open, place.value]);
+  }, [open, currentRoute.value]);
   return (
     <ViewedTarget.Provider value={target}>
       <h1>{host}</h1>
@@ -105,7 +105,7 @@ function Sections({ kv, target }: { readonly kv: Client; readonly target: Consol
 
 function Section({ id, kv }: { readonly id: PatternId; readonly kv: Client }) {
   const module = useModule(loadData, id);
-  return module && <module.Data kv={kv} at={place.value.slice(2)} />;
+  return module && <module.Data kv={kv} at={currentRoute.value.slice(2)} />;
 }
 
 const Page = () => <Viewer token={key.value ?? ""} />;

@@ -2,17 +2,17 @@ import { describe, it } from "vitest";
 import { boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
   BLOCKED,
-  type Blocked,
-  memoryKey,
-  noteChange,
-  recall,
+  type CachedRejection,
+  getCachedRejection,
+  recordChange,
+  rejectionKey,
   stillBlocked,
 } from "./blocked-cache.ts";
 import type { Algorithm } from "./policy.ts";
 
 const policy = { name: "p", algorithm: "gcra", limit: 10, windowMs: 1_000, burst: 10 } as const;
 const refused = { allowed: false, limit: 10, remaining: 1, resetMs: 900, retryAfterMs: 300 };
-const blocked: Blocked = {
+const blocked: CachedRejection = {
   judged: [
     { policy, verdict: refused },
     { policy, verdict: { ...refused, allowed: true, retryAfterMs: 0, resetMs: 100 } },
@@ -63,13 +63,13 @@ describe("a cached rejection", () => {
   });
 
   it("is invalidated if one of its levels has changed since the check was sent", ({ expect }) => {
-    const cache = boundedCache<Blocked>(BLOCKED);
-    const find = () => recall(cache, ["a", "b"], asked([2, 1]), 5_010);
-    cache.set(memoryKey(["a", "b"]), blocked, 4_900);
-    noteChange(cache, ["c"], 5_000);
-    noteChange(cache, ["b"], 4_900);
+    const cache = boundedCache<CachedRejection>(BLOCKED);
+    const find = () => getCachedRejection(cache, ["a", "b"], asked([2, 1]), 5_010);
+    cache.set(rejectionKey(["a", "b"]), blocked, 4_900);
+    recordChange(cache, ["c"], 5_000);
+    recordChange(cache, ["b"], 4_900);
     expect(find()).not.toBeNull();
-    noteChange(cache, ["b"], 4_901);
+    recordChange(cache, ["b"], 4_901);
     expect(find()).toBeNull();
   });
 
@@ -80,8 +80,8 @@ describe("a cached rejection", () => {
 
   it("has a short key that is unique to its list of levels", ({ expect }) => {
     const long = (last: string) => Array.from({ length: 8 }, () => `${"%E2".repeat(500)}${last}`);
-    expect(memoryKey(long("a")).length).toBeLessThanOrEqual(256);
-    expect(memoryKey(long("a"))).not.toBe(memoryKey(long("b")));
-    expect(memoryKey(["a", "b"])).not.toBe(memoryKey(["b", "a"]));
+    expect(rejectionKey(long("a")).length).toBeLessThanOrEqual(256);
+    expect(rejectionKey(long("a"))).not.toBe(rejectionKey(long("b")));
+    expect(rejectionKey(["a", "b"])).not.toBe(rejectionKey(["b", "a"]));
   });
 });

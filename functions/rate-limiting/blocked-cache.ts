@@ -14,8 +14,8 @@ import {
 } from "../../shared/kernel/bounded-cache.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { isolateWide } from "../../shared/kernel/isolate-wide.ts";
-import type { CheckResult, Judged } from "./decision.ts";
-import { retryAfterMsOf } from "./decision.ts";
+import type { CheckResult, PolicyResult } from "./decision.ts";
+import { longestRetryAfterMs } from "./decision.ts";
 import { isGcra, type Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
 
@@ -23,8 +23,8 @@ const BLOCKED_MS_MAX = 1_000;
 
 export const BLOCKED: BoundedCacheOptions = { entriesMax: 10_000, ttlMs: BLOCKED_MS_MAX };
 
-export interface Blocked {
-  readonly judged: readonly Judged[];
+export interface CachedRejection {
+  readonly judged: readonly PolicyResult[];
   readonly costs: readonly number[];
   /** The revisions of the policies that were applied. */
   readonly revisions: readonly number[];
@@ -46,7 +46,7 @@ export interface CheckInput {
 const MEMORY_KEY_LENGTH_MAX = 256;
 
 /** Returns the cache key for checks of these levels. */
-export function memoryKey(levels: readonly string[]): string {
+export function rejectionKey(levels: readonly string[]): string {
   const names = levels.join(" ");
   return names.length <= MEMORY_KEY_LENGTH_MAX ? names : shortHash(names);
 }
@@ -55,32 +55,32 @@ export function memoryKey(levels: readonly string[]): string {
  * Whether the result has an exact retry time, and can therefore be cached. Times that come from reservations are not
  * exact: a settlement can end a reservation at any moment, and the delay for a higher cost cannot be derived from them.
  */
-function saysExactlyWhen({ policy, verdict }: Judged, cost: number): boolean {
+function hasExactRetryTime({ policy, verdict }: PolicyResult, cost: number): boolean {
   const { allowed, resetMs, retryAfterMs } = verdict;
   if (policy.algorithm === "quota") return allowed || retryAfterMs === resetMs;
   if (!isGcra(policy)) return true;
-  return Math.abs(drainMsOf(cost, policy, resetMs) - retryAfterMs) <= 1;
+  return Math.abs(timeUntilAvailableMs(cost, policy, resetMs) - retryAfterMs) <= 1;
 }
 
 /** Returns the cached rejection for these levels, or null if the store must be queried. */
-export function recall(
-  blocked: BoundedCache<Blocked>,
+export function getCachedRejection(
+  blocked: BoundedCache<CachedRejection>,
   levels: readonly string[],
-  asked: readonly CheckInput[],
+  checks: readonly CheckInput[],
   nowMs: number,
-): readonly Judged[] | null {
-  const remembered = blocked.get(memoryKey(levels), nowMs);
-  if (remembered === undefined) return null;
+): readonly PolicyResult[] | null {
+  const cached = blocked.get(rejectionKey(levels), nowMs);
+  if (cached === undefined) return null;
   const hasChanged = levels.some(
-    (level) => (blocked.get(changeKey(level), nowMs)?.toldAtMs ?? -1) > remembered.sentAtMs,
+    (level) => (blocked.get(changeKey(level), nowMs)?.toldAtMs ?? -1) > cached.sentAtMs,
   );
-  if (hasChanged || wasCorrected(blocked, levels, remembered.sentAtMs, nowMs)) return null;
-  return stillBlocked(remembered, asked, nowMs);
+  if (hasChanged || wasCorrected(blocked, levels, cached.sentAtMs, nowMs)) return null;
+  return stillBlocked(cached, checks, nowMs);
 }
 
 /** Whether a rejection may be cached. */
-export function isExact({ judged, costs }: Blocked): boolean {
-  return judged.every((one, i) => saysExactlyWhen(one, costs[i] ?? 0));
+export function isExact({ judged, costs }: CachedRejection): boolean {
+  return judged.every((one, i) => hasExactRetryTime(one, costs[i] ?? 0));
 }
 
 /**
@@ -88,15 +88,15 @@ export function isExact({ judged, costs }: Blocked): boolean {
  * at the time the check arrived.
  */
 export function sharedRejection(
-  rejection: Blocked,
-  asked: readonly CheckInput[],
+  rejection: CachedRejection,
+  checks: readonly CheckInput[],
   arrivedAtMs: number,
-): readonly Judged[] | null {
+): readonly PolicyResult[] | null {
   const { judged, costs, sentAtMs, toldAtMs } = rejection;
   const holds = isExact(rejection)
-    ? arrivedAtMs - sentAtMs < Math.min(holdsForMs(judged), BLOCKED_MS_MAX)
-    : arrivedAtMs <= sentAtMs && asked.every(({ cost }, i) => cost === costs[i]);
-  return holds ? stillBlocked({ ...rejection, sentAtMs: toldAtMs }, asked, toldAtMs) : null;
+    ? arrivedAtMs - sentAtMs < Math.min(validForMs(judged), BLOCKED_MS_MAX)
+    : arrivedAtMs <= sentAtMs && checks.every(({ cost }, i) => cost === costs[i]);
+  return holds ? stillBlocked({ ...rejection, sentAtMs: toldAtMs }, checks, toldAtMs) : null;
 }
 
 /**
@@ -106,22 +106,22 @@ function isOpaque({ algorithm }: Pick<Policy, "algorithm">): boolean {
   return algorithm === "sliding-window" || algorithm === "token-bucket";
 }
 
-function holdsForMs(judged: readonly Judged[]): number {
+function validForMs(judged: readonly PolicyResult[]): number {
   const ends = judged.flatMap(({ policy, verdict }) => (isOpaque(policy) ? verdict.resetMs : []));
-  return Math.min(retryAfterMsOf(judged), ...ends);
+  return Math.min(longestRetryAfterMs(judged), ...ends);
 }
 
 /**
  * Records that the usage of these levels has changed, because a check was charged or a key was reset. This invalidates
  * the rejections that involve any of the levels, including those whose reply is still in flight.
  */
-export function noteChange(
-  blocked: BoundedCache<Blocked>,
+export function recordChange(
+  blocked: BoundedCache<CachedRejection>,
   levels: readonly string[],
   nowMs: number,
 ): void {
-  blocked.delete(memoryKey(levels));
-  for (const level of levels) blocked.set(changeKey(level), markAt(nowMs), nowMs);
+  blocked.delete(rejectionKey(levels));
+  for (const level of levels) blocked.set(changeKey(level), changeMarker(nowMs), nowMs);
 }
 
 /**
@@ -133,19 +133,22 @@ const corrections = /* @__PURE__ */ isolateWide("limiter-corrections@1", () =>
 );
 
 /** Records a reset or a settlement, which invalidates this level's rejections in every cache. */
-export function noteCorrection(
-  { blocked, space }: { readonly blocked: BoundedCache<Blocked>; readonly space: LimitSpace },
+export function recordCorrection(
+  {
+    blocked,
+    space,
+  }: { readonly blocked: BoundedCache<CachedRejection>; readonly space: LimitSpace },
   level: string,
   nowMs: number,
 ): void {
-  noteChange(blocked, [level], nowMs);
-  blocked.set(correctionKey(level), markAt(nowMs), nowMs);
+  recordChange(blocked, [level], nowMs);
+  blocked.set(correctionKey(level), changeMarker(nowMs), nowMs);
   if (space.isInline) corrections.set(changeKey(level), nowMs, nowMs);
 }
 
 /** Whether this isolate has reset or settled one of these levels at or after `sinceMs`. */
 export function wasCorrected(
-  blocked: BoundedCache<Blocked>,
+  blocked: BoundedCache<CachedRejection>,
   levels: readonly string[],
   sinceMs: number,
   nowMs: number,
@@ -156,44 +159,44 @@ export function wasCorrected(
   });
 }
 
-function markAt(nowMs: number): Blocked {
+function changeMarker(nowMs: number): CachedRejection {
   return { judged: [], costs: [], revisions: [], sentAtMs: nowMs, toldAtMs: nowMs };
 }
 
 function correctionKey(level: string): string {
-  return memoryKey(["corrected", level]);
+  return rejectionKey(["corrected", level]);
 }
 
 /** Cannot collide with the key of a cached check, because no level is named `changed`. */
 function changeKey(level: string): string {
-  return memoryKey(["changed", level]);
+  return rejectionKey(["changed", level]);
 }
 
 /** Returns the cached results with their delays adjusted to the current time, or null if the store must be queried. */
 export function stillBlocked(
-  { judged, costs, revisions, sentAtMs, toldAtMs }: Blocked,
-  asked: readonly CheckInput[],
+  { judged, costs, revisions, sentAtMs, toldAtMs }: CachedRejection,
+  checks: readonly CheckInput[],
   nowMs: number,
-): readonly Judged[] | null {
-  const isOther = asked.some(({ policy, cost }, i) => {
+): readonly PolicyResult[] | null {
+  const isDifferentCheck = checks.some(({ policy, cost }, i) => {
     const isCheaper = cost < (costs[i] ?? Number.POSITIVE_INFINITY);
     const newerBy = policy.revision - (revisions[i] ?? 0);
     const isOtherPlan = NUMBERS.some((number) => policy[number] !== judged[i]?.policy[number]);
     const isOtherCost = isCheaper || (isOpaque(policy) && cost !== costs[i]);
     return isOtherCost || newerBy > 0 || (newerBy === 0 && isOtherPlan);
   });
-  const goneMs = Math.floor(nowMs - toldAtMs);
-  if (isOther || goneMs < 0 || nowMs - sentAtMs >= holdsForMs(judged)) return null;
+  const elapsedMs = Math.floor(nowMs - toldAtMs);
+  if (isDifferentCheck || elapsedMs < 0 || nowMs - sentAtMs >= validForMs(judged)) return null;
   return judged.map(({ policy, verdict }, i) => {
     const later = {
       ...verdict,
-      resetMs: Math.max(0, verdict.resetMs - goneMs),
-      retryAfterMs: Math.max(0, verdict.retryAfterMs - goneMs),
+      resetMs: Math.max(0, verdict.resetMs - elapsedMs),
+      retryAfterMs: Math.max(0, verdict.retryAfterMs - elapsedMs),
     };
-    const check = asked[i];
+    const check = checks[i];
     if (check === undefined || check.cost <= (costs[i] ?? 0)) return { policy, verdict: later };
-    const judge = isGcra(check.policy) ? atCost : inWindow;
-    return { policy, verdict: judge(check.cost, policy, later) };
+    const adjust = isGcra(check.policy) ? gcraResultAtCost : windowResultAtCost;
+    return { policy, verdict: adjust(check.cost, policy, later) };
   });
 }
 
@@ -201,14 +204,25 @@ export function stillBlocked(
  * Derives the result of a window or quota for a higher cost. A quota may have allowed the lower cost while another
  * policy of the same check rejected it.
  */
-function inWindow(cost: number, _: Judged["policy"], verdict: CheckResult): CheckResult {
+function windowResultAtCost(
+  cost: number,
+  _: PolicyResult["policy"],
+  verdict: CheckResult,
+): CheckResult {
   if (!verdict.allowed || cost <= verdict.remaining) return verdict;
   return { ...verdict, allowed: false, retryAfterMs: verdict.resetMs };
 }
 
 /** Derives the result of `gcra` for a higher cost. */
-function atCost(cost: number, policy: Judged["policy"], verdict: CheckResult): CheckResult {
-  const retryAfterMs = Math.max(verdict.retryAfterMs, drainMsOf(cost, policy, verdict.resetMs));
+function gcraResultAtCost(
+  cost: number,
+  policy: PolicyResult["policy"],
+  verdict: CheckResult,
+): CheckResult {
+  const retryAfterMs = Math.max(
+    verdict.retryAfterMs,
+    timeUntilAvailableMs(cost, policy, verdict.resetMs),
+  );
   return { ...verdict, allowed: retryAfterMs === 0, retryAfterMs };
 }
 
@@ -217,7 +231,11 @@ function atCost(cost: number, policy: Judged["policy"], verdict: CheckResult): C
  * most `burst - cost` units are in use. The result can exceed the store's by a millisecond, because `resetMs` is
  * rounded up.
  */
-function drainMsOf(cost: number, policy: Judged["policy"], resetMs: number): number {
+function timeUntilAvailableMs(
+  cost: number,
+  policy: PolicyResult["policy"],
+  resetMs: number,
+): number {
   const { limit, windowMs, burst } = policy;
   return Math.max(0, resetMs - Math.floor(((burst - cost) * windowMs) / limit));
 }

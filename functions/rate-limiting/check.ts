@@ -18,15 +18,21 @@ import { warnOnce } from "../../shared/kernel/warnings.ts";
 import type { Hold, Rate } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { isTokenRejected } from "../../shared/redis/classify-error.ts";
 import { keepAliveFor } from "../runtime/wait-until.ts";
-import { type Blocked, isExact, memoryKey, noteChange, recall } from "./blocked-cache.ts";
-import { type LimiterAccess, timeLeft, WrongGuess } from "./context.ts";
-import type { Judged } from "./decision.ts";
+import {
+  type CachedRejection,
+  getCachedRejection,
+  isExact,
+  recordChange,
+  rejectionKey,
+} from "./blocked-cache.ts";
+import { type LimiterContext, timeLeft, WrongGuess } from "./context.ts";
+import type { PolicyResult } from "./decision.ts";
 import { takeTurn } from "./exhausted-keys.ts";
-import { type GcraCheck, judgeGcra, levelOf } from "./gcra.ts";
+import { buildLevel, evaluateLevels, type GcraCheck } from "./gcra.ts";
 import { type CarriedPolicy, guessPolicy } from "./guess-policy.ts";
-import { cachedPolicy, doubtPolicy, knownPolicies, lastKnownPolicies } from "./policies.ts";
+import { cachedPolicy, invalidatePolicy, lastKnownPolicies, loadPolicies } from "./policies.ts";
 import { costMax, hasLevels, type Policy } from "./policy.ts";
-import { judgeWindow, windowPort } from "./windows/windows.ts";
+import { evaluateWindow, windowPort } from "./windows/windows.ts";
 
 /** The timeout for a nearby store when all policies are `open`. */
 export const OPEN_BUDGET_MS = 300;
@@ -35,7 +41,7 @@ export const OPEN_BUDGET_MS = 300;
  * When a policy is `closed`, a check gives up this long before the deadline, so that its response still arrives in
  * time.
  */
-export const REFUSAL_MS = 400;
+export const RESPONSE_MARGIN_MS = 400;
 
 /**
  * The highest `timeoutMs` that can be configured. Together with `RESPONSE_MARGIN_MS`, it fits into the longest
@@ -59,7 +65,7 @@ export interface Check {
 }
 
 export type Decision =
-  | { readonly kind: "judged"; readonly allowed: boolean; readonly judged: readonly Judged[] }
+  | { readonly kind: "judged"; readonly allowed: boolean; readonly judged: readonly PolicyResult[] }
   /** The store was unavailable, and all policies are `open`. */
   | { readonly kind: "let_pass"; readonly policies: readonly Policy[] };
 
@@ -85,33 +91,33 @@ export interface CheckOptions {
  * @throws UpstreamError if the store is unavailable, and a policy is `closed` or unknown to this isolate
  */
 export async function checkNamed(
-  access: LimiterAccess,
+  context: LimiterContext,
   named: readonly NamedCheck[],
   hold?: Hold,
   carried?: CarriedPolicy,
 ): Promise<Decision | Undecidable> {
-  const options = { hold, leftAtStartMs: access.attempts.deadline.remainingMs() };
+  const options = { hold, leftAtStartMs: context.attempts.deadline.remainingMs() };
   const decision =
-    (await checkByGuess(access, named, carried, options)) ??
-    (await checkByStored(access, named, options));
+    (await checkByGuess(context, named, carried, options)) ??
+    (await checkByStored(context, named, options));
   return decision.kind === "judged" && !decision.allowed
-    ? (neverPasses(named, decision.judged) ?? decision)
+    ? (findExcessiveCost(named, decision.judged) ?? decision)
     : decision;
 }
 
 /** Checks against a guessed policy. Returns null if there is no need to guess, or if the guess was wrong. */
 async function checkByGuess(
-  access: LimiterAccess,
+  context: LimiterContext,
   [only, ...others]: readonly NamedCheck[],
   carried: CarriedPolicy | undefined,
   options: CheckOptions,
 ): Promise<Decision | Undecidable | null> {
   if (only === undefined || others.length > 0) return null;
-  const guess = guessPolicy(access, only.policy, carried);
+  const guess = guessPolicy(context, only.policy, carried);
   if (guess === null) return null;
   try {
     const checks = [{ ...only, policy: guess.policy }];
-    const decision = await check({ ...access, store: guess.store }, checks, options);
+    const decision = await check({ ...context, store: guess.store }, checks, options);
     // Any other result falls through, because the stored policy may allow what the guess does not.
     if (decision.kind === "judged" || decision.kind === "let_pass") return decision;
   } catch (error) {
@@ -121,16 +127,16 @@ async function checkByGuess(
 }
 
 async function checkByStored(
-  access: LimiterAccess,
+  context: LimiterContext,
   named: readonly NamedCheck[],
   options: CheckOptions,
 ): Promise<Decision | Undecidable> {
   const names = named.map(({ policy }) => policy);
-  const last = lastKnownPolicies(access, names).filter((policy) => policy !== undefined);
+  const last = lastKnownPolicies(context, names).filter((policy) => policy !== undefined);
   const known = last.length === names.length ? last : [];
   let policies: readonly (Policy | null)[];
   try {
-    policies = await knownPolicies(access, names, timeoutsOf(access, known, options));
+    policies = await loadPolicies(context, names, createTimeouts(context, known, options));
   } catch (error) {
     return await onFailure(known, error);
   }
@@ -140,14 +146,17 @@ async function checkByStored(
     if (!policy) return { kind: "no_such_policy", which };
     checks.push({ policy, key, cost });
   }
-  return await check(access, checks, options);
+  return await check(context, checks, options);
 }
 
 /**
  * Finds a cost that can never be allowed. The store may have applied a newer policy than the cached one, with a smaller
  * burst.
  */
-function neverPasses(named: readonly NamedCheck[], judged: readonly Judged[]): Undecidable | null {
+function findExcessiveCost(
+  named: readonly NamedCheck[],
+  judged: readonly PolicyResult[],
+): Undecidable | null {
   for (const [which, { policy }] of judged.entries()) {
     const max = costMax(policy);
     if ((named[which]?.cost ?? 0) > max) return { kind: "cost_too_high", which, costMax: max };
@@ -157,7 +166,7 @@ function neverPasses(named: readonly NamedCheck[], judged: readonly Judged[]): U
 
 /** Checks against the given policies. */
 export async function check(
-  access: LimiterAccess,
+  context: LimiterContext,
   checks: readonly Check[],
   options: CheckOptions = {},
 ): Promise<Decision | Undecidable> {
@@ -168,31 +177,34 @@ export async function check(
     const max = costMax(policy);
     if (cost > max) return { kind: "cost_too_high", which, costMax: max };
   }
-  const { clock } = access.attempts;
+  const { clock } = context.attempts;
   const policies = checks.map(({ policy }) => policy);
-  const asked = checks.map(({ policy, key, cost }) => ({ ...levelOf(access, policy, key), cost }));
+  const asked = checks.map(({ policy, key, cost }) => ({
+    ...buildLevel(context, policy, key),
+    cost,
+  }));
   const levels = asked.map(({ level }) => level);
   // A cached rejection may come from a policy that has changed since.
   const mustBeFresh = policies.some(isGuess);
-  const blocked = mustBeFresh ? null : recall(access.blocked, levels, checks, clock());
+  const blocked = mustBeFresh ? null : getCachedRejection(context.blocked, levels, checks, clock());
   if (blocked) return { kind: "judged", allowed: false, judged: blocked };
 
-  const timeout = timeoutsOf(access, policies, options);
+  const timeout = createTimeouts(context, policies, options);
   const budgetMs = timeout().timeoutMaxMs;
-  const turn = await takeTurn(access, { levels, checks, budgetMs, mustBeFresh });
+  const turn = await takeTurn(context, { levels, checks, budgetMs, mustBeFresh });
   if (turn.kind === "rejected") return { kind: "judged", allowed: false, judged: turn.judged };
   const sentAtMs = clock();
-  let judged: readonly JudgedBy[];
+  let judged: readonly AppliedPolicyResult[];
   try {
-    judged = await judge(access, { checks, asked, hold }, timeout);
+    judged = await evaluate(context, { checks, asked, hold }, timeout);
   } catch (error) {
     turn.end(null);
     return await onFailure(policies, error);
   }
-  const result: Blocked = {
+  const result: CachedRejection = {
     judged,
     costs: checks.map(({ cost }) => cost),
-    revisions: judged.map(({ policy }) => revisionOf(access, policy)),
+    revisions: judged.map(({ policy }) => resolveRevision(context, policy)),
     sentAtMs,
     toldAtMs: clock(),
   };
@@ -200,8 +212,8 @@ export async function check(
   const allowed = judged.every(({ verdict }) => verdict.allowed);
   if (allowed) {
     // The charge makes cached retry delays too short, unless every window has a fixed end.
-    if (!policies.every(hasFixedEnd)) noteChange(access.blocked, levels, result.toldAtMs);
-  } else if (isExact(result)) access.blocked.set(memoryKey(levels), result, sentAtMs);
+    if (!policies.every(hasFixedEnd)) recordChange(context.blocked, levels, result.toldAtMs);
+  } else if (isExact(result)) context.blocked.set(rejectionKey(levels), result, sentAtMs);
   return { kind: "judged", allowed, judged };
 }
 
@@ -214,37 +226,37 @@ function isGuess({ revision }: Policy): boolean {
 }
 
 /** A guess that the store has confirmed is cached with its real revision. */
-function revisionOf(access: LimiterAccess, policy: Policy): number {
-  return isGuess(policy) ? (cachedPolicy(access, policy.name)?.revision ?? 0) : policy.revision;
+function resolveRevision(context: LimiterContext, policy: Policy): number {
+  return isGuess(policy) ? (cachedPolicy(context, policy.name)?.revision ?? 0) : policy.revision;
 }
 
 /** `policy` is the policy that was applied, which may be newer than the check's. */
-interface JudgedBy extends Judged {
+interface AppliedPolicyResult extends PolicyResult {
   readonly policy: Policy;
 }
 
-interface Judging {
+interface Evaluation {
   readonly checks: readonly Check[];
   /** The same checks, in the form that is sent to the store. */
   readonly asked: readonly GcraCheck[];
   readonly hold: Hold | undefined;
 }
 
-async function judge(
-  access: LimiterAccess,
-  { checks, asked, hold }: Judging,
+async function evaluate(
+  context: LimiterContext,
+  { checks, asked, hold }: Evaluation,
   timeout: () => Timeouts,
-): Promise<readonly JudgedBy[]> {
+): Promise<readonly AppliedPolicyResult[]> {
   const [first] = checks;
   if (first !== undefined && !hasLevels(first.policy)) {
-    const verdict = await judgeWindow(windowPort(access, timeout), first);
+    const verdict = await evaluateWindow(windowPort(context, timeout), first);
     return [{ policy: first.policy, verdict }];
   }
-  const reply = await judgeGcra(access.store, asked, { timeout, charges: hold ?? true });
+  const reply = await evaluateLevels(context.store, asked, { timeout, charges: hold ?? true });
   if (reply.wasStale) {
     for (const [i, { policy }] of checks.entries()) {
-      if (access.space.isInline) warnIfOverruled(policy, reply.rates[i]);
-      else doubtPolicy(access, policy.name);
+      if (context.space.isInline) warnIfOverruled(policy, reply.rates[i]);
+      else invalidatePolicy(context, policy.name);
     }
   }
   return checks.flatMap(({ policy }, i) => {
@@ -270,14 +282,14 @@ function isOpen(policies: readonly Policy[]): boolean {
 }
 
 /** Returns a function that computes the timeouts for the next store call of a decision. */
-function timeoutsOf(
-  { attempts: { deadline }, timeoutMs }: LimiterAccess,
+function createTimeouts(
+  { attempts: { deadline }, timeoutMs }: LimiterContext,
   policies: readonly Policy[],
   { leftAtStartMs = deadline.remainingMs() }: CheckOptions,
 ): () => Timeouts {
   const untilDeadlineMs = deadline.remainingMs();
   const budgetMs = Math.min(
-    Math.max(untilDeadlineMs - REFUSAL_MS, Math.floor(untilDeadlineMs / 2)),
+    Math.max(untilDeadlineMs - RESPONSE_MARGIN_MS, Math.floor(untilDeadlineMs / 2)),
     (timeoutMs ?? Number.POSITIVE_INFINITY) - (leftAtStartMs - untilDeadlineMs),
   );
   const leftMs = timeLeft(deadline, budgetMs);

@@ -19,13 +19,13 @@ export interface Client {
 
 /** Clients without an API key, user or address share one limit. */
 export function clientKey({ apiKey, user, address }: Client): string {
-  if (apiKey !== undefined) return `key:${storable(apiKey)}`;
-  if (user !== undefined) return `user:${storable(user)}`;
-  return `ip:${address === undefined ? "-" : storable(network(address))}`;
+  if (apiKey !== undefined) return `key:${toStorableId(apiKey)}`;
+  if (user !== undefined) return `user:${toStorableId(user)}`;
+  return `ip:${address === undefined ? "-" : toStorableId(toNetwork(address))}`;
 }
 
 /** The inverse of `clientKey`, in the form that `kv.limiter` takes: a user is a plain string. */
-export function clientOfKey(key: string): string | { apiKey: string } | { address: string } {
+export function parseClientKey(key: string): string | { apiKey: string } | { address: string } {
   const id = key.slice(key.indexOf(":") + 1);
   if (isUserKey(key)) return id;
   return key.startsWith("key:") ? { apiKey: id } : { address: id };
@@ -37,7 +37,7 @@ const ENCODED_LENGTH_MAX = 30_000;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** Returns the id, or its hash if the id is too long for a Redis key or is not valid Unicode. */
-export function storable(id: string): string {
+export function toStorableId(id: string): string {
   const fits = !LONE_SURROGATE.test(id) && encodeURIComponent(id).length <= ENCODED_LENGTH_MAX;
   return fits ? id : `sha256-${shortHash(JSON.stringify(id))}`;
 }
@@ -57,7 +57,7 @@ export function lastAddress(text: string): string {
 }
 
 /** Returns an IPv4 address unchanged, and the /64 prefix of an IPv6 address. */
-function network(text: string): string {
+function toNetwork(text: string): string {
   const address = lastAddress(text);
   if (!address.includes(":")) return address;
   const v4 = IPV4_IN_IPV6.exec(address)?.[1];

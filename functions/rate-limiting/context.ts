@@ -11,12 +11,12 @@ import type {
   ReplyOf,
   StepName,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import type { Blocked } from "./blocked-cache.ts";
+import type { CachedRejection } from "./blocked-cache.ts";
 import type { Policy } from "./policy.ts";
 import { type LimitSpace, limitKeys } from "./redis/keys.ts";
 
 /** The pattern's dependencies for one request. */
-export interface LimiterAccess {
+export interface LimiterContext {
   readonly store: LimitStore;
   readonly attempts: Attempts;
   readonly space: LimitSpace;
@@ -27,7 +27,7 @@ export interface LimiterAccess {
   /** The same policies with a longer TTL. Their `onError` applies while the store is unavailable. */
   readonly lastKnown: BoundedCache<Policy>;
   /** Cached rejections. */
-  readonly blocked: BoundedCache<Blocked>;
+  readonly blocked: BoundedCache<CachedRejection>;
   /** How long a check waits for the store. By default, the timeout adapts to the round-trip time. */
   readonly timeoutMs?: number | undefined;
 }
@@ -85,7 +85,7 @@ export function timeLeft(deadline: Deadline, budgetMs: number): () => number {
 
 /** Retries a write until the store replies. All attempts share one operation ID, so the write takes effect once. */
 export async function writeOnce<Reply extends { readonly kind: string }>(
-  { store, attempts, space, newId }: LimiterAccess,
+  { store, attempts, space, newId }: LimiterContext,
   send: (once: Once, timeoutMs: number) => Promise<Reply | Expired>,
 ): Promise<Reply> {
   const operation = limitKeys(space).operation(workerOperationId(newId()));

@@ -4,7 +4,7 @@ import type { PolicyDefinition } from "./policy.ts";
 export type { CheckResult };
 
 /** A policy and the result of its check. Response headers and bodies are built from these. */
-export interface Judged {
+export interface PolicyResult {
   readonly policy: { readonly name: string } & Pick<
     PolicyDefinition,
     "algorithm" | "limit" | "windowMs" | "burst"
@@ -13,6 +13,6 @@ export interface Judged {
 }
 
 /** Returns the time until all of the checks can be allowed together. */
-export function retryAfterMsOf(judged: readonly Judged[]): number {
+export function longestRetryAfterMs(judged: readonly PolicyResult[]): number {
   return judged.reduce((longest, { verdict }) => Math.max(longest, verdict.retryAfterMs), 0);
 }

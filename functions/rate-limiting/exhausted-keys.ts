@@ -14,14 +14,14 @@
 import { type BoundedCache, boundedCache } from "../../shared/kernel/bounded-cache.ts";
 import {
   BLOCKED,
-  type Blocked,
+  type CachedRejection,
   type CheckInput,
-  memoryKey,
+  rejectionKey,
   sharedRejection,
   wasCorrected,
 } from "./blocked-cache.ts";
-import type { LimiterAccess } from "./context.ts";
-import type { Judged } from "./decision.ts";
+import type { LimiterContext } from "./context.ts";
+import type { PolicyResult } from "./decision.ts";
 
 /** A key counts as exhausted for this long after a rejection. */
 const EXHAUSTED = { entriesMax: BLOCKED.entriesMax, ttlMs: 10_000 };
@@ -41,14 +41,14 @@ const POLL_MS_MIN = 2;
 
 interface ExhaustedKey {
   /** The result of the check that was sent last, whether it was allowed or not. */
-  latest: Blocked;
-  rejection: Blocked;
+  latest: CachedRejection;
+  rejection: CachedRejection;
   /** Oldest first. */
   readonly inFlight: Set<{ readonly sentAtMs: number }>;
 }
 
 /** Each rejection cache has its own set of exhausted keys. */
-const exhaustedKeys = new WeakMap<LimiterAccess["blocked"], BoundedCache<ExhaustedKey>>();
+const exhaustedKeys = new WeakMap<LimiterContext["blocked"], BoundedCache<ExhaustedKey>>();
 
 export interface PendingCheck {
   readonly levels: readonly string[];
@@ -60,16 +60,16 @@ export interface PendingCheck {
 }
 
 export type Turn =
-  | { readonly kind: "rejected"; readonly judged: readonly Judged[] }
+  | { readonly kind: "rejected"; readonly judged: readonly PolicyResult[] }
   /** The caller must send the check, and then call `end` with the result, or with null if the check failed. */
-  | { readonly kind: "send"; end(result: Blocked | null): void };
+  | { readonly kind: "send"; end(result: CachedRejection | null): void };
 
 /** Waits until the check may be sent, or until it can share another check's rejection. */
-export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Promise<Turn> {
-  const { clock, sleep, deadline } = access.attempts;
-  const keys = exhaustedKeys.get(access.blocked) ?? boundedCache<ExhaustedKey>(EXHAUSTED);
-  exhaustedKeys.set(access.blocked, keys);
-  const name = memoryKey(pending.levels);
+export async function takeTurn(context: LimiterContext, pending: PendingCheck): Promise<Turn> {
+  const { clock, sleep, deadline } = context.attempts;
+  const keys = exhaustedKeys.get(context.blocked) ?? boundedCache<ExhaustedKey>(EXHAUSTED);
+  exhaustedKeys.set(context.blocked, keys);
+  const name = rejectionKey(pending.levels);
   const arrivedAtMs = clock();
   const key = keys.get(name, arrivedAtMs);
   if (key !== undefined) {
@@ -90,7 +90,7 @@ export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Pr
       const { rejection } = key;
       if (rejection === earlier || (pending.mustBeFresh && rejection.sentAtMs < arrivedAtMs))
         continue;
-      if (wasCorrected(access.blocked, pending.levels, rejection.sentAtMs, clock())) continue;
+      if (wasCorrected(context.blocked, pending.levels, rejection.sentAtMs, clock())) continue;
       const judged = sharedRejection(rejection, pending.checks, arrivedAtMs);
       if (judged !== null) return { kind: "rejected", judged };
     }
@@ -106,7 +106,7 @@ export async function takeTurn(access: LimiterAccess, pending: PendingCheck): Pr
   };
 }
 
-function record(keys: BoundedCache<ExhaustedKey>, name: string, result: Blocked): void {
+function record(keys: BoundedCache<ExhaustedKey>, name: string, result: CachedRejection): void {
   const known = keys.get(name, result.toldAtMs);
   if (known !== undefined && result.sentAtMs >= known.latest.sentAtMs) known.latest = result;
   if (result.judged.every(({ verdict }) => verdict.allowed)) return;
@@ -124,7 +124,11 @@ function dropSentBefore({ inFlight }: ExhaustedKey, atMs: number): void {
 }
 
 /** Returns an upper bound on how many such checks can be allowed now, and at least 1. */
-function checksRegained(latest: Blocked, checks: readonly CheckInput[], nowMs: number): number {
+function checksRegained(
+  latest: CachedRejection,
+  checks: readonly CheckInput[],
+  nowMs: number,
+): number {
   const counts = latest.judged.map((judged, i) => {
     const cost = checks[i]?.cost ?? 0;
     const units = judged.verdict.remaining + unitsRegained(judged, nowMs - latest.sentAtMs);
@@ -133,7 +137,7 @@ function checksRegained(latest: Blocked, checks: readonly CheckInput[], nowMs: n
   return Math.max(1, Math.min(...counts));
 }
 
-function unitsRegained({ policy, verdict }: Judged, elapsedMs: number): number {
+function unitsRegained({ policy, verdict }: PolicyResult, elapsedMs: number): number {
   const { algorithm, limit, windowMs } = policy;
   if (algorithm === "gcra" || algorithm === "sliding-window") {
     return Math.ceil((elapsedMs * limit) / windowMs);

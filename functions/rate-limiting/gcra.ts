@@ -22,10 +22,10 @@ import type {
   LevelRules,
   Rate,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import type { LimiterAccess, LimitStore, Timeout } from "./context.ts";
+import type { LimiterContext, LimitStore, Timeout } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
 import { type Policy, periodOf } from "./policy.ts";
-import { knownPeriods } from "./quota/periods.ts";
+import { cachedPeriods } from "./quota/periods.ts";
 import { limitKeys } from "./redis/keys.ts";
 
 /** A key's usage of a policy: where it is stored, and the rate at which it is counted. */
@@ -40,13 +40,17 @@ export interface Level {
 }
 
 /** For an algorithm without levels, `level` serves only as a key in the isolate's caches. */
-export function levelOf({ space, attempts }: LimiterAccess, policy: Policy, key: string): Level {
+export function buildLevel(
+  { space, attempts }: LimiterContext,
+  policy: Policy,
+  key: string,
+): Level {
   const { name, counter = name, others, timeZone } = policy;
   const keys = limitKeys(space);
   if (timeZone === undefined) return { key, level: keys.level(counter, key), rate: policy, others };
   const periods = (storeNowMs?: number) => {
     const nowMs = storeNowMs ?? attempts.clock();
-    const { first, startsMs } = knownPeriods(periodOf(policy), timeZone, nowMs);
+    const { first, startsMs } = cachedPeriods(periodOf(policy), timeZone, nowMs);
     return [first, ...startsMs];
   };
   return { key, level: keys.quota(counter, key), rate: policy, periods };
@@ -57,7 +61,7 @@ export interface GcraCheck extends Level {
   readonly cost: number;
 }
 
-export interface GcraVerdicts {
+export interface LevelResults {
   readonly kind: "judged";
   /** Whether all checks were allowed. */
   readonly allowed: boolean;
@@ -85,17 +89,17 @@ export interface GcraOptions {
  *
  * @throws UpstreamError if the store fails, or if the policies change on every attempt
  */
-export async function judgeGcra(
+export async function evaluateLevels(
   store: LimitStore,
   given: readonly GcraCheck[],
   { charges, timeout }: GcraOptions,
-): Promise<GcraVerdicts> {
+): Promise<LevelResults> {
   let checks = given;
   let wasStale = false;
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
     const rates = checks.map(({ rate }) => rate);
-    const asked = checks.map((check) => ({ ...rulesOf(check), cost: check.cost }));
-    const reply = await store.run("judgeLevels", { checks: asked, charges }, timeout?.());
+    const storeChecks = checks.map((check) => ({ ...toLevelRules(check), cost: check.cost }));
+    const reply = await store.run("judgeLevels", { checks: storeChecks, charges }, timeout?.());
     if (reply.kind === "judged") {
       const verdicts = reply.verdicts.map(({ allowed, ...rest }, i) => {
         return { allowed, limit: rates[i]?.limit ?? 0, ...rest };
@@ -103,22 +107,22 @@ export async function judgeGcra(
       return { ...reply, verdicts, rates, wasStale };
     }
     if (reply.kind === "clock") {
-      checks = checks.map((check) => byClock(check, reply.storeNowMs));
+      checks = checks.map((check) => withStoreClock(check, reply.storeNowMs));
     } else {
       wasStale = true;
       checks = checks.map((check, i) => ({ ...check, rate: reply.newer[i] ?? check.rate }));
     }
   }
-  throw neverAgreed(store);
+  throw tooManyCorrections(store);
 }
 
 /** The error for a call that the store corrected on every attempt. */
-export function neverAgreed({ dependency }: LimitStore): UpstreamError {
+export function tooManyCorrections({ dependency }: LimitStore): UpstreamError {
   return new UpstreamError({ dependency, fault: "refused", outcome: "not_applied" });
 }
 
 /** Converts a level to the form that is sent to the store. */
-export function rulesOf({ key, level, rate, periods, others = NONE }: Level): LevelRules {
+export function toLevelRules({ key, level, rate, periods, others = NONE }: Level): LevelRules {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = { revision, since, limit, windowMs, burst };
   return { key, level, rate: numbers, periods: periods?.() ?? null, others: [...others] };
@@ -127,12 +131,12 @@ export function rulesOf({ key, level, rate, periods, others = NONE }: Level): Le
 const NONE: ReadonlySet<string> = new Set();
 
 /** Returns a copy of the level whose periods follow the store's clock. */
-export function byClock<Given extends Level>(level: Given, storeNowMs: number): Given {
+export function withStoreClock<Given extends Level>(level: Given, storeNowMs: number): Given {
   const { periods } = level;
   return periods === undefined ? level : { ...level, periods: () => periods(storeNowMs) };
 }
 
 /** Derives the id of a hold from a reservation. Levels identify their holds by positive integers. */
-export function holdIdOf(reservation: string): number {
+export function toHoldId(reservation: string): number {
   return 1 + Number.parseInt(shortHash(reservation).slice(0, 13), 16);
 }

@@ -5,8 +5,8 @@
  * if they differ.
  */
 import { decodedRead } from "../../shared/redis/reply.ts";
-import type { LimiterAccess, LimitStore } from "./context.ts";
-import { cachedPolicy, lastKnownPolicies, rememberText } from "./policies.ts";
+import type { LimiterContext, LimitStore } from "./context.ts";
+import { cachedPolicy, cachePolicyText, lastKnownPolicies } from "./policies.ts";
 import { definitionText, type Policy, type PolicyDefinition, parsePolicy } from "./policy.ts";
 
 /** The definition that `kv.rateLimit` was given. */
@@ -28,14 +28,14 @@ export interface Guess {
 
 /** Returns null if the cached policy applies, or if there is nothing to base a guess on. */
 export function guessPolicy(
-  access: LimiterAccess,
+  context: LimiterContext,
   name: string,
   carried: CarriedPolicy | undefined,
 ): Guess | null {
   const isUsable = (policy: Policy | undefined): policy is Policy =>
     policy !== undefined && (carried?.isStored !== false || isSame(policy, carried.definition));
-  if (isUsable(cachedPolicy(access, name))) return null;
-  const [last] = lastKnownPolicies(access, [name]);
+  if (isUsable(cachedPolicy(context, name))) return null;
+  const [last] = lastKnownPolicies(context, [name]);
   const known = isUsable(last) ? last : carried?.definition;
   if (known === undefined) return null;
   const since = last?.since;
@@ -46,13 +46,13 @@ export function guessPolicy(
     timeZone: policy.timeZone ?? "",
     since: since ?? 0,
   };
-  const sinceMs = access.attempts.clock();
-  const store = access.store.expecting(expected, (text) =>
+  const sinceMs = context.attempts.clock();
+  const store = context.store.expecting(expected, (text) =>
     decodedRead(async () => {
       const stored = text === null ? undefined : parsePolicy(name, text);
       // Do not cache a policy that is about to be replaced: the reply with its replacement may have arrived first.
       if (carried?.isStored !== false || isUsable(stored))
-        rememberText(access, name, text, sinceMs);
+        cachePolicyText(context, name, text, sinceMs);
     }),
   );
   return { policy, store };

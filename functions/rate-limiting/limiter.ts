@@ -23,9 +23,9 @@ import { assertEnv } from "../runtime/assert-env.ts";
 import { createObjectLookup, type ObjectLookup } from "../runtime/durable-object-call.ts";
 import { APP_TENANT, logged, mainDatabase, PLATFORM } from "../runtime/middleware-redis.ts";
 import { newId } from "../runtime/new-id.ts";
-import { BLOCKED, type Blocked } from "./blocked-cache.ts";
-import { REFUSAL_MS } from "./check.ts";
-import { LAST_KNOWN, type LimiterAccess, POLICIES } from "./context.ts";
+import { BLOCKED, type CachedRejection } from "./blocked-cache.ts";
+import { RESPONSE_MARGIN_MS } from "./check.ts";
+import { LAST_KNOWN, type LimiterContext, POLICIES } from "./context.ts";
 import { countsInObjects, objectStore } from "./durable-object/object-store.ts";
 import type { Policy } from "./policy.ts";
 import type { LimitSpace } from "./redis/keys.ts";
@@ -63,7 +63,7 @@ export interface Limiter {
    * @param timeoutMs the same as the option of `rateLimit`. Pass it here if it exceeds 1.6 s, the time that the default
    * deadline leaves for a check
    */
-  access(timeoutMs?: number): LimiterAccess;
+  access(timeoutMs?: number): LimiterContext;
 }
 
 /**
@@ -87,23 +87,23 @@ export function createLimiter(options: LimiterOptions): Limiter {
 function newLimiter(options: LimiterOptions): Limiter {
   const { env, newId: id = newId } = options;
   const { clock = PLATFORM.clock, random = PLATFORM.random, sleep = PLATFORM.sleep } = options;
-  const place: StoreLocation =
+  const location: StoreLocation =
     env === undefined
-      ? { instance: "main", database: upstashDatabase(databaseOf(options), clock) }
-      : locationOf(env);
-  const { space = { instance: place.instance, tenant: APP_TENANT } } = options;
-  const memory = limiterMemory();
+      ? { instance: "main", database: upstashDatabase(parseDatabase(options), clock) }
+      : locateStore(env);
+  const { space = { instance: location.instance, tenant: APP_TENANT } } = options;
+  const caches = createCaches();
   return {
     access(timeoutMs) {
-      const deadlineMs = Math.max(DEADLINE_MS, (timeoutMs ?? 0) + REFUSAL_MS);
+      const deadlineMs = Math.max(DEADLINE_MS, (timeoutMs ?? 0) + RESPONSE_MARGIN_MS);
       const [deadline, traffic] = [deadlineAfter(clock, deadlineMs), storeTraffic(clock)];
       tracer.count?.(traffic);
       const attempts = { deadline, clock, random, sleep };
       const store =
-        "objects" in place
-          ? objectStore({ objects: place.objects, traffic, attempts, newId: id, after }, space)
-          : redisStore(place.database.port({ traffic, deadline }), space);
-      return { store, attempts, space, newId: id, timeoutMs, ...memory };
+        "objects" in location
+          ? objectStore({ objects: location.objects, traffic, attempts, newId: id, after }, space)
+          : redisStore(location.database.port({ traffic, deadline }), space);
+      return { store, attempts, space, newId: id, timeoutMs, ...caches };
     },
   };
 }
@@ -113,7 +113,7 @@ type StoreLocation = { readonly instance: string } & (
   | { readonly objects: ObjectLookup }
 );
 
-function locationOf(env: WorkerEnv): StoreLocation {
+function locateStore(env: WorkerEnv): StoreLocation {
   const { instance, redis, faults } = readMainRedis({ ...env });
   const objects = createObjectLookup(env);
   try {
@@ -130,7 +130,7 @@ function locationOf(env: WorkerEnv): StoreLocation {
  * Validates `url` and `token`. If either were missing, every check would fail, and an `open` limiter would allow every
  * request.
  */
-function databaseOf({ url, token }: LimiterOptions): {
+function parseDatabase({ url, token }: LimiterOptions): {
   readonly url: string;
   readonly token: string;
 } {
@@ -148,11 +148,11 @@ function databaseOf({ url, token }: LimiterOptions): {
 }
 
 /** Creates the caches that an isolate retains between requests. */
-function limiterMemory(): Pick<LimiterAccess, "policies" | "lastKnown" | "blocked"> {
+function createCaches(): Pick<LimiterContext, "policies" | "lastKnown" | "blocked"> {
   return {
     policies: boundedCache<Policy>(POLICIES),
     lastKnown: boundedCache<Policy>(LAST_KNOWN),
-    blocked: boundedCache<Blocked>(BLOCKED),
+    blocked: boundedCache<CachedRejection>(BLOCKED),
   };
 }
 
@@ -163,7 +163,7 @@ const limiters = new WeakMap<WorkerEnv, Limiter>();
  *
  * @throws NotConfigured
  */
-export function limiterOf(env: WorkerEnv): Limiter {
+export function getLimiter(env: WorkerEnv): Limiter {
   const limiter = limiters.get(env) ?? newLimiter({ env });
   limiters.set(env, limiter);
   return limiter;

@@ -15,17 +15,22 @@ import { watched } from "../http/hono/monitoring-hook.ts";
 import { problemReply } from "../http/problems/problem-reply.ts";
 import { CHECK_TIMEOUT_MS_MAX, check, type Decision, type Undecidable } from "./check.ts";
 import { clientKey, isUserKey } from "./client-key.ts";
-import type { LimiterAccess } from "./context.ts";
-import { retryAfterMsOf } from "./decision.ts";
-import { type CallerOptions, callerOf, unitsOf } from "./http/caller.ts";
-import { addHeaders, limited, toldTo, unavailable } from "./http/middleware-response.ts";
+import type { LimiterContext } from "./context.ts";
+import { longestRetryAfterMs } from "./decision.ts";
+import { type CallerOptions, identifyCaller, parseUnits } from "./http/caller.ts";
+import {
+  addHeaders,
+  listedPolicies,
+  rateLimitedResponse,
+  unavailableResponse,
+} from "./http/middleware-response.ts";
 import { policyHeader, rateLimitHeaders } from "./http/rate-limit-headers.ts";
 import {
   type InlinePolicies,
   inlinePolicies,
-  policiesOfRequest,
+  parseRequestPolicies,
 } from "./inline/inline-policies.ts";
-import { limiterOf } from "./limiter.ts";
+import { getLimiter } from "./limiter.ts";
 import type { Policy } from "./policy.ts";
 import { settleUsage } from "./settle-usage.ts";
 
@@ -35,7 +40,7 @@ export interface RateLimitOptions<E extends Env> extends CallerOptions<E> {
    * `UPSTASH_REDIS_REST_TOKEN`, and without Redis the Durable Objects `LimitCounter`. To use another store, create a
    * limiter once with `createLimiter`, and call its `access()` here.
    */
-  readonly access?: ((c: Context<E>) => LimiterAccess) | undefined;
+  readonly access?: ((c: Context<E>) => LimiterContext) | undefined;
   /**
    * Up to 8 policies; with none, every request is allowed. Several must all be `gcra` or `quota`; a request then counts for all of them or for none.
    *
@@ -129,13 +134,13 @@ export interface RateLimiter<E extends Env> extends MiddlewareHandler<E> {
 export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>): RateLimiter<E> {
   const { timeoutMs } = options;
   checkTimeout(timeoutMs);
-  const { access = (c) => limiterOf(c.env ?? {}).access(timeoutMs), cost = () => 1 } = options;
+  const { access = (c) => getLimiter(c.env ?? {}).access(timeoutMs), cost = () => 1 } = options;
   checkCallbacks(options, CALLBACKS);
   checkOptions("rateLimit", options, ["policies", "timeoutMs", ...CALLBACKS]);
-  const policiesOf = policySource(options);
+  const getPolicies = policySource(options);
   const charges = new WeakMap<Context, Charge>();
   const counted = new WeakSet<Context>();
-  const inlineAccess = (c: Context<E>): LimiterAccess => {
+  const inlineContext = (c: Context<E>): LimiterContext => {
     const given = access(c);
     return {
       ...given,
@@ -146,35 +151,35 @@ export function rateLimit<E extends Env = AnyEnv>(options: RateLimitOptions<E>):
   const limiter: MiddlewareHandler<E> = async (c, next) => {
     if (counted.has(c)) return await next();
     counted.add(c);
-    const key = clientKey(await callerOf(c, options));
-    const policies = await policiesOf(c);
+    const key = clientKey(await identifyCaller(c, options));
+    const policies = await getPolicies(c);
     // `cost` may return undefined, such as for a route that is missing from a table of costs.
-    const units = unitsOf("cost", (await cost(c)) ?? 1);
+    const units = parseUnits("cost", (await cost(c)) ?? 1);
     const checks = policies.map((policy) => ({ policy, key, cost: units }));
     const decision =
-      constantDecision(policies) ?? (await decide(c, () => check(inlineAccess(c), checks)));
+      constantDecision(policies) ?? (await decide(c, () => check(inlineContext(c), checks)));
     const isCharged = decision?.kind === "judged" && decision.allowed;
-    if (isCharged) charges.set(c, { policies, key, units, access: () => inlineAccess(c) });
+    if (isCharged) charges.set(c, { policies, key, units, access: () => inlineContext(c) });
     const isPassing = isCharged || decision?.kind === "let_pass";
     try {
       if (isPassing) await next();
-      else await refuse(c, decision, options.onLimited);
+      else await rejectRequest(c, decision, options.onLimited);
     } finally {
-      const told = toldTo(c);
+      const listed = listedPolicies(c);
       const headers =
         decision === null || decision.kind === "cost_too_high"
-          ? policyHeader(policies, told)
-          : rateLimitHeaders(decision, told);
+          ? policyHeader(policies, listed)
+          : rateLimitHeaders(decision, listed);
       addHeaders(c, headers);
     }
   };
   const settle: RateLimiter<E>["settle"] = async (c, used) => {
     const charge = charges.get(c);
     if (charge === undefined) return false;
-    const units = unitsOf("units", used);
+    const units = parseUnits("units", used);
     // Record the new cost first, so that a second call is relative to this one.
     charges.set(c, { ...charge, units });
-    const isSettled = await correct(charge, units);
+    const isSettled = await settleCharge(charge, units);
     if (!isSettled) charges.delete(c);
     return isSettled;
   };
@@ -201,7 +206,7 @@ function policySource<E extends Env>({
   policies,
   access,
 }: RateLimitOptions<E>): (c: Context<E>) => readonly Policy[] | Promise<readonly Policy[]> {
-  if (typeof policies === "function") return async (c) => policiesOfRequest(await policies(c));
+  if (typeof policies === "function") return async (c) => parseRequestPolicies(await policies(c));
   const fixed = inlinePolicies(policies, access === undefined ? "env" : "own");
   return () => fixed;
 }
@@ -215,24 +220,24 @@ interface Charge {
   readonly policies: readonly Policy[];
   readonly key: string;
   readonly units: number;
-  readonly access: () => LimiterAccess;
+  readonly access: () => LimiterContext;
 }
 
 /**
  * Charges or refunds the difference between `units` and the original charge. Returns false if the store was
  * unavailable.
  */
-async function correct(
+async function settleCharge(
   { policies, key, units: charged, access }: Charge,
   units: number,
 ): Promise<boolean> {
-  const by = units - charged;
-  if (by === 0 || policies.length === 0) return true;
+  const difference = units - charged;
+  if (difference === 0 || policies.length === 0) return true;
   try {
     await traced("rate-limiting.middleware-settle", async () => {
       const limiter = access();
       const settled = policies.map((policy) =>
-        settleUsage(limiter, { policy, key, units: by }, null),
+        settleUsage(limiter, { policy, key, units: difference }, null),
       );
       await Promise.all(settled);
       return undefined;
@@ -245,18 +250,18 @@ async function correct(
 }
 
 /** Sets the error response for a request that does not reach the route. */
-async function refuse<E extends Env>(
+async function rejectRequest<E extends Env>(
   c: Context<E>,
   decision: Exclude<Decided, { kind: "let_pass" }>,
   onLimited: RateLimitOptions<E>["onLimited"],
 ): Promise<void> {
   // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if `c.res` was read.
   void c.res;
-  if (decision === null) c.res = unavailable(c);
+  if (decision === null) c.res = unavailableResponse(c);
   else if (decision.kind === "cost_too_high") c.res = tooCostly(c);
   else {
-    const retryAfterMs = retryAfterMsOf(decision.judged);
-    c.res = (await onLimited?.(c, retryAfterMs)) ?? limited(c, retryAfterMs);
+    const retryAfterMs = longestRetryAfterMs(decision.judged);
+    c.res = (await onLimited?.(c, retryAfterMs)) ?? rateLimitedResponse(c, retryAfterMs);
   }
 }
 
@@ -272,9 +277,9 @@ function constantDecision(policies: readonly Policy[]): Decision | null {
   return allowed || judged.length > 0 ? { kind: "judged", allowed, judged } : null;
 }
 
-async function decide(c: Context, ask: () => ReturnType<typeof check>): Promise<Decided> {
+async function decide(c: Context, runCheck: () => ReturnType<typeof check>): Promise<Decided> {
   try {
-    const decision = await watched(c, { operation: CHECK }, () => traced(CHECK, ask));
+    const decision = await watched(c, { operation: CHECK }, () => traced(CHECK, runCheck));
     const { kind } = decision;
     assert(
       kind === "judged" || kind === "let_pass" || kind === "cost_too_high",

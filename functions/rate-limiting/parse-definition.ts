@@ -5,7 +5,13 @@
  */
 import { isTimeZone } from "../../shared/kernel/time-zone.ts";
 import { EXACT_MAX } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { ALGORITHMS, hasBurst, ON_ERROR, type PolicyDefinition, quotaOf } from "./policy.ts";
+import {
+  ALGORITHMS,
+  hasBurst,
+  ON_ERROR,
+  type PolicyDefinition,
+  toQuotaDefinition,
+} from "./policy.ts";
 import { PERIODS } from "./quota/periods.ts";
 import { roundUp } from "./round-up.ts";
 
@@ -69,7 +75,13 @@ export function parseDefinition(given: GivenDefinition): ParsedDefinition {
     if (typeof timeZone !== "string" || !isTimeZone(timeZone)) {
       issues.push(invalid("timeZone", "an IANA time zone, such as Europe/Berlin or UTC", timeZone));
     }
-    definition = quotaOf({ algorithm, limit, onError, period, timeZone: String(timeZone) });
+    definition = toQuotaDefinition({
+      algorithm,
+      limit,
+      onError,
+      period,
+      timeZone: String(timeZone),
+    });
   } else {
     ignore("period", "can only be set with the algorithm quota");
     ignore("timeZone", "can only be set with the algorithm quota");

@@ -8,9 +8,9 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import type { PolicyRow } from "../../shared/protocols/rate-limiting/store-operations.ts";
 import { decodedRead } from "../../shared/redis/reply.ts";
-import { type LimiterAccess, type Timeout, writeOnce } from "./context.ts";
+import { type LimiterContext, type Timeout, writeOnce } from "./context.ts";
 import {
-  continuityOf,
+  continuityKey,
   definitionText,
   type Policy,
   type PolicyDefinition,
@@ -40,102 +40,102 @@ export type PutPolicy =
  * and a policy with a higher revision is `unchanged`. If omitted, the stored revision is preserved
  */
 export async function putPolicy(
-  access: LimiterAccess,
+  context: LimiterContext,
   name: string,
   definition: PolicyDefinition,
   definitionRevision?: number,
 ): Promise<PutPolicy> {
-  const wanted = {
+  const requested = {
     name,
     definition: definitionText(definition),
-    continuity: continuityOf(definition),
+    continuity: continuityKey(definition),
     timeZone: definition.timeZone ?? "",
     definitionRevision: definitionRevision ?? 0,
     policiesMax: POLICIES_MAX,
   };
-  const sinceMs = access.attempts.clock();
-  const reply = await writeOnce(access, (once, timeoutMs) =>
-    access.store.run("putPolicy", { ...once, ...wanted }, timeoutMs),
+  const sinceMs = context.attempts.clock();
+  const reply = await writeOnce(context, (once, timeoutMs) =>
+    context.store.run("putPolicy", { ...once, ...requested }, timeoutMs),
   );
   if (reply.kind === "too_many") return reply;
   const policy = storedPolicy(name, reply);
-  remember(access, policy, sinceMs);
+  cachePolicy(context, policy, sinceMs);
   return { kind: reply.kind, policy };
 }
 
 /** Deletes a policy, if it exists. Other isolates may keep using it for up to `POLICY_TTL_MS`. One round trip. */
-export async function deletePolicy(access: LimiterAccess, name: string): Promise<void> {
-  await writeOnce(access, (once, timeoutMs) =>
-    access.store.run("deletePolicy", { ...once, name }, timeoutMs),
+export async function deletePolicy(context: LimiterContext, name: string): Promise<void> {
+  await writeOnce(context, (once, timeoutMs) =>
+    context.store.run("deletePolicy", { ...once, name }, timeoutMs),
   );
-  forget(access, name);
+  evictPolicy(context, name);
 }
 
 /** Reads the policy from the store, not from the cache. One round trip. */
 export async function readPolicy(
-  access: LimiterAccess,
+  context: LimiterContext,
   name: string,
 ): Promise<StoredPolicy | null> {
-  const sinceMs = access.attempts.clock();
-  const [policy = null] = await storedPolicies(access, name);
-  if (policy === null) forget(access, name);
-  else remember(access, policy, sinceMs);
+  const sinceMs = context.attempts.clock();
+  const [policy = null] = await storedPolicies(context, name);
+  if (policy === null) evictPolicy(context, name);
+  else cachePolicy(context, policy, sinceMs);
   return policy;
 }
 
 /** Reads the policy from the cache, else from the store. */
-export async function knownPolicy(access: LimiterAccess, name: string): Promise<Policy | null> {
-  return await attemptRead(access.attempts, async (timeoutMs) => {
-    const [policy = null] = await knownPolicies(access, [name], () => timeoutMs);
+export async function loadPolicy(context: LimiterContext, name: string): Promise<Policy | null> {
+  return await attemptRead(context.attempts, async (timeoutMs) => {
+    const [policy = null] = await loadPolicies(context, [name], () => timeoutMs);
     return policy;
   });
 }
 
 /** All policies of the tenant, sorted by name. One round trip. */
-export async function listPolicies(access: LimiterAccess): Promise<readonly StoredPolicy[]> {
-  return (await storedPolicies(access, "")).sort((a, b) => (a.name < b.name ? -1 : 1));
+export async function listPolicies(context: LimiterContext): Promise<readonly StoredPolicy[]> {
+  return (await storedPolicies(context, "")).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /**
  * Reads policies from the cache, and fetches the missing ones from the store. That takes one round trip, or two if a
  * policy does not exist. The result follows the order of `names`, with null for a policy that does not exist.
  */
-export async function knownPolicies(
-  access: LimiterAccess,
+export async function loadPolicies(
+  context: LimiterContext,
   names: readonly string[],
   timeout: () => Timeout,
 ): Promise<readonly (Policy | null)[]> {
-  const known = names.map((name) => cachedPolicy(access, name));
+  const known = names.map((name) => cachedPolicy(context, name));
   const unknown = names.filter((_, i) => known[i] === undefined);
   if (unknown.length === 0) return known.map((policy) => policy ?? null);
-  const fetched = await fetchPolicies(access, unknown, timeout);
+  const fetched = await fetchPolicies(context, unknown, timeout);
   const byName = new Map(fetched.map((policy) => [policy?.name, policy]));
   return names.map((name, i) => known[i] ?? byName.get(name) ?? null);
 }
 
 /** Returns the policy if the isolate has read it recently enough to use it without verification. */
-export function cachedPolicy(access: LimiterAccess, name: string): Policy | undefined {
-  return access.policies.get(cacheKey(access, name), access.attempts.clock());
+export function cachedPolicy(context: LimiterContext, name: string): Policy | undefined {
+  return context.policies.get(cacheKey(context, name), context.attempts.clock());
 }
 
 /** Returns the policies that the isolate saw last, for use while the store is unavailable. */
 export function lastKnownPolicies(
-  access: LimiterAccess,
+  context: LimiterContext,
   names: readonly string[],
 ): readonly (Policy | undefined)[] {
-  const nowMs = access.attempts.clock();
-  return names.map((name) => access.lastKnown.get(cacheKey(access, name), nowMs));
+  const nowMs = context.attempts.clock();
+  return names.map((name) => context.lastKnown.get(cacheKey(context, name), nowMs));
 }
 
 /** Evicts a policy from the cache, so that the next check reads it from the store. */
-export function doubtPolicy(access: LimiterAccess, name: string): void {
-  access.policies.delete(cacheKey(access, name));
+export function invalidatePolicy(context: LimiterContext, name: string): void {
+  context.policies.delete(cacheKey(context, name));
 }
 
 /** @param only the name of one policy, or "" for all */
-async function storedPolicies(access: LimiterAccess, only: string): Promise<StoredPolicy[]> {
-  const rows = await attemptRead(access.attempts, (timeoutMs) =>
-    access.store.run("readPolicies", { name: only }, timeoutMs),
+async function storedPolicies(context: LimiterContext, only: string): Promise<StoredPolicy[]> {
+  const rows = await attemptRead(context.attempts, (timeoutMs) =>
+    context.store.run("readPolicies", { name: only }, timeoutMs),
   );
   return await decodedRead(async () => rows.map((row) => storedPolicy(row.name, row)));
 }
@@ -150,7 +150,7 @@ function storedPolicy(name: string, row: PolicyRow): StoredPolicy {
  * primary.
  */
 async function storedTexts(
-  { store }: LimiterAccess,
+  { store }: LimiterContext,
   names: readonly string[],
   timeout: () => Timeout,
 ): Promise<readonly (string | null)[]> {
@@ -161,14 +161,14 @@ async function storedTexts(
 }
 
 async function fetchPolicies(
-  access: LimiterAccess,
+  context: LimiterContext,
   names: readonly string[],
   timeout: () => Timeout,
 ): Promise<readonly (Policy | null)[]> {
-  const sinceMs = access.attempts.clock();
-  const texts = await storedTexts(access, names, timeout);
+  const sinceMs = context.attempts.clock();
+  const texts = await storedTexts(context, names, timeout);
   return await decodedRead(async () =>
-    names.map((name, i) => rememberText(access, name, texts[i] ?? null, sinceMs)),
+    names.map((name, i) => cachePolicyText(context, name, texts[i] ?? null, sinceMs)),
   );
 }
 
@@ -177,15 +177,15 @@ async function fetchPolicies(
  *
  * @throws MalformedReply if this version cannot parse the text
  */
-export function rememberText(
-  access: LimiterAccess,
+export function cachePolicyText(
+  context: LimiterContext,
   name: string,
   text: string | null,
   sinceMs: number,
 ): Policy | null {
   const policy = text === null ? null : parsePolicy(name, text);
-  if (policy === null) forget(access, name);
-  else remember(access, policy, sinceMs);
+  if (policy === null) evictPolicy(context, name);
+  else cachePolicy(context, policy, sinceMs);
   return policy;
 }
 
@@ -193,18 +193,18 @@ export function rememberText(
  * @param sinceMs when the request was sent. The TTL counts from then, because the policy may have changed before the
  * reply arrived
  */
-function remember(access: LimiterAccess, policy: Policy, sinceMs: number): void {
-  const key = cacheKey(access, policy.name);
-  access.policies.set(key, policy, sinceMs);
-  access.lastKnown.set(key, policy, sinceMs);
+function cachePolicy(context: LimiterContext, policy: Policy, sinceMs: number): void {
+  const key = cacheKey(context, policy.name);
+  context.policies.set(key, policy, sinceMs);
+  context.lastKnown.set(key, policy, sinceMs);
 }
 
-function forget(access: LimiterAccess, name: string): void {
-  access.policies.delete(cacheKey(access, name));
-  access.lastKnown.delete(cacheKey(access, name));
+function evictPolicy(context: LimiterContext, name: string): void {
+  context.policies.delete(cacheKey(context, name));
+  context.lastKnown.delete(cacheKey(context, name));
 }
 
 /** Neither name can contain a space. */
-function cacheKey({ space }: LimiterAccess, name: string): string {
+function cacheKey({ space }: LimiterContext, name: string): string {
   return `${space.tenant} ${name}`;
 }

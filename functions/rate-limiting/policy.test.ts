@@ -1,7 +1,14 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { SETTING_MAX } from "./parse-definition.ts";
-import { ALGORITHMS, definitionText, ON_ERROR, parsePolicy, periodOf, quotaOf } from "./policy.ts";
+import {
+  ALGORITHMS,
+  definitionText,
+  ON_ERROR,
+  parsePolicy,
+  periodOf,
+  toQuotaDefinition,
+} from "./policy.ts";
 
 const units = fc.integer({ min: 1, max: SETTING_MAX });
 
@@ -27,11 +34,11 @@ describe("the stored text of a policy", () => {
 
   it("has the time zone of a quota at its end", ({ expect }) => {
     const quota = { algorithm: "quota", limit: 5, period: "month", onError: "open" } as const;
-    const definition = quotaOf({ ...quota, timeZone: "Asia/Tokyo" });
+    const definition = toQuotaDefinition({ ...quota, timeZone: "Asia/Tokyo" });
     const text = `7 ${definitionText(definition)} 7 Asia/Tokyo`;
     expect(parsePolicy("p", text)).toEqual({ name: "p", revision: 7, since: 7, ...definition });
     expect(periodOf(definition)).toBe("month");
-    expect(quotaOf(quota).timeZone).toBe("UTC");
+    expect(toQuotaDefinition(quota).timeZone).toBe("UTC");
   });
 
   it("is rejected if it is malformed", ({ expect }) => {

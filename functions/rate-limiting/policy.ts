@@ -50,7 +50,12 @@ export interface QuotaDefinition extends Pick<PolicyDefinition, "limit" | "onErr
   readonly timeZone?: string | undefined;
 }
 
-export function quotaOf({ limit, onError, period, timeZone }: QuotaDefinition): PolicyDefinition {
+export function toQuotaDefinition({
+  limit,
+  onError,
+  period,
+  timeZone,
+}: QuotaDefinition): PolicyDefinition {
   const windowMs = PERIOD_MS[period];
   return {
     algorithm: "quota",
@@ -110,7 +115,7 @@ export function costMax({ burst }: Pick<PolicyDefinition, "burst">): number {
  * Encodes the settings of a stored policy that must not change. With another algorithm or window, every key would start
  * a new count next to its old one. A token bucket retains its tokens, which could exceed a smaller burst.
  */
-export function continuityOf(definition: PolicyDefinition): string {
+export function continuityKey(definition: PolicyDefinition): string {
   const { algorithm, windowMs, burst, timeZone } = definition;
   if (algorithm === "gcra") return algorithm;
   if (algorithm === "quota") return `${algorithm}/${windowMs}/${timeZone}`;

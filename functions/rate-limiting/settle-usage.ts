@@ -20,14 +20,21 @@ import {
   type SettleReply,
   weighted,
 } from "../../shared/protocols/rate-limiting/store-operations.ts";
-import { noteCorrection } from "./blocked-cache.ts";
-import type { LimiterAccess } from "./context.ts";
+import { recordCorrection } from "./blocked-cache.ts";
+import type { LimiterContext } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
-import { byClock, CORRECTIONS_MAX, holdIdOf, levelOf, neverAgreed, rulesOf } from "./gcra.ts";
-import { doubtPolicy } from "./policies.ts";
+import {
+  buildLevel,
+  CORRECTIONS_MAX,
+  toHoldId,
+  toLevelRules,
+  tooManyCorrections,
+  withStoreClock,
+} from "./gcra.ts";
+import { invalidatePolicy } from "./policies.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
-import { bucketVerdict, fixedVerdict, slidingVerdict } from "./windows/decision.ts";
+import { fixedWindowResult, slidingWindowResult, tokenBucketResult } from "./windows/decision.ts";
 import { bucketBase, windowKeys } from "./windows/windows.ts";
 
 export interface Settlement {
@@ -48,7 +55,7 @@ export type Settled = SettleReply<CheckResult>;
  * @param idempotencyKey null if the caller has none, in which case the caller's own retries count again
  */
 export async function settleUsage(
-  access: LimiterAccess,
+  context: LimiterContext,
   settlement: Settlement,
   idempotencyKey: string | null,
 ): Promise<Settled> {
@@ -58,13 +65,13 @@ export async function settleUsage(
   const name = reservation ?? idempotencyKey;
   const caller = name === null ? null : { idempotencyKey: name, scope };
   const fingerprint = () => shortHash(reservation ? key : `${units} ${key}`);
-  const operation = createOperation(access.newId(), caller, fingerprint);
+  const operation = createOperation(context.newId(), caller, fingerprint);
   const settle = hasLevels(policy) ? settleLevel : settleWindow;
-  const { reply } = await attemptWrite(access.store.dependency, access.attempts, (attempt) =>
-    settle(access, callOf(access, settlement, operation, attempt)),
+  const { reply } = await attemptWrite(context.store.dependency, context.attempts, (attempt) =>
+    settle(context, buildCall(context, settlement, operation, attempt)),
   );
-  const { level } = levelOf(access, policy, key);
-  noteCorrection(access, level, access.attempts.clock());
+  const { level } = buildLevel(context, policy, key);
+  recordCorrection(context, level, context.attempts.clock());
   return reply;
 }
 
@@ -76,8 +83,8 @@ interface Call {
   readonly timeoutMs: number;
 }
 
-function callOf(
-  { space }: LimiterAccess,
+function buildCall(
+  { space }: LimiterContext,
   { policy, key, units, reservation }: Settlement,
   { id, resultTtlMs, fingerprint, nonce }: Operation,
   attempt: WriteAttempt,
@@ -92,34 +99,34 @@ function callOf(
     fingerprint,
     nonce,
   };
-  const ends = reservation ? holdIdOf(reservation) : 0;
+  const ends = reservation ? toHoldId(reservation) : 0;
   return { policy, settle: { ...once, key, units }, ends, timeoutMs: attempt.timeoutMs };
 }
 
 /** Like a check (`gcra.ts`), this takes up to `CORRECTIONS_MAX` extra round trips. */
 async function settleLevel(
-  access: LimiterAccess,
+  context: LimiterContext,
   { policy, settle, ends, timeoutMs }: Call,
 ): Promise<Settled | Expired> {
-  let level = levelOf(access, policy, settle.key);
+  let level = buildLevel(context, policy, settle.key);
   for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
-    const call = { ...settle, ...rulesOf(level), ends };
-    const reply = await access.store.run("settleLevel", call, timeoutMs);
-    if (reply.kind === "clock") level = byClock(level, reply.storeNowMs);
+    const call = { ...settle, ...toLevelRules(level), ends };
+    const reply = await context.store.run("settleLevel", call, timeoutMs);
+    if (reply.kind === "clock") level = withStoreClock(level, reply.storeNowMs);
     else if (reply.kind !== "stale") return reply;
     else {
-      doubtPolicy(access, policy.name);
+      invalidatePolicy(context, policy.name);
       level = { ...level, rate: reply.newer[0] ?? level.rate };
     }
   }
-  throw neverAgreed(access.store);
+  throw tooManyCorrections(context.store);
 }
 
 async function settleWindow(
-  access: LimiterAccess,
+  context: LimiterContext,
   { policy, settle, timeoutMs }: Call,
 ): Promise<Settled | Expired> {
-  const { store, space, attempts } = access;
+  const { store, space, attempts } = context;
   const { algorithm, limit, windowMs, burst } = policy;
   const nowMs = Math.floor(attempts.clock());
   const port = { keys: limitKeys(space), clock: () => nowMs };
@@ -128,30 +135,36 @@ async function settleWindow(
   if (algorithm === "token-bucket") {
     const stored = { bucket: first, burst, base: bucketBase(policy) };
     const reply = await store.run("settleBucket", { ...call, ...stored }, timeoutMs);
-    return withVerdict(reply, (bucket) =>
-      bucketVerdict({ ...bucket, windowMs }, { ...bucket, cost: 1, allowed: bucket.tokens > 0 }),
+    return withResult(reply, (bucket) =>
+      tokenBucketResult(
+        { ...bucket, windowMs },
+        { ...bucket, cost: 1, allowed: bucket.tokens > 0 },
+      ),
     );
   }
   if (algorithm === "fixed-window") {
     const reply = await store.run("settleCounter", { ...call, counter }, timeoutMs);
-    return withVerdict(reply, (counted) =>
-      fixedVerdict({ ...counted, windowMs }, { ...counted, allowed: counted.used < counted.limit }),
+    return withResult(reply, (counted) =>
+      fixedWindowResult(
+        { ...counted, windowMs },
+        { ...counted, allowed: counted.used < counted.limit },
+      ),
     );
   }
   // Fails to compile if a new algorithm has no case above. `gcra` and `quota` never reach this function.
   algorithm satisfies "sliding-window" | "gcra" | "quota";
   const reply = await store.run("settleCounter", { ...call, counter, previous: first }, timeoutMs);
-  return withVerdict(reply, (counted) => {
+  return withResult(reply, (counted) => {
     const { used, usedBefore } = counted;
     const before = weighted(usedBefore, counted.nowMs % windowMs, windowMs);
     const allowed = before + used < counted.limit;
-    return slidingVerdict({ ...counted, windowMs }, { ...counted, cost: 1, allowed });
+    return slidingWindowResult({ ...counted, windowMs }, { ...counted, cost: 1, allowed });
   });
 }
 
-function withVerdict<State>(
+function withResult<State>(
   reply: SettleReply<State> | Expired,
-  verdictOf: (facts: State) => CheckResult,
+  toResult: (facts: State) => CheckResult,
 ): Settled | Expired {
-  return reply.kind === "settled" ? { ...reply, facts: verdictOf(reply.facts) } : reply;
+  return reply.kind === "settled" ? { ...reply, facts: toResult(reply.facts) } : reply;
 }

@@ -12,10 +12,10 @@ import {
   type ScanResult,
   scanPage,
 } from "../http/key-value/skip-empty-pages.ts";
-import { noteCorrection } from "./blocked-cache.ts";
-import { type LimiterAccess, timeLeft, writeOnce } from "./context.ts";
+import { recordCorrection } from "./blocked-cache.ts";
+import { type LimiterContext, timeLeft, writeOnce } from "./context.ts";
 import type { CheckResult } from "./decision.ts";
-import { judgeGcra, levelOf } from "./gcra.ts";
+import { buildLevel, evaluateLevels } from "./gcra.ts";
 import { hasLevels, type Policy } from "./policy.ts";
 import { limitKeys } from "./redis/keys.ts";
 import { peekWindows, windowKeys, windowPort, windowPrefix } from "./windows/windows.ts";
@@ -35,12 +35,12 @@ type Usage = Lookup & { readonly verdict: CheckResult };
  * trip.
  */
 export async function readUsage(
-  access: LimiterAccess,
+  context: LimiterContext,
   counters: Counters,
   key: string,
 ): Promise<CheckResult> {
   const usages = await peek(
-    access,
+    context,
     counters.map((policy) => ({ policy, key })),
   );
   const [strictest] = usages.sort(leastLeftFirst);
@@ -58,12 +58,12 @@ const OBJECT_STEPS_MAX = 40;
  * scan step takes two round trips, and up to two more for customers who may be on another plan.
  */
 export async function listLimited(
-  access: LimiterAccess,
+  context: LimiterContext,
   counters: Counters,
   start: ScanPosition,
 ): Promise<ScanResult<LimitedKey, ScanPosition>> {
-  const { store, attempts } = access;
-  const named = counters.map((policy) => ({ policy, prefix: prefixOf(access, policy) }));
+  const { store, attempts } = context;
+  const named = counters.map((policy) => ({ policy, prefix: keyPrefix(context, policy) }));
   const prefix = named.map((one) => one.prefix).reduce(commonPrefix);
   const step = async (cursor: ScanPosition | null) => {
     const { names, next } = await attemptRead(attempts, (timeoutMs) =>
@@ -72,10 +72,10 @@ export async function listLimited(
     const lookups = named.flatMap(({ policy, prefix }) =>
       keysAfter(prefix, names).map((key) => ({ policy, key })),
     );
-    const exhausted = (await peek(access, lookups)).filter(({ verdict }) => !verdict.allowed);
-    return { items: await withoutLargerPlans(access, exhausted), next };
+    const exhausted = (await peek(context, lookups)).filter(({ verdict }) => !verdict.allowed);
+    return { items: await withoutLargerPlans(context, exhausted), next };
   };
-  const requestsPerStep = counters.some(namesItsPlan) ? 4 : 2;
+  const requestsPerStep = counters.some(recordsPlanLimits) ? 4 : 2;
   const stepsMax =
     store.dependency === "redis"
       ? Math.floor(SCAN_REQUESTS_MAX / requestsPerStep)
@@ -94,32 +94,36 @@ export async function listLimited(
  * `BLOCKED_MS_MAX`.
  */
 export async function resetUsage(
-  access: LimiterAccess,
+  context: LimiterContext,
   counters: Counters,
   key: string,
 ): Promise<void> {
-  const { clock } = access.attempts;
-  const levels = counters.map((policy) => levelOf(access, policy, key).level);
-  const port = { keys: limitKeys(access.space), clock };
-  await writeOnce(access, (once, timeoutMs) => {
+  const { clock } = context.attempts;
+  const levels = counters.map((policy) => buildLevel(context, policy, key).level);
+  const port = { keys: limitKeys(context.space), clock };
+  await writeOnce(context, (once, timeoutMs) => {
     const windows = counters.flatMap((policy) =>
       hasLevels(policy) ? [] : windowKeys(port, { policy, key }),
     );
     const counts = windows.length > 0 ? windows : levels;
-    return access.store.run("reset", { ...once, key, counts }, timeoutMs);
+    return context.store.run("reset", { ...once, key, counts }, timeoutMs);
   });
-  for (const level of levels) noteCorrection(access, level, clock());
+  for (const level of levels) recordCorrection(context, level, clock());
 }
 
 /** Evaluates checks of cost 1 without charging them. All policies must have the same algorithm. */
-async function peek(access: LimiterAccess, lookups: readonly Lookup[]): Promise<Usage[]> {
+async function peek(context: LimiterContext, lookups: readonly Lookup[]): Promise<Usage[]> {
   const [first] = lookups;
   if (first === undefined) return [];
-  const verdicts = await attemptRead(access.attempts, async (timeoutMs) => {
-    const leftMs = timeLeft(access.attempts.deadline, timeoutMs);
-    if (!hasLevels(first.policy)) return await peekWindows(windowPort(access, leftMs), lookups);
-    const checks = lookups.map(({ policy, key }) => ({ ...levelOf(access, policy, key), cost: 1 }));
-    return (await judgeGcra(access.store, checks, { timeout: leftMs, charges: false })).verdicts;
+  const verdicts = await attemptRead(context.attempts, async (timeoutMs) => {
+    const leftMs = timeLeft(context.attempts.deadline, timeoutMs);
+    if (!hasLevels(first.policy)) return await peekWindows(windowPort(context, leftMs), lookups);
+    const checks = lookups.map(({ policy, key }) => ({
+      ...buildLevel(context, policy, key),
+      cost: 1,
+    }));
+    return (await evaluateLevels(context.store, checks, { timeout: leftMs, charges: false }))
+      .verdicts;
   });
   return lookups.map((lookup, i) => {
     const verdict = verdicts[i];
@@ -129,31 +133,31 @@ async function peek(access: LimiterAccess, lookups: readonly Lookup[]): Promise<
 }
 
 /** Whether the counters record the numbers of the plan that each key was last charged under. */
-function namesItsPlan(policy: Policy): boolean {
+function recordsPlanLimits(policy: Policy): boolean {
   return policy.isPerCall === true && hasLevels(policy);
 }
 
 /** Drops the keys that are over the given limit, but are on a plan that still has room for them. */
 async function withoutLargerPlans(
-  access: LimiterAccess,
+  context: LimiterContext,
   usages: readonly Usage[],
 ): Promise<Usage[]> {
   // Every stored level has a revision above 0, so the limits that it recorded apply.
   const lookups = usages
-    .filter(({ policy }) => namesItsPlan(policy))
+    .filter(({ policy }) => recordsPlanLimits(policy))
     .map(({ policy, key }) => ({ policy: { ...policy, revision: 0 }, key }));
-  const withRoom = (await peek(access, lookups)).filter(({ verdict }) => verdict.allowed);
+  const withRoom = (await peek(context, lookups)).filter(({ verdict }) => verdict.allowed);
   const keys = new Set(withRoom.map(({ key }) => key));
-  return usages.filter(({ policy, key }) => !(namesItsPlan(policy) && keys.has(key)));
+  return usages.filter(({ policy, key }) => !(recordsPlanLimits(policy) && keys.has(key)));
 }
 
 function leastLeftFirst({ verdict: a }: Usage, { verdict: b }: Usage): number {
   return b.retryAfterMs - a.retryAfterMs || a.remaining - b.remaining || b.resetMs - a.resetMs;
 }
 
-function prefixOf(access: LimiterAccess, policy: Policy): string {
-  if (hasLevels(policy)) return levelOf(access, policy, "").level;
-  return windowPrefix(limitKeys(access.space), policy);
+function keyPrefix(context: LimiterContext, policy: Policy): string {
+  if (hasLevels(policy)) return buildLevel(context, policy, "").level;
+  return windowPrefix(limitKeys(context.space), policy);
 }
 
 function commonPrefix(a: string, b: string): string {

@@ -50,20 +50,20 @@ interface Counter {
  * whose counts for better-auth's rate limiter have to retry under a burst from one address
  */
 export function secondaryStorage(values: Storage, clock: Clock = PLATFORM.clock): SecondaryStorage {
-  const nameOf = (key: string) => `better-auth:${shortHash(key)}`;
+  const storageKey = (key: string) => `better-auth:${shortHash(key)}`;
   const expiry = (ttl = 0): { ttlMs?: number } =>
     ttl > 0 && ttl <= TTL_S_MAX ? { ttlMs: Math.ceil(ttl * 1_000) } : {};
   return {
-    get: (key) => values.get(nameOf(key)),
-    set: async (key, value, ttl) => void (await values.set(nameOf(key), value, expiry(ttl))),
-    delete: (key) => values.delete(nameOf(key)),
+    get: (key) => values.get(storageKey(key)),
+    set: async (key, value, ttl) => void (await values.set(storageKey(key), value, expiry(ttl))),
+    delete: (key) => values.delete(storageKey(key)),
     async getAndDelete(key) {
-      const found = await values.entry(nameOf(key));
+      const found = await values.entry(storageKey(key));
       if (found === null) return null;
-      return (await deleteIfUnchanged(values, nameOf(key), found.version)) ? found.value : null;
+      return (await deleteIfUnchanged(values, storageKey(key), found.version)) ? found.value : null;
     },
     async increment(key, ttl) {
-      const name = nameOf(key);
+      const name = storageKey(key);
       const { ttlMs } = expiry(ttl);
       /** Counts by compare-and-swap, which is slow under contention. */
       const update = async (options = expiry(ttl)) => {

@@ -2,9 +2,9 @@ import type { CallerOperation } from "../../shared/kernel/idempotency.ts";
 import { IDEMPOTENCY_KEY } from "../http/request/headers.ts";
 import { FOREIGN_ID_RULE, isForeignId } from "../http/request/utf8-text.ts";
 import type { Change } from "./changes.ts";
-import { invalidError, refusalError } from "./http/middleware-problems.ts";
+import { invalidError, rejectionError } from "./http/middleware-problems.ts";
 import { QUANTITY_MAX } from "./lifetime-policy.ts";
-import { articleName, type Session } from "./record.ts";
+import { cartItemField, type Session } from "./record.ts";
 import type { Updated, UpdateOptions } from "./update.ts";
 
 /** The quantity of each item, by SKU. */
@@ -60,17 +60,17 @@ export class SessionCart implements Cart {
   }
 
   async add(...[sku, quantity = 1, options]: Parameters<Cart["add"]>): Promise<Items> {
-    const name = nameOf(sku);
+    const name = parseSku(sku);
     if (!Number.isInteger(quantity) || !isQuantity(Math.abs(quantity))) {
       const rule = `must be an integer between -${QUANTITY_MAX} and ${QUANTITY_MAX}, and not 0`;
       throw invalidError("bad_body", `quantity ${rule}`);
     }
-    const caller = callerOf(sku, options?.idempotencyKey);
+    const caller = toCallerOperation(sku, options?.idempotencyKey);
     return await this.#change([{ kind: "add", name, value: quantity }], caller);
   }
 
   async set(sku: string, quantity: number): Promise<Items> {
-    const name = nameOf(sku);
+    const name = parseSku(sku);
     if (!isQuantity(quantity)) {
       throw invalidError("bad_body", `quantity must be an integer between 1 and ${QUANTITY_MAX}`);
     }
@@ -78,14 +78,14 @@ export class SessionCart implements Cart {
   }
 
   async remove(sku: string): Promise<Items> {
-    return await this.#change([{ kind: "unset", name: nameOf(sku) }]);
+    return await this.#change([{ kind: "unset", name: parseSku(sku) }]);
   }
 
   async clear(): Promise<Items> {
     return await this.#change(
       this.#known.cart.map(([sku, quantity]) => ({
         kind: "add",
-        name: articleName(sku),
+        name: cartItemField(sku),
         value: -quantity,
       })),
     );
@@ -100,16 +100,16 @@ export class SessionCart implements Cart {
     const updated = await this.#update({ changes, caller, needsCart: true });
     if (updated.kind === "version")
       throw new TypeError("unexpected version conflict in an unconditional cart update");
-    if (updated.kind !== "done") throw refusalError(updated.kind);
+    if (updated.kind !== "done") throw rejectionError(updated.kind);
     // Accept only newer versions: a retry replays an old result, and concurrent changes finish in any order.
     if (Number(updated.version) > Number(this.#known.version)) this.#known = updated;
     return Object.fromEntries(updated.cart);
   }
 }
 
-function nameOf(sku: string): Change["name"] {
+function parseSku(sku: string): Change["name"] {
   // A JavaScript caller can pass undefined.
-  if (typeof sku === "string" && isForeignId(sku)) return articleName(sku);
+  if (typeof sku === "string" && isForeignId(sku)) return cartItemField(sku);
   throw invalidError("bad_name", `sku ${FOREIGN_ID_RULE}`);
 }
 
@@ -118,7 +118,10 @@ function isQuantity(quantity: number): boolean {
 }
 
 /** Uses the same scope as the HTTP route, so an idempotency key applies once across the middleware and the route. */
-function callerOf(sku: string, idempotencyKey: string | undefined): CallerOperation | null {
+function toCallerOperation(
+  sku: string,
+  idempotencyKey: string | undefined,
+): CallerOperation | null {
   if (idempotencyKey === undefined) return null;
   // A JavaScript caller can pass null, which would otherwise become one idempotency key for all requests.
   if (typeof idempotencyKey !== "string" || !IDEMPOTENCY_KEY.pattern.test(idempotencyKey)) {

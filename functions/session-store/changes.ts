@@ -1,12 +1,12 @@
 /** One change to a session. A write may contain at most one change per name. */
 export type Change =
-  | { readonly kind: "set"; readonly name: FactName; readonly value: string }
-  | { readonly kind: "unset"; readonly name: FactName }
+  | { readonly kind: "set"; readonly name: HashField; readonly value: string }
+  | { readonly kind: "unset"; readonly name: HashField }
   /** Adds `value` to an item's quantity, or subtracts if it is negative. The item is removed from the cart at zero. */
-  | { readonly kind: "add"; readonly name: FactName; readonly value: number };
+  | { readonly kind: "add"; readonly name: HashField; readonly value: number };
 
 /** `d:<field name>` for a field, or `c:<SKU>` for an item in the cart. */
-export type FactName = `d:${string}` | `c:${string}`;
+export type HashField = `d:${string}` | `c:${string}`;
 
 export type Fields = readonly (readonly [field: string, json: string])[];
 

@@ -12,7 +12,7 @@ import { type SessionCookie, sealCookie } from "./cookie.ts";
 import type { SessionPolicy } from "./lifetime-policy.ts";
 import { type SessionKeys, sessionKeys } from "./redis/keys.ts";
 import { type LegacyOwner, linkedTenantOf } from "./tenants.ts";
-import { successorOf } from "./tokens.ts";
+import { deriveSuccessor } from "./tokens.ts";
 
 export interface SessionStores {
   readonly redis: RedisPort;
@@ -50,18 +50,18 @@ export interface UnknownSecret {
   readonly isRemoved?: boolean;
 }
 
-export function keysOf({ instance }: SessionAccess, cookie: SessionCookie): SessionKeys {
+export function cookieKeys({ instance }: SessionAccess, cookie: SessionCookie): SessionKeys {
   return sessionKeys({ instance, tenant: cookie.tenant }, cookie);
 }
 
 /** The same keys in the linked tenant, where the user can have more sessions; null if there is none. */
-export function linkedKeysOf(
-  access: SessionAccess,
+export function linkedCookieKeys(
+  context: SessionAccess,
   cookie: SessionCookie,
   owner: LegacyOwner | undefined,
 ): SessionKeys | null {
   const tenant = linkedTenantOf(cookie.tenant, owner);
-  return tenant === null ? null : keysOf(access, { ...cookie, tenant });
+  return tenant === null ? null : cookieKeys(context, { ...cookie, tenant });
 }
 
 /** A random token of 256 bits. */
@@ -70,12 +70,12 @@ export function newToken({ newId }: SessionAccess): string {
 }
 
 /** Signs a cookie, and returns the value that the caller must send from now on. */
-export function sealed(
-  access: SessionAccess,
+export function signCookie(
+  context: SessionAccess,
   cookie: SessionCookie,
   secret: SessionSecret,
 ): string {
-  return sealCookie(cookie, access.instance, secret);
+  return sealCookie(cookie, context.instance, secret);
 }
 
 /** The cookie to use from now on, when the one that was sent has been rotated. */
@@ -96,14 +96,14 @@ export interface SuccessorInfo {
  * `cookie` is null if the token is the current one, or if this Worker does not have the secret.
  */
 export function successorCookie(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { kid, lifeMs }: SuccessorInfo,
 ): Successor {
-  const secret = kid === "" ? null : findSecret(access.secrets, kid);
+  const secret = kid === "" ? null : findSecret(context.secrets, kid);
   if (secret === null) return { cookie: null };
-  const token = successorOf(cookie.token, secret);
-  return { cookie: sealed(access, { ...cookie, token }, { kid, secret }), lifeMs };
+  const token = deriveSuccessor(cookie.token, secret);
+  return { cookie: signCookie(context, { ...cookie, token }, { kid, secret }), lifeMs };
 }
 
 /**

@@ -40,7 +40,7 @@ export function sealCookie(
   { kid, secret }: SessionSecret,
 ): string {
   const text = [VERSION, kid, tenant, userHash, publicId, token].join(SEPARATOR);
-  return text + SEPARATOR + sealOf(text, instance, secret);
+  return text + SEPARATOR + computeMac(text, instance, secret);
 }
 
 /** The secret that signed each recently verified cookie, so that a busy session does not cost an HMAC for every request. */
@@ -58,13 +58,13 @@ export function openCookie(text: string, { instance, secrets }: CookieKeys): Ses
   const key = `${instance}\n${text}`;
   if (verified.get(key, 0) !== secret) {
     const sealed = text.slice(0, text.length - seal.length - SEPARATOR.length);
-    if (!isTimingSafeEqual(sealOf(sealed, instance, secret), seal)) return null;
+    if (!isTimingSafeEqual(computeMac(sealed, instance, secret), seal)) return null;
     verified.set(key, secret, 0);
   }
   return { tenant, userHash, publicId, token };
 }
 
-function sealOf(text: string, instance: string, secret: string): string {
+function computeMac(text: string, instance: string, secret: string): string {
   return mac(secret, `session-cookie\n${instance}\n${text}`);
 }
 
@@ -108,7 +108,7 @@ export function cookieContext(url: string, allowsLanHttp = false): CookieContext
  * The white space that RFC 6265 allows. `trim()` also removes Unicode spaces, so it would mistake a cookie whose name
  * is such a space followed by `__Host-` for ours. Another site could set that cookie.
  */
-const AROUND_PAIR = /^[ \t]+|[ \t]+$/g;
+const SURROUNDING_SPACE = /^[ \t]+|[ \t]+$/g;
 
 /** The maximum number of cookies with the same name that are verified. Each can cost an HMAC. */
 const SAME_NAME_MAX = 8;
@@ -127,9 +127,9 @@ export function cookieIn<Opened>(
   if (header === undefined || !header.includes(name)) return null;
   const texts = header
     .split(";")
-    .map((pair) => pair.replace(AROUND_PAIR, ""))
+    .map((pair) => pair.replace(SURROUNDING_SPACE, ""))
     .filter((pair) => pair.startsWith(`${name}=`))
-    .map((pair) => plainText(pair.slice(name.length + 1)));
+    .map((pair) => decodeForwarded(pair.slice(name.length + 1)));
   const valid = [...new Set(texts)].slice(0, SAME_NAME_MAX).flatMap((text) => open(text) ?? []);
   return valid.length === 1 ? (valid[0] ?? null) : null;
 }
@@ -147,7 +147,7 @@ export function sessionCookieIn<Opened>(
  * Undoes the changes that backends and proxies make to a forwarded cookie: percent-encoding, quotes, and a `+` decoded
  * to a space. `sealCookie` never produces `%`, quotes or spaces.
  */
-function plainText(value: string): string {
+function decodeForwarded(value: string): string {
   if (!/[%" ]/.test(value)) return value;
   return value
     .replace(/%([0-9a-f]{2})/gi, (_, code: string) =>

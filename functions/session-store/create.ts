@@ -18,7 +18,7 @@ import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { shortHash } from "../../shared/kernel/encoding/short-hash.ts";
 import { type CallerOperation, createOperation } from "../../shared/kernel/idempotency.ts";
 import { type Fields, sizeBytes } from "./changes.ts";
-import { newToken, type SessionAccess, sealed, type UnknownSecret } from "./context.ts";
+import { newToken, type SessionAccess, signCookie, type UnknownSecret } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { roundedFields } from "./fields.ts";
 import { FIELDS_MAX, SESSION_BYTES_MAX, type SessionTimeouts } from "./lifetime-policy.ts";
@@ -33,7 +33,7 @@ import { createdToken } from "./tokens.ts";
 const DEPLOYMENT_MS = 10 * 60_000;
 
 /** How long a repeated sign-in with an adopted session's cookie returns the session that adopted it. */
-const ADOPTED_AGAIN_MS = 10 * 60_000;
+const ADOPTION_REPLAY_MS = 10 * 60_000;
 
 export interface CreateSessionOptions extends SessionTimeouts {
   readonly tenant: string;
@@ -74,7 +74,7 @@ export type Created =
  * recently used session ends.
  */
 export async function createSession(
-  access: SessionAccess,
+  context: SessionAccess,
   options: CreateSessionOptions,
   legacyOwner?: LegacyOwner,
 ): Promise<Created> {
@@ -82,21 +82,21 @@ export async function createSession(
   const tenant = storedTenantOf(options.tenant);
   if (sizeBytes(data) > SESSION_BYTES_MAX) return { kind: "too_large" };
   if (data.length > FIELDS_MAX) return { kind: "too_many_fields" };
-  const [newest] = access.secrets;
+  const [newest] = context.secrets;
   const visible = visibleTenants(options.tenant, legacyOwner);
   const adopted = adopts !== null && visible.includes(adopts.tenant) ? adopts : null;
-  const caller = callerOf(options, adopted);
+  const caller = toCallerOperation(options, adopted);
   const operation =
     adopted === null
-      ? createOperation(access.newId(), caller, () => fingerprint(options))
-      : { ...createOperation(access.newId(), caller, () => "-"), resultTtlMs: ADOPTED_AGAIN_MS };
-  const publicId = access.newId();
-  const randomToken = newToken(access);
-  const tokenOf = (secret: string, nonce: string) =>
+      ? createOperation(context.newId(), caller, () => fingerprint(options))
+      : { ...createOperation(context.newId(), caller, () => "-"), resultTtlMs: ADOPTION_REPLAY_MS };
+  const publicId = context.newId();
+  const randomToken = newToken(context);
+  const deriveToken = (secret: string, nonce: string) =>
     caller === null ? randomToken : createdToken(secret, { ...caller, nonce });
-  const token = tokenOf(newest.secret, operation.nonce);
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendCreation(access, {
+  const token = deriveToken(newest.secret, operation.nonce);
+  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
+    sendCreation(context, {
       ...options,
       tenant,
       adopts: adopted,
@@ -109,28 +109,28 @@ export async function createSession(
   );
   if (reply.kind === "session_ended" && adopted !== null) {
     // The session that adopted this one has ended too, so there is nothing left to adopt.
-    return await createSession(access, { ...options, adopts: null, replaces: null });
+    return await createSession(context, { ...options, adopts: null, replaces: null });
   }
   if (reply.kind !== "created") return reply;
-  removeAfterReply(access, tenant, reply.ended);
+  removeAfterReply(context, tenant, reply.ended);
   // An earlier request with this key may have created the session, with another secret and nonce.
   const { kid, nonce } = reply;
-  const secret = findSecret(access.secrets, kid);
+  const secret = findSecret(context.secrets, kid);
   if (secret === null) {
-    const ageMs = access.attempts.clock() - reply.createdAtMs;
+    const ageMs = context.attempts.clock() - reply.createdAtMs;
     return { kind: "unknown_secret", isRemoved: ageMs > DEPLOYMENT_MS };
   }
   const cookie = {
     tenant,
     userHash: userHashOf(userId),
     publicId: reply.publicId,
-    token: tokenOf(secret, nonce),
+    token: deriveToken(secret, nonce),
   };
-  return { ...reply, cookie: sealed(access, cookie, { kid, secret }) };
+  return { ...reply, cookie: signCookie(context, cookie, { kid, secret }) };
 }
 
 /** Returns the idempotency key and scope that identify a retry. */
-function callerOf(
+function toCallerOperation(
   { userId, idempotencyKey }: CreateSessionOptions,
   adopted: SessionCookie | null,
 ): CallerOperation | null {

@@ -10,8 +10,8 @@ import {
   setCookie,
 } from "./cookie.ts";
 import { fieldJson } from "./fields.ts";
-import { answeringFailures, logReturned, refusalError } from "./http/middleware-problems.ts";
-import { lifeMsOf, type Session } from "./record.ts";
+import { logReturned, rejectionError, withFailureResponse } from "./http/middleware-problems.ts";
+import { cookieLifetimeMs, type Session } from "./record.ts";
 import { type Ended, endSession } from "./revoke.ts";
 import { ROTATION_REASONS, type Rotated, type RotationReason, rotateSession } from "./rotate.ts";
 import { type Updated, type UpdateOptions, updateSession } from "./update.ts";
@@ -52,7 +52,7 @@ export class CurrentSession {
     this.#cookie = cookie;
     this.#fields = new Map(found.session.data);
     this.#cart = new SessionCart(found.session, (options) =>
-      answeringFailures(() => this.#update(options), "unknown"),
+      withFailureResponse(() => this.#update(options), "unknown"),
     );
     this.publicId = found.session.publicId;
     this.userId = found.session.userId;
@@ -98,9 +98,10 @@ export class CurrentSession {
    */
   async rotateOrThrow(reason: RotationReason): Promise<void> {
     const rotated = await this.#rotate(reason);
-    if (rotated.kind === "unknown_secret") throw refusalError("signing_secret_unknown", "applied");
+    if (rotated.kind === "unknown_secret")
+      throw rejectionError("signing_secret_unknown", "applied");
     if (rotated.kind === "no_session") {
-      throw refusalError("no_session", rotated.isAmbiguous ? "unknown" : "not_applied");
+      throw rejectionError("no_session", rotated.isAmbiguous ? "unknown" : "not_applied");
     }
   }
 
@@ -119,7 +120,7 @@ export class CurrentSession {
         `the reason must be "login" or "periodic", not ${JSON.stringify(reason)}`,
       );
     }
-    const rotated = await answeringFailures(() =>
+    const rotated = await withFailureResponse(() =>
       traced("session-store.middleware-rotate", () =>
         rotateSession(this.#access(), this.#cookie, reason),
       ),
@@ -137,7 +138,7 @@ export class CurrentSession {
    * request was sent
    */
   async endOrThrow(): Promise<void> {
-    if ((await this.#end()) === "left_behind") throw refusalError("no_session");
+    if ((await this.#end()) === "left_behind") throw rejectionError("no_session");
   }
 
   /** Like `endOrThrow`, but logs the failure and returns `left_behind`. */
@@ -154,7 +155,7 @@ export class CurrentSession {
   }
 
   async #end(): Promise<Ended["kind"]> {
-    const { kind } = await answeringFailures(() =>
+    const { kind } = await withFailureResponse(() =>
       traced("session-store.middleware-end", () => endSession(this.#access(), this.#cookie)),
     );
     this.#isEnded = kind !== "left_behind";
@@ -226,6 +227,6 @@ export class CurrentSession {
   /** Returns the `Set-Cookie` header for a sign-out or rotation by the route, or null if there was neither. */
   setCookie(context: CookieContext): string | null {
     if (this.#isEnded) return forgetCookie(context);
-    return this.#next === null ? null : setCookie(context, this.#next, lifeMsOf(this));
+    return this.#next === null ? null : setCookie(context, this.#next, cookieLifetimeMs(this));
   }
 }

@@ -1,13 +1,13 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import {
-  linkedKeysOf,
+  linkedCookieKeys,
   type NoSession,
   type SessionAccess,
   type Successor,
   successorCookie,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
-import { lifeMsOf } from "./record.ts";
+import { cookieLifetimeMs } from "./record.ts";
 import { type ListedSession, sendList } from "./redis/list-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
 import type { LegacyOwner } from "./tenants.ts";
@@ -27,24 +27,24 @@ export type Devices =
 
 /** Lists where the user is signed in, in one round trip. Counts as use of the session, like a read. */
 export async function listSessions(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   legacyOwner?: LegacyOwner,
 ): Promise<Devices> {
-  const linked = linkedKeysOf(access, cookie, legacyOwner);
-  const found = await attemptRead(access.attempts, (timeoutMs) =>
-    sendList(access, cookie, { linked, timeoutMs }),
+  const linked = linkedCookieKeys(context, cookie, legacyOwner);
+  const found = await attemptRead(context.attempts, (timeoutMs) =>
+    sendList(context, cookie, { linked, timeoutMs }),
   );
   if (found.kind === "no_session") return found;
-  touchIfDue(access, cookie, found);
+  touchIfDue(context, cookie, found);
   const devices = openSessions(found).map(({ expiresAtMs: _, ...device }) => ({
     ...device,
     isCurrent: device.publicId === cookie.publicId,
   }));
   const { kid, nowMs, absoluteExpiresAtMs } = found;
   const createdAtMs = devices.find(({ isCurrent }) => isCurrent)?.createdAtMs ?? nowMs;
-  const lifeMs = lifeMsOf({ createdAtMs, absoluteExpiresAtMs });
-  return { kind: "sessions", devices, ...successorCookie(access, cookie, { kid, lifeMs }) };
+  const lifeMs = cookieLifetimeMs({ createdAtMs, absoluteExpiresAtMs });
+  return { kind: "sessions", devices, ...successorCookie(context, cookie, { kid, lifeMs }) };
 }
 
 /** Returns the listed sessions that have not expired, oldest first. */

@@ -36,7 +36,7 @@ export function encodeFields(values: readonly (readonly [string, unknown])[]): E
  */
 export function fieldJson(field: string, value: unknown): string {
   if (!NAME.test(field)) throw new TypeError(`the field name "${field}" ${NAME_RULE}`);
-  const json = jsonOf(field, jsonValue(`the value of the field "${field}"`, value));
+  const json = stringifyField(field, jsonValue(`the value of the field "${field}"`, value));
   warnAboutDroppedContent(value, json, `session.${field}`);
   if (json === undefined) throw new TypeError(`the value of the field "${field}" must be JSON`);
   // In a request body, two more objects surround the value.
@@ -49,7 +49,7 @@ export function fieldJson(field: string, value: unknown): string {
   return json;
 }
 
-function jsonOf(field: string, value: unknown): string | undefined {
+function stringifyField(field: string, value: unknown): string | undefined {
   try {
     const encoded = encodeFields([["value", value]]);
     return encoded.kind === "fields" ? encoded.fields[0]?.[1] : undefined;

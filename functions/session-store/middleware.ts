@@ -15,23 +15,23 @@ import type { SessionAccess } from "./context.ts";
 import { type SessionCookie, setCookie } from "./cookie.ts";
 import { CurrentSession } from "./current-session.ts";
 import { migrateCookie } from "./http/domain-cookie.ts";
-import { envAccess, sessionDeadlines } from "./http/env-context.ts";
-import { refuseAfter, refuseBefore } from "./http/middleware-problems.ts";
+import { contextFromEnv, sessionDeadlines } from "./http/env-context.ts";
+import { rejectAfterRoute, rejectBeforeRoute } from "./http/middleware-problems.ts";
 import {
   admittedOrigins,
-  cookieContextOf,
   currentSessions,
-  isFromPageOf,
-  keepFromCaches,
+  isFromTrustedOrigin,
   orUnavailable,
   presentedCookie,
+  preventCaching,
+  requestCookieContext,
   sendCookie,
   sendsCookie,
   setCurrent,
   withoutLateErrors,
 } from "./http/request-session.ts";
 import { readSession } from "./read.ts";
-import { lifeMsOf } from "./record.ts";
+import { cookieLifetimeMs } from "./record.ts";
 
 export interface SessionOptions<E extends SessionEnv> {
   /**
@@ -154,44 +154,44 @@ export function session<E extends SessionEnv = AnyEnv>(
 export function session<E extends SessionEnv>(
   options: SessionOptions<E> & { readonly optional?: boolean | undefined } = {},
 ): MiddlewareHandler<E> {
-  const accessOf: (c: Context<E>) => SessionAccess = options.access ?? envAccess;
+  const getAccess: (c: Context<E>) => SessionAccess = options.access ?? contextFromEnv;
   // Identifies the stores. The default is a string, because each copy of the package has its own `contextFromEnv`
   // function.
   const source = options.access ?? "env";
   const { origins, optional, deadlineMs } = options;
   checkDeadline(options);
   checkOptions("session", options, ["access", "origins", "optional", "onNoSession"]);
-  const letPass: SessionOptions<E>["onNoSession"] = (_, next) => next();
-  const onNoSession = options.onNoSession ?? (optional === true ? letPass : undefined);
+  const runRoutes: SessionOptions<E>["onNoSession"] = (_, next) => next();
+  const onNoSession = options.onNoSession ?? (optional === true ? runRoutes : undefined);
   checkCallbacks(options, ["access", "onNoSession"]);
   const serve = async (c: Context<E>, next: Next): Promise<void> => {
-    if (!isFromPageOf(c, origins)) return refuseBefore(c, "bad_origin");
+    if (!isFromTrustedOrigin(c, origins)) return rejectBeforeRoute(c, "bad_origin");
     admittedOrigins.set(c, origins);
     if (deadlineMs !== undefined) sessionDeadlines.set(c, deadlineMs);
     // An outer `session()` with the same stores has already read the session, and will store it.
     if (currentSessions.get(c) && readWith.get(c) === source) return await next();
     readWith.set(c, source);
-    const access = withoutLateErrors(accessOf(c));
+    const access = withoutLateErrors(getAccess(c));
     const cookie = presentedCookie(c, access);
     const found = cookie && (await orUnavailable(() => read(c, access, cookie)));
-    if (found === "store_unavailable") return refuseBefore(c, found);
+    if (found === "store_unavailable") return rejectBeforeRoute(c, found);
     if (cookie !== null && found?.kind === "session") {
-      setCurrent(c, new CurrentSession(() => accessOf(c), cookie, found));
+      setCurrent(c, new CurrentSession(() => getAccess(c), cookie, found));
       await next();
       return await finish(c, found.cookie);
     }
     setCurrent(c, null);
-    if (onNoSession === undefined) return refuseBefore(c, "no_session");
+    if (onNoSession === undefined) return rejectBeforeRoute(c, "no_session");
     // Discard the result of Hono's `next`, which is not a response.
-    const reply = await onNoSession(c, async () => void (await next()));
-    if (reply !== undefined) c.res = reply;
+    const response = await onNoSession(c, async () => void (await next()));
+    if (response !== undefined) c.res = response;
     await finish(c, null);
   };
   return async (c, next) => {
     joinHeaders(c);
     const outer = { current: currentSessions.get(c), access: readWith.get(c) };
     await serve(c, next);
-    keepFromCaches(c);
+    preventCaching(c);
     if (outer.current === undefined || outer.access === source) return;
     setCurrent(c, outer.current);
     readWith.set(c, outer.access);
@@ -219,7 +219,7 @@ function checkDeadline({ deadlineMs, access }: { deadlineMs?: unknown; access?: 
 }
 
 async function read(c: Context, access: SessionAccess, cookie: SessionCookie) {
-  const migrated = await migrateCookie(access, cookieContextOf(c), c.req.header("Cookie"));
+  const migrated = await migrateCookie(access, requestCookieContext(c), c.req.header("Cookie"));
   const found = await watched(c, READ, () =>
     traced(READ.operation, () => {
       tracer.count?.(access.traffic);
@@ -238,15 +238,15 @@ async function finish(c: Context, successor: string | null): Promise<void> {
   const current = currentSessions.get(c) ?? null;
   if (current === null) return;
   const save = () => watched(c, SAVE, () => current.save());
-  const refused = c.error === undefined ? await orUnavailable(save) : null;
-  if (refused !== null) refuseAfter(c, refused);
+  const saveFailure = c.error === undefined ? await orUnavailable(save) : null;
+  if (saveFailure !== null) rejectAfterRoute(c, saveFailure);
   // The session has ended, and the browser may already have the cookie of a newer session, which must not be
   // overwritten.
   if (current.isLost) return;
-  const context = cookieContextOf(c);
+  const context = requestCookieContext(c);
   const text = current.setCookie(context);
   if (text !== null) sendCookie(c, text);
   else if (successor !== null && !sendsCookie(c)) {
-    sendCookie(c, setCookie(context, successor, lifeMsOf(current)));
+    sendCookie(c, setCookie(context, successor, cookieLifetimeMs(current)));
   }
 }

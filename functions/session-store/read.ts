@@ -1,7 +1,7 @@
 import { attemptRead } from "../../shared/kernel/attempts.ts";
 import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
-import { lifeMsOf, type Session } from "./record.ts";
+import { cookieLifetimeMs, type Session } from "./record.ts";
 import { sendRead } from "./redis/read-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
 
@@ -13,13 +13,13 @@ export type Read =
  * Reads a session in one round trip. Once a tenth of the idle timeout has passed, it also renews the session after the
  * response.
  */
-export async function readSession(access: SessionAccess, cookie: SessionCookie): Promise<Read> {
-  const found = await attemptRead(access.attempts, (timeoutMs) =>
-    sendRead(access, cookie, timeoutMs),
+export async function readSession(context: SessionAccess, cookie: SessionCookie): Promise<Read> {
+  const found = await attemptRead(context.attempts, (timeoutMs) =>
+    sendRead(context, cookie, timeoutMs),
   );
   if (found.kind === "no_session") return found;
   const { session, nowMs, kid, idleMs } = found;
-  touchIfDue(access, cookie, { nowMs, idleMs, ...session });
-  const successor = successorCookie(access, cookie, { kid, lifeMs: lifeMsOf(session) });
+  touchIfDue(context, cookie, { nowMs, idleMs, ...session });
+  const successor = successorCookie(context, cookie, { kid, lifeMs: cookieLifetimeMs(session) });
   return { kind: "session", session, ...successor };
 }

@@ -32,7 +32,7 @@ export interface Lifetime {
 }
 
 /** Returns how long the browser must retain the session's cookie. */
-export function lifeMsOf({
+export function cookieLifetimeMs({
   createdAtMs,
   absoluteExpiresAtMs,
 }: Pick<Lifetime, "createdAtMs" | "absoluteExpiresAtMs">): number {
@@ -58,7 +58,7 @@ export type CartLine = readonly [sku: string, quantity: number];
  * Returns the hash field that holds an item's quantity. The SKU is escaped, because stored results use spaces and `=`
  * as separators.
  */
-export function articleName(sku: string): `c:${string}` {
+export function cartItemField(sku: string): `c:${string}` {
   return `c:${sku.replace(/[% =]/g, encodeURIComponent)}`;
 }
 
@@ -66,7 +66,7 @@ export function articleName(sku: string): `c:${string}` {
 export type StoredLine = readonly (string | undefined)[];
 
 /** Decodes the cart, in the order in which the items were added. */
-export function cartOf(lines: readonly StoredLine[]): CartLine[] {
+export function decodeCart(lines: readonly StoredLine[]): CartLine[] {
   const addedIn = ([, , version]: StoredLine) => Number(version ?? Number.MIN_SAFE_INTEGER);
   return lines
     .toSorted((a, b) => addedIn(a) - addedIn(b) || byName(a, b))
@@ -78,8 +78,8 @@ export function cartOf(lines: readonly StoredLine[]): CartLine[] {
  *
  * @throws MalformedReply if a required field is missing
  */
-export function sessionOf(flat: RedisReply | undefined): Session {
-  const facts = new Map<string, string>();
+export function decodeSession(flat: RedisReply | undefined): Session {
+  const metadata = new Map<string, string>();
   const data: [string, string][] = [];
   const cart: [string, string][] = [];
   const added = new Map<string, string>();
@@ -88,20 +88,20 @@ export function sessionOf(flat: RedisReply | undefined): Session {
     if (name.startsWith("d:")) data.push([rest, value]);
     else if (name.startsWith("c:")) cart.push([rest, value]);
     else if (name.startsWith("o:")) added.set(rest, value);
-    else if (name.startsWith("m:")) facts.set(rest, value);
+    else if (name.startsWith("m:")) metadata.set(rest, value);
   }
-  const fact = (name: string) => text(facts.get(name));
+  const getMetadata = (name: string) => text(metadata.get(name));
   return {
-    publicId: fact("public"),
-    userId: fact("user"),
-    ...(facts.has("guest") ? { isGuest: true } : {}),
+    publicId: getMetadata("public"),
+    userId: getMetadata("user"),
+    ...(metadata.has("guest") ? { isGuest: true } : {}),
     data: data.sort(byName),
-    cart: cartOf(cart.map(([sku, quantity]) => [sku, quantity, added.get(sku)])),
-    version: fact("version"),
-    createdAtMs: integer(fact("created")),
-    lastSeenAtMs: integer(fact("seen")),
-    idleExpiresAtMs: integer(fact("until")),
-    absoluteExpiresAtMs: integer(fact("absolute")),
+    cart: decodeCart(cart.map(([sku, quantity]) => [sku, quantity, added.get(sku)])),
+    version: getMetadata("version"),
+    createdAtMs: integer(getMetadata("created")),
+    lastSeenAtMs: integer(getMetadata("seen")),
+    idleExpiresAtMs: integer(getMetadata("until")),
+    absoluteExpiresAtMs: integer(getMetadata("absolute")),
   };
 }
 

@@ -13,13 +13,13 @@
 import { attemptWrite } from "../../shared/kernel/attempts.ts";
 import { workerOperationId } from "../../shared/kernel/idempotency.ts";
 import {
-  linkedKeysOf,
+  linkedCookieKeys,
   markAmbiguous,
   type NoSession,
   newToken,
   type SessionAccess,
   type Successor,
-  sealed,
+  signCookie,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
 import { sessionKeys } from "./redis/keys.ts";
@@ -36,15 +36,15 @@ export type Ended =
 
 /** Ends one session of the user in one round trip; by default the caller's own. */
 export async function endSession(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   publicId: string = cookie.publicId,
   legacyOwner?: LegacyOwner,
 ): Promise<Ended> {
   const isOwn = publicId === cookie.publicId;
-  const linked = isOwn ? null : linkedKeysOf(access, { ...cookie, publicId }, legacyOwner);
-  const written = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendEnd(access, cookie, { publicId, linked, attempt }),
+  const linked = isOwn ? null : linkedCookieKeys(context, { ...cookie, publicId }, legacyOwner);
+  const written = await attemptWrite("redis", context.attempts, (attempt) =>
+    sendEnd(context, cookie, { publicId, linked, attempt }),
   );
   return markAmbiguous(written);
 }
@@ -56,21 +56,26 @@ export type OthersEnded =
 
 /** Ends every session of the user but the caller's, in one round trip. */
 export async function endOtherSessions(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   legacyOwner?: LegacyOwner,
 ): Promise<OthersEnded> {
-  const linked = linkedKeysOf(access, cookie, legacyOwner);
-  const [newest] = access.secrets;
-  const freshToken = newToken(access);
-  const operationId = workerOperationId(access.newId());
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendEndOthers(access, cookie, { operationId, freshToken, linked, attempt }),
+  const linked = linkedCookieKeys(context, cookie, legacyOwner);
+  const [newest] = context.secrets;
+  const freshToken = newToken(context);
+  const operationId = workerOperationId(context.newId());
+  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
+    sendEndOthers(context, cookie, { operationId, freshToken, linked, attempt }),
   );
   if (reply.kind === "no_session") return reply;
   const { kind, ended, freshLifeMs: lifeMs } = reply;
   if (lifeMs === null) return { kind, ended, cookie: null };
-  return { kind, ended, cookie: sealed(access, { ...cookie, token: freshToken }, newest), lifeMs };
+  return {
+    kind,
+    ended,
+    cookie: signCookie(context, { ...cookie, token: freshToken }, newest),
+    lifeMs,
+  };
 }
 
 /**
@@ -78,14 +83,14 @@ export async function endOtherSessions(
  * their idle timeout.
  */
 export function removeAfterReply(
-  access: SessionAccess,
+  context: SessionAccess,
   tenant: string,
   publicIds: readonly string[],
 ): void {
   if (publicIds.length === 0) return;
   const keys = publicIds.map(
     (publicId) =>
-      sessionKeys({ instance: access.instance, tenant }, { userHash: "", publicId }).session,
+      sessionKeys({ instance: context.instance, tenant }, { userHash: "", publicId }).session,
   );
-  access.afterReply(({ redis }) => redis.command(["DEL", ...keys]));
+  context.afterReply(({ redis }) => redis.command(["DEL", ...keys]));
 }

@@ -18,15 +18,15 @@ import {
   type NoSession,
   newToken,
   type SessionAccess,
-  sealed,
+  signCookie,
   successorCookie,
   type UnknownSecret,
 } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
-import { type Lifetime, lifeMsOf } from "./record.ts";
+import { cookieLifetimeMs, type Lifetime } from "./record.ts";
 import { sendRotation } from "./redis/rotate-script.ts";
 import { touchIfDue } from "./redis/touch.ts";
-import { successorOf } from "./tokens.ts";
+import { deriveSuccessor } from "./tokens.ts";
 
 export const ROTATION_REASONS = ["login", "periodic"] as const;
 
@@ -39,26 +39,26 @@ export type Rotated =
 
 /** Rotates the token in one round trip, and returns the new cookie. */
 export async function rotateSession(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   reason: RotationReason,
 ): Promise<Rotated> {
-  const [newest] = access.secrets;
+  const [newest] = context.secrets;
   const isLogin = reason === "login";
-  const successor = isLogin ? newToken(access) : successorOf(cookie.token, newest.secret);
+  const successor = isLogin ? newToken(context) : deriveSuccessor(cookie.token, newest.secret);
   const kid = isLogin ? "" : newest.kid;
-  const graceMs = isLogin ? 0 : access.policy.graceMs;
-  const written = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendRotation(access, cookie, { successor, kid, graceMs, attempt }),
+  const graceMs = isLogin ? 0 : context.policy.graceMs;
+  const written = await attemptWrite("redis", context.attempts, (attempt) =>
+    sendRotation(context, cookie, { successor, kid, graceMs, attempt }),
   );
   const reply = markAmbiguous(written);
   if (reply.kind === "no_session") return reply;
   const { kid: knownKid, nowMs, idleMs, ...times } = reply;
   const next = isLogin
-    ? sealed(access, { ...cookie, token: successor }, newest)
-    : successorCookie(access, cookie, { kid: knownKid, lifeMs: lifeMsOf(times) }).cookie;
+    ? signCookie(context, { ...cookie, token: successor }, newest)
+    : successorCookie(context, cookie, { kid: knownKid, lifeMs: cookieLifetimeMs(times) }).cookie;
   if (next === null) return { kind: "unknown_secret" };
-  touchIfDue(access, isLogin ? { ...cookie, token: successor } : cookie, {
+  touchIfDue(context, isLogin ? { ...cookie, token: successor } : cookie, {
     nowMs,
     idleMs,
     ...times,

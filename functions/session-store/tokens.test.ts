@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { describe, it } from "vitest";
-import { createdToken, successorOf, TOKEN_CHARACTERS, tokenHash } from "./tokens.ts";
+import { createdToken, deriveSuccessor, TOKEN_CHARACTERS, tokenHash } from "./tokens.ts";
 
 const SECRET = "s".repeat(32);
 const TOKEN = "t".repeat(TOKEN_CHARACTERS);
@@ -9,10 +9,10 @@ describe("a derived token", () => {
   it("is always the same for the same input, and different for any other input", ({ expect }) => {
     const creation = { idempotencyKey: "k", nonce: "n" };
     const tokens = [
-      successorOf(TOKEN, SECRET),
-      successorOf(TOKEN, `${SECRET}x`),
-      successorOf(`${TOKEN.slice(1)}u`, SECRET),
-      successorOf(successorOf(TOKEN, SECRET), SECRET),
+      deriveSuccessor(TOKEN, SECRET),
+      deriveSuccessor(TOKEN, `${SECRET}x`),
+      deriveSuccessor(`${TOKEN.slice(1)}u`, SECRET),
+      deriveSuccessor(deriveSuccessor(TOKEN, SECRET), SECRET),
       createdToken(SECRET, creation),
       createdToken(`${SECRET}x`, creation),
       createdToken(SECRET, { ...creation, nonce: "m" }),
@@ -20,7 +20,7 @@ describe("a derived token", () => {
       createdToken(SECRET, { idempotencyKey: TOKEN, nonce: "" }),
     ];
     expect(new Set(tokens).size).toBe(tokens.length);
-    expect(successorOf(TOKEN, SECRET)).toBe(tokens[0]);
+    expect(deriveSuccessor(TOKEN, SECRET)).toBe(tokens[0]);
     for (const token of tokens) expect(token).toMatch(/^[A-Za-z0-9_-]{43}$/);
   });
 

@@ -20,7 +20,7 @@ export function tokenHash(token: string): string {
 }
 
 /** The token that follows `token` when a Worker rotates it with `secret`. */
-export function successorOf(token: string, secret: string): string {
+export function deriveSuccessor(token: string, secret: string): string {
   return mac(secret, `session-successor\n${token}`);
 }
 

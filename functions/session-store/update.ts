@@ -16,7 +16,7 @@ import { roundedJson } from "../../shared/kernel/json/lossless-numbers.ts";
 import type { Change } from "./changes.ts";
 import { type NoSession, type SessionAccess, type Successor, successorCookie } from "./context.ts";
 import type { SessionCookie } from "./cookie.ts";
-import { sendUpdate, type UpdateAnswer } from "./redis/update-script.ts";
+import { sendUpdate, type UpdateResult } from "./redis/update-script.ts";
 
 export interface UpdateOptions {
   readonly changes: readonly Change[];
@@ -28,26 +28,26 @@ export interface UpdateOptions {
 
 export type Updated =
   /** `isReplay` is true if this is the stored result of an earlier request with the same idempotency key. */
-  | (UpdateAnswer & { readonly isReplay: boolean } & Successor)
+  | (UpdateResult & { readonly isReplay: boolean } & Successor)
   | { readonly kind: "idempotency_mismatch" }
   | NoSession;
 
 /** Applies all changes or none, in one round trip. */
 export async function updateSession(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { changes, version = null, needsCart = false, caller = null }: UpdateOptions,
 ): Promise<Updated> {
-  const operation = createOperation(access.newId(), caller, () =>
-    shortHash(JSON.stringify(changes.map(asEverStored))),
+  const operation = createOperation(context.newId(), caller, () =>
+    shortHash(JSON.stringify(changes.map(toFingerprintForm))),
   );
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendUpdate(access, cookie, { changes, operation, version, needsCart, attempt }),
+  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
+    sendUpdate(context, cookie, { changes, operation, version, needsCart, attempt }),
   );
   switch (reply.kind) {
     case "answer": {
       const { answer, isReplay } = reply;
-      return { ...answer, isReplay, ...successorCookie(access, cookie, reply) };
+      return { ...answer, isReplay, ...successorCookie(context, cookie, reply) };
     }
     case "mismatch":
       return { kind: "idempotency_mismatch" };
@@ -57,6 +57,6 @@ export async function updateSession(
 }
 
 /** Normalizes a change to the form that earlier versions stored, so that fingerprints match: see `roundedJson`. */
-function asEverStored(change: Change): Change {
+function toFingerprintForm(change: Change): Change {
   return change.kind === "set" ? { ...change, value: roundedJson(change.value) } : change;
 }

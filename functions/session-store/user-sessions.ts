@@ -14,11 +14,11 @@ import {
 import type { SessionAccess } from "./context.ts";
 import { openSessions } from "./devices.ts";
 import {
-  countOfUsers,
-  ownersOf,
-  sendEndAllOfUser,
-  sendEndOfUser,
-  sendListOfUser,
+  countUserSessions,
+  readSessionOwners,
+  sendEndAllByUser,
+  sendEndByUser,
+  sendListByUser,
 } from "./redis/by-user-scripts.ts";
 import { sessionKey, sessionKeys, userKeys } from "./redis/keys.ts";
 import type { ListedSession } from "./redis/list-script.ts";
@@ -32,39 +32,39 @@ export interface SessionUser {
 
 /** Lists a user's active sessions, oldest first. */
 export async function listUserSessions(
-  access: SessionAccess,
+  context: SessionAccess,
   { tenant, userHash }: SessionUser,
 ): Promise<readonly ListedSession[]> {
-  const { user } = userKeys({ instance: access.instance, tenant }, userHash);
-  const found = await attemptRead(access.attempts, (timeoutMs) =>
-    sendListOfUser(access.redis, user, timeoutMs),
+  const { user } = userKeys({ instance: context.instance, tenant }, userHash);
+  const found = await attemptRead(context.attempts, (timeoutMs) =>
+    sendListByUser(context.redis, user, timeoutMs),
   );
   return openSessions(found);
 }
 
 /** Ends all sessions of a user, and returns how many were active. Sessions that are created later are not affected. */
 export async function endUserSessions(
-  access: SessionAccess,
+  context: SessionAccess,
   { tenant, userHash }: SessionUser,
 ): Promise<number> {
-  const keys = userKeys({ instance: access.instance, tenant }, userHash);
-  const operationKey = keys.operation(workerOperationId(access.newId()));
-  const { reply } = await attemptWrite("redis", access.attempts, (attempt) =>
-    sendEndAllOfUser(access.redis, { operationKey, userKey: keys.user, attempt }),
+  const keys = userKeys({ instance: context.instance, tenant }, userHash);
+  const operationKey = keys.operation(workerOperationId(context.newId()));
+  const { reply } = await attemptWrite("redis", context.attempts, (attempt) =>
+    sendEndAllByUser(context.redis, { operationKey, userKey: keys.user, attempt }),
   );
-  removeAfterReply(access, tenant, reply.ended);
+  removeAfterReply(context, tenant, reply.ended);
   return reply.count;
 }
 
 /** Ends one session of a user. Does nothing if the user has no such session. */
 export async function endUserSession(
-  access: SessionAccess,
+  context: SessionAccess,
   { tenant, userHash }: SessionUser,
   publicId: string,
 ): Promise<void> {
-  const keys = sessionKeys({ instance: access.instance, tenant }, { userHash, publicId });
-  await attemptWrite("redis", access.attempts, (attempt) =>
-    sendEndOfUser(access.redis, keys, { publicId, attempt }),
+  const keys = sessionKeys({ instance: context.instance, tenant }, { userHash, publicId });
+  await attemptWrite("redis", context.attempts, (attempt) =>
+    sendEndByUser(context.redis, keys, { publicId, attempt }),
   );
 }
 
@@ -84,7 +84,7 @@ export interface UsersCursor {
   readonly from: string;
 }
 
-const KEYS_LOOKED_AT = 1_000;
+const KEYS_PER_SCAN = 1_000;
 const REQUESTS_PER_STEP = 3;
 
 /**
@@ -97,23 +97,23 @@ export function listUsers(
   tenants: readonly string[],
   start: UsersCursor,
 ): Promise<ScanResult<ListedUser, UsersCursor>> {
-  const look = async (place: UsersCursor | null) => {
-    const { which, from } = place ?? start;
+  const scanStep = async (cursor: UsersCursor | null) => {
+    const { which, from } = cursor ?? start;
     const tenant = tenants[which];
     if (tenant === undefined) return { items: [], next: null };
     const space = { instance, tenant };
     const prefix = userKeys(space, "").user;
-    const scan = { from, glob: `${prefix}*`, count: KEYS_LOOKED_AT };
+    const scan = { from, glob: `${prefix}*`, count: KEYS_PER_SCAN };
     const found = await attemptRead(attempts, (timeoutMs) => scanKeys(redis, scan, { timeoutMs }));
-    const read = async <Entry>(script: Script<Entry>, keys: readonly string[]) =>
+    const read = async <Item>(script: Script<Item>, keys: readonly string[]) =>
       keys.length === 0
         ? []
         : await attemptRead(attempts, (timeoutMs) => script(redis, keys, [], { timeoutMs }));
     // Skip the keys that hold the results of writes.
     const users = found.keys.filter((key) => !key.includes(":", prefix.length));
-    const counts = await read(countOfUsers, users);
+    const counts = await read(countUserSessions, users);
     const owners = await read(
-      ownersOf,
+      readSessionOwners,
       counts.map(({ publicId }) => sessionKey(space, publicId)),
     );
     const items = counts.flatMap(({ sessions, lastSeenAtMs }, i) => {
@@ -124,7 +124,7 @@ export function listUsers(
     const isLast = which + 1 === tenants.length;
     return { items, next: isLast ? null : { which: which + 1, from: SCAN_START } };
   };
-  return scanPage(attempts.deadline, look, SCAN_REQUESTS_MAX / REQUESTS_PER_STEP);
+  return scanPage(attempts.deadline, scanStep, SCAN_REQUESTS_MAX / REQUESTS_PER_STEP);
 }
 
-type Script<Entry> = (...given: Parameters<typeof ownersOf>) => Promise<Entry[]>;
+type Script<Item> = (...given: Parameters<typeof readSessionOwners>) => Promise<Item[]>;

@@ -6,29 +6,29 @@
 import { effect, signal } from "@preact/signals";
 import { createClient } from "../../../shared/client/index.ts";
 
-const STORED_AS = "edge-kv-patterns.key";
+const STORAGE_KEY = "edge-kv-patterns.key";
 
 /** The API key, or null until the user signs in. */
-export const key = signal(takeFromAddress() ?? sessionStorage.getItem(STORED_AS));
+export const key = signal(takeKeyFromUrl() ?? sessionStorage.getItem(STORAGE_KEY));
 
 /** Why the last key was rejected. */
 export const problem = signal<string | null>(null);
 
 effect(() => {
-  if (key.value === null) sessionStorage.removeItem(STORED_AS);
-  else sessionStorage.setItem(STORED_AS, key.value);
+  if (key.value === null) sessionStorage.removeItem(STORAGE_KEY);
+  else sessionStorage.setItem(STORAGE_KEY, key.value);
 });
 
 // Handles a sign-in link that is opened in a tab that already shows the console.
 addEventListener("hashchange", () => {
-  key.value = takeFromAddress() ?? key.value;
+  key.value = takeKeyFromUrl() ?? key.value;
 });
 
 /**
  * Shares the key between tabs, because a new tab does not inherit `sessionStorage`. Only pages of this origin receive
  * the messages.
  */
-const tabs = new BroadcastChannel(STORED_AS);
+const tabs = new BroadcastChannel(STORAGE_KEY);
 tabs.onmessage = ({ data }: MessageEvent<"ask" | "sign out" | { readonly key: string }>) => {
   if (data === "sign out") key.value = null;
   else if (data !== "ask") key.value ??= data.key;
@@ -48,11 +48,11 @@ export function signOut(): void {
  */
 export async function checkKey(): Promise<void> {
   const given = key.value;
-  if (given !== null && !(await isKnown(given)) && key.value === given) key.value = null;
+  if (given !== null && !(await isKeyAccepted(given)) && key.value === given) key.value = null;
 }
 
 /** Whether the service accepts the key. Also true if the service is unreachable, which the status bar reports. */
-export async function isKnown(given: string): Promise<boolean> {
+export async function isKeyAccepted(given: string): Promise<boolean> {
   try {
     const { error } = await createClient({ url: location.origin, key: given }).request(
       "GET /metrics",
@@ -69,7 +69,7 @@ export async function isKnown(given: string): Promise<boolean> {
  * Reads `#key=…` and removes it from the URL. A fragment never reaches a server, but people copy URLs and browsers
  * store them in the history.
  */
-function takeFromAddress(): string | null {
+function takeKeyFromUrl(): string | null {
   const given = new URLSearchParams(location.hash.slice(1)).get("key");
   if (given !== null) history.replaceState(null, "", location.pathname);
   return given;

@@ -28,9 +28,9 @@ export function exactClient({
       ),
   });
   const request = async (route: Route, input?: Input) => {
-    const answer = await (client.request as AnyCall)(route, input);
-    const isJson = answer.data !== undefined && !(answer.data instanceof Response);
-    return isJson ? { ...answer, data: await exactData(answer) } : answer;
+    const result = await (client.request as AnyCall)(route, input);
+    const isJson = result.data !== undefined && !(result.data instanceof Response);
+    return isJson ? { ...result, data: await exactData(result) } : result;
   };
   return { ...client, request: request as Client["request"] };
 }

@@ -6,10 +6,10 @@
 import { signal } from "@preact/signals";
 
 /** `#/leaderboard/data/arena` is `["leaderboard", "data", "arena"]`. */
-export const place = signal(read());
+export const currentRoute = signal(read());
 
 addEventListener("hashchange", () => {
-  place.value = read();
+  currentRoute.value = read();
 });
 
 /** Builds the link to a route. */

@@ -8,16 +8,16 @@ import { useRef } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import { PATTERNS, type PatternId } from "../../../shared/patterns.ts";
 import { linkTo } from "./hash-route.ts";
-import { OnStage } from "./panel-page.tsx";
+import { DemoHost } from "./panel-page.tsx";
 import { loadCard, useModule } from "./panels.ts";
 import { type Reading, readMetrics, type Traffic, trafficBetween } from "./request-rates.ts";
-import { downStores, useRepeated } from "./store-status-bar.tsx";
-import { FirstAct } from "./tour.tsx";
+import { downStores, usePolling } from "./store-status-bar.tsx";
+import { OpeningDemo } from "./tour.tsx";
 
 const METRICS_EVERY_MS = 5_000;
 
 export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: string }) {
-  const { traffic, refusal } = useTraffic(kv);
+  const { traffic, refusal: rejection } = useTraffic(kv);
   return (
     <>
       {/* Local stack only: a deployment has no database that may be killed, and pays for each write. */}
@@ -27,7 +27,7 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
           <p class="lead">
             This page writes to real Redis servers on your machine and verifies every write.
           </p>
-          <OnStage apiKey={apiKey}>{({ stage }) => <FirstAct stage={stage} />}</OnStage>
+          <DemoHost apiKey={apiKey}>{({ stage }) => <OpeningDemo stage={stage} />}</DemoHost>
         </section>
       )}
       {LOCAL_STACK ? (
@@ -40,10 +40,10 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
           ? "The ring above is the first stop on a five-minute tour. You can also open any pattern directly."
           : "Each with its guarantee, traffic and data. Nothing is written until you request it."}
       </p>
-      {refusal !== null && <p class="soft">Traffic is not shown. {refusal}</p>}
+      {rejection !== null && <p class="soft">Traffic is not shown. {rejection}</p>}
       <Cards
         below={(id) =>
-          refusal === null && (
+          rejection === null && (
             <small>{traffic === null ? "…" : <TrafficLine traffic={traffic.get(id)} />}</small>
           )
         }
@@ -94,11 +94,11 @@ function TrafficLine({ traffic }: { readonly traffic: Traffic | undefined }) {
  */
 function useTraffic(kv: Client) {
   const traffic = useSignal<ReadonlyMap<string, Traffic> | null>(null);
-  const refusal = useSignal<string | null>(null);
+  const rejection = useSignal<string | null>(null);
   const last = useRef<{ readonly reading: Reading; readonly atMs: number } | null>(null);
-  useRepeated(METRICS_EVERY_MS, async () => {
+  usePolling(METRICS_EVERY_MS, async () => {
     const { data, error } = await kv.request("GET /metrics");
-    refusal.value = error?.code === "missing_scope" ? error.detail : null;
+    rejection.value = error?.code === "missing_scope" ? error.detail : null;
     if (data === undefined) return;
     const [before, reading, atMs] = [
       last.current,
@@ -109,5 +109,5 @@ function useTraffic(kv: Client) {
     if (before === null) return;
     traffic.value = trafficBetween(before.reading, reading, (atMs - before.atMs) / 1000);
   });
-  return { traffic: traffic.value, refusal: refusal.value };
+  return { traffic: traffic.value, refusal: rejection.value };
 }

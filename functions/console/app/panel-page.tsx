@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { Pattern, PatternId } from "../../../shared/patterns.ts";
-import { type OpenStage, openStage } from "../demo-runtime/demo-context.ts";
+import { type DemoHandle, openDemo } from "../demo-runtime/demo-context.ts";
 import { Requests } from "../view/request-log.tsx";
 import { linkTo } from "./hash-route.ts";
 import { type DataProps, loadData, loadDemo, useModule } from "./panels.ts";
@@ -50,20 +50,20 @@ function StoredData({ id, ...props }: DataProps & { readonly id: PatternId }) {
 function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey: string }) {
   const module = useModule(loadDemo, id);
   // On a deployment, the demo starts only on request, so that opening a page never writes data.
-  const isWanted = useSignal(LOCAL_STACK);
+  const isStarted = useSignal(LOCAL_STACK);
   if (module === null) return null;
-  if (!isWanted.value) {
+  if (!isStarted.value) {
     return (
       <div class="ask">
         <p>The demo runs against this deployment. {module.effort}</p>
-        <button type="button" class="action main" onClick={() => (isWanted.value = true)}>
+        <button type="button" class="action main" onClick={() => (isStarted.value = true)}>
           Start the demo
         </button>
       </div>
     );
   }
   return (
-    <OnStage apiKey={apiKey}>
+    <DemoHost apiKey={apiKey}>
       {({ stage, sent }) => (
         <>
           <module.Demo stage={stage} />
@@ -71,18 +71,18 @@ function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey
           {LOCAL_STACK && <TourBar at={id} />}
         </>
       )}
-    </OnStage>
+    </DemoHost>
   );
 }
 
-interface OnStageProps {
+interface DemoHostProps {
   readonly apiKey: string;
-  readonly children: (open: OpenStage) => ComponentChildren;
+  readonly children: (open: DemoHandle) => ComponentChildren;
 }
 
 /** Creates a demo context, and closes it when the component unmounts or the user leaves the page. */
-export function OnStage({ apiKey, children }: OnStageProps) {
-  const open = useMemo(() => openStage(apiKey), [apiKey]);
+export function DemoHost({ apiKey, children }: DemoHostProps) {
+  const open = useMemo(() => openDemo(apiKey), [apiKey]);
   useLayoutEffect(() => {
     addEventListener("pagehide", open.close);
     return () => {

@@ -28,7 +28,7 @@ import type { ComponentType } from "preact";
 import { useEffect } from "preact/hooks";
 import type { Client } from "../../../shared/client/index.ts";
 import type { PatternId } from "../../../shared/patterns.ts";
-import type { Stage } from "../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../demo-runtime/demo-context.ts";
 
 export interface CardProps {
   /** The ids of the stores that are down, such as `node-2`. */
@@ -41,7 +41,7 @@ export interface CardModule {
 }
 
 export interface DemoProps {
-  readonly stage: Stage;
+  readonly stage: DemoContext;
 }
 
 /** `demo.tsx`: shows the pattern in action, using its own data. */

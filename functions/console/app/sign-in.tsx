@@ -3,14 +3,14 @@
  * The page for visitors without an API key. It introduces the project and prompts for a key.
  */
 
-import { isKnown, key, problem } from "./api-key.ts";
+import { isKeyAccepted, key, problem } from "./api-key.ts";
 import { Cards } from "./home.tsx";
 
 export function SignIn() {
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const given = String(new FormData(event.currentTarget as HTMLFormElement).get("key")).trim();
-    if (await isKnown(given)) key.value = given;
+    if (await isKeyAccepted(given)) key.value = given;
   };
   return (
     <main class="sign-in">

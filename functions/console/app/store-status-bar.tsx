@@ -23,23 +23,27 @@ export const downStores: ReadonlySignal<ReadonlySet<string>> = computed(() => {
 
 export function StoreStatusBar({ apiKey }: { readonly apiKey: string }) {
   const faults = LOCAL_STACK ? openFaults(apiKey) : null;
-  const isAnswered = useRepeated(faults === null ? READY_EVERY_MS : LOCAL_EVERY_MS, async () => {
+  const isReachable = usePolling(faults === null ? READY_EVERY_MS : LOCAL_EVERY_MS, async () => {
     if (faults !== null) return await faults.look();
     // The endpoint responds with 503 when a store is down, but the body still names the store.
     readiness.value = await (await fetch("/health/ready")).json();
   });
   // A stack that was restarted may have another key.
-  useEffect(() => void checkKey(), [apiKey, isAnswered]);
-  const silence = LOCAL_STACK
+  useEffect(() => void checkKey(), [apiKey, isReachable]);
+  const unreachableText = LOCAL_STACK
     ? "The stack is not responding. Is npm start still running?"
     : "No response";
-  const trouble = !isAnswered ? silence : faults === null ? whatIsNotReady() : whatIsBroken(faults);
+  const trouble = !isReachable
+    ? unreachableText
+    : faults === null
+      ? whatIsNotReady()
+      : whatIsBroken(faults);
   return (
     <div class={trouble === "" ? "stores good" : "stores bad"}>
       <span role="status">
         {trouble === "" ? `All stores are ${faults === null ? "reachable" : "up"}` : trouble}
       </span>
-      {LOCAL_STACK && faults !== null && isAnswered && !!trouble && (
+      {LOCAL_STACK && faults !== null && isReachable && !!trouble && (
         <Action run={() => faults.repairAll().then(keepFocus)}>Repair everything</Action>
       )}
     </div>
@@ -59,23 +63,23 @@ function whatIsNotReady(): string | null {
   const { status, alarms, configuration } = readiness.value;
   if (status === "ready") return "";
   const down = [...downStores.value];
-  const said = [
+  const problems = [
     ...(down.length > 0 ? [`No response from ${down.join(", ")}`] : []),
     ...configuration,
     ...alarms.flatMap(({ cause, detail }) =>
       cause === "wrong_secret" ? [] : `${cause}: ${detail}`,
     ),
   ];
-  return said.join(". ") || "The service is not ready";
+  return problems.join(". ") || "The service is not ready";
 }
 
 /** Runs `work` at an interval while the page is visible. Returns false if the latest run failed. */
-export function useRepeated(everyMs: number, work: () => Promise<unknown>): boolean {
-  const isAnswered = useSignal(true);
+export function usePolling(everyMs: number, work: () => Promise<unknown>): boolean {
+  const isReachable = useSignal(true);
   useEffect(() => {
     const run = async () => {
       if (document.hidden) return;
-      isAnswered.value = await work().then(
+      isReachable.value = await work().then(
         () => true,
         () => false,
       );
@@ -84,5 +88,5 @@ export function useRepeated(everyMs: number, work: () => Promise<unknown>): bool
     const timer = setInterval(run, everyMs);
     return () => clearInterval(timer);
   }, [everyMs]);
-  return isAnswered.value;
+  return isReachable.value;
 }

@@ -9,7 +9,7 @@
 
 import { useMemo } from "preact/hooks";
 import type { PatternId } from "../../../shared/patterns.ts";
-import { sceneOf } from "../panels/coordinator-ring/demo.tsx";
+import { buildScene } from "../panels/coordinator-ring/demo.tsx";
 import { writeAndReadBack } from "../panels/coordinator-ring/scenario.ts";
 import { openFaults } from "../stack/faults.ts";
 import { Action } from "../view/action-button.tsx";
@@ -31,9 +31,9 @@ const STOPS: Readonly<Record<PatternId, string>> = {
   "bloom-sstable": "kill the Worker",
 };
 
-export function FirstAct({ stage }: DemoProps) {
+export function OpeningDemo({ stage }: DemoProps) {
   const story = useMemo(() => writeAndReadBack(stage), [stage]);
-  const { drawing, says, broken, actions, timeline } = sceneOf(story, stage, false);
+  const { drawing, says, broken, actions, timeline } = buildScene(story, stage, false);
   return (
     <>
       <div class="drawing">{drawing}</div>

@@ -10,11 +10,11 @@ export type Deletion = readonly [route: Extract<Route, `DELETE ${string}`>, inpu
 type Send = (...deletion: Deletion) => Promise<{ readonly error?: Failure | undefined }>;
 type Failure = { readonly retryable: boolean };
 
-const KEPT_AS = "edge-kv-patterns.left.";
+const STORAGE_PREFIX = "edge-kv-patterns.left.";
 
 /** Persists a panel's cleanup requests. Other pages do not send them until `closed` is aborted or this page is gone. */
-export function keepDeletions(prefix: string, closed: AbortSignal) {
-  const name = KEPT_AS + prefix;
+export function persistDeletions(prefix: string, closed: AbortSignal) {
+  const name = STORAGE_PREFIX + prefix;
   const deletions: Deletion[] = [];
   const end = new Promise((resolve) => closed.addEventListener("abort", resolve));
   void navigator.locks?.request(name, () => end);
@@ -31,7 +31,7 @@ export function keepDeletions(prefix: string, closed: AbortSignal) {
 export async function deleteLeftovers(send: Send): Promise<void> {
   // Without HTTPS there are no Web Locks, so the page cannot detect which panels are open.
   if (navigator.locks === undefined) return;
-  const names = Object.keys(localStorage).filter((name) => name.startsWith(KEPT_AS));
+  const names = Object.keys(localStorage).filter((name) => name.startsWith(STORAGE_PREFIX));
   const sent = names.map((name) =>
     navigator.locks.request(name, { ifAvailable: true }, async (lock) => {
       if (lock !== null) await sendAll(name, JSON.parse(localStorage.getItem(name) ?? "[]"), send);
@@ -41,6 +41,6 @@ export async function deleteLeftovers(send: Send): Promise<void> {
 }
 
 async function sendAll(name: string, deletions: readonly Deletion[], send: Send): Promise<void> {
-  const answers = await Promise.all(deletions.map((deletion) => send(...deletion)));
-  if (!answers.some(({ error }) => error?.retryable)) localStorage.removeItem(name);
+  const results = await Promise.all(deletions.map((deletion) => send(...deletion)));
+  if (!results.some(({ error }) => error?.retryable)) localStorage.removeItem(name);
 }

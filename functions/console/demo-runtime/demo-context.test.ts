@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, it, vi } from "vitest";
-import { openStage } from "./demo-context.ts";
+import { openDemo } from "./demo-context.ts";
 
 beforeEach(() => void vi.stubGlobal("localStorage", { setItem() {}, removeItem() {} }));
 afterEach(() => vi.unstubAllGlobals());
@@ -13,7 +13,7 @@ it("does not retry a write after the panel has closed and deleted its data", asy
     if (method === "PUT") throw new Error("no response");
     return new Response(null, { status: 204 });
   });
-  const { stage, close } = openStage("key");
+  const { stage, close } = openDemo("key");
   const path = { key: "k" };
   stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path });
   const write = stage.kv.request("PUT /coordinator-ring/keys/{key}", { path, body: "1" });
@@ -32,7 +32,7 @@ it("preserves all digits of a number that a panel reads and sends back", async (
     const headers = { "Content-Type": "application/json", "Kv-Request-Id": "1" };
     return new Response('{"id":76561198012345679}', { headers });
   });
-  const { kv } = openStage("key").stage;
+  const { kv } = openDemo("key").stage;
   const path = { id: "ann" };
   const { data } = await kv.request("GET /cache-aside/items/{id}", { path });
   await kv.request("PUT /cache-aside/items/{id}", { path, body: data });

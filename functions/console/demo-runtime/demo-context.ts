@@ -8,12 +8,12 @@ import { newId } from "../../../shared/client/new-id.ts";
 import type { Input } from "../../../shared/client/request.ts";
 import { type AnyCall, exactClient } from "../app/exact-client.ts";
 import { type Faults, openFaults } from "../stack/faults.ts";
-import { type Deletion, deleteLeftovers, keepDeletions } from "./cleanup.ts";
-import { type Journal, journalOf } from "./request-log.ts";
-import { paceWithin } from "./throttle.ts";
+import { type Deletion, deleteLeftovers, persistDeletions } from "./cleanup.ts";
+import { createRequestLog, type RequestLog } from "./request-log.ts";
+import { createThrottle } from "./throttle.ts";
 import { Trace } from "./timeline-events.ts";
 
-export interface Stage {
+export interface DemoContext {
   /** The client of the service. Requests are throttled to 6 in flight and 50 per second. */
   readonly kv: Client;
   /** A client that acts like another browser: it neither sends nor stores cookies. */
@@ -34,7 +34,7 @@ export interface Stage {
   /** Runs `round` in a loop, with a pause after each run. `count` starts at 1. */
   every(pauseMs: number, round: (count: number) => Promise<unknown>): void;
   /** Retries a request until it succeeds or fails with an error that is not retryable. */
-  answered<Given extends Answer>(send: () => Promise<Given>): Promise<Given>;
+  answered<Given extends RequestResult>(send: () => Promise<Given>): Promise<Given>;
   /** Calls `send` for each index below `count`, a few at a time, so that the panel's other requests are not starved. */
   crowd(count: number, send: (index: number) => Promise<unknown>): Promise<void>;
   /** The events that the timeline shows. */
@@ -46,26 +46,26 @@ export interface Stage {
   atEnd(...deletion: Deletion): void;
 }
 
-type Answer = { readonly error?: { readonly retryable: boolean } | undefined };
+type RequestResult = { readonly error?: { readonly retryable: boolean } | undefined };
 
-export interface OpenStage {
-  readonly stage: Stage;
-  readonly sent: Journal["sent"];
+export interface DemoHandle {
+  readonly stage: DemoContext;
+  readonly sent: RequestLog["sent"];
   /** An unexpected error in the panel itself, to show to the user. */
   readonly trouble: ReadonlySignal<string | null>;
   close(): void;
 }
 
-const AGAIN_AFTER_MS = 300;
+const RETRY_DELAY_MS = 300;
 /** One less than the page's limit on requests in flight. */
-const CROWD_AT_ONCE = 5;
+const CONCURRENCY = 5;
 const DELETING_MAX_MS = 1_000;
 
 const sleep = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
 const now = () => performance.now();
 
 /** The throttle that all clients of the page share. */
-const paced = paceWithin({ inFlightMax: 6, perSecondMax: 50 }, { now, sleep });
+const throttle = createThrottle({ inFlightMax: 6, perSecondMax: 50 }, { now, sleep });
 
 /** Resolves when the data of closed panels has been deleted, or after a timeout. */
 let deleted: Promise<unknown> = Promise.resolve();
@@ -83,7 +83,7 @@ function deleting(work: Promise<void>): void {
  * Without `closed`, this is the page's own client. It first deletes the data that panels have left behind, so that no
  * list shows it.
  */
-export function pacedClient(
+export function throttledClient(
   key: string,
   closed?: AbortSignal,
   credentials?: RequestCredentials,
@@ -94,21 +94,21 @@ export function pacedClient(
   const request = async (route: Route, input?: Input) => {
     if (closed === undefined) await deleted;
     if (closed?.aborted) return send(route, input);
-    return paced(() => send(route, { signal: closed, ...input }));
+    return throttle(() => send(route, { signal: closed, ...input }));
   };
   return { ...client, request: request as Client["request"] };
 }
 
-export function openStage(key: string): OpenStage {
+export function openDemo(key: string): DemoHandle {
   const closing = new AbortController();
-  const client = pacedClient(key, closing.signal);
-  const { request, sent } = journalOf(client.request, now);
+  const client = throttledClient(key, closing.signal);
+  const { request, sent } = createRequestLog(client.request, now);
   const trouble = signal<string | null>(null);
   const prefix = `console-${newId().slice(0, 6)}`;
-  const deletions = keepDeletions(prefix, closing.signal);
-  const stage: Stage = {
+  const deletions = persistDeletions(prefix, closing.signal);
+  const stage: DemoContext = {
     kv: { ...client, request },
-    withoutCookies: pacedClient(key, closing.signal, "omit"),
+    withoutCookies: throttledClient(key, closing.signal, "omit"),
     faults: LOCAL_STACK ? openFaults(key) : null,
     prefix,
     trace: new Trace(),
@@ -116,7 +116,7 @@ export function openStage(key: string): OpenStage {
     signal: closing.signal,
     async pause(ms) {
       await sleep(ms);
-      await untilSeen();
+      await untilVisible();
       closing.signal.throwIfAborted();
     },
     run(work) {
@@ -129,9 +129,9 @@ export function openStage(key: string): OpenStage {
         for (let count = 1; ; count += 1) await round(count).then(() => stage.pause(pauseMs));
       }),
     async answered(send) {
-      const answer = await send();
-      if (!answer.error?.retryable) return answer;
-      await stage.pause(AGAIN_AFTER_MS);
+      const result = await send();
+      if (!result.error?.retryable) return result;
+      await stage.pause(RETRY_DELAY_MS);
       return stage.answered(send);
     },
     async crowd(count, send) {
@@ -139,7 +139,7 @@ export function openStage(key: string): OpenStage {
       const sender = async () => {
         while (next < count) await send(next++).then(() => stage.pause(0));
       };
-      await Promise.all(Array.from({ length: CROWD_AT_ONCE }, sender));
+      await Promise.all(Array.from({ length: CONCURRENCY }, sender));
     },
   };
   const close = () => {
@@ -149,7 +149,7 @@ export function openStage(key: string): OpenStage {
   return { stage, sent, trouble, close };
 }
 
-async function untilSeen(): Promise<void> {
+async function untilVisible(): Promise<void> {
   while (document.hidden) {
     await new Promise((resolve) => {
       document.addEventListener("visibilitychange", resolve, { once: true });

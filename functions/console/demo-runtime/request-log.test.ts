@@ -1,6 +1,6 @@
 import { describe, it } from "vitest";
 import type { TypedCall } from "../../../shared/client/index.ts";
-import { journalOf, shortened } from "./request-log.ts";
+import { createRequestLog, shortened } from "./request-log.ts";
 
 const STATS = "GET /bloom-sstable/stores/{store}/stats";
 const LIST = "GET /bloom-sstable/stores/{store}/keys";
@@ -9,7 +9,7 @@ const path = { store: "s" };
 describe("the request log", () => {
   it("retains a rare request among frequent ones", async ({ expect }) => {
     const answer = async () => ({ data: {} });
-    const { request, sent } = journalOf(answer as unknown as TypedCall, () => 0);
+    const { request, sent } = createRequestLog(answer as unknown as TypedCall, () => 0);
     await request(LIST, { path });
     for (let times = 0; times < 20; times += 1) await request(STATS, { path });
     expect(sent.value.map(({ route }) => route)).toEqual([STATS, STATS, STATS, STATS, LIST]);

@@ -7,7 +7,7 @@ import type { Route, TypedCall } from "../../../shared/client/index.ts";
 import { buildRequest, type Input } from "../../../shared/client/request.ts";
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 
-export interface Sent {
+export interface LoggedRequest {
   readonly route: Route;
   readonly input: Input;
   /** The HTTP status, or 0 if there was no response. */
@@ -15,15 +15,15 @@ export interface Sent {
   readonly tookMs: number;
 }
 
-export interface Journal {
+export interface RequestLog {
   readonly request: TypedCall;
   /** The recorded requests, newest first. */
-  readonly sent: ReadonlySignal<readonly Sent[]>;
+  readonly sent: ReadonlySignal<readonly LoggedRequest[]>;
 }
 
-const KEPT_MAX = 12;
+const REQUESTS_MAX = 12;
 /** The limit per route, so that a frequent request does not displace the others. */
-const KEPT_OF_ROUTE_MAX = 4;
+const REQUESTS_PER_ROUTE_MAX = 4;
 /** Lists and strings in a batch are truncated above these lengths. */
 const ENTRIES_MAX = 10;
 const TEXT_MAX = 100;
@@ -31,32 +31,32 @@ const TEXT_MAX = 100;
 const TEXT_SHOWN = 40;
 
 /** Wraps `request` to record everything that is sent through it. */
-export function journalOf(request: TypedCall, now: () => number): Journal {
-  const sent = signal<readonly Sent[]>([]);
+export function createRequestLog(request: TypedCall, now: () => number): RequestLog {
+  const sent = signal<readonly LoggedRequest[]>([]);
   const recorded = async (route: Route, input: Input = {}) => {
     const startMs = now();
-    const answer = await (request as (route: Route, input: Input) => ReturnType<TypedCall>)(
+    const result = await (request as (route: Route, input: Input) => ReturnType<TypedCall>)(
       route,
       input,
     );
-    const status = answer.response?.status ?? 0;
+    const status = result.response?.status ?? 0;
     const tookMs = now() - startMs;
-    const displaced = sent.value.filter((one) => one.route === route)[KEPT_OF_ROUTE_MAX - 1];
-    const kept = sent.value.filter((one) => one !== displaced).slice(0, KEPT_MAX - 1);
-    sent.value = [{ route, input, status, tookMs }, ...kept];
-    return answer;
+    const displaced = sent.value.filter((one) => one.route === route)[REQUESTS_PER_ROUTE_MAX - 1];
+    const retained = sent.value.filter((one) => one !== displaced).slice(0, REQUESTS_MAX - 1);
+    sent.value = [{ route, input, status, tookMs }, ...retained];
+    return result;
   };
   return { request: recorded as TypedCall, sent };
 }
 
-export interface Shown {
+export interface ShortenedInput {
   readonly input: Input;
   /** The number of entries in the batch if it was truncated, otherwise null. */
   readonly entries: number | null;
 }
 
 /** Shortens a long batch to its first entry, with long values truncated. The result is still a valid request. */
-export function shortened(input: Input): Shown {
+export function shortened(input: Input): ShortenedInput {
   const [name, list] =
     Object.entries(asRecord(input.body)).find(
       ([, value]) => Array.isArray(value) && isLong(value),
@@ -78,7 +78,7 @@ function isLong(value: unknown): boolean {
 }
 
 /** Formats a request as a curl command, for a shell in which `URL` and `KEY` are set. */
-export function asCurl({ route, input }: Pick<Sent, "route" | "input">): string {
+export function asCurl({ route, input }: Pick<LoggedRequest, "route" | "input">): string {
   const request = buildRequest({ url: "$URL", key: "$KEY" }, route, input);
   if (request === null) return "";
   const { method, url, headers, body } = request;
@@ -91,7 +91,7 @@ export function asCurl({ route, input }: Pick<Sent, "route" | "input">): string 
 }
 
 /** Formats a request as a call on a client named `kv`. */
-export function asClientCode({ route, input }: Pick<Sent, "route" | "input">): string {
+export function asClientCode({ route, input }: Pick<LoggedRequest, "route" | "input">): string {
   const shown = Object.entries(input).filter(([, value]) => !(value instanceof AbortSignal));
   const text = shown.length === 0 ? "" : `, ${JSON.stringify(Object.fromEntries(shown))}`;
   return `await kv.request("${route}"${text});`;

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { paceWithin } from "./throttle.ts";
+import { createThrottle } from "./throttle.ts";
 
 /** A clock that advances only during a sleep. */
 function ownTime() {
@@ -16,7 +16,7 @@ describe("createThrottle", () => {
   it("never has more requests in flight than allowed, and keeps their order", async ({
     expect,
   }) => {
-    const paced = paceWithin({ inFlightMax: 2, perSecondMax: 1000 }, ownTime());
+    const paced = createThrottle({ inFlightMax: 2, perSecondMax: 1000 }, ownTime());
     const started: number[] = [];
     const ends: (() => void)[] = [];
     const all = [0, 1, 2, 3].map((index) =>
@@ -40,13 +40,13 @@ describe("createThrottle", () => {
 
   it("limits the requests that start per second", async ({ expect }) => {
     const time = ownTime();
-    const paced = paceWithin({ inFlightMax: 1, perSecondMax: 50 }, time);
+    const paced = createThrottle({ inFlightMax: 1, perSecondMax: 50 }, time);
     for (let sent = 0; sent < 51; sent += 1) await paced(async () => {});
     expect(time.now()).toBeCloseTo(1000);
   });
 
   it("gives the slot of a failed request to the next one", async ({ expect }) => {
-    const paced = paceWithin({ inFlightMax: 1, perSecondMax: 1000 }, ownTime());
+    const paced = createThrottle({ inFlightMax: 1, perSecondMax: 1000 }, ownTime());
     await expect(paced(() => Promise.reject(new Error("no")))).rejects.toThrow("no");
     expect(await paced(async () => "next")).toBe("next");
   });

@@ -15,10 +15,13 @@ export interface Time {
   readonly sleep: (ms: number) => Promise<void>;
 }
 
-export type Paced = <Result>(work: () => Promise<Result>) => Promise<Result>;
+export type Throttle = <Result>(work: () => Promise<Result>) => Promise<Result>;
 
 /** Starts each `work` in the order of the calls, as soon as the bounds allow it. */
-export function paceWithin({ inFlightMax, perSecondMax }: Bounds, { now, sleep }: Time): Paced {
+export function createThrottle(
+  { inFlightMax, perSecondMax }: Bounds,
+  { now, sleep }: Time,
+): Throttle {
   const waiting: (() => void)[] = [];
   let inFlight = 0;
   let nextStartMs = Number.NEGATIVE_INFINITY;

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import { createApp } from "../../app.ts";
 import { createDepsFor } from "../../runtime/deps.ts";
-import { withShortReplies } from "./compact-responses.ts";
+import { withCompactResponses } from "./compact-responses.ts";
 
 const CONTEXT = { waitUntil: () => undefined, passThroughOnException: () => undefined, props: {} };
 
@@ -10,7 +10,7 @@ describe("the document of the API reference", () => {
     const app = createApp(createDepsFor());
     const env = { INSTANCE: "test" } as Env;
     const reply = await app.request("/openapi.json", {}, env, CONTEXT as never);
-    const { paths } = withShortReplies(JSON.parse(await reply.text()));
+    const { paths } = withCompactResponses(JSON.parse(await reply.text()));
     expect(JSON.stringify(paths)).not.toContain('"$ref"');
     const { responses } = paths["/leaderboard/boards/{board}"]?.["put"] ?? {};
     expect(responses?.["409"]).toEqual({ description: "Conflict `board_differs`" });

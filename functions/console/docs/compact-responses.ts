@@ -5,7 +5,7 @@
  * seconds to resolve.
  */
 
-interface Reply {
+interface ApiResponse {
   readonly description: string;
   readonly headers?: Readonly<Record<string, object>>;
   readonly content?: Readonly<Record<string, Content>>;
@@ -20,7 +20,7 @@ interface Part {
 }
 
 interface Operation {
-  readonly responses: Readonly<Record<string, Reply>>;
+  readonly responses: Readonly<Record<string, ApiResponse>>;
 }
 
 export interface ApiDocument {
@@ -29,17 +29,17 @@ export interface ApiDocument {
 
 const PROBLEM = "application/problem+json";
 
-export function withShortReplies<Given extends ApiDocument>(document: Given): Given {
-  const paths = mapped(document.paths, (methods) =>
-    mapped(methods, (operation) => ({
+export function withCompactResponses<Given extends ApiDocument>(document: Given): Given {
+  const paths = mapValues(document.paths, (methods) =>
+    mapValues(methods, (operation) => ({
       ...operation,
-      responses: mapped(operation.responses, shortened),
+      responses: mapValues(operation.responses, shortened),
     })),
   );
   return { ...document, paths };
 }
 
-function shortened({ description, headers = {}, content = {} }: Reply): Reply {
+function shortened({ description, headers = {}, content = {} }: ApiResponse): ApiResponse {
   const { [PROBLEM]: problem, ...others } = content;
   const codes = problem?.schema?.allOf?.flatMap(
     ({ properties }) => properties?.["code"]?.enum ?? [],
@@ -52,7 +52,7 @@ function shortened({ description, headers = {}, content = {} }: Reply): Reply {
   };
 }
 
-function mapped<Value, Result>(
+function mapValues<Value, Result>(
   values: Readonly<Record<string, Value>>,
   change: (value: Value) => Result,
 ): Record<string, Result> {

@@ -1,12 +1,12 @@
 const READ_MS = 3_000;
 
 /** Fetches an endless event stream, and returns the events of the first few seconds as a complete response. */
-export async function firstSeconds(...request: Parameters<typeof fetch>): Promise<Response> {
+export async function fetchStreamPreview(...request: Parameters<typeof fetch>): Promise<Response> {
   const [url, init] = request;
   const stop = new AbortController();
-  const reply = await fetch(url, { ...init, signal: stop.signal });
+  const response = await fetch(url, { ...init, signal: stop.signal });
   const timer = setTimeout(() => stop.abort(), READ_MS);
-  const reader = reply.body?.pipeThrough(new TextDecoderStream()).getReader();
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   try {
     for (let next = await reader?.read(); next?.value !== undefined; next = await reader?.read()) {
@@ -17,5 +17,5 @@ export async function firstSeconds(...request: Parameters<typeof fetch>): Promis
   } finally {
     clearTimeout(timer);
   }
-  return new Response(text, reply);
+  return new Response(text, response);
 }

@@ -4,9 +4,9 @@
  */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 import { key } from "../app/api-key.ts";
-import { withShortReplies } from "./compact-responses.ts";
-import { firstSeconds } from "./event-stream-preview.ts";
-import { createEarlierReplies } from "./response-placeholders.ts";
+import { withCompactResponses } from "./compact-responses.ts";
+import { fetchStreamPreview } from "./event-stream-preview.ts";
+import { createResponseHistory } from "./response-placeholders.ts";
 
 interface SentRequest {
   url: string;
@@ -30,15 +30,15 @@ declare const SwaggerUIBundle: (options: object) => SwaggerUi;
 const ORDER = ["operation", "x-order"];
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
-const follow = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
-follow();
-dark.addEventListener("change", follow);
+const applyColorScheme = () => document.documentElement.classList.toggle("dark-mode", dark.matches);
+applyColorScheme();
+dark.addEventListener("change", applyColorScheme);
 
 const signIn = document.querySelector<HTMLElement>("#sign-in");
 key.subscribe((given) => signIn?.toggleAttribute("hidden", given !== null));
 
-const replies = createEarlierReplies();
-const spec = withShortReplies(await (await fetch("/openapi.json")).json());
+const responses = createResponseHistory();
+const spec = withCompactResponses(await (await fetch("/openapi.json")).json());
 /** Replaces Swagger UI's resolver with a plain lookup of `path`, because the document has no references to resolve. */
 const resolveSubtree = async (document: unknown, path: readonly string[]) => ({
   spec: path.reduce<unknown>((part, name) => asRecord(part)[name], document),
@@ -57,14 +57,14 @@ const page = SwaggerUIBundle({
   defaultModelsExpandDepth: -1,
   operationsSorter: (a: ListedOperation, b: ListedOperation) => a.getIn(ORDER) - b.getIn(ORDER),
   requestInterceptor(request: SentRequest) {
-    request.url = replies.inUrl(request.url);
-    if (typeof request.body === "string") request.body = replies.inBody(request.body);
-    if (request.headers["accept"] === "text/event-stream") request.userFetch = firstSeconds;
+    request.url = responses.inUrl(request.url);
+    if (typeof request.body === "string") request.body = responses.inBody(request.body);
+    if (request.headers["accept"] === "text/event-stream") request.userFetch = fetchStreamPreview;
     return request;
   },
-  responseInterceptor(reply: { readonly obj?: unknown }) {
-    replies.add(reply.obj);
-    return reply;
+  responseInterceptor(response: { readonly obj?: unknown }) {
+    responses.add(response.obj);
+    return response;
   },
   onComplete() {
     key.subscribe((given) => given !== null && page.preauthorizeApiKey("apiKey", given));

@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
-import { createEarlierReplies } from "./response-placeholders.ts";
+import { createResponseHistory } from "./response-placeholders.ts";
 
 describe("a placeholder in an example", () => {
   it("is replaced with the field of the latest response that has it", ({ expect }) => {
-    const replies = createEarlierReplies();
+    const replies = createResponseHistory();
     replies.add({ lease: "first" });
     replies.add({ lease: 'second "quoted"', messages: [{ receipt: "a/b" }] });
     replies.add([]);
@@ -16,7 +16,7 @@ describe("a placeholder in an example", () => {
   it("falls back to the field's name, so that the service reports what is missing", ({
     expect,
   }) => {
-    const replies = createEarlierReplies();
+    const replies = createResponseHistory();
     replies.add(null);
     replies.add({ operation: { id: 1 } });
     expect(replies.inUrl("/operations/%7Blast.operation%7D")).toBe("/operations/operation");
@@ -24,6 +24,6 @@ describe("a placeholder in an example", () => {
 
   it("leaves other braces unchanged", ({ expect }) => {
     const body = '{"payload":{"text":"Dear {name}"},"more":{}}';
-    expect(createEarlierReplies().inBody(body)).toBe(body);
+    expect(createResponseHistory().inBody(body)).toBe(body);
   });
 });

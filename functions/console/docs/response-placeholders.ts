@@ -5,31 +5,31 @@
  */
 import { asRecord } from "../../../shared/kernel/as-record.ts";
 
-const REPLIES_MAX = 50;
+const RESPONSES_MAX = 50;
 
-export interface EarlierReplies {
-  /** @param reply the parsed JSON body of a response */
-  add(reply: unknown): void;
+export interface ResponseHistory {
+  /** @param response the parsed JSON body of a response */
+  add(response: unknown): void;
   inUrl(url: string): string;
   /** @param body a request body as JSON text */
   inBody(body: string): string;
 }
 
-export function createEarlierReplies(): EarlierReplies {
-  const replies: unknown[] = [];
+export function createResponseHistory(): ResponseHistory {
+  const responses: unknown[] = [];
   /** Falls back to the path itself if no response has the value. The service then reports it as invalid. */
   const find = (path: string): string => {
     const names = path.split(".");
-    for (const reply of replies) {
-      const found = names.reduce<unknown>((part, name) => asRecord(part)[name], reply);
+    for (const response of responses) {
+      const found = names.reduce<unknown>((part, name) => asRecord(part)[name], response);
       if (typeof found === "string") return found;
     }
     return path;
   };
   return {
-    add(reply) {
-      replies.unshift(reply);
-      replies.splice(REPLIES_MAX);
+    add(response) {
+      responses.unshift(response);
+      responses.splice(RESPONSES_MAX);
     },
     inUrl: (url) =>
       url.replace(/%7Blast\.([\w.]+)%7D/g, (_, path) => encodeURIComponent(find(path))),

@@ -1,12 +1,12 @@
 /** @module Buttons that break one of several nodes, and repair it. Only on the local stack. */
 import { useSignal } from "@preact/signals";
 import { Action } from "../view/action-button.tsx";
-import { type Faults, type Harm, isSingleDatabase } from "./faults.ts";
+import { type FaultKind, type Faults, isSingleDatabase } from "./faults.ts";
 
 const DONE = { kill: "killed", freeze: "frozen", "cut off": "cut off", empty: "emptied" } as const;
 const OTHERS = { Freeze: "freeze", "Cut off": "cut off", Empty: "empty" } as const;
 
-type NodeHarm = Exclude<Harm, "crash">;
+type NodeHarm = Exclude<FaultKind, "crash">;
 
 export interface BreakNodeProps {
   readonly faults: Faults;

@@ -15,7 +15,7 @@ import { type ReadonlySignal, signal } from "@preact/signals";
  * - `cut off`: the process runs, but connections to it are refused.
  * - `empty`: the process is restarted without its data.
  */
-export type Harm = "kill" | "crash" | "freeze" | "cut off" | "empty";
+export type FaultKind = "kill" | "crash" | "freeze" | "cut off" | "empty";
 
 /** The state of each broken store by id, such as "dead" for `node-1`. Healthy stores are omitted. */
 export type Broken = ReadonlyMap<string, string>;
@@ -23,7 +23,7 @@ export type Broken = ReadonlyMap<string, string>;
 export interface Faults {
   /** The broken stores, or null until the endpoint has responded. */
   readonly broken: ReadonlySignal<Broken | null>;
-  harm(store: string, how: Harm): Promise<void>;
+  harm(store: string, how: FaultKind): Promise<void>;
   /** Removes all faults from a store. */
   repair(store: string): Promise<void>;
   /** Starts and resumes all stores, and removes all faults. */
@@ -69,7 +69,7 @@ export function faultsUrl(): string | undefined {
 export function openFaults(key: string): Faults | null {
   const url = faultsUrl();
   if (url === undefined) return null;
-  const call = callerOf(url, key);
+  const call = createCaller(url, key);
 
   const read = async () => {
     const [{ processes }, { faults }] = await Promise.all([
@@ -92,14 +92,14 @@ export function openFaults(key: string): Faults | null {
       await look();
     }
   };
-  const repairsOf = async (isMeant: (store: string) => boolean) => {
+  const planRepairs = async (matches: (store: string) => boolean) => {
     const { processes, faults } = await read();
     return [
       ...faults
-        .filter(({ target }) => isMeant(target))
+        .filter(({ target }) => matches(target))
         .map(({ id }) => ["DELETE", `/faults/${encodeURIComponent(id)}`] as const),
       ...processes
-        .filter(({ id, state }) => isMeant(id) && state !== "up")
+        .filter(({ id, state }) => matches(id) && state !== "up")
         .map(
           ({ id, state }) =>
             ["POST", `/processes/${id}/${state === "paused" ? "resume" : "start"}`] as const,
@@ -110,8 +110,8 @@ export function openFaults(key: string): Faults | null {
     broken,
     look,
     add: (fault) => act(["POST", "/faults", fault]),
-    repair: async (store) => act(...(await repairsOf((one) => one === store))),
-    repairAll: async () => act(...(await repairsOf(() => true))),
+    repair: async (store) => act(...(await planRepairs((one) => one === store))),
+    repairAll: async () => act(...(await planRepairs(() => true))),
     harm(store, how) {
       const action = { kill: "kill", crash: "kill", freeze: "pause", empty: "wipe" } as const;
       if (how === "cut off") return act(["POST", "/faults", { target: store, kind: "refuse" }]);
@@ -121,11 +121,11 @@ export function openFaults(key: string): Faults | null {
   };
 }
 
-type Call = <Answer>(method: string, path: string, body?: object) => Promise<Answer>;
+type Call = <Result>(method: string, path: string, body?: object) => Promise<Result>;
 
-function callerOf(url: string, key: string): Call {
+function createCaller(url: string, key: string): Call {
   return async (method, path, body) => {
-    const answer = await fetch(`${url}${path}`, {
+    const response = await fetch(`${url}${path}`, {
       method,
       headers: {
         Authorization: `Bearer ${key}`,
@@ -133,9 +133,9 @@ function callerOf(url: string, key: string): Call {
       },
       body: body === undefined ? null : JSON.stringify(body),
     });
-    const said = await answer.json();
-    if (!answer.ok) throw new Error(said.detail);
-    return said;
+    const json = await response.json();
+    if (!response.ok) throw new Error(json.detail);
+    return json;
   };
 }
 

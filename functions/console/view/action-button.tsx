@@ -1,6 +1,6 @@
 /** @module A button for an async action: it waits for the result and shows any error. */
 import type { ComponentChildren } from "preact";
-import { useAttempts } from "./use-action.tsx";
+import { useAction } from "./use-action.tsx";
 
 export interface ActionProps {
   readonly children: ComponentChildren;
@@ -11,7 +11,7 @@ export interface ActionProps {
 }
 
 export function Action({ children, run, kind, disabled = false }: ActionProps) {
-  const { isBusy, attempt, failure } = useAttempts();
+  const { isBusy, attempt, failure } = useAction();
   return (
     <>
       <button

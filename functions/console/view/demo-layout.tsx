@@ -6,7 +6,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
 import type { DemoProps } from "../app/panels.ts";
-import type { Stage } from "../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../demo-runtime/demo-context.ts";
 import { Action } from "./action-button.tsx";
 
 export interface Figure {
@@ -44,9 +44,9 @@ export interface SceneProps {
  * Defines a demo component. `start` runs once to create its scenario, and `show` builds the scene again whenever a
  * signal that it reads changes.
  */
-export function demoOf<Story>(
-  start: (stage: Stage) => Story,
-  show: (story: Story, stage: Stage) => SceneProps,
+export function defineDemo<Scenario>(
+  start: (stage: DemoContext) => Scenario,
+  show: (story: Scenario, stage: DemoContext) => SceneProps,
 ) {
   return function Demo({ stage }: DemoProps) {
     const story = useMemo(() => start(stage), [stage]);
@@ -63,11 +63,13 @@ function Scene(props: SceneProps) {
         {broken ? `${broken} The guarantee was violated.` : withBold(says)}
       </p>
       <div class="actions">
-        {main && actionOf(main, "main")}
+        {main && renderButton(main, "main")}
         {actions}
       </div>
       <div class="drawing">{drawing}</div>
-      <div class="actions others">{buttons.map((one) => one && one !== main && actionOf(one))}</div>
+      <div class="actions others">
+        {buttons.map((one) => one && one !== main && renderButton(one))}
+      </div>
       <dl class="figures">
         {figures.map(({ label, value, tone }, place) => (
           <div key={place}>
@@ -82,7 +84,11 @@ function Scene(props: SceneProps) {
 }
 
 /** The button that kills a store of the local stack, and starts it again. */
-export function outageOf({ faults, trace }: Stage, store: string, name: string): Button | false {
+export function outageButton(
+  { faults, trace }: DemoContext,
+  store: string,
+  name: string,
+): Button | false {
   if (!LOCAL_STACK || faults === null) return false;
   const isDown = faults.broken.value?.has(store) ?? false;
   return {
@@ -94,7 +100,7 @@ export function outageOf({ faults, trace }: Stage, store: string, name: string):
   };
 }
 
-function actionOf({ label, run, disabled }: Button, kind?: "main") {
+function renderButton({ label, run, disabled }: Button, kind?: "main") {
   return (
     <Action kind={kind} disabled={disabled} run={async () => run()}>
       {label}

@@ -3,9 +3,14 @@
  * A collapsible list of a panel's recent requests, as curl commands and as client code.
  */
 import { type ReadonlySignal, useSignal } from "@preact/signals";
-import { asClientCode, asCurl, type Sent, shortened } from "../demo-runtime/request-log.ts";
+import {
+  asClientCode,
+  asCurl,
+  type LoggedRequest,
+  shortened,
+} from "../demo-runtime/request-log.ts";
 
-export function Requests({ sent }: { readonly sent: ReadonlySignal<readonly Sent[]> }) {
+export function Requests({ sent }: { readonly sent: ReadonlySignal<readonly LoggedRequest[]> }) {
   const isOpen = useSignal(false);
   return (
     <details class="requests" onToggle={(event) => (isOpen.value = event.currentTarget.open)}>
@@ -15,7 +20,7 @@ export function Requests({ sent }: { readonly sent: ReadonlySignal<readonly Sent
   );
 }
 
-function RequestList({ sent }: { readonly sent: ReadonlySignal<readonly Sent[]> }) {
+function RequestList({ sent }: { readonly sent: ReadonlySignal<readonly LoggedRequest[]> }) {
   return (
     <ol>
       {sent.value.map((one) => (
@@ -27,7 +32,7 @@ function RequestList({ sent }: { readonly sent: ReadonlySignal<readonly Sent[]> 
   );
 }
 
-function OneRequest({ route, input: whole, status, tookMs }: Sent) {
+function OneRequest({ route, input: whole, status, tookMs }: LoggedRequest) {
   const { input, entries } = shortened(whole);
   return (
     <>

@@ -49,7 +49,7 @@ export function Timeline({ title, trace, lanes }: TimelineProps) {
           <g key={lane} transform={`translate(0 ${top + (row + 0.5) * LANE_HEIGHT})`}>
             <text y={4}>{lane}</text>
             <line class="lane" x1={NAMES_WIDTH} x2={right} />
-            {pathsOf(ticksOf(lane), x)}
+            {drawTicks(ticksOf(lane), x)}
           </g>
         ))}
         {labels.map(({ atMs, label, isGood, x, end, row }) => (
@@ -87,7 +87,7 @@ function inRows(labels: readonly (Mark & { readonly x: number })[], edge: number
 }
 
 /** Draws the ticks as one path per colour, because rendering hundreds of elements would delay the page's requests. */
-function pathsOf(ticks: readonly Tick[], x: (atMs: number) => number) {
+function drawTicks(ticks: readonly Tick[], x: (atMs: number) => number) {
   const paths = new Map<string, string>();
   for (const { atMs, untilMs = atMs, colour } of ticks) {
     const width = Math.max(1.6, x(untilMs) - x(atMs) - 1);

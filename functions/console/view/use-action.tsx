@@ -2,14 +2,14 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 
-export interface Attempts {
+export interface ActionState {
   readonly isBusy: boolean;
   readonly attempt: (work: () => Promise<unknown>) => Promise<void>;
   /** The error message of the last run, if it failed. */
   readonly failure: ComponentChildren;
 }
 
-export function useAttempts(): Attempts {
+export function useAction(): ActionState {
   const isBusy = useSignal(false);
   const failure = useSignal<string | null>(null);
   return {

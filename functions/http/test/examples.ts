@@ -1,5 +1,5 @@
 /** @module Sends the example of each operation, one after another, as the API reference shows them. For tests. */
-import { createEarlierReplies } from "../../console/docs/response-placeholders.ts";
+import { createResponseHistory } from "../../console/docs/response-placeholders.ts";
 import type { OpenApiDocument, Operation } from "../openapi/spec-types.ts";
 
 const ORIGIN = "http://localhost";
@@ -36,7 +36,7 @@ export async function tryExamples({
   inBody = (body) => body,
   onCall = () => {},
 }: ExampleCalls): Promise<readonly ExampleAnswer[]> {
-  const replies = createEarlierReplies();
+  const replies = createResponseHistory();
   const answers: ExampleAnswer[] = [];
   let cookie = "";
   for (const placed of await operationsInOrder(fetch)) {

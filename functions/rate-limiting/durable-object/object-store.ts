@@ -37,7 +37,7 @@ import {
   timeoutOptions,
   WrongGuess,
 } from "../context.ts";
-import { holdIdOf } from "../gcra.ts";
+import { toHoldId } from "../gcra.ts";
 import { type LimitSpace, limitKeys } from "../redis/keys.ts";
 
 /**
@@ -89,7 +89,7 @@ export interface ObjectWork extends Omit<ObjectCallScope, "deadline"> {
 
 export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
   const { objects, traffic, after, attempts, newId } = work;
-  const nameOf = (object: number | "policies") => `${space.instance}/${space.tenant}/${object}`;
+  const objectName = (object: number | "policies") => `${space.instance}/${space.tenant}/${object}`;
   const send = <Reply>(
     call: CallOf<StepName>,
     timeout: Timeout | undefined,
@@ -98,25 +98,25 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
     const isRead = "charges" in call ? !call.charges : !("operation" in call);
     return callNamedObject(
       { traffic, after, deadline: attempts.deadline, clock: attempts.clock },
-      { of: LIMIT_COUNTER, objects, name: nameOf(objectFor(call)) },
+      { of: LIMIT_COUNTER, objects, name: objectName(objectFor(call)) },
       { ...timeoutOptions(timeout), outcome: isRead ? "not_applied" : "unknown" },
       method,
     );
   };
-  const ask: LimitStore["run"] = (step, call, timeout) =>
+  const runStep: LimitStore["run"] = (step, call, timeout) =>
     send(call, timeout, (stub) => stub.run(step, call));
-  const apart: { readonly [Name in StepName]?: Run<Name> } = {
+  const multiObjectSteps: { readonly [Name in StepName]?: Run<Name> } = {
     judgeLevels(call, timeout) {
       const timeouts = timeoutOptions(timeout);
       const { timeoutMs = Number.POSITIVE_INFINITY, timeoutMaxMs = Number.POSITIVE_INFINITY } =
         timeouts;
       const leftMs = timeLeft(attempts.deadline, timeoutMaxMs);
-      const judge: Run<"judgeLevels"> = (part) =>
-        ask("judgeLevels", part, { ...timeouts, timeoutMs, timeoutMaxMs: leftMs() });
-      return judgeTogether(judge, call, newId);
+      const evaluate: Run<"judgeLevels"> = (part) =>
+        runStep("judgeLevels", part, { ...timeouts, timeoutMs, timeoutMaxMs: leftMs() });
+      return evaluateAcrossObjects(evaluate, call, newId);
     },
     async scanCounts(call, timeout) {
-      const { names, next } = await ask("scanCounts", call, timeout);
+      const { names, next } = await runStep("scanCounts", call, timeout);
       const part = Number(call.part) + 1;
       return { names, next: next ?? (part < OBJECTS ? { part: String(part), after: "" } : null) };
     },
@@ -124,7 +124,7 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
   const expecting = (expected: ExpectedPolicy, onStored: OnStored): LimitStore => ({
     ...store,
     async run(step, call, timeout) {
-      const policiesObject = nameOf("policies");
+      const policiesObject = objectName("policies");
       const counters = limitKeys(space).counters(expected.name);
       const guessed = { step, call, expected, policiesObject, counters };
       const verified = await send(call, timeout, (stub) => runIfExpected(stub, guessed));
@@ -136,7 +136,8 @@ export function objectStore(work: ObjectWork, space: LimitSpace): LimitStore {
   });
   const store: LimitStore = {
     dependency: "durable-object",
-    run: (step, call, timeout) => apart[step]?.(call, timeout) ?? ask(step, call, timeout),
+    run: (step, call, timeout) =>
+      multiObjectSteps[step]?.(call, timeout) ?? runStep(step, call, timeout),
     expecting,
   };
   return store;
@@ -158,13 +159,13 @@ async function runIfExpected<Name extends StepName>(
 type Run<Name extends StepName> = (call: CallOf<Name>, timeout?: Timeout) => Promise<ReplyOf<Name>>;
 
 function objectFor(call: CallOf<StepName>): number | "policies" {
-  if ("checks" in call) return objectOf(call.checks[0]?.key ?? "");
+  if ("checks" in call) return objectIndex(call.checks[0]?.key ?? "");
   // A cursor comes from the caller, and must not create a further object.
   if ("part" in call) return Number(call.part) % OBJECTS;
-  return "key" in call ? objectOf(call.key) : "policies";
+  return "key" in call ? objectIndex(call.key) : "policies";
 }
 
-function objectOf(key: string): number {
+function objectIndex(key: string): number {
   return hash32(key) % OBJECTS;
 }
 
@@ -174,19 +175,19 @@ function objectOf(key: string): number {
  *
  * @throws UpstreamError. If the second round trip fails, some of the objects may have charged
  */
-async function judgeTogether(
-  judge: Run<"judgeLevels">,
+async function evaluateAcrossObjects(
+  evaluate: Run<"judgeLevels">,
   call: CallOf<"judgeLevels">,
   newId: () => string,
 ): Promise<ReplyOf<"judgeLevels">> {
-  const objects = call.checks.map(({ key }) => objectOf(key));
+  const objects = call.checks.map(({ key }) => objectIndex(key));
   const parts = [...new Set(objects)].map((one) =>
     call.checks.filter((_, i) => objects[i] === one),
   );
-  if (parts.length === 1) return await judge(call);
-  const id = holdIdOf(newId());
+  if (parts.length === 1) return await evaluate(call);
+  const id = toHoldId(newId());
   const charges = { id, ttlMs: HOLD_MS };
-  const first = await Promise.allSettled(parts.map((checks) => judge({ checks, charges })));
+  const first = await Promise.allSettled(parts.map((checks) => evaluate({ checks, charges })));
   const isHeld = first.map((one) => one.status === "fulfilled" && isAllowed(one.value));
   const areAllHeld = isHeld.every(Boolean);
   const replies = await Promise.all(
@@ -194,7 +195,7 @@ async function judgeTogether(
       const one = first[i];
       if (one?.status !== "fulfilled") return null;
       if (!isHeld[i]) return one.value;
-      const ended = judge({ checks, charges: areAllHeld && call.charges, ends: id });
+      const ended = evaluate({ checks, charges: areAllHeld && call.charges, ends: id });
       // A failed refund must not turn the rejection into an error, or an `open` policy would allow the check.
       if (!areAllHeld) return await ended.catch(() => one.value);
       return await ended.catch((error: unknown) => {
@@ -209,13 +210,15 @@ async function judgeTogether(
   }
   const clock = replies.find((reply) => reply?.kind === "clock");
   if (clock) return clock;
-  const places = call.checks.map((check) => {
+  const positions = call.checks.map((check) => {
     const part = parts.findIndex((checks) => checks.includes(check));
     return { reply: replies[part], at: parts[part]?.indexOf(check) ?? 0 };
   });
-  const newer = places.map(({ reply, at }) => (reply?.kind === "stale" && reply.newer[at]) || null);
+  const newer = positions.map(
+    ({ reply, at }) => (reply?.kind === "stale" && reply.newer[at]) || null,
+  );
   if (newer.some(Boolean)) return { kind: "stale", newer };
-  const verdicts = places.flatMap(({ reply, at }) =>
+  const verdicts = positions.flatMap(({ reply, at }) =>
     reply?.kind === "judged" ? (reply.verdicts[at] ?? []) : [],
   );
   return { kind: "judged", allowed: areAllHeld, verdicts };

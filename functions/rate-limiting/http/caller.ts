@@ -27,14 +27,14 @@ export interface CallerOptions<E extends Env> {
   readonly address?: ((c: Context<E>) => string | null | undefined) | undefined;
 }
 
-export async function callerOf<E extends Env>(
+export async function identifyCaller<E extends Env>(
   c: Context<E>,
   options: CallerOptions<E>,
 ): Promise<Client> {
   const { address = () => c.req.header("CF-Connecting-IP") } = options;
   return {
-    apiKey: idOf("apiKey", await options.apiKey?.(c)),
-    user: idOf("user", await options.user?.(c)),
+    apiKey: parseCallerId("apiKey", await options.apiKey?.(c)),
+    user: parseCallerId("user", await options.user?.(c)),
     address: address(c) || undefined,
   };
 }
@@ -43,7 +43,7 @@ export async function callerOf<E extends Env>(
  * Validates an id at run time, because an app's variables are often untyped. Numbers are accepted. Objects are not,
  * because they would all stringify to the same caller.
  */
-function idOf(option: "apiKey" | "user", id: unknown): string | undefined {
+function parseCallerId(option: "apiKey" | "user", id: unknown): string | undefined {
   if (id === undefined || id === null || id === "") return undefined;
   const type = typeof id;
   assert(
@@ -53,7 +53,7 @@ function idOf(option: "apiKey" | "user", id: unknown): string | undefined {
   return String(id);
 }
 
-export function unitsOf(name: "cost" | "units", value: number): number {
+export function parseUnits(name: "cost" | "units", value: number): number {
   assert(
     typeof value === "number" && value >= 0 && value <= Number.MAX_SAFE_INTEGER,
     `\`${name}\` must be a number from 0 to ${Number.MAX_SAFE_INTEGER}, not ${String(value)}`,

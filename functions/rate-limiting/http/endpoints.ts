@@ -16,7 +16,9 @@ import {
 } from "./limiter-schema.ts";
 import {
   CheckBody,
+  CheckReply,
   ChecksBody,
+  ChecksReply,
   KeyBody,
   KeyParams,
   LimitedQuery,
@@ -30,8 +32,6 @@ import {
   ReservedReply,
   SettleBody,
   SettledReply,
-  VerdictReply,
-  VerdictsReply,
 } from "./schema.ts";
 
 const STORE_PROBLEMS = {
@@ -47,7 +47,7 @@ export const LIMIT_HEADERS = {
     "`fail-open` when the store was unavailable and the request was allowed because all its policies have `onError: open`",
 };
 
-const REFUSED_HEADERS = {
+const REJECTED_HEADERS = {
   ...LIMIT_HEADERS,
   "Retry-After": "Seconds until the same check can be allowed, at least 1",
 };
@@ -123,13 +123,13 @@ export const CHECK = {
   replies: {
     200: {
       description: "Allowed and counted",
-      schema: VerdictReply,
+      schema: CheckReply,
       headers: LIMIT_HEADERS,
     },
     429: {
       description: "Rejected and not counted",
-      schema: VerdictReply,
-      headers: REFUSED_HEADERS,
+      schema: CheckReply,
+      headers: REJECTED_HEADERS,
     },
   },
   problems: CHECK_PROBLEMS,
@@ -147,13 +147,13 @@ export const CHECK_ALL = {
     200: {
       description:
         "Allowed and counted by all policies. In Durable Objects, a check of different keys takes two round trips: the units are reserved, and then all charged or all refunded. In between, they can cause another check to be rejected and told to wait for up to 10 s. If such a check fails, it may stay counted for some of its keys",
-      schema: VerdictsReply,
+      schema: ChecksReply,
       headers: LIMIT_HEADERS,
     },
     429: {
       description: "At least one policy rejects it, and none counts it",
-      schema: VerdictsReply,
-      headers: REFUSED_HEADERS,
+      schema: ChecksReply,
+      headers: REJECTED_HEADERS,
     },
   },
   problems: { ...CHECK_PROBLEMS, 422: ["cost_too_high", "not_combinable"] },
@@ -172,7 +172,7 @@ export const RESERVE = {
     429: {
       description: "Not enough units are left, and nothing is reserved",
       schema: ReservedReply,
-      headers: REFUSED_HEADERS,
+      headers: REJECTED_HEADERS,
     },
   },
   problems: { ...CHECK_PROBLEMS, 422: ["cost_too_high", "not_reservable"] },
@@ -210,7 +210,7 @@ export const GET_USAGE = {
   scope: "read",
   mutates: false,
   params: KeyParams,
-  replies: { 200: { description: "The result that a check would return", schema: VerdictReply } },
+  replies: { 200: { description: "The result that a check would return", schema: CheckReply } },
   problems: { 404: ["no_such_policy"], ...STORE_PROBLEMS },
 } as const satisfies EndpointSpec;
 

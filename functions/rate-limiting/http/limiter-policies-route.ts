@@ -10,9 +10,9 @@ import { NextNames } from "../../http/request/names.ts";
 import { discoverPolicies, type FoundPolicy } from "../inline/discover-policies.ts";
 import { ALGORITHMS, hasBurst, periodOf } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
-import { inlineAccessOf } from "./call-context.ts";
+import { createInlineContext } from "./call-context.ts";
 import { LIMITER_LIMITED } from "./endpoints.ts";
-import { cursorOf, LimitedQuery, positionOf } from "./schema.ts";
+import { formatCursor, LimitedQuery, parseCursor } from "./schema.ts";
 
 const common = { name: z.string(), limit: z.int() };
 
@@ -58,12 +58,12 @@ export const limiterPoliciesRoute: Endpoint = endpoint(
   "GET /limiter/policies",
   LIMITER_POLICIES,
   async (call) => {
-    const page = await discoverPolicies(inlineAccessOf(call), positionOf(call.query.cursor));
-    return json({ policies: page.items.map(listed), cursor: cursorOf(page.next) }, 200);
+    const page = await discoverPolicies(createInlineContext(call), parseCursor(call.query.cursor));
+    return json({ policies: page.items.map(toListedPolicy), cursor: formatCursor(page.next) }, 200);
   },
 );
 
-function listed(found: FoundPolicy): z.output<typeof ListedPolicy> {
+function toListedPolicy(found: FoundPolicy): z.output<typeof ListedPolicy> {
   const { name, algorithm, limit, windowMs, burst, timeZone = "UTC", unknown } = found;
   const policy =
     algorithm === "quota"

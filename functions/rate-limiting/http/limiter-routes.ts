@@ -9,12 +9,12 @@ import { warnOnce } from "../../../shared/kernel/warnings.ts";
 import { type Endpoint, endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
 import { check } from "../check.ts";
-import { clientOfKey } from "../client-key.ts";
-import { holdIdOf } from "../gcra.ts";
+import { parseClientKey } from "../client-key.ts";
+import { toHoldId } from "../gcra.ts";
 import { isInList, perCallPolicy, possibleCounters } from "../inline/counter-names.ts";
 import type { Policy } from "../policy.ts";
 import { listLimited, readUsage, resetUsage } from "../usage.ts";
-import { inlineAccessOf } from "./call-context.ts";
+import { createInlineContext } from "./call-context.ts";
 import {
   LIMITER_CHECK,
   LIMITER_LIMITED,
@@ -23,51 +23,54 @@ import {
   LIMITER_SETTLE,
   LIMITER_USAGE,
 } from "./endpoints.ts";
-import { checkReply, fieldsOf, reserveReply, settleReply } from "./replies.ts";
-import { cursorOf, positionOf } from "./schema.ts";
+import { checkReply, reserveReply, settleReply, singleCheckFields } from "./replies.ts";
+import { formatCursor, parseCursor } from "./schema.ts";
 
 export const limiterRoutes: readonly Endpoint[] = [
   endpoint("POST /limiter/check", LIMITER_CHECK, async (call) => {
     const { policy, key, cost, timeoutMs } = call.body;
-    const access = { ...inlineAccessOf(call), timeoutMs };
-    const decision = await check(access, [{ policy: charged(policy), key, cost }]);
-    return checkReply(decision, fieldsOf(policy.name, "body.policy"));
+    const context = { ...createInlineContext(call), timeoutMs };
+    const decision = await check(context, [{ policy: toChargedPolicy(policy), key, cost }]);
+    return checkReply(decision, singleCheckFields(policy.name, "body.policy"));
   }),
   endpoint("POST /limiter/reserve", LIMITER_RESERVE, async (call) => {
     const { policy, key, cost, ttlMs, timeoutMs } = call.body;
-    const access = { ...inlineAccessOf(call), timeoutMs };
-    const reservation = access.newId();
-    const hold = { id: holdIdOf(reservation), ttlMs };
-    const checks = [{ policy: charged(policy), key, cost }];
-    const decision = await check(access, checks, { hold });
-    return reserveReply(decision, fieldsOf(policy.name, "body.policy"), reservation);
+    const context = { ...createInlineContext(call), timeoutMs };
+    const reservation = context.newId();
+    const hold = { id: toHoldId(reservation), ttlMs };
+    const checks = [{ policy: toChargedPolicy(policy), key, cost }];
+    const decision = await check(context, checks, { hold });
+    return reserveReply(decision, singleCheckFields(policy.name, "body.policy"), reservation);
   }),
   endpoint("POST /limiter/settle", LIMITER_SETTLE, (call) =>
-    settleReply(call, inlineAccessOf(call), { ...call.body, policy: charged(call.body.policy) }),
+    settleReply(call, createInlineContext(call), {
+      ...call.body,
+      policy: toChargedPolicy(call.body.policy),
+    }),
   ),
   endpoint("POST /limiter/usage", LIMITER_USAGE, async (call) => {
     const { policy, key } = call.body;
-    return json(await readUsage(inlineAccessOf(call), possibleCounters(policy), key), 200);
+    return json(await readUsage(createInlineContext(call), possibleCounters(policy), key), 200);
   }),
   endpoint("POST /limiter/limited", LIMITER_LIMITED, async (call) => {
     const { policy, cursor } = call.body;
     const page = await listLimited(
-      inlineAccessOf(call),
+      createInlineContext(call),
       possibleCounters(policy),
-      positionOf(cursor),
+      parseCursor(cursor),
     );
-    const keys = page.items.map((item) => ({ ...item, key: clientOfKey(item.key) }));
-    return json({ keys, cursor: cursorOf(page.next) }, 200);
+    const keys = page.items.map((item) => ({ ...item, key: parseClientKey(item.key) }));
+    return json({ keys, cursor: formatCursor(page.next) }, 200);
   }),
   endpoint("POST /limiter/reset", LIMITER_RESET, async (call) => {
     const { policy, key } = call.body;
-    await resetUsage(inlineAccessOf(call), possibleCounters(policy), key);
+    await resetUsage(createInlineContext(call), possibleCounters(policy), key);
     return empty(204);
   }),
 ];
 
 /** The policy with the counters that `kv.limiter` charges. */
-function charged(policy: Policy): Policy {
+function toChargedPolicy(policy: Policy): Policy {
   if (isInList(policy)) {
     warnOnce(
       `kv.limiter: the middleware has the policy "${policy.name}" in a list, so check, reserve and settle count separately from it. To share one count, give the middleware a function: policies: () => [policy].`,

@@ -6,17 +6,17 @@ import type { Context } from "hono";
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { writableHeaders } from "../../http/hono/response-headers.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
-import { LISTS } from "./rate-limit-headers.ts";
+import { LIST_HEADERS } from "./rate-limit-headers.ts";
 
 /** The policy names that each request's response headers already list, because an inner limiter has added them. */
-const told = /* @__PURE__ */ isolateWide(
+const listedByRequest = /* @__PURE__ */ isolateWide(
   "listed-policies@1",
   () => new WeakMap<Context, Set<string>>(),
 );
 
-export function toldTo(c: Context): Set<string> {
-  const names = told.get(c) ?? new Set();
-  told.set(c, names);
+export function listedPolicies(c: Context): Set<string> {
+  const names = listedByRequest.get(c) ?? new Set();
+  listedByRequest.set(c, names);
   return names;
 }
 
@@ -26,10 +26,10 @@ export function toldTo(c: Context): Set<string> {
  */
 export function addHeaders(c: Context, headers: Readonly<Record<string, string>>): void {
   // This also reads `c.res`. Only then does Hono copy its headers to a response that replaces it.
-  const sent = writableHeaders(c);
+  const responseHeaders = writableHeaders(c);
   for (const [name, value] of Object.entries(headers)) {
-    if (LISTS.has(name)) sent.append(name, value);
-    else sent.set(name, value);
+    if (LIST_HEADERS.has(name)) responseHeaders.append(name, value);
+    else responseHeaders.set(name, value);
   }
 }
 
@@ -40,11 +40,11 @@ export const RATE_LIMITED = {
   detail: "The rate limit is exceeded. Try again after the number of seconds in Retry-After.",
 } as const;
 
-export function limited(c: Context, retryAfterMs: number): Response {
+export function rateLimitedResponse(c: Context, retryAfterMs: number): Response {
   return problemReply(c, { ...RATE_LIMITED, code: "rate_limited", retryAfterMs });
 }
 
-export function unavailable(c: Context): Response {
+export function unavailableResponse(c: Context): Response {
   return problemReply(c, {
     status: 503,
     code: "limiter_unavailable",

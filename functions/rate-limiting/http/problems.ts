@@ -6,7 +6,7 @@ import { hasBurst, type Policy, type PolicyDefinition, periodOf } from "../polic
 import { RATE_LIMITED } from "./middleware-response.ts";
 
 /** Responds with a problem specific to the limiter. */
-export const refuse = defineProblems({
+export const reject = defineProblems({
   no_such_policy: {
     status: 404,
     title: "No such policy",
@@ -51,10 +51,10 @@ export const refuse = defineProblems({
 });
 
 /** Builds the details of a `same_revision` problem, which list the changeable fields that differ. */
-export function otherPolicy(policy: Policy, wanted: PolicyDefinition): ProblemDetails {
+export function sameRevisionDetails(policy: Policy, requested: PolicyDefinition): ProblemDetails {
   const errors = (["limit", "windowMs", "burst", "onError"] as const)
     .filter((field) => field !== "burst" || hasBurst(policy.algorithm))
-    .filter((field) => policy[field] !== wanted[field])
+    .filter((field) => policy[field] !== requested[field])
     .map((field) => ({ at: `body.${field}`, message: `is ${policy[field]} in the policy` }));
   return sameRevision(`policy "${policy.name}"`, errors);
 }

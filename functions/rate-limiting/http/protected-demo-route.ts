@@ -8,9 +8,9 @@ import { toHono, validationMiddleware } from "../../http/hono-routes.ts";
 import { respond, toErrorResult } from "../../http/respond.ts";
 import type { InlinePolicy } from "../inline/inline-policies.ts";
 import { rateLimit } from "../middleware.ts";
-import { accessOf } from "./call-context.ts";
+import { createContext } from "./call-context.ts";
 import { PROTECTED } from "./endpoints.ts";
-import { refuse } from "./problems.ts";
+import { reject } from "./problems.ts";
 import { rateLimitingRoutes } from "./routes.ts";
 
 const PROTECTED_POLICY: InlinePolicy = {
@@ -28,11 +28,11 @@ export function routesWithProtected(): Hono<AppEnv> {
     "/protected",
     validationMiddleware(PROTECTED),
     rateLimit<AppEnv>({
-      access: (c) => accessOf(c.get("call")),
+      access: (c) => createContext(c.get("call")),
       policies: [PROTECTED_POLICY],
       apiKey: (c) => c.get("call").principal.keyId,
       onLimited: (c, retryAfterMs) =>
-        respond(c, toErrorResult(c, refuse("rate_limited", { retryAfterMs }))),
+        respond(c, toErrorResult(c, reject("rate_limited", { retryAfterMs }))),
     }),
     (c) => c.json({ ok: true }, 200),
   );

@@ -8,30 +8,30 @@
  * four.
  */
 import type { Decision } from "../check.ts";
-import { type Judged, retryAfterMsOf } from "../decision.ts";
+import { longestRetryAfterMs, type PolicyResult } from "../decision.ts";
 import { isGcra } from "../policy.ts";
 
 /** Marks a request that was allowed because the store was unavailable. */
 const LIMITER_HEADER = "Kv-Limiter";
 
 /** Headers that hold one item for each policy. */
-export const LISTS: ReadonlySet<string> = new Set(["RateLimit-Policy", "RateLimit"]);
+export const LIST_HEADERS: ReadonlySet<string> = new Set(["RateLimit-Policy", "RateLimit"]);
 
 /** @param listed the policy names that the response already lists. This decision's policies are added to the set */
 export function rateLimitHeaders(
   decision: Decision,
-  told: Set<string> = new Set(),
+  listed: Set<string> = new Set(),
 ): Readonly<Record<string, string>> {
   if (decision.kind === "let_pass") {
-    return { ...policyHeader(decision.policies, told), [LIMITER_HEADER]: "fail-open" };
+    return { ...policyHeader(decision.policies, listed), [LIMITER_HEADER]: "fail-open" };
   }
   const { allowed, judged } = decision;
-  const shown = strictest(judged).filter(({ policy }) => !told.has(identifierOf(policy)));
+  const shown = strictest(judged).filter(({ policy }) => !listed.has(identifierOf(policy)));
   const policies = shown.map(({ policy }) => policy);
   return {
-    ...policyHeader(policies, told),
+    ...policyHeader(policies, listed),
     ...(shown.length === 0 ? {} : { RateLimit: shown.map(limit).join(", ") }),
-    ...(allowed ? {} : { "Retry-After": String(seconds(retryAfterMsOf(judged))) }),
+    ...(allowed ? {} : { "Retry-After": String(seconds(longestRetryAfterMs(judged))) }),
   };
 }
 
@@ -40,26 +40,26 @@ export function rateLimitHeaders(
  * field must escape.
  */
 export function policyHeader(
-  all: readonly Judged["policy"][],
-  told: Set<string> = new Set(),
+  all: readonly PolicyResult["policy"][],
+  listed: Set<string> = new Set(),
 ): Readonly<Record<string, string>> {
   const items: string[] = [];
   for (const policy of all) {
-    if (told.has(identifierOf(policy))) continue;
-    told.add(identifierOf(policy));
+    if (listed.has(identifierOf(policy))) continue;
+    listed.add(identifierOf(policy));
     items.push(`"${policy.name}";q=${policy.limit};w=${seconds(policy.windowMs)}`);
   }
   return items.length === 0 ? {} : { "RateLimit-Policy": items.join(", ") };
 }
 
 /** A header must not list a policy twice, and names are case-insensitive (draft 12, section 2.1). */
-function identifierOf({ name }: Pick<Judged["policy"], "name">): string {
+function identifierOf({ name }: Pick<PolicyResult["policy"], "name">): string {
   return name.toLowerCase();
 }
 
 /** Picks the strictest result of each policy, because one decision can check several keys against the same policy. */
-function strictest(judged: readonly Judged[]): readonly Judged[] {
-  const byName = new Map<string, Judged>();
+function strictest(judged: readonly PolicyResult[]): readonly PolicyResult[] {
+  const byName = new Map<string, PolicyResult>();
   for (const one of judged) {
     const name = identifierOf(one.policy);
     const { retryAfterMs = -1, remaining = 0 } = byName.get(name)?.verdict ?? {};
@@ -72,7 +72,7 @@ function strictest(judged: readonly Judged[]): readonly Judged[] {
   return [...byName.values()];
 }
 
-function limit({ policy, verdict }: Judged): string {
+function limit({ policy, verdict }: PolicyResult): string {
   const left = verdict.remaining;
   const untilMore = seconds(
     verdict.allowed ? moreAfterMs({ policy, verdict }) : verdict.retryAfterMs,
@@ -84,7 +84,7 @@ function limit({ policy, verdict }: Judged): string {
  * Returns the time until more units are available. `gcra` refills one unit at a time, and the other algorithms refill
  * all at once.
  */
-function moreAfterMs({ policy, verdict: { remaining, resetMs } }: Judged): number {
+function moreAfterMs({ policy, verdict: { remaining, resetMs } }: PolicyResult): number {
   if (!isGcra(policy)) return resetMs;
   const { limit, windowMs, burst } = policy;
   return Math.max(0, resetMs - (Math.max(0, burst - remaining - 1) * windowMs) / limit);

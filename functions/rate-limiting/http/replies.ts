@@ -9,17 +9,17 @@ import type { ErrorReply } from "../../http/problems/problem.ts";
 import { json } from "../../http/reply.ts";
 import { IDEMPOTENCY_KEY } from "../../http/request/headers.ts";
 import type { Decision, NamedCheck, Undecidable } from "../check.ts";
-import type { LimiterAccess } from "../context.ts";
+import type { LimiterContext } from "../context.ts";
 import type { CheckResult } from "../decision.ts";
 import { hasLevels } from "../policy.ts";
 import { type Settlement, settleUsage } from "../settle-usage.ts";
-import { refuse } from "./problems.ts";
+import { reject } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 
 export function checkReply(decision: Decision | Undecidable, fields: CheckFields) {
   if (isUndecidable(decision)) return undecidable(decision, fields);
-  const verdict = verdictOf(decision);
-  return json(verdict, verdict.allowed ? 200 : 429, rateLimitHeaders(decision));
+  const result = singleResult(decision);
+  return json(result, result.allowed ? 200 : 429, rateLimitHeaders(decision));
 }
 
 export function reserveReply(
@@ -28,15 +28,15 @@ export function reserveReply(
   reservation: string,
 ) {
   if (isUndecidable(decision)) return undecidable(decision, fields);
-  const [verdict, headers] = [verdictOf(decision), rateLimitHeaders(decision)];
-  return verdict.allowed
-    ? json({ ...verdict, reservation }, 200, headers)
-    : json(verdict, 429, headers);
+  const [result, headers] = [singleResult(decision), rateLimitHeaders(decision)];
+  return result.allowed
+    ? json({ ...result, reservation }, 200, headers)
+    : json(result, 429, headers);
 }
 
-export async function settleReply(call: Call, access: LimiterAccess, settlement: Settlement) {
-  if (settlement.reservation && !hasLevels(settlement.policy)) return refuse("not_reservable");
-  const settled = await settleUsage(access, settlement, call.header(IDEMPOTENCY_KEY.name) ?? null);
+export async function settleReply(call: Call, context: LimiterContext, settlement: Settlement) {
+  if (settlement.reservation && !hasLevels(settlement.policy)) return reject("not_reservable");
+  const settled = await settleUsage(context, settlement, call.header(IDEMPOTENCY_KEY.name) ?? null);
   if (settled.kind === "idempotency_mismatch") return idempotencyMismatch();
   if (settled.isReplay) call.setHeader("Idempotency-Replayed", "true");
   return json({ settled: settled.units, ...settled.facts }, 200);
@@ -49,53 +49,53 @@ export function isUndecidable(decision: Decision | Undecidable): decision is Und
 interface CheckFields {
   readonly checks: readonly Pick<NamedCheck, "policy">[];
   /** Where a check's policy and cost are in the request, for error messages. */
-  readonly policy: (which: number) => string;
-  readonly cost: (which: number) => string;
+  readonly policy: (index: number) => string;
+  readonly cost: (index: number) => string;
 }
 
-export function fieldsOf(policy: string, at = "path.policy"): CheckFields {
+export function singleCheckFields(policy: string, at = "path.policy"): CheckFields {
   return { checks: [{ policy }], policy: () => at, cost: () => "body.cost" };
 }
 
 export function undecidable(decision: Undecidable, fields: CheckFields): ErrorReply {
-  const { which } = decision;
+  const { which: index } = decision;
   switch (decision.kind) {
     case "no_such_policy":
-      return noSuchPolicy(fields.checks[which]?.policy ?? "", fields.policy(which));
+      return noSuchPolicy(fields.checks[index]?.policy ?? "", fields.policy(index));
     case "not_combinable":
     case "not_reservable":
-      return refuse(decision.kind, {
+      return reject(decision.kind, {
         errors: [
           {
-            at: fields.policy(which),
+            at: fields.policy(index),
             message: "must be a policy with the algorithm gcra or quota",
           },
         ],
       });
     case "cost_too_high":
-      return refuse(decision.kind, {
-        errors: [{ at: fields.cost(which), message: `must be at most ${decision.costMax}` }],
+      return reject(decision.kind, {
+        errors: [{ at: fields.cost(index), message: `must be at most ${decision.costMax}` }],
       });
   }
 }
 
 export function noSuchPolicy(name: string, at = "path.policy"): ErrorReply {
-  return refuse("no_such_policy", {
+  return reject("no_such_policy", {
     errors: [{ at, message: `is ${name}, and there is no such policy` }],
   });
 }
 
-type Verdict = CheckResult & { readonly failedOpen?: true };
+type ResponseResult = CheckResult & { readonly failedOpen?: true };
 
-function verdictOf(decision: Decision): Verdict {
-  const [verdict] = verdictsOf(decision);
-  assert(verdict !== undefined, "a decision has a verdict for each check");
-  return verdict;
+function singleResult(decision: Decision): ResponseResult {
+  const [result] = toResults(decision);
+  assert(result !== undefined, "a decision has a verdict for each check");
+  return result;
 }
 
 /** If the store was unavailable, the remaining units are unknown and are reported as 0. */
-export function verdictsOf(decision: Decision): readonly Verdict[] {
-  if (decision.kind === "judged") return decision.judged.map(({ verdict }) => verdict);
+export function toResults(decision: Decision): readonly ResponseResult[] {
+  if (decision.kind === "judged") return decision.judged.map(({ verdict: result }) => result);
   return decision.policies.map(({ limit }) => ({
     allowed: true,
     limit,

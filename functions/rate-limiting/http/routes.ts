@@ -8,19 +8,19 @@ import type { Hold } from "../../../shared/protocols/rate-limiting/store-operati
 import { type Call, endpoint } from "../../http/endpoint.ts";
 import { empty, json } from "../../http/reply.ts";
 import { checkNamed, type Decision, type Undecidable } from "../check.ts";
-import { holdIdOf } from "../gcra.ts";
+import { toHoldId } from "../gcra.ts";
 import {
   cachedPolicy,
   deletePolicy,
-  knownPolicy,
   listPolicies,
+  loadPolicy,
   putPolicy,
   readPolicy,
   type StoredPolicy,
 } from "../policies.ts";
 import { periodOf } from "../policy.ts";
 import { listLimited, readUsage, resetUsage } from "../usage.ts";
-import { accessOf } from "./call-context.ts";
+import { createContext } from "./call-context.ts";
 import {
   CHECK,
   CHECK_ALL,
@@ -38,27 +38,27 @@ import {
 } from "./endpoints.ts";
 import { limiterPoliciesRoute } from "./limiter-policies-route.ts";
 import { limiterRoutes } from "./limiter-routes.ts";
-import { fixedFields, otherPolicy, refuse } from "./problems.ts";
+import { fixedFields, reject, sameRevisionDetails } from "./problems.ts";
 import { rateLimitHeaders } from "./rate-limit-headers.ts";
 import {
   checkReply,
-  fieldsOf,
   isUndecidable,
   noSuchPolicy,
   reserveReply,
   settleReply,
+  singleCheckFields,
+  toResults,
   undecidable,
-  verdictsOf,
 } from "./replies.ts";
-import { type CheckBody, cursorOf, PolicyBody, positionOf } from "./schema.ts";
+import { type CheckBody, formatCursor, PolicyBody, parseCursor } from "./schema.ts";
 
 export const rateLimitingRoutes = [
   endpoint("GET /policies", LIST_POLICIES, async (call) =>
-    json({ policies: (await listPolicies(accessOf(call))).map(policyReply) }, 200),
+    json({ policies: (await listPolicies(createContext(call))).map(policyReply) }, 200),
   ),
   endpoint("PUT /policies/{policy}", PUT_POLICY, async (call) => {
     const { params, body: wanted, query } = call;
-    const put = await putPolicy(accessOf(call), params.policy, wanted, query.revision);
+    const put = await putPolicy(createContext(call), params.policy, wanted, query.revision);
     switch (put.kind) {
       case "created":
         return json(policyReply(put.policy), 201);
@@ -66,52 +66,52 @@ export const rateLimitingRoutes = [
       case "unchanged":
         return json(policyReply(put.policy), 200);
       case "differs":
-        return refuse("policy_differs", { errors: fixedFields(put.policy) });
+        return reject("policy_differs", { errors: fixedFields(put.policy) });
       case "same_revision":
-        return refuse(put.kind, otherPolicy(put.policy, wanted));
+        return reject(put.kind, sameRevisionDetails(put.policy, wanted));
       case "too_many":
-        return refuse("too_many_policies");
+        return reject("too_many_policies");
     }
   }),
   endpoint("GET /policies/{policy}", GET_POLICY, async (call) => {
     const { policy: name } = call.params;
-    const policy = await readPolicy(accessOf(call), name);
+    const policy = await readPolicy(createContext(call), name);
     return policy === null ? noSuchPolicy(name) : json(policyReply(policy), 200);
   }),
   endpoint("POST /policies/{policy}/check", CHECK, async (call) => {
     const { policy } = call.params;
     const decision = await checkOne(call);
-    return checkReply(decision, fieldsOf(policy));
+    return checkReply(decision, singleCheckFields(policy));
   }),
   endpoint("POST /check", CHECK_ALL, async (call) => {
     const { checks, timeoutMs } = call.body;
-    const decision = await checkNamed({ ...accessOf(call), timeoutMs }, checks);
+    const decision = await checkNamed({ ...createContext(call), timeoutMs }, checks);
     if (isUndecidable(decision)) {
-      const at = (which: number) => `body.checks.${which}`;
+      const at = (index: number) => `body.checks.${index}`;
       return undecidable(decision, {
         checks,
-        policy: (which) => `${at(which)}.policy`,
-        cost: (which) => `${at(which)}.cost`,
+        policy: (index) => `${at(index)}.policy`,
+        cost: (index) => `${at(index)}.cost`,
       });
     }
     const allowed = decision.kind === "let_pass" || decision.allowed;
-    const body = { allowed, results: verdictsOf(decision) };
+    const body = { allowed, results: toResults(decision) };
     return json(body, allowed ? 200 : 429, rateLimitHeaders(decision));
   }),
   endpoint("POST /policies/{policy}/reserve", RESERVE, async (call) => {
     const { policy } = call.params;
     const { ttlMs } = call.body;
     const reservation = call.deps.newId();
-    const hold = { id: holdIdOf(reservation), ttlMs };
+    const hold = { id: toHoldId(reservation), ttlMs };
     const decision = await checkOne(call, hold);
-    return reserveReply(decision, fieldsOf(policy), reservation);
+    return reserveReply(decision, singleCheckFields(policy), reservation);
   }),
   endpoint("POST /policies/{policy}/settle", SETTLE, async (call) => {
     const { policy: name } = call.params;
-    const access = accessOf(call);
-    const policy = await knownPolicy(access, name);
+    const context = createContext(call);
+    const policy = await loadPolicy(context, name);
     if (policy === null) return noSuchPolicy(name);
-    return await settleReply(call, access, { policy, ...call.body });
+    return await settleReply(call, context, { policy, ...call.body });
   }),
   endpoint("GET /policies/{policy}/keys/{key}", GET_USAGE, (call) =>
     usageReply(call, call.params.key),
@@ -121,11 +121,11 @@ export const rateLimitingRoutes = [
   ),
   endpoint("GET /policies/{policy}/limited", LIST_LIMITED, async (call) => {
     const { policy: name } = call.params;
-    const access = accessOf(call);
-    const policy = await knownPolicy(access, name);
+    const context = createContext(call);
+    const policy = await loadPolicy(context, name);
     if (policy === null) return noSuchPolicy(name);
-    const { items, next } = await listLimited(access, [policy], positionOf(call.query.cursor));
-    return json({ keys: items, cursor: cursorOf(next) }, 200);
+    const { items, next } = await listLimited(context, [policy], parseCursor(call.query.cursor));
+    return json({ keys: items, cursor: formatCursor(next) }, 200);
   }),
   endpoint("DELETE /policies/{policy}/keys/{key}", RESET_USAGE, (call) =>
     resetReply(call, call.params.key),
@@ -134,7 +134,7 @@ export const rateLimitingRoutes = [
     resetReply(call, call.body.key),
   ),
   endpoint("DELETE /policies/{policy}", DELETE_POLICY, async (call) => {
-    await deletePolicy(accessOf(call), call.params.policy);
+    await deletePolicy(createContext(call), call.params.policy);
     return empty(204);
   }),
   ...limiterRoutes,
@@ -146,31 +146,31 @@ async function checkOne(
   hold?: Hold,
 ): Promise<Decision | Undecidable> {
   const { key, cost, timeoutMs } = call.body;
-  const access = { ...accessOf(call), timeoutMs };
+  const context = { ...createContext(call), timeoutMs };
   const named = [{ policy: call.params.policy, key, cost }];
-  if (call.definition === undefined) return await checkNamed(access, named, hold);
+  if (call.definition === undefined) return await checkNamed(context, named, hold);
   const { body, isStored } = call.definition;
   // A cached policy needs no guess, which saves parsing the definition for each check.
-  if (isStored && cachedPolicy(access, call.params.policy))
-    return await checkNamed(access, named, hold);
+  if (isStored && cachedPolicy(context, call.params.policy))
+    return await checkNamed(context, named, hold);
   const { data: definition } = PolicyBody.safeParse(body);
   // An invalid definition is reported in detail when the client then tries to store it.
   if (definition === undefined) return { kind: "no_such_policy", which: 0 };
-  return await checkNamed(access, named, hold, { definition, isStored });
+  return await checkNamed(context, named, hold, { definition, isStored });
 }
 
 async function usageReply(call: Call<{ readonly policy: string }>, key: string) {
-  const access = accessOf(call);
-  const policy = await knownPolicy(access, call.params.policy);
+  const context = createContext(call);
+  const policy = await loadPolicy(context, call.params.policy);
   if (policy === null) return noSuchPolicy(call.params.policy);
-  return json(await readUsage(access, [policy], key), 200);
+  return json(await readUsage(context, [policy], key), 200);
 }
 
 async function resetReply(call: Call<{ readonly policy: string }>, key: string) {
-  const access = accessOf(call);
-  const policy = await knownPolicy(access, call.params.policy);
+  const context = createContext(call);
+  const policy = await loadPolicy(context, call.params.policy);
   if (policy === null) return noSuchPolicy(call.params.policy);
-  await resetUsage(access, [policy], key);
+  await resetUsage(context, [policy], key);
   return empty(204);
 }
 

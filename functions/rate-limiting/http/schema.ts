@@ -9,7 +9,7 @@ import { DefinitionRevision } from "../../http/definition-revision.ts";
 import { implicitConstraint } from "../../http/openapi/implicit-constraint.ts";
 import { EXAMPLE, Name, NextNames, pageCursor, TimeZone } from "../../http/request/names.ts";
 import { CHECK_TIMEOUT_MS_MAX, CHECKS_MAX } from "../check.ts";
-import { storable } from "../client-key.ts";
+import { toStorableId } from "../client-key.ts";
 import { parseDefinition, type SettingIssue } from "../parse-definition.ts";
 import { ALGORITHMS, hasBurst, ON_ERROR } from "../policy.ts";
 import { PERIODS } from "../quota/periods.ts";
@@ -24,7 +24,7 @@ const Key = z
       "Who or what is counted, such as a user, an IP address or a path: any non-empty string",
     ...EXAMPLE,
   })
-  .transform(storable);
+  .transform(toStorableId);
 
 const Amount = z.number().max(Number.MAX_SAFE_INTEGER);
 
@@ -204,7 +204,7 @@ export const SettleBody = Settlement.safeExtend({ key: Key }).meta(SETTLEMENT_RU
 
 export const Ms = z.int().min(0);
 
-export const VerdictReply = z.strictObject({
+export const CheckReply = z.strictObject({
   allowed: z.boolean(),
   limit: Units,
   remaining: z.int().min(0).meta({
@@ -225,17 +225,17 @@ export const VerdictReply = z.strictObject({
 });
 
 /** A cursor is `<part>.<after>`. */
-export function cursorOf(position: ScanPosition | null): string | null {
+export function formatCursor(position: ScanPosition | null): string | null {
   return position && `${position.part}.${position.after}`;
 }
 
-export function positionOf(cursor: string): ScanPosition {
+export function parseCursor(cursor: string): ScanPosition {
   const [part = "", ...after] = cursor.split(".");
   return { part: cursor === "" ? "0" : part, after: after.join(".") };
 }
 
 export const LimitedQuery = z.strictObject({
-  cursor: pageCursor((cursor) => isScanCursor(positionOf(cursor).part)),
+  cursor: pageCursor((cursor) => isScanCursor(parseCursor(cursor).part)),
 });
 
 export const LimitedReply = z.strictObject({
@@ -243,25 +243,25 @@ export const LimitedReply = z.strictObject({
   cursor: NextNames,
 });
 
-export const ReservedReply = VerdictReply.extend({
+export const ReservedReply = CheckReply.extend({
   reservation: z
     .string()
     .optional()
     .meta({ description: "Only when allowed. Send it with the settlement" }),
 });
 
-export const SettledReply = VerdictReply.extend({
+export const SettledReply = CheckReply.extend({
   settled: z.int().meta({
     description:
       "The part of `units` that took effect. A refund never exceeds the usage, and a key owes at most `limit` units",
   }),
 });
 
-export const VerdictsReply = z.strictObject({
+export const ChecksReply = z.strictObject({
   allowed: z
     .boolean()
     .meta({ description: "True if all policies allow it. Only then is it counted" }),
-  results: z.array(VerdictReply).meta({ description: "In the order of the checks" }),
+  results: z.array(CheckReply).meta({ description: "In the order of the checks" }),
 });
 
 export const ProtectedReply = z.strictObject({ ok: z.literal(true) });

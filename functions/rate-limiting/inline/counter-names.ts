@@ -14,34 +14,38 @@
 import { isolateWide } from "../../../shared/kernel/isolate-wide.ts";
 import { hasLevels, isGcra, type Policy, type PolicyDefinition } from "../policy.ts";
 
-interface First {
+interface FirstPolicy {
   readonly numbers: string;
   /** The limit, window and burst of each later policy with the same name. */
   readonly others: Set<string>;
   isWarned: boolean;
 }
 
-const firsts = /* @__PURE__ */ isolateWide("first-policies@1", () => new Map<string, First>());
+const firstPolicies = /* @__PURE__ */ isolateWide(
+  "first-policies@1",
+  () => new Map<string, FirstPolicy>(),
+);
 
 /** Only an app that generates policy names exceeds this limit. Further policies count under their plain name. */
-const FIRSTS_MAX = 1_000;
+const FIRST_POLICIES_MAX = 1_000;
 const OTHERS_MAX = 16;
 
 /**
  * @param store distinguishes limiters that count in different stores
  * @returns in `counter`, either the policy's name or a string with spaces, which cannot be a policy name
  */
-export function counterOf(
+export function assignCounter(
   name: string,
   definition: PolicyDefinition,
   store: string,
 ): Pick<Policy, "counter" | "others"> {
-  const numbers = numbersOf(definition);
+  const numbers = formatLimits(definition);
   const key = registryKey(name, definition, store);
-  const first = firsts.get(key);
+  const first = firstPolicies.get(key);
   if (first === undefined && isGlobalScope()) {
     const others = new Set<string>();
-    if (firsts.size < FIRSTS_MAX) firsts.set(key, { numbers, others, isWarned: false });
+    if (firstPolicies.size < FIRST_POLICIES_MAX)
+      firstPolicies.set(key, { numbers, others, isWarned: false });
     return { counter: name, others };
   }
   if (first?.numbers === numbers) return { counter: name, others: first.others };
@@ -72,18 +76,18 @@ export function perCallPolicy(policy: Policy): Policy {
  * the first list with this policy name, and for any later list. The policy alone does not reveal which one applies.
  */
 export function possibleCounters(policy: Policy): readonly Policy[] {
-  const numbered = `${policy.name} ${numbersOf(policy)}`;
+  const numbered = `${policy.name} ${formatLimits(policy)}`;
   return [perCallPolicy(policy), policy, { ...policy, counter: numbered }];
 }
 
 /** Whether a middleware in this isolate has a policy of this name and kind in a list. */
 export function isInList(policy: Policy): boolean {
-  return firsts.has(registryKey(policy.name, policy, "env"));
+  return firstPolicies.has(registryKey(policy.name, policy, "env"));
 }
 
 /** The policies that middleware in this isolate has in lists, each as `<name> <numbers>`. */
 export function declaredCounters(): string[] {
-  return [...firsts].flatMap(([key, { numbers }]) => {
+  return [...firstPolicies].flatMap(([key, { numbers }]) => {
     const [store, , name] = key.split(" ");
     return store === "env" ? [`${name} ${numbers}`] : [];
   });
@@ -94,7 +98,7 @@ function registryKey(name: string, definition: PolicyDefinition, store: string):
 }
 
 /** Omits `onError`, because policies that differ only in that setting share their counters. */
-function numbersOf({ algorithm, limit, windowMs, burst, timeZone }: PolicyDefinition): string {
+function formatLimits({ algorithm, limit, windowMs, burst, timeZone }: PolicyDefinition): string {
   return [algorithm, limit, windowMs, burst, ...(timeZone === undefined ? [] : [timeZone])].join(
     " ",
   );

@@ -12,8 +12,8 @@ import {
   scanPage,
 } from "../../http/key-value/skip-empty-pages.ts";
 import { APP_TENANT } from "../../runtime/middleware-redis.ts";
-import type { LimiterAccess } from "../context.ts";
-import { levelOf, rulesOf } from "../gcra.ts";
+import type { LimiterContext } from "../context.ts";
+import { buildLevel, toLevelRules } from "../gcra.ts";
 import { ALGORITHMS, type Policy, type PolicyDefinition } from "../policy.ts";
 import { limitKeys } from "../redis/keys.ts";
 import { declaredCounters } from "./counter-names.ts";
@@ -42,10 +42,10 @@ const OBJECT_STEPS_MAX = 40;
  * for each limit.
  */
 export async function discoverPolicies(
-  access: LimiterAccess,
+  context: LimiterContext,
   start: ScanPosition,
 ): Promise<ScanResult<FoundPolicy, ScanPosition>> {
-  const { store, attempts, space } = access;
+  const { store, attempts, space } = context;
   const declared = space.tenant === APP_TENANT ? declaredCounters().flatMap(fromNumbers) : [];
   const prefix = limitKeys(space).inlinePrefix;
   const step = async (cursor: ScanPosition | null) => {
@@ -59,7 +59,7 @@ export async function discoverPolicies(
     );
     const found = [
       ...counters.flatMap(({ name }) => [...fromNumbers(name), ...fromWindow(name)]),
-      ...(await fromLevels(access, unnamed)),
+      ...(await fromLevels(context, unnamed)),
     ];
     return { items: distinct(found), next };
   };
@@ -105,7 +105,7 @@ const OUTDATED = {
 } as const;
 
 async function fromLevels(
-  access: LimiterAccess,
+  context: LimiterContext,
   counters: readonly Counter[],
 ): Promise<FoundPolicy[]> {
   if (counters.length === 0) return [];
@@ -114,11 +114,11 @@ async function fromLevels(
       ? ({ algorithm: "quota", timeZone: "UTC" } as const)
       : ({ algorithm: "gcra" } as const);
     const policy: Policy = { ...OUTDATED, ...kind, name: counter.split(" ", 1).join(""), counter };
-    return { policy, check: { ...rulesOf(levelOf(access, policy, key)), cost: 1 } };
+    return { policy, check: { ...toLevelRules(buildLevel(context, policy, key)), cost: 1 } };
   });
   const checks = probes.map(({ check }) => check);
-  const reply = await attemptRead(access.attempts, (timeoutMs) =>
-    access.store.run("judgeLevels", { checks, charges: false }, timeoutMs),
+  const reply = await attemptRead(context.attempts, (timeoutMs) =>
+    context.store.run("judgeLevels", { checks, charges: false }, timeoutMs),
   );
   return probes.flatMap(({ policy: { name, algorithm, timeZone } }, i): FoundPolicy[] => {
     const rate = reply.kind === "stale" ? reply.newer[i] : null;

@@ -22,7 +22,7 @@ import {
   type Policy,
   type QuotaDefinition,
 } from "../policy.ts";
-import { counterOf, perCallPolicy } from "./counter-names.ts";
+import { assignCounter, perCallPolicy } from "./counter-names.ts";
 
 /** A policy that is defined in code. It shares no counters with a stored policy of the same name. */
 export interface InlinePolicy extends CommonSettings {
@@ -68,12 +68,15 @@ export type InlinePolicies = readonly (InlinePolicy | InlineQuota)[];
 
 /** @param store identifies the store in which the policies count: see `assignCounter` */
 export function inlinePolicies(given: InlinePolicies, store: string): readonly Policy[] {
-  return checked(given).map((policy) => ({ ...policy, ...counterOf(policy.name, policy, store) }));
+  return validatePolicies(given).map((policy) => ({
+    ...policy,
+    ...assignCounter(policy.name, policy, store),
+  }));
 }
 
 /** Validates the policies that a function has returned for one request. The isolate retains no state for them. */
-export function policiesOfRequest(given: InlinePolicies): readonly Policy[] {
-  return checked(given).map(perCallPolicy);
+export function parseRequestPolicies(given: InlinePolicies): readonly Policy[] {
+  return validatePolicies(given).map(perCallPolicy);
 }
 
 export interface GivenPolicy extends GivenDefinition {
@@ -112,7 +115,7 @@ export function parseInlinePolicy(given: GivenPolicy): Policy | SettingIssue[] {
 const NAME_FORM = "1 to 128 characters of A-Z a-z 0-9 . _ ~ : @ -";
 
 /** Validates the policies, and drops those whose limit is `Infinity`. */
-function checked(given: InlinePolicies): readonly Policy[] {
+function validatePolicies(given: InlinePolicies): readonly Policy[] {
   assert(
     Array.isArray(given) && given.length <= CHECKS_MAX,
     "`policies` must be a list of at most 8 entries",

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, it } from "vitest";
 import { isTimeZone } from "../../../shared/kernel/time-zone.ts";
-import { knownPeriods, PERIODS, type Period, periodsAround } from "./periods.ts";
+import { cachedPeriods, PERIODS, type Period, periodsAround } from "./periods.ts";
 
 const HOUR_MS = 3_600_000;
 /** Since this date, all time zones differ from UTC by multiples of 15 minutes. */
@@ -100,7 +100,7 @@ describe("the periods of a time zone", () => {
 
   it("are cached only until the current period ends", ({ expect }) => {
     for (const at of ["2026-12-20T10:00", "2026-12-20T23:59", "2026-12-21T00:00"]) {
-      const known = knownPeriods("day", "UTC", utc(at));
+      const known = cachedPeriods("day", "UTC", utc(at));
       expect(known, at).toEqual(periodsAround("day", "UTC", utc(at)));
     }
   });

@@ -42,16 +42,16 @@ const NUMBERS: Readonly<Record<Period, { of(day: number): number; firstDay(of: n
  * Computing the periods takes half a millisecond. They do not depend on the caller, so all requests of an isolate share
  * this cache.
  */
-const known = boundedCache<Periods>({ entriesMax: 1_000, ttlMs: DAY_MS });
+const cache = boundedCache<Periods>({ entriesMax: 1_000, ttlMs: DAY_MS });
 
 /** Returns the periods around an instant. They are cached until the current period ends. */
-export function knownPeriods(period: Period, timeZone: string, nowMs: number): Periods {
+export function cachedPeriods(period: Period, timeZone: string, nowMs: number): Periods {
   const name = `${period} ${timeZone}`;
-  const remembered = known.get(name, nowMs);
-  const [, fromMs = 0, untilMs = 0] = remembered?.startsMs ?? [];
-  if (remembered !== undefined && fromMs <= nowMs && nowMs < untilMs) return remembered;
+  const cached = cache.get(name, nowMs);
+  const [, fromMs = 0, untilMs = 0] = cached?.startsMs ?? [];
+  if (cached !== undefined && fromMs <= nowMs && nowMs < untilMs) return cached;
   const periods = periodsAround(period, timeZone, nowMs);
-  known.set(name, periods, nowMs);
+  cache.set(name, periods, nowMs);
   return periods;
 }
 

@@ -145,12 +145,12 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     ({ checks, charges }) => [
       checks.map(({ level }) => level),
       [
-        ...checks.flatMap((check) => [...rulesOf(check), check.cost]),
+        ...checks.flatMap((check) => [...encodeRules(check), check.cost]),
         KEEP_MS_MIN,
         typeof charges === "object" ? `${charges.id} ${charges.ttlMs}` : Number(charges),
       ],
     ],
-    (reply) => corrected(reply) ?? judged(reply),
+    (reply) => decodeCorrection(reply) ?? decodeLevelResults(reply),
   ),
   fixedWindow: checkScript<"fixedWindow">(
     defineScript(joinedSource(expectedPolicySource, fixedWindowSource), list),
@@ -182,37 +182,37 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
       withClock(LEVEL_SOURCE, settleSource, settleLevelSource),
       fromList(
         (reply) =>
-          corrected(reply) ??
-          answered(reply, ([limit = 0, ...facts]) => {
-            const { allowed, ...rest } = verdictOf(facts);
+          decodeCorrection(reply) ??
+          decodeSettlement(reply, ([limit = 0, ...facts]) => {
+            const { allowed, ...rest } = decodeResult(facts);
             return { allowed, limit, ...rest };
           }),
       ),
     ),
     (call) => [
       [call.operation, call.level],
-      [...onceOf(call), KEEP_MS_MIN, ...rulesOf(call), call.ends, call.units],
+      [...encodeOperation(call), KEEP_MS_MIN, ...encodeRules(call), call.ends, call.units],
     ],
   ),
   settleCounter: script<"settleCounter">(
     defineScript(
       withClock(settleSource, settleCounterSource),
       fromList((reply) =>
-        answered(reply, ([limit = 0, nowMs = 0, used = 0, usedBefore = 0]) => {
+        decodeSettlement(reply, ([limit = 0, nowMs = 0, used = 0, usedBefore = 0]) => {
           return { limit, nowMs, used, usedBefore };
         }),
       ),
     ),
     (call) => [
       [call.operation, call.counter, ...(call.previous === undefined ? [] : [call.previous])],
-      [...onceOf(call), call.limit, call.windowMs, call.nowMs, call.units],
+      [...encodeOperation(call), call.limit, call.windowMs, call.nowMs, call.units],
     ],
   ),
   settleBucket: script<"settleBucket">(
     defineScript(
       withClock(bucketSource, settleSource, settleBucketSource),
       fromList((reply) =>
-        answered(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
+        decodeSettlement(reply, ([limit = 0, nowMs = 0, tokens = 0, refilledAtMs = 0]) => {
           return { limit, nowMs, tokens, refilledAtMs };
         }),
       ),
@@ -220,7 +220,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     (call) => [
       [call.operation, call.bucket],
       [
-        ...onceOf(call),
+        ...encodeOperation(call),
         call.limit,
         call.windowMs,
         call.burst,
@@ -259,7 +259,7 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
     ],
   ),
   putPolicy: script<"putPolicy">(
-    defineScript(withClock(putPolicySource), fromList(policyPut)),
+    defineScript(withClock(putPolicySource), fromList(decodePutPolicy)),
     (call, space) => {
       const { operation, name, definition, continuity, policiesMax, expiresAtMs } = call;
       const { policies, revision, former, defined } = limitKeys(space);
@@ -304,13 +304,18 @@ const STEPS: { readonly [Name in StepName]: Send<Name> } = {
   },
 };
 
-function rulesOf({ rate, periods, others }: LevelRules): RedisArgument[] {
+function encodeRules({ rate, periods, others }: LevelRules): RedisArgument[] {
   const { revision, since = 0, limit, windowMs, burst } = rate;
   const numbers = others.map((one) => ` ${one} `).join("");
   return [revision, since, limit, windowMs, burst, periods?.join(" ") ?? "", numbers];
 }
 
-function onceOf({ expiresAtMs, answerUntilMs, fingerprint, nonce }: Settle): RedisArgument[] {
+function encodeOperation({
+  expiresAtMs,
+  answerUntilMs,
+  fingerprint,
+  nonce,
+}: Settle): RedisArgument[] {
   return [expiresAtMs, answerUntilMs, fingerprint, nonce];
 }
 
@@ -318,13 +323,13 @@ function onceOf({ expiresAtMs, answerUntilMs, fingerprint, nonce }: Settle): Red
  * Decodes the correction (`clock` or `stale`) that a level script returns instead of a result. Returns null for any
  * other reply.
  */
-function corrected([kind, ...facts]: readonly RedisReply[]) {
+function decodeCorrection([kind, ...facts]: readonly RedisReply[]) {
   if (kind === "clock") return { kind, storeNowMs: integer(facts[0]) } as const;
   if (kind !== "stale") return null;
-  return { kind, newer: inGroups(facts.map(integer), 4).map(rateOf) } as const;
+  return { kind, newer: inGroups(facts.map(integer), 4).map(decodeRate) } as const;
 }
 
-function rateOf([
+function decodeRate([
   revision = 0,
   limit = 0,
   windowMs = 0,
@@ -333,28 +338,32 @@ function rateOf([
   return revision === 0 ? null : { revision, limit, windowMs, burst };
 }
 
-function judged([kind, allowed, ...facts]: readonly RedisReply[]): ReplyOf<"judgeLevels"> {
+function decodeLevelResults([
+  kind,
+  allowed,
+  ...facts
+]: readonly RedisReply[]): ReplyOf<"judgeLevels"> {
   if (kind !== "judged") throw new MalformedReply();
-  const verdicts = inGroups(facts.map(integer), 4).map(verdictOf);
+  const verdicts = inGroups(facts.map(integer), 4).map(decodeResult);
   return { kind, allowed: integer(allowed) === 1, verdicts };
 }
 
-function verdictOf([passes, remaining = 0, resetMs = 0, retryAfterMs = 0]: readonly number[]) {
+function decodeResult([passes, remaining = 0, resetMs = 0, retryAfterMs = 0]: readonly number[]) {
   return { allowed: passes === 1, remaining, resetMs, retryAfterMs };
 }
 
-function answered<State>(
+function decodeSettlement<State>(
   reply: readonly RedisReply[],
-  factsOf: (numbers: readonly number[]) => State,
+  decodeFacts: (numbers: readonly number[]) => State,
 ): SettleReply<State> | Expired {
   const [kind, answer, isReplay] = reply;
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind !== "settled") return expired(reply);
   const [units = 0, ...numbers] = text(answer).split(" ").map(integer);
-  return { kind, units, facts: factsOf(numbers), isReplay: integer(isReplay) === 1 };
+  return { kind, units, facts: decodeFacts(numbers), isReplay: integer(isReplay) === 1 };
 }
 
-function policyPut(reply: readonly RedisReply[]): ReplyOf<"putPolicy"> {
+function decodePutPolicy(reply: readonly RedisReply[]): ReplyOf<"putPolicy"> {
   const [kind, defined, policy] = reply;
   switch (kind) {
     case "created":

@@ -4,7 +4,7 @@
  */
 import { checkNamed } from "../check.ts";
 import type { CheckResult } from "../decision.ts";
-import { knownPolicy, putPolicy } from "../policies.ts";
+import { loadPolicy, putPolicy } from "../policies.ts";
 import type { PolicyDefinition } from "../policy.ts";
 import { type Settled, settleUsage } from "../settle-usage.ts";
 import { definitionOf, type Fixture } from "./fixture.ts";
@@ -42,7 +42,7 @@ export function createCalls(fixture: Fixture) {
       units: number,
       { key = "ann", idempotencyKey = null, deadlineMs = 10_000 }: SettleOptions = {},
     ): Promise<Settled> {
-      const known = await knownPolicy(fixture.request(), policy);
+      const known = await loadPolicy(fixture.request(), policy);
       if (known === null) throw new Error("no policy");
       const access = fixture.request({ deadlineMs });
       return await settleUsage(access, { policy: known, key, units }, idempotencyKey);

@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { inTime } from "../../../local/testing/within-deadline.ts";
 import { UpstreamError } from "../../../shared/kernel/errors.ts";
-import { checkNamed, OPEN_BUDGET_MS, REFUSAL_MS } from "../check.ts";
+import { checkNamed, OPEN_BUDGET_MS, RESPONSE_MARGIN_MS } from "../check.ts";
 import { readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
@@ -234,7 +234,7 @@ describe("an unresponsive store", () => {
     expect(first.tookMs).toBeGreaterThanOrEqual(OPEN_BUDGET_MS - 5);
     const second = await inTime(deadlineMs, decide([open, closed]));
     expect(second.kind).toBe("timeout");
-    expect(second.tookMs).toBeGreaterThanOrEqual(deadlineMs - REFUSAL_MS - 5);
+    expect(second.tookMs).toBeGreaterThanOrEqual(deadlineMs - RESPONSE_MARGIN_MS - 5);
   });
 
   it("leaves the decision to the last known policies for ten minutes", async ({ expect }) => {

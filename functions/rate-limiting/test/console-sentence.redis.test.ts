@@ -1,7 +1,7 @@
 import { it } from "vitest";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { POLICY, RULE } from "../../console/panels/rate-limiting/burst.ts";
-import { judgeGcra } from "../gcra.ts";
+import { evaluateLevels } from "../gcra.ts";
 import { createFixture } from "./fixture.ts";
 
 const { redis } = useTestStores("redis");
@@ -16,7 +16,7 @@ it("the policy of the console's demo matches its description", async ({ expect }
   const pass = async (cost: number, atMs: number) => {
     sinceMs = atMs;
     const { store } = fixture.request();
-    return (await judgeGcra(store, [{ ...level, cost }], { charges: true })).allowed;
+    return (await evaluateLevels(store, [{ ...level, cost }], { charges: true })).allowed;
   };
   expect([await pass(atOnce, 0), await pass(1, 0)]).toEqual([true, false]);
   for (const atMs of [everyMs, 2 * everyMs]) {

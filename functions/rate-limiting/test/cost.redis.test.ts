@@ -2,7 +2,7 @@ import { beforeAll, describe, it } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
-import { deletePolicy, knownPolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
+import { deletePolicy, listPolicies, loadPolicy, putPolicy, readPolicy } from "../policies.ts";
 import { ALGORITHMS } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
@@ -17,7 +17,7 @@ beforeAll(async () => {
   for (const algorithm of ALGORITHMS) await judged(algorithm);
   for (const algorithm of ALGORITHMS) await settled(algorithm);
   await managed();
-  await knownPolicy(fixture.request(), "none");
+  await loadPolicy(fixture.request(), "none");
 });
 
 /** Commands for a key's first check, a second check, a rejected check, and a usage read. */
@@ -53,10 +53,10 @@ async function managed(): Promise<Record<string, number>> {
     read: () => readPolicy(fixture.request(), name),
     list: () => listPolicies(fixture.request()),
     "read by an isolate that has not cached it": () =>
-      knownPolicy(fixture.another().request(), name),
+      loadPolicy(fixture.another().request(), name),
     "two checks as one decision": () => checkNamed(fixture.request(), pair),
     reset: async () => {
-      const policy = await knownPolicy(fixture.request(), name);
+      const policy = await loadPolicy(fixture.request(), name);
       if (policy !== null) await resetUsage(fixture.request(), [policy], "ann");
     },
     deletion: () => deletePolicy(fixture.request(), name),

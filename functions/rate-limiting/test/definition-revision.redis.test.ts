@@ -3,7 +3,7 @@ import { FaultyLink } from "../../../local/testing/faulty-link.ts";
 import { useDirectRedis, useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { FAULTS, withFault } from "../../../local/testing/write-contract.ts";
 import { deletePolicy, listPolicies, putPolicy, readPolicy } from "../policies.ts";
-import { type PolicyDefinition, quotaOf } from "../policy.ts";
+import { type PolicyDefinition, toQuotaDefinition } from "../policy.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
@@ -120,7 +120,12 @@ describe("definitions of a policy with revisions", () => {
 });
 
 describe("a policy of an earlier version", () => {
-  const quota = quotaOf({ algorithm: "quota", limit: 10, onError: "open", period: "day" });
+  const quota = toQuotaDefinition({
+    algorithm: "quota",
+    limit: 10,
+    onError: "open",
+    period: "day",
+  });
 
   it("gets a revision, and its text stays readable by that version", async ({ expect }) => {
     const texts = {

@@ -15,15 +15,15 @@ import {
   type IsolateOptions,
   type IsolateRequest,
 } from "../../runtime/test/isolate.ts";
-import { BLOCKED, type Blocked } from "../blocked-cache.ts";
-import { LAST_KNOWN, type LimiterAccess, POLICIES } from "../context.ts";
+import { BLOCKED, type CachedRejection } from "../blocked-cache.ts";
+import { LAST_KNOWN, type LimiterContext, POLICIES } from "../context.ts";
 import { objectStore } from "../durable-object/object-store.ts";
 import type { Policy, PolicyDefinition } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
 import { redisStore } from "../redis/redis-store.ts";
 import { withFrozenClock } from "./stores/frozen-clock.ts";
 
-export interface Fixture extends Isolate<LimiterAccess & IsolateRequest> {
+export interface Fixture extends Isolate<LimiterContext & IsolateRequest> {
   readonly keys: LimitKeys;
   /** Another isolate of the same deployment: it has cached nothing yet. */
   another(): Fixture;
@@ -66,7 +66,7 @@ export function createFixture(database: IsolateDatabase, options: FixtureOptions
   };
   const policies = boundedCache<Policy>(POLICIES);
   const lastKnown = boundedCache<Policy>(LAST_KNOWN);
-  const blocked = boundedCache<Blocked>(BLOCKED);
+  const blocked = boundedCache<CachedRejection>(BLOCKED);
   return {
     ...isolate,
     request(timed) {

@@ -3,7 +3,7 @@ import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../shared/kernel/seeded-random.ts";
 import type { Rate } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkNamed } from "../check.ts";
-import { judgeGcra } from "../gcra.ts";
+import { evaluateLevels } from "../gcra.ts";
 import { readUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, type Fixture } from "./fixture.ts";
@@ -33,7 +33,9 @@ function frozenLevel(start = NOW_MS) {
     },
     async check(rate: Rate, cost = 1) {
       const { store } = frozen.request();
-      const reply = await judgeGcra(store, [{ key: "ann", level, rate, cost }], { charges: true });
+      const reply = await evaluateLevels(store, [{ key: "ann", level, rate, cost }], {
+        charges: true,
+      });
       return { ...reply.verdicts[0], wasStale: reply.wasStale };
     },
   };

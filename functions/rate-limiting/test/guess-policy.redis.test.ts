@@ -3,7 +3,7 @@ import { checkNamed } from "../check.ts";
 import type { LimitStore } from "../context.ts";
 import type { CarriedPolicy } from "../guess-policy.ts";
 import { deletePolicy, putPolicy } from "../policies.ts";
-import { ALGORITHMS, type PolicyDefinition, quotaOf } from "../policy.ts";
+import { ALGORITHMS, type PolicyDefinition, toQuotaDefinition } from "../policy.ts";
 import { createFixture, definitionOf, type Fixture, MONTH_MS } from "./fixture.ts";
 import { itOnBoth } from "./stores/both-stores.ts";
 
@@ -11,7 +11,7 @@ const GCRA = definitionOf({ windowMs: MONTH_MS });
 
 const DEFINITIONS = [
   ...ALGORITHMS.map((algorithm) => ({ ...GCRA, algorithm })),
-  quotaOf({
+  toQuotaDefinition({
     algorithm: "quota",
     limit: 10,
     period: "month",

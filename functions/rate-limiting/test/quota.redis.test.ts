@@ -2,9 +2,9 @@ import { describe, it } from "vitest";
 import { countCommands, countRoundTrips } from "../../../local/testing/store-costs.ts";
 import { useTestStores } from "../../../local/testing/use-test-stores.ts";
 import { checkNamed } from "../check.ts";
-import { judgeGcra } from "../gcra.ts";
+import { evaluateLevels } from "../gcra.ts";
 import { putPolicy, readPolicy } from "../policies.ts";
-import { type PolicyDefinition, type QuotaDefinition, quotaOf } from "../policy.ts";
+import { type PolicyDefinition, type QuotaDefinition, toQuotaDefinition } from "../policy.ts";
 import { readUsage, resetUsage } from "../usage.ts";
 import { createCalls } from "./calls.ts";
 import { createFixture, definitionOf } from "./fixture.ts";
@@ -18,7 +18,7 @@ const MIDNIGHT_MS = Date.parse("2030-03-30T23:00Z");
 const { redis, direct } = useTestStores("redis");
 
 const quota = (definition: Partial<QuotaDefinition> = {}) =>
-  quotaOf({
+  toQuotaDefinition({
     algorithm: "quota",
     limit: 3,
     period: "day",
@@ -136,7 +136,9 @@ describe("a quota", () => {
         const startsMs = [-2, -1, 0, 1, 2].map((day) => MIDNIGHT_MS + laterMs + day * DAY_MS);
         const periods = () => [100, ...startsMs];
         const asked = [{ key: "ann", level, rate, cost, periods }];
-        const { allowed } = await judgeGcra(isolate().request().store, asked, { charges: true });
+        const { allowed } = await evaluateLevels(isolate().request().store, asked, {
+          charges: true,
+        });
         return allowed;
       };
       at(-1);

@@ -14,7 +14,7 @@ import { validationMiddleware } from "../../http/hono-routes.ts";
 import { respond, toErrorResult } from "../../http/respond.ts";
 import { missingStore } from "../../runtime/deps.ts";
 import { LIMIT_HEADERS } from "../http/endpoints.ts";
-import { refuse } from "../http/problems.ts";
+import { reject } from "../http/problems.ts";
 import { ProtectedReply } from "../http/schema.ts";
 import { sdkMiddleware } from "./middleware.ts";
 import type { SdkLimiter } from "./options.ts";
@@ -56,9 +56,9 @@ export function upstashRoute(): Hono<AppEnv> {
           return key === undefined ? `api-key:${principal.keyId}` : `key:${key}`;
         },
         onLimited: (c, retryAfterMs) =>
-          respond(c, toErrorResult(c, refuse("rate_limited", { retryAfterMs }))),
+          respond(c, toErrorResult(c, reject("rate_limited", { retryAfterMs }))),
       },
-      (c) => limiterOf(c.get("call")),
+      (c) => createTenantLimiter(c.get("call")),
     ),
     (c) => c.json({ ok: true }, 200),
   );
@@ -67,7 +67,7 @@ export function upstashRoute(): Hono<AppEnv> {
 const clients = new WeakMap<object, ReturnType<typeof sdkRedis>>();
 
 /** The tenant's limiter. Its calls respect the request's deadline and count in `Kv-Cost`. */
-function limiterOf({ deps, principal: { tenant } }: Call): SdkLimiter {
+function createTenantLimiter({ deps, principal: { tenant } }: Call): SdkLimiter {
   const { config, traffic, attempts } = deps;
   if (config.redis === null || config.faults.instance !== null) throw missingStore(config, "redis");
   const redis = clients.get(config) ?? sdkRedis(config.redis);

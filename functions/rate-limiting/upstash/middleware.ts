@@ -15,11 +15,16 @@ import { watched } from "../../http/hono/monitoring-hook.ts";
 import { problemReply } from "../../http/problems/problem-reply.ts";
 import { PLATFORM } from "../../runtime/middleware-redis.ts";
 import { type Client, clientKey, lastAddress } from "../client-key.ts";
-import { callerOf, unitsOf } from "../http/caller.ts";
-import { addHeaders, limited, toldTo, unavailable } from "../http/middleware-response.ts";
+import { identifyCaller, parseUnits } from "../http/caller.ts";
+import {
+  addHeaders,
+  listedPolicies,
+  rateLimitedResponse,
+  unavailableResponse,
+} from "../http/middleware-response.ts";
 import { rateLimitHeaders } from "../http/rate-limit-headers.ts";
 import type { MiddlewareOptions, SdkLimiter, UpstashRateLimitOptions } from "./options.ts";
-import { failureOf, ratelimitOf, timedOut, usesDenyLists } from "./sdk.ts";
+import { createRatelimit, timedOut, toUpstreamError, usesDenyLists } from "./sdk.ts";
 
 type SdkResult = Awaited<ReturnType<SdkLimiter["limit"]>>;
 
@@ -58,7 +63,7 @@ export function upstashRateLimit<E extends Env = AnyEnv>(
 ): MiddlewareHandler<E> {
   checkOptions(options);
   const create = (env: Context<E>["env"]): SdkLimiter => {
-    if (options.ratelimit === undefined) return ratelimitOf(env ?? NO_ENV, options);
+    if (options.ratelimit === undefined) return createRatelimit(env ?? NO_ENV, options);
     return typeof options.ratelimit === "function" ? options.ratelimit(env) : options.ratelimit;
   };
   // The SDK caches blocked callers in the instance, so it has to outlive the request.
@@ -78,7 +83,7 @@ export function upstashRateLimit<E extends Env = AnyEnv>(
 /** The middleware, with a limiter that may depend on the request. */
 export function sdkMiddleware<E extends Env>(
   options: MiddlewareOptions<E>,
-  limiterOf: (c: Context<E>) => SdkLimiter,
+  getLimiter: (c: Context<E>) => SdkLimiter,
 ): MiddlewareHandler<E> {
   const { name = DEFAULT_NAME, windowMs } = options;
   const counted = new WeakSet<Context>();
@@ -87,17 +92,17 @@ export function sdkMiddleware<E extends Env>(
   return async (c, next) => {
     if (counted.has(c)) return await next();
     counted.add(c);
-    const caller = await callerOf(c, options);
-    const rate = unitsOf("cost", (await options.cost?.(c)) ?? 1);
-    const limiter = limiterOf(c);
+    const caller = await identifyCaller(c, options);
+    const rate = parseUnits("cost", (await options.cost?.(c)) ?? 1);
+    const limiter = getLimiter(c);
     const request = { ...(usesDenyLists(limiter) && listedValues(c, caller)), rate };
-    const result = await runSdk(c, () => limiter.limit(identifierOf(caller), request), warnPending);
+    const result = await runSdk(c, () => limiter.limit(toIdentifier(caller), request), warnPending);
     if (result instanceof UpstreamError) {
       const byDefault = result.fault === "timeout" ? "open" : "closed";
       const onError = isTokenRejected(result) ? "closed" : (options.onError ?? byDefault);
       const effect = onError === "open" ? "allowed without a limit" : "rejected with 503";
       warn(`upstashRateLimit "${name}" failed (${result.message}), so requests are ${effect}.`);
-      if (onError === "closed") return unavailable(c);
+      if (onError === "closed") return unavailableResponse(c);
       return await next().finally(() =>
         addHeaders(c, rateLimitHeaders({ kind: "let_pass", policies: [] })),
       );
@@ -108,9 +113,9 @@ export function sdkMiddleware<E extends Env>(
       if (result.success) return await next();
       // Hono copies the headers of outer middleware to a response that replaces `c.res`, but only if `c.res` was read.
       void c.res;
-      c.res = (await options.onLimited?.(c, resetMs)) ?? limited(c, resetMs);
+      c.res = (await options.onLimited?.(c, resetMs)) ?? rateLimitedResponse(c, resetMs);
     } finally {
-      addHeaders(c, headersOf(c, { name, windowMs }, { ...result, resetMs }));
+      addHeaders(c, buildHeaders(c, { name, windowMs }, { ...result, resetMs }));
     }
   };
 }
@@ -154,7 +159,7 @@ const SDK_OPTIONS = [
 ] as const;
 
 /** The identifier lacks the `user:` or `ip:` of our own keys, so that existing counters and deny lists still match. */
-function identifierOf(caller: Client): string {
+function toIdentifier(caller: Client): string {
   const key = clientKey(caller);
   return key.slice(key.indexOf(":") + 1);
 }
@@ -177,21 +182,21 @@ function runSdk(
 ): Promise<SdkResult | UpstreamError> {
   const onPendingFailure = (error: unknown) =>
     warn(
-      `upstashRateLimit: background work of the SDK failed, such as updating its IP deny list (${failureOf(error).message}).`,
+      `upstashRateLimit: background work of the SDK failed, such as updating its IP deny list (${toUpstreamError(error).message}).`,
     );
   const check = async () => {
     const result = await limit().catch((error: unknown) => {
-      throw failureOf(error);
+      throw toUpstreamError(error);
     });
     getExecutionContext(c).waitUntil(result.pending.catch(onPendingFailure));
     if (result.reason === "timeout") throw timedOut();
     return result;
   };
   const operation = "rate-limiting.middleware";
-  return watched(c, { operation }, () => traced(operation, check)).catch(failureOf);
+  return watched(c, { operation }, () => traced(operation, check)).catch(toUpstreamError);
 }
 
-function headersOf(
+function buildHeaders(
   c: Context,
   { name, windowMs = 0 }: { readonly name: string; readonly windowMs: number | undefined },
   { success: allowed, limit, remaining, resetMs }: SdkResult & { readonly resetMs: number },
@@ -203,7 +208,7 @@ function headersOf(
   const verdict = { allowed, limit, remaining: Math.max(0, remaining), resetMs, retryAfterMs };
   const headers = rateLimitHeaders(
     { kind: "judged", allowed, judged: [{ policy, verdict }] },
-    toldTo(c),
+    listedPolicies(c),
   );
   const item = headers["RateLimit-Policy"];
   // The parameter `w` is optional, and left out if the window is unknown.

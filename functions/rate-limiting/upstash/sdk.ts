@@ -43,7 +43,7 @@ export function sdkRedis(
 }
 
 /** @throws NotConfigured if `env` names no Redis database */
-export function ratelimitOf(env: WorkerEnv, config: SdkConfig): SdkLimiter {
+export function createRatelimit(env: WorkerEnv, config: SdkConfig): SdkLimiter {
   const { redis, faults } = readMainRedis({ ...env });
   if (redis === null) throw logged(new NotConfigured(faults.redis ?? ""));
   return new Ratelimit({
@@ -68,7 +68,7 @@ export function timedOut(): UpstreamError {
 }
 
 /** Keeps only the error code: the SDK's messages contain the command, and so the caller's id. */
-export function failureOf(error: unknown): UpstreamError {
+export function toUpstreamError(error: unknown): UpstreamError {
   if (error instanceof UpstreamError) return error;
   const rejection = isSubrequestLimit(error)
     ? ({ storeCode: SUBREQUESTS, outcome: "not_applied" } as const)

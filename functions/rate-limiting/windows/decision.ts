@@ -17,7 +17,7 @@ interface CheckInput {
 }
 
 /** @param used the units used in the current window */
-export function fixedVerdict(
+export function fixedWindowResult(
   { limit, windowMs }: Rules,
   { allowed, nowMs, used }: CheckInput & { readonly used: number },
 ): CheckResult {
@@ -33,7 +33,7 @@ export interface Sliding extends CheckInput {
   readonly usedBefore: number;
 }
 
-export function slidingVerdict(
+export function slidingWindowResult(
   rules: Rules,
   { allowed, nowMs, cost, used, usedBefore }: Sliding,
 ): CheckResult {
@@ -57,7 +57,7 @@ export interface Bucket extends CheckInput {
   readonly refilledAtMs: number;
 }
 
-export function bucketVerdict(
+export function tokenBucketResult(
   { limit, windowMs }: Rules,
   { allowed, nowMs, cost, tokens, refilledAtMs }: Bucket,
 ): CheckResult {

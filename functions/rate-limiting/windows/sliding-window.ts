@@ -5,7 +5,7 @@
 import { weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
 import type { Policy } from "../policy.ts";
 
-export interface Refused {
+export interface RejectedCheck {
   readonly cost: number;
   /** Units used in the current window. `usedBefore` is the count of the previous window. */
   readonly used: number;
@@ -19,7 +19,7 @@ export interface Refused {
  */
 export function slidingWaitMs(
   { limit, windowMs }: Pick<Policy, "limit" | "windowMs">,
-  { cost, used, usedBefore, sinceStartMs }: Refused,
+  { cost, used, usedBefore, sinceStartMs }: RejectedCheck,
 ): number {
   const inThisMs = roomAfterMs(usedBefore, limit - cost - used, windowMs);
   if (inThisMs < windowMs) return Math.max(1, inThisMs - sinceStartMs);

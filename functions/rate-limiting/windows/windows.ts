@@ -8,11 +8,11 @@
  */
 import type { Clock } from "../../../shared/kernel/time.ts";
 import { refilled, weighted } from "../../../shared/protocols/rate-limiting/store-operations.ts";
-import type { LimiterAccess, LimitStore, Timeout } from "../context.ts";
+import type { LimiterContext, LimitStore, Timeout } from "../context.ts";
 import type { CheckResult } from "../decision.ts";
 import type { Policy } from "../policy.ts";
 import { type LimitKeys, limitKeys } from "../redis/keys.ts";
-import { bucketVerdict, fixedVerdict, slidingVerdict } from "./decision.ts";
+import { fixedWindowResult, slidingWindowResult, tokenBucketResult } from "./decision.ts";
 
 export interface WindowCheck {
   readonly policy: Policy;
@@ -30,7 +30,7 @@ export interface WindowPort {
 }
 
 export function windowPort(
-  { store, space, attempts }: LimiterAccess,
+  { store, space, attempts }: LimiterContext,
   timeout: () => Timeout,
 ): WindowPort {
   return { store, timeout, keys: limitKeys(space), clock: attempts.clock };
@@ -59,14 +59,14 @@ export async function peekWindows(
         typeof value === "object" && value !== null ? value : undefined,
         rules,
       );
-      return bucketVerdict(policy, { ...bucket, cost: 1, nowMs, allowed: bucket.tokens > 0 });
+      return tokenBucketResult(policy, { ...bucket, cost: 1, nowMs, allowed: bucket.tokens > 0 });
     }
     const { algorithm, limit, windowMs } = policy;
     const [usedBefore, used] = [Number(stored[2 * i]), Number(stored[2 * i + 1])];
     if (algorithm === "fixed-window")
-      return fixedVerdict(policy, { used, nowMs, allowed: used < limit });
+      return fixedWindowResult(policy, { used, nowMs, allowed: used < limit });
     const allowed = weighted(usedBefore, nowMs % windowMs, windowMs) + used < limit;
-    return slidingVerdict(policy, { used, usedBefore, cost: 1, nowMs, allowed });
+    return slidingWindowResult(policy, { used, usedBefore, cost: 1, nowMs, allowed });
   });
 }
 
@@ -80,13 +80,15 @@ export function windowKeys(
 ): readonly string[] {
   if (policy.algorithm === "token-bucket") return [bucketKey(keys, policy, key)];
   const window = Math.floor(clock() / policy.windowMs);
-  return [window - 1, window, window + 1].map((which) => counterKey(keys, policy, key, which));
+  return [window - 1, window, window + 1].map((windowNumber) =>
+    counterKey(keys, policy, key, windowNumber),
+  );
 }
 
 /**
  * Evaluates a check, and charges it if it is allowed. One round trip. A call that gets no reply may still have charged.
  */
-export async function judgeWindow(
+export async function evaluateWindow(
   { store, keys, clock, timeout }: WindowPort,
   { policy, key, cost }: WindowCheck,
 ): Promise<CheckResult> {
@@ -98,17 +100,17 @@ export async function judgeWindow(
   switch (algorithm) {
     case "fixed-window": {
       const counted = await store.run("fixedWindow", { ...call, counter: counter(0) }, timeout());
-      return fixedVerdict(policy, { ...counted, nowMs });
+      return fixedWindowResult(policy, { ...counted, nowMs });
     }
     case "sliding-window": {
       const counters = { counter: counter(0), previous: counter(1) };
       const counted = await store.run("slidingWindow", { ...call, ...counters }, timeout());
-      return slidingVerdict(policy, { ...counted, cost, nowMs });
+      return slidingWindowResult(policy, { ...counted, cost, nowMs });
     }
     case "token-bucket": {
       const stored = { bucket: bucketKey(keys, policy, key), burst, base: bucketBase(policy) };
       const counted = await store.run("tokenBucket", { ...call, ...stored }, timeout());
-      return bucketVerdict(policy, { ...counted, cost, nowMs });
+      return tokenBucketResult(policy, { ...counted, cost, nowMs });
     }
     case "gcra":
     case "quota":
@@ -117,7 +119,7 @@ export async function judgeWindow(
 }
 
 function counterKey(keys: LimitKeys, policy: Policy, key: string, window: number): string {
-  return `${countersOf(keys, policy)}:${keys.counterId(key)}:${window}`;
+  return `${counterPrefix(keys, policy)}:${keys.counterId(key)}:${window}`;
 }
 
 /**
@@ -126,7 +128,7 @@ function counterKey(keys: LimitKeys, policy: Policy, key: string, window: number
  */
 function bucketKey(keys: LimitKeys, policy: Policy, key: string): string {
   const id = keys.counterId(policy.isPerCall ? key : `${policy.burst} ${key}`);
-  return `${countersOf(keys, policy)}:${id}`;
+  return `${counterPrefix(keys, policy)}:${id}`;
 }
 
 /**
@@ -143,9 +145,9 @@ export function bucketBase({ isPerCall, burst }: Policy): number {
 export function windowPrefix(keys: LimitKeys, policy: Policy): string {
   return policy.algorithm === "token-bucket"
     ? bucketKey(keys, policy, "")
-    : `${countersOf(keys, policy)}:`;
+    : `${counterPrefix(keys, policy)}:`;
 }
 
-function countersOf(keys: LimitKeys, { name, counter = name, since }: Policy): string {
+function counterPrefix(keys: LimitKeys, { name, counter = name, since }: Policy): string {
   return keys.counters(counter, since);
 }

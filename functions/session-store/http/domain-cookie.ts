@@ -47,20 +47,20 @@ export function cookieContextFor(
  * change. Calls Redis only to end the session of a host's cookie that a sign-in on another subdomain has replaced.
  */
 export async function migrateCookie(
-  access: SessionAccess,
+  context: SessionAccess,
   { name, hostOnly }: CookieContext,
   header: string | undefined,
 ): Promise<string | null> {
   if (hostOnly === undefined) return null;
   const open = (text: string) => {
-    const cookie = openCookie(text, access);
+    const cookie = openCookie(text, context);
     return cookie && { ...cookie, text };
   };
   const own = cookieIn(header, hostOnly.name, open);
   if (own === null) return null;
   const shared = cookieIn(header, name, open);
   if (shared === null) return own.text;
-  if (shared.publicId !== own.publicId) await endSession(access, own);
+  if (shared.publicId !== own.publicId) await endSession(context, own);
   return shared.text === own.text ? null : shared.text;
 }
 

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { entityTag, versionOf } from "./entity-tag.ts";
+import { entityTag, parseVersion } from "./entity-tag.ts";
 
 const ANN = "a".repeat(22);
 const BOB = "b".repeat(22);
@@ -7,15 +7,15 @@ const BOB = "b".repeat(22);
 describe("the entity tag of a session", () => {
   it("identifies a version of only that session", ({ expect }) => {
     const tag = entityTag({ publicId: ANN, version: "4" });
-    expect(versionOf(tag, ANN)).toBe("4");
-    expect(versionOf(tag, BOB)).not.toMatch(/^\d*$/);
+    expect(parseVersion(tag, ANN)).toBe("4");
+    expect(parseVersion(tag, BOB)).not.toMatch(/^\d*$/);
   });
 
   it("can be the plain version, for any session", ({ expect }) => {
-    expect([versionOf("4", ANN), versionOf("4", BOB)]).toEqual(["4", "4"]);
+    expect([parseVersion("4", ANN), parseVersion("4", BOB)]).toEqual(["4", "4"]);
   });
 
   it("never matches every version", ({ expect }) => {
-    for (const tag of [`${ANN}.`, `${BOB}.`, ".", ANN]) expect(versionOf(tag, ANN)).toBe(tag);
+    for (const tag of [`${ANN}.`, `${BOB}.`, ".", ANN]) expect(parseVersion(tag, ANN)).toBe(tag);
   });
 });

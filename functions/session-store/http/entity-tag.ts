@@ -14,7 +14,7 @@ export function entityTag({ publicId, version }: Pick<Session, "publicId" | "ver
  * Extracts the version from an `If-Match` tag. Another session's tag is returned whole, so it matches no version. The
  * tag can also be a plain version, taken from a response body.
  */
-export function versionOf(tag: string, publicId: string): string {
-  const ofSession = `${publicId}.`;
-  return tag.startsWith(ofSession) && tag !== ofSession ? tag.slice(ofSession.length) : tag;
+export function parseVersion(tag: string, publicId: string): string {
+  const prefix = `${publicId}.`;
+  return tag.startsWith(prefix) && tag !== prefix ? tag.slice(prefix.length) : tag;
 }

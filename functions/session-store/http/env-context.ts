@@ -36,16 +36,16 @@ export const sessionDeadlines: WeakMap<Context, number> = /* @__PURE__ */ isolat
  *
  * @throws NotConfigured
  */
-export function envAccess(c: Context): SessionAccess {
+export function contextFromEnv(c: Context): SessionAccess {
   try {
-    return accessOf(c);
+    return buildContext(c);
   } catch (error) {
     watcher.tell?.(c, { operation: "session-store.middleware-read", error });
     throw error;
   }
 }
 
-function accessOf(c: Context): SessionAccess {
+function buildContext(c: Context): SessionAccess {
   const env: WorkerEnv = c.env ?? {};
   const { instance, forWork } = appRedis(env);
   const stores = forWork(Math.ceil(sessionDeadlines.get(c) ?? DEADLINE_MS));
@@ -53,7 +53,7 @@ function accessOf(c: Context): SessionAccess {
   return {
     ...stores,
     instance,
-    secrets: secretsOf(env),
+    secrets: readSecrets(env),
     policy: SESSION_POLICY,
     newId,
     afterReply: (work) => getExecutionContext(c).waitUntil(work(forWork(AFTER_REPLY_MS))),
@@ -63,14 +63,14 @@ function accessOf(c: Context): SessionAccess {
 type Secrets = readonly [SessionSecret, ...SessionSecret[]];
 
 /** The signing secrets, parsed once per isolate. */
-const known = new WeakMap<WorkerEnv, Secrets>();
+const secretsByEnv = new WeakMap<WorkerEnv, Secrets>();
 
-function secretsOf(env: WorkerEnv): Secrets {
-  const read = known.get(env);
+function readSecrets(env: WorkerEnv): Secrets {
+  const read = secretsByEnv.get(env);
   if (read !== undefined) return read;
   const setting = jsonSetting({ ...env }, "SESSION_SECRETS", SESSION_SECRETS);
   const secrets = valueOrNull(setting);
   if (secrets === null) throw logged(new NotConfigured(requiredFault(setting) ?? ""));
-  known.set(env, secrets);
+  secretsByEnv.set(env, secrets);
   return secrets;
 }

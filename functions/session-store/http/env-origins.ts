@@ -3,16 +3,16 @@ import type { WorkerEnv } from "../../../shared/config/read-binding.ts";
 import { partNames } from "../../../shared/config/split-variables.ts";
 import { warnOnce } from "../../../shared/kernel/warnings.ts";
 
-const known = new WeakMap<WorkerEnv, readonly string[]>();
+const originsByEnv = new WeakMap<WorkerEnv, readonly string[]>();
 
 /** Returns `SESSION_ORIGINS`, parsed once per isolate. As in the HTTP routes, a malformed list allows no origin. */
 export function envOrigins(env: WorkerEnv): readonly string[] {
-  const origins = known.get(env) ?? read(env);
-  known.set(env, origins);
+  const origins = originsByEnv.get(env) ?? readOrigins(env);
+  originsByEnv.set(env, origins);
   return origins;
 }
 
-function read(env: WorkerEnv): readonly string[] {
+function readOrigins(env: WorkerEnv): readonly string[] {
   const parts = partNames("SESSION_ORIGINS").map((name): unknown => Reflect.get(env, name) ?? "");
   const origins = parseOrigins(parts.join(" "));
   if (parts.every((part) => typeof part === "string") && origins.every(isOrigin)) return origins;

@@ -17,9 +17,9 @@ import {
 import { isSafe } from "./csrf.ts";
 
 /** The error codes with which the middleware responds in place of the route. */
-export type Refusal = keyof typeof REFUSALS;
+export type RejectionCode = keyof typeof REJECTIONS;
 
-export const REFUSALS = {
+export const REJECTIONS = {
   no_session: {
     status: 401,
     title: "No session",
@@ -91,8 +91,8 @@ export const REFUSALS = {
 } as const;
 
 /** Responds with an error before the route has run. */
-export function refuseBefore(c: Context, code: Refusal): void {
-  answer(c, code, isSafe(c.req.method) ? undefined : "not_applied");
+export function rejectBeforeRoute(c: Context, code: RejectionCode): void {
+  respondWithProblem(c, code, isSafe(c.req.method) ? undefined : "not_applied");
 }
 
 /**
@@ -100,29 +100,29 @@ export function refuseBefore(c: Context, code: Refusal): void {
  * such as CORS, security headers and cookies. The outcome is `unknown`, because the route may have changed more than
  * the session.
  */
-export function refuseAfter(c: Context, code: Refusal): void {
+export function rejectAfterRoute(c: Context, code: RejectionCode): void {
   const { body, headers } = c.res;
   // Cancel the discarded body. This fails harmlessly if the stream already has a reader.
   body?.cancel().catch(() => undefined);
-  const kept = new Headers(headers);
-  for (const name of [...kept.keys()]) if (OF_CONTENT.test(name)) kept.delete(name);
+  const preserved = new Headers(headers);
+  for (const name of [...preserved.keys()]) if (CONTENT_HEADERS.test(name)) preserved.delete(name);
   c.res = undefined;
-  c.res = new Response(null, { headers: kept });
-  answer(c, code, "unknown");
+  c.res = new Response(null, { headers: preserved });
+  respondWithProblem(c, code, "unknown");
 }
 
 /** Headers that describe a response's content, or what a client or cache may do with it. */
-const OF_CONTENT =
+const CONTENT_HEADERS =
   /^(?:content-(?!security-policy)|.*(?:cache|surrogate)-control$|(?:accept-ranges|age|etag|expires|last-modified|link|location|refresh|retry-after)$)/;
 
-function answer(c: Context, code: Refusal, outcome: Outcome | undefined): void {
-  c.res = problemReply(c, { code, ...REFUSALS[code], outcome });
+function respondWithProblem(c: Context, code: RejectionCode, outcome: Outcome | undefined): void {
+  c.res = problemReply(c, { code, ...REJECTIONS[code], outcome });
   c.header("Cache-Control", "no-store");
 }
 
 /** Builds the error that a session method throws when its operation is rejected. */
-export function refusalError(code: Refusal, outcome?: Outcome): Error {
-  return problemError({ code, ...REFUSALS[code] }, outcome);
+export function rejectionError(code: RejectionCode, outcome?: Outcome): Error {
+  return problemError({ code, ...REJECTIONS[code] }, outcome);
 }
 
 /** Logs the failure of a call that reports it only in its return value, which the app may ignore. */
@@ -155,17 +155,17 @@ function problemError(problem: Problem, outcome: Outcome = "not_applied"): Error
  *
  * @param requestOutcome the outcome that the response reports. Default: the outcome of `work`
  */
-export async function answeringFailures<Result>(
+export async function withFailureResponse<Result>(
   work: () => Promise<Result>,
-  ofRequest?: Outcome,
+  requestOutcome?: Outcome,
 ): Promise<Result> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof UpstreamError)) throw error;
     const getResponse = () => {
-      const outcome = ofRequest ?? error.outcome;
-      const problem = { code: "store_unavailable", ...REFUSALS.store_unavailable, outcome };
+      const outcome = requestOutcome ?? error.outcome;
+      const problem = { code: "store_unavailable", ...REJECTIONS.store_unavailable, outcome };
       const { body, headers } = problemParts(problem);
       return new Response(body, { status: problem.status, headers });
     };

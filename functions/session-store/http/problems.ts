@@ -1,12 +1,12 @@
 import { defineProblems, type ProblemDetails } from "../../http/problems/problem.ts";
 import { QUANTITY_MAX } from "../lifetime-policy.ts";
-import { REFUSALS } from "./middleware-problems.ts";
+import { REJECTIONS } from "./middleware-problems.ts";
 
 /** Problem responses specific to the session store. */
-export const refuse = defineProblems({
+export const reject = defineProblems({
   // Does not delete the cookie. This can be a late response to a request from before a sign-in, and the browser would
   // lose the new cookie.
-  no_session: { ...REFUSALS.no_session, outcome: "not_applied" },
+  no_session: { ...REJECTIONS.no_session, outcome: "not_applied" },
   bad_origin: {
     status: 403,
     title: "Bad origin",
@@ -14,11 +14,11 @@ export const refuse = defineProblems({
       "A request that changes a session needs an Origin header with this service's origin or one listed in SESSION_ORIGINS. Browsers send the header automatically.",
     outcome: "not_applied",
   },
-  too_large: { ...REFUSALS.too_large, outcome: "not_applied" },
-  too_many_fields: REFUSALS.too_many_fields,
-  cart_full: REFUSALS.cart_full,
+  too_large: { ...REJECTIONS.too_large, outcome: "not_applied" },
+  too_many_fields: REJECTIONS.too_many_fields,
+  cart_full: REJECTIONS.cart_full,
   quantity_range: {
-    ...REFUSALS.quantity_range,
+    ...REJECTIONS.quantity_range,
     errors: [
       {
         at: "body.quantity",
@@ -27,10 +27,10 @@ export const refuse = defineProblems({
     ],
     outcome: "not_applied",
   },
-  other_user: REFUSALS.other_user,
-  too_many_sessions: REFUSALS.too_many_sessions,
-  session_ended: { ...REFUSALS.session_ended, outcome: "applied" },
-  signing_secret_unknown: { ...REFUSALS.signing_secret_unknown, outcome: "applied" },
+  other_user: REJECTIONS.other_user,
+  too_many_sessions: REJECTIONS.too_many_sessions,
+  session_ended: { ...REJECTIONS.session_ended, outcome: "applied" },
+  signing_secret_unknown: { ...REJECTIONS.signing_secret_unknown, outcome: "applied" },
 });
 
 /** The details of `signing_secret_unknown` when the secret has been removed, so that a retry cannot help. */

@@ -10,7 +10,7 @@ import { LEGACY_TENANT, type LegacyOwner } from "../tenants.ts";
  *
  * @throws NotConfigured if the signing secrets are missing or invalid
  */
-export function accessOf(call: Pick<Call, "deps">): SessionAccess {
+export function createContext(call: Pick<Call, "deps">): SessionAccess {
   const { redis, attempts, newId, config, afterReply } = call.deps;
   return {
     redis,

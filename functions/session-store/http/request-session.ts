@@ -35,7 +35,7 @@ export const admittedOrigins: WeakMap<Context, Origins | undefined> = /* @__PURE
 );
 
 /** The cookie of the session that a sign-in has created during each request, as the browser will send it. */
-export const begunSessions: WeakMap<Context, string> = /* @__PURE__ */ isolateWide(
+export const createdSessions: WeakMap<Context, string> = /* @__PURE__ */ isolateWide(
   "created-sessions@1",
   () => new WeakMap(),
 );
@@ -49,13 +49,16 @@ type Origins = readonly string[] | string;
  *
  * @param origins default: `SESSION_ORIGINS`
  */
-export function isFromPageOf(c: Context, origins: Origins = envOrigins(c.env ?? {})): boolean {
+export function isFromTrustedOrigin(
+  c: Context,
+  origins: Origins = envOrigins(c.env ?? {}),
+): boolean {
   const { method, url } = c.req;
   const listed = [origins].flat().flatMap((origin) => parseOrigins(origin ?? ""));
   return isTrusted({ method, url, header: (name) => c.req.header(name) }, listed);
 }
 
-export function cookieContextOf(c: Context): CookieContext {
+export function requestCookieContext(c: Context): CookieContext {
   return cookieContextFor(c.req.url, {
     allowsLanHttp: allowsLanHttp(c.env),
     cookieDomain: readCookieDomain(c.env),
@@ -63,11 +66,11 @@ export function cookieContextOf(c: Context): CookieContext {
 }
 
 /** Returns the session cookie that applies to this request, or null if there is no valid one. */
-export function presentedCookie(c: Context, access: SessionAccess): SessionCookie | null {
-  const begun = begunSessions.get(c);
-  if (begun !== undefined) return openCookie(begun, access);
-  return sessionCookieIn(c.req.header("Cookie"), cookieContextOf(c), (text) =>
-    openCookie(text, access),
+export function presentedCookie(c: Context, context: SessionAccess): SessionCookie | null {
+  const created = createdSessions.get(c);
+  if (created !== undefined) return openCookie(created, context);
+  return sessionCookieIn(c.req.header("Cookie"), requestCookieContext(c), (text) =>
+    openCookie(text, context),
   );
 }
 
@@ -78,7 +81,7 @@ export function presentedCookie(c: Context, access: SessionAccess): SessionCooki
  */
 export function sendCookie(c: Context, text: string): void {
   const others = c.res.headers.getSetCookie().filter((one) => !isOurs(c, one));
-  const ours = cookieHeaders(text, cookieContextOf(c), c.req.header("Cookie"));
+  const ours = cookieHeaders(text, requestCookieContext(c), c.req.header("Cookie"));
   c.header("Set-Cookie", undefined);
   // `c.header` has made the headers writable, even if the route returned its own Response.
   for (const one of [...others, ...ours]) c.res.headers.append("Set-Cookie", one);
@@ -90,27 +93,27 @@ export function sendsCookie(c: Context): boolean {
 }
 
 function isOurs(c: Context, cookie: string): boolean {
-  const { name, hostOnly } = cookieContextOf(c);
+  const { name, hostOnly } = requestCookieContext(c);
   return cookie.startsWith(`${name}=`) || cookie.startsWith(`${hostOnly?.name ?? name}=`);
 }
 
 const VARIES = /(?:^|,)\s*(?:cookie|\*)\s*(?:,|$)/i;
 const PRIVATE = /\b(?:private|no-store)\b/i;
 /** Headers that override `Cache-Control` for a CDN. */
-const OF_CDN = /^(?:.+-cache|surrogate)-control$/;
+const CDN_CACHE_HEADERS = /^(?:.+-cache|surrogate)-control$/;
 
 /**
  * Makes the response uncacheable unless the route has set `Cache-Control`. A response that sets the session cookie is
  * never stored in a shared cache.
  */
-export function keepFromCaches(c: Context): void {
+export function preventCaching(c: Context): void {
   const headers = writableHeaders(c);
   const stated = headers.get("Cache-Control");
   const isSecret = sendsCookie(c);
   if (stated === null || (isSecret && !PRIVATE.test(stated)))
     headers.set("Cache-Control", "no-store");
   for (const name of isSecret ? [...headers.keys()] : [])
-    if (OF_CDN.test(name)) headers.delete(name);
+    if (CDN_CACHE_HEADERS.test(name)) headers.delete(name);
   if (!VARIES.test(headers.get("Vary") ?? "")) headers.append("Vary", "Cookie");
 }
 
@@ -118,10 +121,10 @@ export function keepFromCaches(c: Context): void {
  * Ignores store failures in work that runs after the response, since the next request repeats that work. In Node, an
  * unhandled rejection would end the process.
  */
-export function withoutLateErrors(access: SessionAccess): SessionAccess {
+export function withoutLateErrors(context: SessionAccess): SessionAccess {
   return {
-    ...access,
-    afterReply: (work) => access.afterReply((stores) => orUnavailable(() => work(stores))),
+    ...context,
+    afterReply: (work) => context.afterReply((stores) => orUnavailable(() => work(stores))),
   };
 }
 

@@ -18,7 +18,13 @@ import { createSession } from "../create.ts";
 import { type Device, listSessions } from "../devices.ts";
 import { encodeFields } from "../fields.ts";
 import { readSession } from "../read.ts";
-import { articleName, type CartLine, type Lifetime, lifeMsOf, type Session } from "../record.ts";
+import {
+  type CartLine,
+  cartItemField,
+  cookieLifetimeMs,
+  type Lifetime,
+  type Session,
+} from "../record.ts";
 import { endOtherSessions, endSession } from "../revoke.ts";
 import { rotateSession } from "../rotate.ts";
 import { visibleTenants } from "../tenants.ts";
@@ -37,21 +43,21 @@ import {
   REMOVE_ARTICLE,
   ROTATE,
 } from "./endpoints.ts";
-import { entityTag, versionOf } from "./entity-tag.ts";
-import { refuse, SECRET_REMOVED } from "./problems.ts";
-import { accessOf, legacyOwnerOf } from "./request-context.ts";
+import { entityTag, parseVersion } from "./entity-tag.ts";
+import { reject, SECRET_REMOVED } from "./problems.ts";
+import { createContext, legacyOwnerOf } from "./request-context.ts";
 import { userSessionRoutes } from "./user-session-routes.ts";
-import { cookieOf, presentedCookie } from "./verify-cookie.ts";
+import { presentedCookie, verifiedCookie } from "./verify-cookie.ts";
 
 export const sessionStoreRoutes = [
   endpoint("POST /sessions", CREATE, async (call) => {
     const { data: given = [], device = null, guest, adopt = false, ...body } = call.body;
-    const data = fieldsOf(call, "data", given);
+    const data = parseFields(call, "data", given);
     if (data instanceof ErrorReply) return data;
     const { tenant } = call.principal;
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name) ?? null;
     const presented = presentedCookie(call);
-    if (adopt && presented === "bad_origin") return refuse(presented);
+    if (adopt && presented === "bad_origin") return reject(presented);
     // Without a trusted `Origin`, the cookie may be another user's, from the backend's cookie jar.
     const trusted = presented === "bad_origin" ? null : presented;
     // An API key must not affect another tenant's sessions.
@@ -68,11 +74,11 @@ export const sessionStoreRoutes = [
       ...(adopt ? { adopts: replaces } : {}),
       idempotencyKey,
     };
-    const created = await createSession(accessOf(call), options, legacyOwnerOf(call));
+    const created = await createSession(createContext(call), options, legacyOwnerOf(call));
     if ("isReplay" in created && created.isReplay) call.setHeader("Idempotency-Replayed", "true");
     switch (created.kind) {
       case "created":
-        sendCookie(call, { cookie: created.cookie, lifeMs: lifeMsOf(created) });
+        sendCookie(call, { cookie: created.cookie, lifeMs: cookieLifetimeMs(created) });
         return json(
           { ...lifetimeReply(created), ...(adopt ? { adopted: created.isAdopted } : {}) },
           201,
@@ -82,7 +88,7 @@ export const sessionStoreRoutes = [
       case "other_user":
       case "too_large":
       case "too_many_fields":
-        return refuse(created.kind);
+        return reject(created.kind);
       case "idempotency_mismatch":
         return idempotencyMismatch();
       case "unknown_secret":
@@ -90,59 +96,71 @@ export const sessionStoreRoutes = [
     }
   }),
   endpoint("GET /sessions", LIST, async (call) => {
-    const found = await listSessions(accessOf(call), cookieOf(call), legacyOwnerOf(call));
+    const found = await listSessions(
+      createContext(call),
+      verifiedCookie(call),
+      legacyOwnerOf(call),
+    );
     if (found.kind === "no_session") return noSession(found);
     sendCookie(call, found);
     return json({ sessions: found.devices.map(deviceReply) }, 200);
   }),
   endpoint("DELETE /sessions", END_OTHERS, async (call) => {
-    const others = await endOtherSessions(accessOf(call), cookieOf(call), legacyOwnerOf(call));
+    const others = await endOtherSessions(
+      createContext(call),
+      verifiedCookie(call),
+      legacyOwnerOf(call),
+    );
     if (others.kind === "no_session") return noSession(others);
     sendCookie(call, others);
     return json({ ended: others.ended }, 200);
   }),
   endpoint("DELETE /sessions/{publicId}", END_ONE, async (call) => {
     const { publicId } = call.params;
-    const cookie = cookieOf(call);
+    const cookie = verifiedCookie(call);
     if (publicId === cookie.publicId) return await signOut(call);
-    const ended = await endSession(accessOf(call), cookie, publicId, legacyOwnerOf(call));
+    const ended = await endSession(createContext(call), cookie, publicId, legacyOwnerOf(call));
     if (ended.kind === "no_session") return noSession(ended);
-    return ended.kind === "left_behind" ? refuse("no_session") : empty(204);
+    return ended.kind === "left_behind" ? reject("no_session") : empty(204);
   }),
   endpoint("GET /session", READ, async (call) => {
     const migrated = await migrate(call);
-    const found = await readSession(accessOf(call), cookieOf(call));
+    const found = await readSession(createContext(call), verifiedCookie(call));
     if (found.kind === "no_session") return noSession(found);
-    sendCookie(call, { cookie: found.cookie ?? migrated, lifeMs: lifeMsOf(found.session) });
+    sendCookie(call, { cookie: found.cookie ?? migrated, lifeMs: cookieLifetimeMs(found.session) });
     return jsonText(sessionJson(found.session), {
       ETag: `"${entityTag(found.session)}"`,
     });
   }),
   endpoint("PATCH /session", PATCH, async (call) => {
     const { set: given = [], unset = [] } = call.body;
-    const set = fieldsOf(call, "set", given);
+    const set = parseFields(call, "set", given);
     if (set instanceof ErrorReply) return set;
     const updated = await update(call, { changes: fieldChanges(set, unset) });
     return updated instanceof ErrorReply ? updated : json({ version: updated.version }, 200);
   }),
   endpoint("POST /session/rotate", ROTATE, async (call) => {
-    const rotated = await rotateSession(accessOf(call), cookieOf(call), call.body.reason);
+    const rotated = await rotateSession(
+      createContext(call),
+      verifiedCookie(call),
+      call.body.reason,
+    );
     if (rotated.kind === "no_session") return noSession(rotated);
     if (rotated.kind === "unknown_secret") return unknownSecret(rotated);
-    sendCookie(call, { cookie: rotated.cookie, lifeMs: lifeMsOf(rotated) });
+    sendCookie(call, { cookie: rotated.cookie, lifeMs: cookieLifetimeMs(rotated) });
     return json(lifetimeReply(rotated), 200);
   }),
   endpoint("PUT /session/cart/{sku}", PUT_ARTICLE, async (call) => {
     const { quantity } = call.body;
     const { sku } = call.params;
-    const changes: Change[] = [{ kind: "set", name: articleName(sku), value: String(quantity) }];
+    const changes: Change[] = [{ kind: "set", name: cartItemField(sku), value: String(quantity) }];
     const updated = await update(call, { changes, needsCart: true });
     return updated instanceof ErrorReply ? updated : json(cartReply(updated.cart), 200);
   }),
   endpoint("POST /session/cart/{sku}/add", ADD_ARTICLE, async (call) => {
     const { quantity } = call.body;
     const { sku } = call.params;
-    const changes: Change[] = [{ kind: "add", name: articleName(sku), value: quantity }];
+    const changes: Change[] = [{ kind: "add", name: cartItemField(sku), value: quantity }];
     const idempotencyKey = call.header(IDEMPOTENCY_KEY.name);
     const caller =
       idempotencyKey === undefined ? null : { idempotencyKey, scope: `cart/${sku}/add` };
@@ -150,7 +168,7 @@ export const sessionStoreRoutes = [
     return updated instanceof ErrorReply ? updated : json(cartReply(updated.cart), 200);
   }),
   endpoint("DELETE /session/cart/{sku}", REMOVE_ARTICLE, async (call) => {
-    const changes: Change[] = [{ kind: "unset", name: articleName(call.params.sku) }];
+    const changes: Change[] = [{ kind: "unset", name: cartItemField(call.params.sku) }];
     const updated = await update(call, { changes });
     return updated instanceof ErrorReply ? updated : empty(204);
   }),
@@ -160,35 +178,35 @@ export const sessionStoreRoutes = [
 
 /** `outcome` is `unknown` when an earlier attempt of the call got no response: it may have taken effect. */
 function noSession({ isAmbiguous = false }: NoSession): ErrorReply {
-  return refuse("no_session", isAmbiguous ? { outcome: "unknown" } : {});
+  return reject("no_session", isAmbiguous ? { outcome: "unknown" } : {});
 }
 
 function unknownSecret({ isRemoved = false }: UnknownSecret): ErrorReply {
-  return refuse("signing_secret_unknown", isRemoved ? SECRET_REMOVED : {});
+  return reject("signing_secret_unknown", isRemoved ? SECRET_REMOVED : {});
 }
 
 /** Sets the new cookie on the response, if there is one. */
 function sendCookie(call: Call, next: Successor): void {
   if (next.cookie === null) return;
-  addCookie(call, setCookie(contextOf(call), next.cookie, next.lifeMs));
+  addCookie(call, setCookie(callCookieContext(call), next.cookie, next.lifeMs));
 }
 
 function addCookie(call: Call, line: string): void {
-  for (const one of cookieHeaders(line, contextOf(call), call.header("Cookie")))
+  for (const one of cookieHeaders(line, callCookieContext(call), call.header("Cookie")))
     call.addCookie(one);
 }
 
-const contextOf = (call: Call) => cookieContextFor(call.url, call.deps.config);
+const callCookieContext = (call: Call) => cookieContextFor(call.url, call.deps.config);
 
 const migrate = (call: Call) =>
-  migrateCookie(accessOf(call), contextOf(call), call.header("Cookie"));
+  migrateCookie(createContext(call), callCookieContext(call), call.header("Cookie"));
 
 /** Responds with 204 even if the session had already ended, but with 401 if it is still open under a newer cookie. */
 async function signOut(call: Call) {
   await migrate(call);
-  const ended = await endSession(accessOf(call), cookieOf(call));
-  if (ended.kind === "left_behind") return refuse("no_session");
-  addCookie(call, forgetCookie(contextOf(call)));
+  const ended = await endSession(createContext(call), verifiedCookie(call));
+  if (ended.kind === "left_behind") return reject("no_session");
+  addCookie(call, forgetCookie(callCookieContext(call)));
   return empty(204);
 }
 
@@ -196,7 +214,7 @@ async function signOut(call: Call) {
  * Encodes the fields as JSON, preserving numbers exactly as they appear in the body. Returns a rejection if a number is
  * too large.
  */
-function fieldsOf(
+function parseFields(
   call: Call,
   part: "data" | "set",
   given: readonly [string, unknown][],
@@ -220,7 +238,7 @@ interface UpdateCall {
 /** Applies the changes and sets the response headers. Returns the stored version and cart, or a rejection. */
 async function update(
   call: Call,
-  wanted: UpdateCall,
+  request: UpdateCall,
 ): Promise<{ readonly version: string; readonly cart: readonly CartLine[] } | ErrorReply> {
   const condition = parsePrecondition(call);
   if (condition === null || condition.kind === "absent") {
@@ -229,10 +247,10 @@ async function update(
       message: "cannot be used here; use If-Match",
     });
   }
-  const cookie = cookieOf(call);
+  const cookie = verifiedCookie(call);
   const { publicId } = cookie;
-  const version = condition.kind === "version" ? versionOf(condition.version, publicId) : null;
-  const updated = await updateSession(accessOf(call), cookie, { ...wanted, version });
+  const version = condition.kind === "version" ? parseVersion(condition.version, publicId) : null;
+  const updated = await updateSession(createContext(call), cookie, { ...request, version });
   if ("isReplay" in updated) {
     sendCookie(call, updated);
     if (updated.isReplay) call.setHeader("Idempotency-Replayed", "true");
@@ -250,7 +268,7 @@ async function update(
     case "too_many_fields":
     case "cart_full":
     case "quantity_range":
-      return refuse(updated.kind);
+      return reject(updated.kind);
   }
 }
 

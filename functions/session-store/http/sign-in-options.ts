@@ -64,7 +64,7 @@ const OPTIONS = [
   "origins",
 ];
 
-export function optionsOf(user: SignIn): ParsedSignInOptions {
+export function parseSignInOptions(user: SignIn): ParsedSignInOptions {
   warnOfUnknown("signIn", user, OPTIONS);
   const { userId, tenant = MAIN_TENANT, guest: isGuest, data = {}, device = null } = user;
   const { idleMs, absoluteMs, adopt, origins } = user;

@@ -12,18 +12,18 @@ import { openCookie, type SessionCookie, setCookie } from "../cookie.ts";
 import { type Created, type CreateSessionOptions, createSession } from "../create.ts";
 import { CurrentSession } from "../current-session.ts";
 import { readSession } from "../read.ts";
-import { lifeMsOf, type Session } from "../record.ts";
+import { cookieLifetimeMs, type Session } from "../record.ts";
 import { migrateCookie } from "./domain-cookie.ts";
-import { envAccess } from "./env-context.ts";
-import { answeringFailures, refusalError } from "./middleware-problems.ts";
+import { contextFromEnv } from "./env-context.ts";
+import { rejectionError, withFailureResponse } from "./middleware-problems.ts";
 import {
   admittedOrigins,
-  begunSessions,
-  cookieContextOf,
+  createdSessions,
   currentSessions,
-  isFromPageOf,
-  keepFromCaches,
+  isFromTrustedOrigin,
   presentedCookie,
+  preventCaching,
+  requestCookieContext,
   sendCookie,
   setCurrent,
   withoutLateErrors,
@@ -31,8 +31,8 @@ import {
 import {
   checkEncoded,
   checkOptions,
-  optionsOf,
   type ParsedSignInOptions,
+  parseSignInOptions,
   type SignIn,
 } from "./sign-in-options.ts";
 
@@ -84,8 +84,8 @@ export async function signInOrThrow(c: Context, ...given: SignInArguments): Prom
   }
   const result = await trySignIn(c, given);
   if (result.kind === "created") return result;
-  if (result.kind === "unknown_secret") throw refusalError("signing_secret_unknown", "applied");
-  throw refusalError(result.kind, result.kind === "session_ended" ? "applied" : "not_applied");
+  if (result.kind === "unknown_secret") throw rejectionError("signing_secret_unknown", "applied");
+  throw rejectionError(result.kind, result.kind === "session_ended" ? "applied" : "not_applied");
 }
 
 /** @param adjust transforms the options before they are validated */
@@ -94,34 +94,37 @@ export async function trySignIn(
   given: SignInArguments,
   adjust: (options: ParsedSignInOptions) => ParsedSignInOptions = (options) => options,
 ): Promise<SignedIn> {
-  const accessOf = () => withoutLateErrors(given.length === 2 ? given[0] : envAccess(c));
-  const access = accessOf();
-  const requested = adjust(given.length === 2 ? checkEncoded(given[1]) : optionsOf(given[0]));
+  const getAccess = () => withoutLateErrors(given.length === 2 ? given[0] : contextFromEnv(c));
+  const access = getAccess();
+  const requested = adjust(
+    given.length === 2 ? checkEncoded(given[1]) : parseSignInOptions(given[0]),
+  );
   checkOptions(requested, access.policy);
   const { adopt = false, origins = admittedOrigins.get(c), ...options } = requested;
   // Browsers send no cookie with an identity provider's form post. There is then nothing to adopt, so the origin does
   // not matter.
   const isRisky = adopt && presentedCookie(c, access) !== null;
-  if (isRisky && !isFromPageOf(c, origins)) return { kind: "bad_origin" };
+  if (isRisky && !isFromTrustedOrigin(c, origins)) return { kind: "bad_origin" };
   const what = { operation: "session-store.middleware-sign-in", trips: 1 };
-  const create = () => traced(what.operation, () => begin(c, accessOf, options, adopt));
-  return await answeringFailures(() => watched(c, what, create));
+  const create = () => traced(what.operation, () => startSession(c, getAccess, options, adopt));
+  return await withFailureResponse(() => watched(c, what, create));
 }
 
-async function begin(
+async function startSession(
   c: Context,
-  accessOf: () => SessionAccess,
+  getAccess: () => SessionAccess,
   options: CreateSessionOptions,
   isAdopting: boolean,
 ): Promise<Created> {
-  const access = accessOf();
+  const access = getAccess();
   const current = currentSessions.get(c);
   // Save the route's pending changes first. They belong to the old session, and may be adopted with it.
-  const refused = (await current?.save()) ?? null;
-  if (refused === "too_large" || refused === "too_many_fields") return { kind: refused };
+  const saveFailure = (await current?.save()) ?? null;
+  if (saveFailure === "too_large" || saveFailure === "too_many_fields")
+    return { kind: saveFailure };
   // Behind `session()`, the cookie has already been migrated.
   if (current === undefined)
-    await migrateCookie(access, cookieContextOf(c), c.req.header("Cookie"));
+    await migrateCookie(access, requestCookieContext(c), c.req.header("Cookie"));
   const replaces = presentedCookie(c, access);
   const adopts = isAdopting ? { adopts: replaces } : {};
   let created = await createSession(access, { ...options, replaces, ...adopts });
@@ -130,17 +133,17 @@ async function begin(
     created = await createSession(access, { ...options, replaces });
   if (created.kind !== "created") return created;
   joinHeaders(c);
-  sendCookie(c, setCookie(cookieContextOf(c), created.cookie, lifeMsOf(created)));
-  keepFromCaches(c);
+  sendCookie(c, setCookie(requestCookieContext(c), created.cookie, cookieLifetimeMs(created)));
+  preventCaching(c);
   const cookie = openCookie(created.cookie, access);
   if (cookie === null) return created;
-  begunSessions.set(c, created.cookie);
+  createdSessions.set(c, created.cookie);
   // Do not expose the session without `session()` around the route, because nothing would store its changes.
   if (current === undefined) return created;
   const session = freshSession(created, options) ?? (await storedSession(access, cookie));
   if (session === null) return created;
-  if (current) current.become(accessOf, cookie, { session });
-  else setCurrent(c, new CurrentSession(accessOf, cookie, { session }));
+  if (current) current.become(getAccess, cookie, { session });
+  else setCurrent(c, new CurrentSession(getAccess, cookie, { session }));
   return created;
 }
 

@@ -10,7 +10,7 @@ import { empty, json } from "../../http/reply.ts";
 import { userHashOf } from "../redis/keys.ts";
 import { visibleTenants } from "../tenants.ts";
 import { endUserSession, endUserSessions, listUserSessions, listUsers } from "../user-sessions.ts";
-import { accessOf, legacyOwnerOf } from "./request-context.ts";
+import { createContext, legacyOwnerOf } from "./request-context.ts";
 import {
   END_ALL_OF_USER,
   END_ONE_OF_USER,
@@ -22,17 +22,17 @@ export const userSessionRoutes = [
   endpoint("GET /users", LIST_USERS, async (call) => {
     const { cursor } = call.query;
     const start = { which: Number(cursor.slice(0, 1)), from: cursor.slice(1) || SCAN_START };
-    const { items, next } = await listUsers(accessOf(call), tenantsOf(call), start);
+    const { items, next } = await listUsers(createContext(call), tenantsOf(call), start);
     const users = items.map(({ userId, isGuest, sessions, lastSeenAtMs }) => {
       return { userId, guest: isGuest, sessions, lastSeenAt: lastSeenAtMs };
     });
     return json({ users, cursor: next && `${next.which}${next.from}` }, 200);
   }),
   endpoint("GET /users/{userId}/sessions", LIST_OF_USER, async (call) => {
-    const userHash = userHashIn(call);
+    const userHash = parseUserHash(call);
     if (userHash instanceof ErrorReply) return userHash;
     const found = await inTenants(call, (tenant) =>
-      listUserSessions(accessOf(call), { tenant, userHash }),
+      listUserSessions(createContext(call), { tenant, userHash }),
     );
     const sessions = found
       .flat()
@@ -46,19 +46,19 @@ export const userSessionRoutes = [
     return json({ sessions }, 200);
   }),
   endpoint("DELETE /users/{userId}/sessions", END_ALL_OF_USER, async (call) => {
-    const userHash = userHashIn(call);
+    const userHash = parseUserHash(call);
     if (userHash instanceof ErrorReply) return userHash;
     const ended = await inTenants(call, (tenant) =>
-      endUserSessions(accessOf(call), { tenant, userHash }),
+      endUserSessions(createContext(call), { tenant, userHash }),
     );
     return json({ ended: ended.reduce((sum, count) => sum + count, 0) }, 200);
   }),
   endpoint("DELETE /users/{userId}/sessions/{publicId}", END_ONE_OF_USER, async (call) => {
-    const userHash = userHashIn(call);
+    const userHash = parseUserHash(call);
     if (userHash instanceof ErrorReply) return userHash;
     const { publicId } = call.params;
     await inTenants(call, (tenant) =>
-      endUserSession(accessOf(call), { tenant, userHash }, publicId),
+      endUserSession(createContext(call), { tenant, userHash }, publicId),
     );
     return empty(204);
   }),
@@ -67,7 +67,7 @@ export const userSessionRoutes = [
 /** A user hash is the first half of the id's SHA-256. */
 const SHA256 = /^([0-9a-f]{32})[0-9a-f]{32}$/;
 
-function userHashIn(call: {
+function parseUserHash(call: {
   readonly params: { readonly userId: string };
   readonly query: { readonly by: "id" | "hash" };
 }): string | ErrorReply {
@@ -79,11 +79,11 @@ function userHashIn(call: {
   );
 }
 
-function inTenants<Answer>(
+function inTenants<Result>(
   call: Call,
-  ask: (tenant: string) => Promise<Answer>,
-): Promise<readonly Answer[]> {
-  return Promise.all(tenantsOf(call).map(ask));
+  run: (tenant: string) => Promise<Result>,
+): Promise<readonly Result[]> {
+  return Promise.all(tenantsOf(call).map(run));
 }
 
 function tenantsOf(call: Call): readonly string[] {

@@ -8,16 +8,16 @@ import { openCookie, type SessionCookie, sessionCookieIn } from "../cookie.ts";
 import { storedTenantOf } from "../tenants.ts";
 import { isTrusted } from "./csrf.ts";
 import { cookieContextFor } from "./domain-cookie.ts";
-import { refuse } from "./problems.ts";
+import { reject } from "./problems.ts";
 
 export const SESSION_COOKIE: CredentialSpec = {
   scheme: "sessionCookie",
   admit(arrival, tenant) {
     const cookie = presentedCookie(arrival);
-    if (cookie === "bad_origin") return refuse(cookie);
-    if (cookie === null) return refuse("no_session");
+    if (cookie === "bad_origin") return reject(cookie);
+    if (cookie === null) return reject("no_session");
     const isForeign = tenant !== undefined && cookie.tenant !== storedTenantOf(tenant);
-    return isForeign ? refuse("no_session") : new Admitted(cookie);
+    return isForeign ? reject("no_session") : new Admitted(cookie);
   },
 };
 
@@ -39,7 +39,7 @@ export function presentedCookie(
 }
 
 /** Returns the verified cookie of a call to an endpoint that requires one. */
-export function cookieOf(call: Call): SessionCookie {
+export function verifiedCookie(call: Call): SessionCookie {
   const admitted = call.credential;
   if (!(admitted instanceof Admitted))
     throw new TypeError("this endpoint does not declare SESSION_COOKIE as its credential");

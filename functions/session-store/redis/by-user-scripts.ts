@@ -24,7 +24,7 @@ export interface UserSessionsFound {
 }
 
 /** Sends one attempt to list a user's sessions. */
-export function sendListOfUser(
+export function sendListByUser(
   redis: RedisPort,
   userKey: string,
   timeoutMs: number,
@@ -41,7 +41,7 @@ const runList = defineScript<[user: string], [], UserSessionsFound>(
 );
 
 /** Counts each user's active sessions. KEYS are the users' keys. */
-export const countOfUsers = defineScript(withClock(countSource), (reply) =>
+export const countUserSessions = defineScript(withClock(countSource), (reply) =>
   list(reply).map((user) => {
     const [count, seen, publicId] = list(user);
     return { sessions: integer(count), lastSeenAtMs: integer(seen), publicId: text(publicId) };
@@ -51,7 +51,7 @@ export const countOfUsers = defineScript(withClock(countSource), (reply) =>
 /**
  * Reads the owner of each session. KEYS are the sessions' keys. `userId` is null for a session that no longer exists.
  */
-export const ownersOf = defineScript(ownersSource, (reply) =>
+export const readSessionOwners = defineScript(ownersSource, (reply) =>
   list(reply).map((session) => {
     const [userId, guest] = list(session);
     return { userId: nullable(userId, text), isGuest: guest === "1" };
@@ -64,7 +64,7 @@ export interface UserSessionEnding {
 }
 
 /** Sends one attempt to end one session. */
-export function sendEndOfUser(
+export function sendEndByUser(
   redis: RedisPort,
   keys: SessionKeys,
   { publicId, attempt: { timeoutMs, expiresAtMs } }: UserSessionEnding,
@@ -98,7 +98,7 @@ export interface AllEnded {
 }
 
 /** Sends one attempt to end all sessions. */
-export function sendEndAllOfUser(
+export function sendEndAllByUser(
   redis: RedisPort,
   { operationKey, userKey, attempt: { timeoutMs, expiresAtMs } }: AllEnding,
 ): Promise<AllEnded | Expired> {

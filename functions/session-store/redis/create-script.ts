@@ -46,15 +46,15 @@ export type CreationReply =
       /** Public ids of the sessions that ended because the user had too many. */
       readonly ended: readonly string[];
     })
-  | { readonly kind: CreationRefusal; readonly isReplay: boolean }
+  | { readonly kind: CreationRejection; readonly isReplay: boolean }
   /** An earlier request with the same idempotency key created a session, which has since ended. */
   | { readonly kind: "session_ended" }
   | { readonly kind: "idempotency_mismatch" };
 
-type CreationRefusal = (typeof REFUSALS)[number];
+type CreationRejection = (typeof REJECTIONS)[number];
 
 /** `too_many_sessions` occurs only as the replayed result of an earlier request to a Worker of another version. */
-const REFUSALS = ["too_many_sessions", "other_user", "too_large", "too_many_fields"] as const;
+const REJECTIONS = ["too_many_sessions", "other_user", "too_large", "too_many_fields"] as const;
 
 /** Sends one attempt to create a session. */
 export function sendCreation(
@@ -94,14 +94,14 @@ export function sendCreation(
       FIELDS_MAX,
       old === null ? "" : tokenHash(old.token),
       adopts === null ? "" : "adopt",
-      ...factsOf(creation),
+      ...optionalHashFields(creation),
     ],
     { timeoutMs },
   );
 }
 
 /** Returns the optional fields of the session's hash, as a flat list of names and values. */
-function factsOf({ data, idleMs, isGuest = false }: Creation): string[] {
+function optionalHashFields({ data, idleMs, isGuest = false }: Creation): string[] {
   return [
     ...data.flatMap(([field, json]) => [`d:${field}`, json]),
     ...(idleMs === undefined ? [] : ["m:idle", String(idleMs)]),
@@ -133,16 +133,16 @@ const runCreate = defineScript<
   ],
   CreationReply | Expired
 >(withClock(createSource), (reply) => {
-  const [kind, nonce, answer, isReplay, ended] = list(reply);
+  const [kind, nonce, result, isReplay, ended] = list(reply);
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind === "session_ended") return { kind };
   if (kind !== "answer") return expired(reply);
-  const [what, kid, publicId, created, until, absolute, adopted] = text(answer).split(" ");
-  const refusal = REFUSALS.find((refusal) => refusal === what);
-  if (refusal !== undefined) return { kind: refusal, isReplay: integer(isReplay) === 1 };
-  if (what !== "created") throw new MalformedReply();
+  const [resultKind, kid, publicId, created, until, absolute, adopted] = text(result).split(" ");
+  const rejection = REJECTIONS.find((rejection) => rejection === resultKind);
+  if (rejection !== undefined) return { kind: rejection, isReplay: integer(isReplay) === 1 };
+  if (resultKind !== "created") throw new MalformedReply();
   return {
-    kind: what,
+    kind: resultKind,
     nonce: text(nonce),
     kid: text(kid),
     publicId: text(publicId),

@@ -12,7 +12,7 @@ import { withClock } from "../../../shared/redis/clock.ts";
 import type { RedisReply } from "../../../shared/redis/port.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
+import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { fieldPairs } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
@@ -39,14 +39,14 @@ export interface SessionsFound extends Life {
 
 /** Sends one attempt to list the sessions of the cookie's user. */
 export function sendList(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { linked, timeoutMs }: { readonly linked: SessionKeys | null; readonly timeoutMs: number },
 ): Promise<SessionsFound | NoSession> {
-  const keys = keysOf(access, cookie);
+  const keys = cookieKeys(context, cookie);
   const linkedKeys = linked === null ? [] : [linked.user];
   return runList(
-    access.redis,
+    context.redis,
     [keys.session, keys.user, ...linkedKeys],
     [tokenHash(cookie.token)],
     { timeoutMs },
@@ -83,14 +83,14 @@ function listedSession([name, value]: readonly [string, string]): ListedSession 
   const [created, seen, expires, ...device] = value.split(" ");
   return {
     publicId: name.slice(2),
-    device: deviceOf(device.join(" ")),
+    device: parseDevice(device.join(" ")),
     createdAtMs: integer(created),
     lastSeenAtMs: integer(seen),
     expiresAtMs: integer(expires),
   };
 }
 
-function deviceOf(json: string): string | null {
+function parseDevice(json: string): string | null {
   try {
     const device: unknown = JSON.parse(json);
     return typeof device === "string" ? device : null;

@@ -1,9 +1,9 @@
 import { withClock } from "../../../shared/redis/clock.ts";
 import { integer, list, MalformedReply, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
+import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
-import { type Session, sessionOf } from "../record.ts";
+import { decodeSession, type Session } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import readSource from "./read.lua";
 
@@ -19,12 +19,14 @@ export interface SessionFound {
 
 /** Sends one attempt to read a session. */
 export function sendRead(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   timeoutMs: number,
 ): Promise<SessionFound | NoSession> {
-  const keys = keysOf(access, cookie);
-  return runRead(access.redis, [keys.session, keys.user], [tokenHash(cookie.token)], { timeoutMs });
+  const keys = cookieKeys(context, cookie);
+  return runRead(context.redis, [keys.session, keys.user], [tokenHash(cookie.token)], {
+    timeoutMs,
+  });
 }
 
 const runRead = defineScript<
@@ -37,7 +39,7 @@ const runRead = defineScript<
   if (kind !== "session") throw new MalformedReply();
   return {
     kind,
-    session: sessionOf(flat),
+    session: decodeSession(flat),
     nowMs: integer(now),
     kid: text(kid),
     idleMs: nullable(idle, integer),

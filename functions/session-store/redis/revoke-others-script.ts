@@ -4,7 +4,7 @@ import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, integer, list, nullable } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
+import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
 import type { SessionKeys } from "./keys.ts";
@@ -29,13 +29,13 @@ export interface OthersEndingDone {
 
 /** Sends one attempt to end all sessions of the user but the caller's. */
 export function sendEndOthers(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { operationId, freshToken, linked, attempt: { timeoutMs, expiresAtMs } }: OthersEnding,
 ): Promise<OthersEndingDone | NoSession | Expired> {
-  const keys = keysOf(access, cookie);
+  const keys = cookieKeys(context, cookie);
   return runEndOthers(
-    evenIfFull(access.redis),
+    evenIfFull(context.redis),
     [
       keys.operation(operationId),
       keys.session,

@@ -3,7 +3,7 @@ import { withClock } from "../../../shared/redis/clock.ts";
 import { evenIfFull } from "../../../shared/redis/even-if-full.ts";
 import { expired, list } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type SessionAccess } from "../context.ts";
+import { cookieKeys, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { tokenHash } from "../tokens.ts";
 import type { SessionKeys } from "./keys.ts";
@@ -23,14 +23,14 @@ export interface Ending {
 
 /** Sends one attempt to end a session. */
 export function sendEnd(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { publicId, linked, attempt: { timeoutMs, expiresAtMs } }: Ending,
 ): Promise<EndReply | Expired> {
-  const keys = keysOf(access, cookie);
-  const toEnd = keysOf(access, { ...cookie, publicId });
+  const keys = cookieKeys(context, cookie);
+  const toEnd = cookieKeys(context, { ...cookie, publicId });
   return runEnd(
-    evenIfFull(access.redis),
+    evenIfFull(context.redis),
     [
       keys.session,
       keys.user,

@@ -2,7 +2,7 @@ import type { Expired, WriteAttempt } from "../../../shared/kernel/attempts.ts";
 import { withClock } from "../../../shared/redis/clock.ts";
 import { expired, integer, list, nullable, text } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
-import { keysOf, type NoSession, type SessionAccess } from "../context.ts";
+import { cookieKeys, type NoSession, type SessionAccess } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { PREDECESSORS_MAX } from "../lifetime-policy.ts";
 import type { Lifetime } from "../record.ts";
@@ -32,13 +32,13 @@ export interface RotationDone extends Omit<Lifetime, "publicId"> {
 
 /** Sends one attempt to rotate a session's token. */
 export function sendRotation(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { successor, kid, graceMs, attempt: { timeoutMs, expiresAtMs } }: Rotation,
 ): Promise<RotationDone | NoSession | Expired> {
-  const keys = keysOf(access, cookie);
+  const keys = cookieKeys(context, cookie);
   return runRotate(
-    access.redis,
+    context.redis,
     [keys.session, keys.user],
     [tokenHash(cookie.token), tokenHash(successor), kid, expiresAtMs, graceMs, PREDECESSORS_MAX],
     { timeoutMs },

@@ -33,13 +33,13 @@ export function isTouchDue(life: Omit<Life, "idleMs">, idleMs: number): boolean 
  * Renews the session's idle timeout after the response, if that is due. If the renewal fails, the next call tries
  * again.
  */
-export function touchIfDue(access: SessionAccess, cookie: SessionCookie, life: Life): void {
-  if (!isTouchDue(life, life.idleMs ?? access.policy.idleMs)) return;
-  access.afterReply((stores) =>
+export function touchIfDue(context: SessionAccess, cookie: SessionCookie, life: Life): void {
+  if (!isTouchDue(life, life.idleMs ?? context.policy.idleMs)) return;
+  context.afterReply((stores) =>
     attemptWrite("redis", stores.attempts, (attempt) =>
-      sendUpdate({ ...access, ...stores }, cookie, {
+      sendUpdate({ ...context, ...stores }, cookie, {
         changes: [],
-        operation: { id: "touch", fingerprint: "-", nonce: access.newId(), resultTtlMs: 0 },
+        operation: { id: "touch", fingerprint: "-", nonce: context.newId(), resultTtlMs: 0 },
         version: null,
         needsCart: false,
         attempt,

@@ -11,24 +11,24 @@ import {
 } from "../../../shared/redis/reply.ts";
 import { defineScript } from "../../../shared/redis/script.ts";
 import { type Change, changeArguments } from "../changes.ts";
-import { keysOf, type NoSession, type SessionAccess, type SuccessorInfo } from "../context.ts";
+import { cookieKeys, type NoSession, type SessionAccess, type SuccessorInfo } from "../context.ts";
 import type { SessionCookie } from "../cookie.ts";
 import { FIELDS_MAX, QUANTITY_MAX, SESSION_BYTES_MAX, SKUS_MAX } from "../lifetime-policy.ts";
-import { type CartLine, cartOf } from "../record.ts";
+import { type CartLine, decodeCart } from "../record.ts";
 import { tokenHash } from "../tokens.ts";
 import updateSource from "./update.lua";
 
 /** The result of a write, as stored for replays. */
-export type UpdateAnswer =
+export type UpdateResult =
   | { readonly kind: "done"; readonly version: string; readonly cart: readonly CartLine[] }
   /** The session's version differs from the one that the caller expected. */
   | { readonly kind: "version"; readonly version: string }
-  | { readonly kind: UpdateRefusal };
+  | { readonly kind: UpdateRejection };
 
 /** The limit that the write would exceed. */
-export type UpdateRefusal = "too_large" | "too_many_fields" | "cart_full" | "quantity_range";
+export type UpdateRejection = "too_large" | "too_many_fields" | "cart_full" | "quantity_range";
 
-const REFUSALS = ["too_large", "too_many_fields", "cart_full", "quantity_range"] as const;
+const REJECTIONS = ["too_large", "too_many_fields", "cart_full", "quantity_range"] as const;
 
 export interface Update {
   readonly changes: readonly Change[];
@@ -42,7 +42,7 @@ export interface Update {
 export type UpdateReply =
   | (SuccessorInfo & {
       readonly kind: "answer";
-      readonly answer: UpdateAnswer;
+      readonly answer: UpdateResult;
       readonly isReplay: boolean;
     })
   | { readonly kind: "mismatch" }
@@ -51,14 +51,14 @@ export type UpdateReply =
 
 /** Sends one attempt to update a session. */
 export function sendUpdate(
-  access: SessionAccess,
+  context: SessionAccess,
   cookie: SessionCookie,
   { changes, operation, version, needsCart, attempt }: Update,
 ): Promise<UpdateReply> {
-  const keys = keysOf(access, cookie);
+  const keys = cookieKeys(context, cookie);
   const { timeoutMs, expiresAtMs } = attempt;
   return runUpdate(
-    access.redis,
+    context.redis,
     [keys.operation(operation.id), keys.session, keys.user],
     [
       tokenHash(cookie.token),
@@ -68,7 +68,7 @@ export function sendUpdate(
       operation.fingerprint,
       operation.nonce,
       version ?? "",
-      access.policy.idleMs,
+      context.policy.idleMs,
       SESSION_BYTES_MAX,
       FIELDS_MAX,
       SKUS_MAX,
@@ -105,7 +105,7 @@ const runUpdate = defineScript<
     case "answer":
       return {
         kind,
-        answer: answerOf(text(fact)),
+        answer: parseResult(text(fact)),
         isReplay: integer(isReplay) === 1,
         kid: text(kid),
         lifeMs: nullable(lifeMs, integer) ?? 0,
@@ -118,11 +118,11 @@ const runUpdate = defineScript<
   }
 });
 
-function answerOf(answer: string): UpdateAnswer {
+function parseResult(answer: string): UpdateResult {
   const [kind, version, ...lines] = answer.split(" ");
-  const refusal = REFUSALS.find((refusal) => refusal === kind);
-  if (refusal !== undefined) return { kind: refusal };
+  const rejection = REJECTIONS.find((rejection) => rejection === kind);
+  if (rejection !== undefined) return { kind: rejection };
   if (kind === "version") return { kind, version: text(version) };
   if (kind !== "done") throw new MalformedReply();
-  return { kind, version: text(version), cart: cartOf(lines.map((line) => line.split("="))) };
+  return { kind, version: text(version), cart: decodeCart(lines.map((line) => line.split("="))) };
 }

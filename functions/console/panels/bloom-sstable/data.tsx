@@ -11,7 +11,7 @@ import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { counted, Facts, Fold, Table } from "../../view/data/layout-parts.tsx";
+import { Facts, Fold, formatCount, Table } from "../../view/data/layout-parts.tsx";
 import { unwrap } from "../../view/unwrap.ts";
 import { sizeText } from "./format-size.ts";
 
@@ -110,9 +110,9 @@ function numbers(stats: Stats) {
       <Facts
         of={{
           "In memory": `${sizeText(stats.memtableBytes + stats.immutableBytes)}: the latest writes, which are also in the write-ahead log.`,
-          "In tables": `${sizeText(sum("bytes"))} in ${counted(sum("tables"), "sorted table")} on disk.`,
+          "In tables": `${sizeText(sum("bytes"))} in ${formatCount(sum("tables"), "sorted table")} on disk.`,
           "Memory of all stores": `${sizeText(ledgerBytes)} of ${sizeText(ledgerLimitBytes)}, shared by the stores in one isolate.`,
-          "Write stalls": `${counted(stalls, "write")} since the store was last started.`,
+          "Write stalls": `${formatCount(stalls, "write")} since the store was last started.`,
           "Write amplification": ratio(
             stats.writeAmplification,
             "bytes written to disk per byte stored.",
@@ -159,7 +159,7 @@ function Verify({ kv, store }: OfStore) {
       </div>
       <p class={corrupt.length > 0 ? "bad" : undefined} role="status">
         {cursor !== undefined &&
-          `${counted(blocks, "block")} and the log were read${cursor === null ? "" : " so far"}. Corrupt: ${corrupt.length || "nothing"}.`}
+          `${formatCount(blocks, "block")} and the log were read${cursor === null ? "" : " so far"}. Corrupt: ${corrupt.length || "nothing"}.`}
       </p>
       {corrupt.length > 0 && (
         <Table

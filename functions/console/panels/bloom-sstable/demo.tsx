@@ -3,7 +3,7 @@
  * The sorted store's demo: writes 10,000 orders, and lets the user kill the Worker that holds them in memory.
  */
 
-import { demoOf, type Figure } from "../../view/demo-layout.tsx";
+import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
 import { seconds } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
@@ -22,7 +22,7 @@ const LEVELS = [
   "Four tables are merged into one sorted run",
 ];
 
-export const Demo = demoOf(
+export const Demo = defineDemo(
   (stage) => new Orders(stage),
   (story, { faults, trace }) => {
     const isSilent = story.wasKilled.value && story.silenceMs.value === null && story.isBusy;
@@ -36,7 +36,7 @@ export const Demo = demoOf(
         LOCAL_STACK && faults !== null && { label: "Kill the Worker while it writes", ...kill },
         { label: "Write 10,000 orders", run: () => story.write(), disabled: story.isBusy },
       ],
-      figures: figuresOf(story),
+      figures: buildFigures(story),
       timeline: <Timeline title={TITLE} trace={trace} lanes={["orders", "new table", "merge"]} />,
     };
   },
@@ -56,7 +56,7 @@ function whatHappens({ phase, wasKilled }: Orders, isDown: boolean): string {
   }[phase.value];
 }
 
-function figuresOf(story: Orders): readonly Figure[] {
+function buildFigures(story: Orders): readonly Figure[] {
   const [lost, silenceMs] = [story.lost.value, story.silenceMs.value];
   const [mostBytes, limitBytes] = [story.memoryBytesMax.value, story.stats.value?.ledgerLimitBytes];
   return [

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
-import { countIntact, ORDERS, orderOf } from "./orders.ts";
+import { buildOrder, countIntact, ORDERS } from "./orders.ts";
 
-const all = (run: number) => Array.from({ length: ORDERS }, (_, index) => orderOf(index, run));
+const all = (run: number) => Array.from({ length: ORDERS }, (_, index) => buildOrder(index, run));
 
 describe("countIntact", () => {
   it("counts all orders when a read returns what was written", ({ expect }) => {
@@ -12,7 +12,7 @@ describe("countIntact", () => {
     expect,
   }) => {
     const [, missing, ...rest] = all(2);
-    expect(countIntact([orderOf(0, 1), ...rest], 2)).toBe(ORDERS - 2);
+    expect(countIntact([buildOrder(0, 1), ...rest], 2)).toBe(ORDERS - 2);
     expect(missing?.key).toBe("order-00001");
   });
 });

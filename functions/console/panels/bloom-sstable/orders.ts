@@ -6,13 +6,13 @@
 export const ORDERS = 10_000;
 const BYTES = 1_000;
 
-export interface Stored {
+export interface StoredOrder {
   readonly key: string;
   readonly valueBase64: string;
 }
 
 /** Builds the key and value of an order for the given run. */
-export function orderOf(index: number, run: number): Stored {
+export function buildOrder(index: number, run: number): StoredOrder {
   const text = `order ${index}, changed by run ${run} `;
   return {
     key: `order-${String(index).padStart(5, "0")}`,
@@ -21,11 +21,11 @@ export function orderOf(index: number, run: number): Stored {
 }
 
 /** How many orders of `run` are stored exactly as they were written. */
-export function countIntact(stored: Iterable<Stored>, run: number): number {
+export function countIntact(stored: Iterable<StoredOrder>, run: number): number {
   const values = new Map(Array.from(stored, ({ key, valueBase64 }) => [key, valueBase64]));
   let intact = 0;
   for (let index = 0; index < ORDERS; index += 1) {
-    const { key, valueBase64 } = orderOf(index, run);
+    const { key, valueBase64 } = buildOrder(index, run);
     if (values.get(key) === valueBase64) intact += 1;
   }
   return intact;

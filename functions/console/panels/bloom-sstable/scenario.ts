@@ -2,9 +2,9 @@
 import { signal } from "@preact/signals";
 import type { Operations } from "../../../../shared/client/index.ts";
 import { newId } from "../../../../shared/client/new-id.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { countIntact, ORDERS, orderOf, type Stored } from "./orders.ts";
+import { buildOrder, countIntact, ORDERS, type StoredOrder } from "./orders.ts";
 
 export type StoreStats = Operations["GET /bloom-sstable/stores/{store}/stats"]["data"];
 
@@ -16,7 +16,7 @@ const ORDER_TTL_MS = 10 * 60_000;
 /** The Worker is killed while the number of acknowledged orders is in this range, so that it dies mid-run. */
 const [KILL_FROM, KILL_UNTIL] = [2_000, 8_000];
 /** The number of new tables that triggers a compaction. */
-const MERGED_FROM = 4;
+const COMPACTION_TABLES = 4;
 const STEP_MS = 25;
 
 export class Orders {
@@ -30,13 +30,13 @@ export class Orders {
   readonly stats = signal<StoreStats | null>(null);
   /** The peak memory that all stores of the isolate had together. */
   readonly memoryBytesMax = signal(0);
-  readonly #stage: Stage;
+  readonly #stage: DemoContext;
   #runs = 0;
 
-  constructor(stage: Stage) {
+  constructor(stage: DemoContext) {
     this.#stage = stage;
     this.write();
-    stage.every(250, () => this.#look());
+    stage.every(250, () => this.#pollStats());
   }
 
   get isBusy(): boolean {
@@ -76,7 +76,7 @@ export class Orders {
   async #writeBatch(batch: number, run: number): Promise<void> {
     const { kv, answered, prefix, trace } = this.#stage;
     const operations = Array.from({ length: BATCH }, (_, place) => {
-      const { key, valueBase64 } = orderOf(batch * BATCH + place, run);
+      const { key, valueBase64 } = buildOrder(batch * BATCH + place, run);
       return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
     });
     const same = { path, body: { operations }, idempotencyKey: newId() };
@@ -87,7 +87,7 @@ export class Orders {
     this.acknowledged.value += BATCH;
   }
 
-  async #readAll(cursor = ""): Promise<readonly Stored[]> {
+  async #readAll(cursor = ""): Promise<readonly StoredOrder[]> {
     const { kv, answered } = this.#stage;
     const query = { prefix: `${this.#stage.prefix}/`, limit: 1_000, cursor };
     const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", { path, query });
@@ -97,17 +97,18 @@ export class Orders {
   }
 
   /** Polls the statistics, and records flushes and compactions in the timeline. */
-  async #look(): Promise<void> {
+  async #pollStats(): Promise<void> {
     const { kv, trace } = this.#stage;
-    const tablesOf = ({ levels }: StoreStats) => levels[0]?.tables ?? 0;
+    const countTables = ({ levels }: StoreStats) => levels[0]?.tables ?? 0;
     const before = this.stats.value;
-    if (!this.isBusy && before?.immutableBytes === 0 && tablesOf(before) < MERGED_FROM) return;
-    const asked = { path, deadlineMs: 1_000 };
-    const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", asked);
+    if (!this.isBusy && before?.immutableBytes === 0 && countTables(before) < COMPACTION_TABLES)
+      return;
+    const request = { path, deadlineMs: 1_000 };
+    const { data } = await kv.request("GET /bloom-sstable/stores/{store}/stats", request);
     if (data === undefined) return;
     this.stats.value = data;
     this.memoryBytesMax.value = Math.max(this.memoryBytesMax.value, data.ledgerBytes);
-    if (before && tablesOf(data) > tablesOf(before)) trace.tick("new table", "var(--c2)");
+    if (before && countTables(data) > countTables(before)) trace.tick("new table", "var(--c2)");
     if (before && data.compactions > before.compactions) trace.tick("merge", "var(--c3)");
   }
 }

@@ -8,9 +8,9 @@ import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
-import { jsonIn } from "../../view/data/format-value.ts";
+import { parseJsonInput } from "../../view/data/format-value.ts";
 import { Facts, Fold } from "../../view/data/layout-parts.tsx";
-import { unless412, ValueEditor, valueIn } from "../../view/data/value-editor.tsx";
+import { throwOnConflict, toValue, ValueEditor } from "../../view/data/value-editor.tsx";
 import { ViewedTarget } from "../../view/data/viewed-target.ts";
 import { CachedValues } from "./cached-values.tsx";
 
@@ -42,8 +42,11 @@ export function Data({ kv, at: [view] }: DataProps) {
 
 function Items({ kv, ...place }: Pick<DataProps, "kv"> & { readonly under?: string }) {
   const create = (id: string, json: string) => {
-    const input = { path: { id }, headers: { "If-None-Match": "*" }, body: jsonIn(json) };
-    return unless412(`${id} already exists and was not changed.`, kv.request(`PUT ${ITEM}`, input));
+    const input = { path: { id }, headers: { "If-None-Match": "*" }, body: parseJsonInput(json) };
+    return throwOnConflict(
+      `${id} already exists and was not changed.`,
+      kv.request(`PUT ${ITEM}`, input),
+    );
   };
   return (
     <>
@@ -99,7 +102,7 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
   const load = async () => {
     const { data, error, response } = await kv.request(`GET ${ITEM}`, { path });
     if (error !== undefined) return { error };
-    const value = valueIn(new TextEncoder().encode(JSON.stringify(data)), response);
+    const value = toValue(new TextEncoder().encode(JSON.stringify(data)), response);
     return { data: { value, age: response.headers.get("Age") } };
   };
   return (
@@ -109,7 +112,9 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
           name={id}
           value={value}
           lives={`in Postgres. This copy was cached ${age ?? 0} s ago.`}
-          put={(text, headers) => kv.request(`PUT ${ITEM}`, { path, headers, body: jsonIn(text) })}
+          put={(text, headers) =>
+            kv.request(`PUT ${ITEM}`, { path, headers, body: parseJsonInput(text) })
+          }
           remove={(headers) => kv.request(`DELETE ${ITEM}`, { path, headers })}
         >
           <Command

@@ -3,11 +3,11 @@
  * The cache's demo: readers poll a changing price, and 200 of them request an uncached price at once.
  */
 
-import { demoOf, outageOf } from "../../view/demo-layout.tsx";
+import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
 import { Dots, Label, Picture } from "../../view/drawing-parts.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { shopWithAPrice } from "./scenario.ts";
-import { countOf, READERS, type Rush, verdictOn } from "./stampede.ts";
+import { countReaders, evaluateStampede, READERS, type Stampede } from "./stampede.ts";
 
 export const effort =
   "It changes a price every two seconds, reads it five times a second, and sends 200 readers when you press the button.";
@@ -15,28 +15,28 @@ export const effort =
 const TITLE = "Each tick is a read of the changing price, by the store that served it";
 const LANES = ["cache", "database", "nobody", "changes"];
 
-export const Demo = demoOf(shopWithAPrice, (story, stage) => {
+export const Demo = defineDemo(shopWithAPrice, (story, stage) => {
   const rush = story.rush.value;
-  const verdict = rush && verdictOn(rush);
-  const asked = rush === null ? 0 : countOf(rush, "loaded", "direct");
+  const outcome = rush && evaluateStampede(rush);
+  const asked = rush === null ? 0 : countReaders(rush, "loaded", "direct");
   const isDown = (store: string) => stage.faults?.broken.value?.has(store) ?? false;
   const down = { cache: isDown("main"), database: isDown("postgres") };
   return {
-    drawing: <Readers asked={asked} cached={rush === null ? 0 : countOf(rush, "cached")} />,
+    drawing: <Readers asked={asked} cached={rush === null ? 0 : countReaders(rush, "cached")} />,
     says: outage(down, story.isServed.value) ?? whatHappens(rush, asked),
     broken:
       story.fresh.broken("A reader saw a stale price.") ||
-      (verdict === "broken" && `${asked} readers queried the database, but only one should.`),
+      (outcome === "broken" && `${asked} readers queried the database, but only one should.`),
     buttons: [
       { label: `Send ${READERS} readers`, run: story.sendReaders, disabled: down.database },
-      outageOf(stage, "main", "the cache"),
-      outageOf(stage, "postgres", "the database"),
+      outageButton(stage, "main", "the cache"),
+      outageButton(stage, "postgres", "the database"),
     ],
     figures: [
       {
         label: `database queries for ${READERS} readers`,
         value: rush === null ? "–" : asked,
-        tone: verdict === "one" ? "good" : verdict === "broken" ? "bad" : undefined,
+        tone: outcome === "one" ? "good" : outcome === "broken" ? "bad" : undefined,
       },
       story.fresh.figure("stale prices", "reads"),
       { label: "the last confirmed price", value: story.price.value },
@@ -55,17 +55,17 @@ function outage(down: Record<"cache" | "database", boolean>, isServed: boolean):
     : `${lead} Readers still get the price from the cache. Nobody can change it.`;
 }
 
-function whatHappens(rush: Rush | null, asked: number): string {
+function whatHappens(rush: Stampede | null, asked: number): string {
   if (rush === null) {
     return `Readers get the price from the cache, not from the database. Send ${READERS} of them to a price that is not cached yet.`;
   }
-  switch (verdictOn(rush)) {
+  switch (evaluateStampede(rush)) {
     case "one":
       return `**One reader queried the database.** The other ${READERS - 1} got the price that it cached.`;
     case "slow":
       return `The database took more than a second, so ${asked} readers queried it.`;
     case "no_price":
-      return `${countOf(rush, "failed")} readers got no price, because a store was unavailable.`;
+      return `${countReaders(rush, "failed")} readers got no price, because a store was unavailable.`;
     case "no_cache":
       return `The cache was unavailable, so ${asked} readers queried the database directly.`;
     default:

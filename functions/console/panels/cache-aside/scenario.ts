@@ -5,9 +5,9 @@
  */
 import { signal } from "@preact/signals";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
-import { READERS, type Rush, sourceOf } from "./stampede.ts";
+import { parseSource, READERS, type Stampede } from "./stampede.ts";
 
 /** The deadline of a price change. No change can be confirmed while the cache is down. */
 const CHANGE_MS = 2_000;
@@ -18,21 +18,21 @@ const LANES = {
   failed: ["nobody", "var(--bad)"],
 } as const;
 
-export function shopWithAPrice(stage: Stage) {
+export function shopWithAPrice(stage: DemoContext) {
   const { kv, trace } = stage;
   /** The last confirmed price, or 0 before the first. */
   const price = signal(0);
   /** Whether the latest read of the changing price succeeded. */
   const isServed = signal(true);
   const fresh = new InvariantCheck();
-  const rush = signal<Rush | null>(null);
+  const rush = signal<Stampede | null>(null);
   const [changing, offer] = [{ id: `${stage.prefix}-price` }, { id: `${stage.prefix}-offer` }];
   for (const path of [changing, offer]) stage.atEnd("DELETE /cache-aside/items/{id}", { path });
   const write = (path: typeof offer, price: number) =>
     kv.request("PUT /cache-aside/items/{id}", { path, body: { price }, deadlineMs: CHANGE_MS });
   const read = async (path: typeof offer) => {
     const { data, error, response } = await kv.request("GET /cache-aside/items/{id}", { path });
-    const source = sourceOf(error ? null : response.headers.get("Cache-Status"));
+    const source = parseSource(error ? null : response.headers.get("Cache-Status"));
     return { source, price: Number(asRecord(data)["price"]), isGone: error?.code === "not_found" };
   };
 
@@ -61,8 +61,8 @@ export function shopWithAPrice(stage: Stage) {
     await stage.crowd(READERS, async () => {
       const sentMs = performance.now();
       const { source } = await read(offer);
-      const answer = { source, tookMs: performance.now() - sentMs };
-      rush.value = { answers: [...(rush.value?.answers ?? []), answer] };
+      const result = { source, tookMs: performance.now() - sentMs };
+      rush.value = { answers: [...(rush.value?.answers ?? []), result] };
     });
   };
   return { price, isServed, fresh, rush, sendReaders };

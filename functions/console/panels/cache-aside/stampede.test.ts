@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { READERS, type Source, sourceOf, verdictOn } from "./stampede.ts";
+import { evaluateStampede, parseSource, READERS, type Source } from "./stampede.ts";
 
 const rush = (first: readonly Source[], tookMs = 5, readers = READERS) => ({
   answers: Array.from({ length: readers }, (_, index) => ({
@@ -18,25 +18,25 @@ describe("the source of a price", () => {
         "edge-kv; fwd=miss; ttl=60",
         "edge-kv; fwd=bypass; detail=redis_unavailable; ttl=0",
         null,
-      ].map(sourceOf),
+      ].map(parseSource),
     ).toEqual(["cached", "cached", "cached", "loaded", "direct", "failed"]);
   });
 });
 
 describe("the check of a stampede", () => {
   it("waits for all readers, and accepts exactly one database query", ({ expect }) => {
-    expect(verdictOn(rush(["loaded"], 5, READERS - 1))).toBeNull();
-    expect(verdictOn(rush(["loaded"]))).toBe("one");
+    expect(evaluateStampede(rush(["loaded"], 5, READERS - 1))).toBeNull();
+    expect(evaluateStampede(rush(["loaded"]))).toBe("one");
   });
 
   it("detects two queries, or none", ({ expect }) => {
-    expect(verdictOn(rush(["loaded", "loaded"]))).toBe("broken");
-    expect(verdictOn(rush([]))).toBe("broken");
+    expect(evaluateStampede(rush(["loaded", "loaded"]))).toBe("broken");
+    expect(evaluateStampede(rush([]))).toBe("broken");
   });
 
   it("tolerates more queries if the first load was slow or the cache is down", ({ expect }) => {
-    expect(verdictOn(rush(["loaded", "loaded"], 1_600))).toBe("slow");
-    expect(verdictOn(rush(["direct", "direct"]))).toBe("no_cache");
-    expect(verdictOn(rush(["failed", "direct"]))).toBe("no_price");
+    expect(evaluateStampede(rush(["loaded", "loaded"], 1_600))).toBe("slow");
+    expect(evaluateStampede(rush(["direct", "direct"]))).toBe("no_cache");
+    expect(evaluateStampede(rush(["failed", "direct"]))).toBe("no_price");
   });
 });

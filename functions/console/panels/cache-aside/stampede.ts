@@ -11,7 +11,7 @@
 export type Source = "cached" | "loaded" | "direct" | "failed";
 
 /** Derives the source from the `Cache-Status` header (RFC 9211). */
-export function sourceOf(cacheStatus: string | null): Source {
+export function parseSource(cacheStatus: string | null): Source {
   if (cacheStatus === null) return "failed";
   if (cacheStatus.includes("fwd=bypass")) return "direct";
   return /fwd=miss(?!; collapsed)/.test(cacheStatus) ? "loaded" : "cached";
@@ -22,7 +22,7 @@ export interface ReaderResult {
   readonly tookMs: number;
 }
 
-export interface Rush {
+export interface Stampede {
   readonly answers: readonly ReaderResult[];
 }
 
@@ -31,7 +31,7 @@ export const READERS = 200;
 /** How long one reader may take to load the price before the next one tries. */
 const LOADING_MS = 1_500;
 
-export function countOf({ answers }: Rush, ...sources: readonly Source[]): number {
+export function countReaders({ answers }: Stampede, ...sources: readonly Source[]): number {
   return answers.filter(({ source }) => sources.includes(source)).length;
 }
 
@@ -47,11 +47,11 @@ export function countOf({ answers }: Rush, ...sources: readonly Source[]): numbe
 export type StampedeOutcome = "one" | "no_price" | "no_cache" | "slow" | "broken";
 
 /** Returns null until all readers have finished. */
-export function verdictOn(rush: Rush): StampedeOutcome | null {
+export function evaluateStampede(rush: Stampede): StampedeOutcome | null {
   if (rush.answers.length < READERS) return null;
-  if (countOf(rush, "failed") > 0) return "no_price";
-  if (countOf(rush, "direct") > 0) return "no_cache";
-  if (countOf(rush, "loaded") === 1) return "one";
+  if (countReaders(rush, "failed") > 0) return "no_price";
+  if (countReaders(rush, "direct") > 0) return "no_cache";
+  if (countReaders(rush, "loaded") === 1) return "one";
   const isSlow = rush.answers.some(({ tookMs }) => tookMs >= LOADING_MS);
-  return isSlow && countOf(rush, "loaded") > 1 ? "slow" : "broken";
+  return isSlow && countReaders(rush, "loaded") > 1 ? "slow" : "broken";
 }

@@ -6,8 +6,8 @@ import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Fold, Table, when } from "../../view/data/layout-parts.tsx";
-import { latestOf } from "../../view/data/log-tail.ts";
+import { Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { loadLatest } from "../../view/data/log-tail.ts";
 
 export function Data({ kv }: DataProps) {
   const lives = (key: string) => (
@@ -18,7 +18,7 @@ export function Data({ kv }: DataProps) {
     </Loaded>
   );
   const events = () =>
-    latestOf(
+    loadLatest(
       (query) => kv.request("GET /coordinator-ring/ring/events", { query }),
       (page) => page.events,
     );
@@ -35,7 +35,7 @@ export function Data({ kv }: DataProps) {
               title="Events"
               rows={rows}
               columns={{
-                When: ({ at }) => when(at),
+                When: ({ at }) => formatTime(at),
                 What: ({ kind }) => kind,
                 Node: ({ node }) => node,
                 Details: ({ detail }) => detail,

@@ -3,24 +3,28 @@
  * The ring's demo: six keys are written continuously while the user kills and wipes the databases that store them.
  */
 import type { ComponentChildren } from "preact";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { BreakNode } from "../../stack/break-node.tsx";
-import { demoOf, type SceneProps } from "../../view/demo-layout.tsx";
+import { defineDemo, type SceneProps } from "../../view/demo-layout.tsx";
 import { seconds } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { RingDrawing } from "./drawing.tsx";
-import { type RingStory, writeAndReadBack } from "./scenario.ts";
+import { type RingScenario, writeAndReadBack } from "./scenario.ts";
 
 export const effort =
   "It writes and reads six keys, about 30 requests a second while you use the page.";
 
-export const Demo = demoOf(writeAndReadBack, sceneOf);
+export const Demo = defineDemo(writeAndReadBack, buildScene);
 
 const KILL = { how: "kill", label: "Kill a database" } as const;
 const EMPTY = { how: "empty", label: "Empty a database" } as const;
 
 /** Builds the scene. The home page uses it too, with `hasMore` false to hide the additional faults. */
-export function sceneOf(story: RingStory, { faults, trace }: Stage, hasMore = true): SceneProps {
+export function buildScene(
+  story: RingScenario,
+  { faults, trace }: DemoContext,
+  hasMore = true,
+): SceneProps {
   const [keys, empty, { checked, lost }] = [story.keys.value, story.empty.value, story.sums.value];
   const { nodes = [], copying = 0, lost: closed = 0 } = story.ring.value ?? {};
   const ids = nodes.map(({ id }) => id);
@@ -66,7 +70,7 @@ export function sceneOf(story: RingStory, { faults, trace }: Stage, hasMore = tr
 }
 
 function whatHappens(
-  story: RingStory,
+  story: RingScenario,
   broken: ReadonlyMap<string, string>,
 ): readonly [headline: ComponentChildren, detail: string] {
   const [keys, ring, act] = [story.keys.value, story.ring.value, story.act.value];

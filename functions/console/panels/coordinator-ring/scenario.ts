@@ -5,12 +5,12 @@
  */
 import { computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { nowMs } from "../../view/clock.ts";
 import { colourOf } from "../../view/colours.ts";
 
 export type Ring = NonNullable<AnswerOf<"GET /coordinator-ring/ring">["data"]>;
-export type RingStory = ReturnType<typeof writeAndReadBack>;
+export type RingScenario = ReturnType<typeof writeAndReadBack>;
 
 export interface WrittenKey {
   readonly name: number;
@@ -23,7 +23,7 @@ export interface WrittenKey {
 }
 
 /** The user's latest action on a node. */
-interface Act {
+interface NodeAction {
   readonly node: string;
   readonly what: string;
   readonly atMs: number;
@@ -36,18 +36,18 @@ interface Act {
 const KEYS = 6;
 const WRITE_EVERY_MS = 250;
 const WRITES_PER_READ = 4;
-const LOOK_EVERY_MS = 250;
-const REST_AFTER_MS = 120_000;
+const POLL_EVERY_MS = 250;
+const IDLE_AFTER_MS = 120_000;
 /**
  * A short deadline. The page has few request slots, and writes to leaderless keys must not block the poll that finds
  * the new leader.
  */
-const WITHIN_MS = 2_000;
+const DEADLINE_MS = 2_000;
 
-export function writeAndReadBack(stage: Stage) {
+export function writeAndReadBack(stage: DemoContext) {
   const { kv, trace } = stage;
   const ring = signal<Ring | null>(null);
-  const act = signal<Act | null>(null);
+  const act = signal<NodeAction | null>(null);
   /** How many confirmed writes were read back, and how many of them were missing. */
   const sums = signal({ checked: 0, lost: 0 });
   const empty = computed(() =>
@@ -62,9 +62,9 @@ export function writeAndReadBack(stage: Stage) {
   for (const event of ["pointermove", "click", "keydown"]) {
     addEventListener(event, () => (touchedAtMs.value = nowMs.peek()), { signal: stage.signal });
   }
-  const isResting = computed(() => nowMs.value - touchedAtMs.value > REST_AFTER_MS);
+  const isResting = computed(() => nowMs.value - touchedAtMs.value > IDLE_AFTER_MS);
 
-  stage.every(LOOK_EVERY_MS, async (round) => {
+  stage.every(POLL_EVERY_MS, async (round) => {
     if (isResting.peek()) return;
     const { data, error } = await kv.request("GET /coordinator-ring/ring");
     if (error?.code === "missing_scope") throw new Error(error.detail);
@@ -93,15 +93,19 @@ interface Shared {
 }
 
 /** Increments one key in a loop. Each write is conditional on the previous version, so it cannot mask a lost write. */
-function countUp(stage: Stage, key: Signal<WrittenKey>, { ring, sums, isResting }: Shared): void {
+function countUp(
+  stage: DemoContext,
+  key: Signal<WrittenKey>,
+  { ring, sums, isResting }: Shared,
+): void {
   const { kv, trace } = stage;
-  const asked = { path: { key: `${stage.prefix}/${key.peek().name}` }, deadlineMs: WITHIN_MS };
+  const request = { path: { key: `${stage.prefix}/${key.peek().name}` }, deadlineMs: DEADLINE_MS };
   let [count, unchecked, waitedMs] = [0, 0, 0];
   let version: string | undefined;
   const write = async () => {
     const startMs = performance.now();
     const { data, response } = await kv.request("PUT /coordinator-ring/keys/{key}", {
-      ...asked,
+      ...request,
       headers: version === undefined ? { "If-None-Match": "*" } : { "If-Match": `"${version}"` },
       body: String(count + 1),
     });
@@ -117,7 +121,7 @@ function countUp(stage: Stage, key: Signal<WrittenKey>, { ring, sums, isResting 
     return true;
   };
   const readBack = async () => {
-    const { data, error } = await kv.request("GET /coordinator-ring/keys/{key}", asked);
+    const { data, error } = await kv.request("GET /coordinator-ring/keys/{key}", request);
     if (error !== undefined && error.code !== "not_found") return;
     // A failed write may still have taken effect. A read then finds a higher count, never a lower one.
     const found = Number((await data?.text()) ?? 0);
@@ -126,7 +130,7 @@ function countUp(stage: Stage, key: Signal<WrittenKey>, { ring, sums, isResting 
     key.value = { ...key.value, readFrom: key.value.leader };
     [count, unchecked, version] = [found, 0, data?.headers.get("ETag")?.split('"')[1]];
   };
-  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path: asked.path });
+  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path: request.path });
   stage.every(WRITE_EVERY_MS, async (round) => {
     if (isResting.peek()) return;
     const isDue = (round + key.value.name) % WRITES_PER_READ === 0;

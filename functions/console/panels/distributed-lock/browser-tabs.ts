@@ -5,16 +5,16 @@
  */
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { Trace } from "../../demo-runtime/timeline-events.ts";
-import { lockOf } from "./locks.ts";
+import { createLock } from "./locks.ts";
 
 export const WINDOW_TTL_MS = 3_000;
 /** The timeline's lanes: this window, and all other windows. */
 export const SIDES = ["this one", "another"] as const;
 /** How long a hidden tab keeps running. It cannot pause at once, because only one of two tabs is visible. */
-const UNSEEN_MAX_MS = 120_000;
+const HIDDEN_MAX_MS = 120_000;
 /** Kept short, because the local stack leaves a closed window in the queue until its request ends. */
 const WAIT_MS = 8_000;
 
@@ -33,17 +33,17 @@ export class Windows {
   /** Checks that each lease of this window has a higher token than any that it has seen before. */
   readonly rising = new InvariantCheck();
   readonly trace = new Trace();
-  readonly #stage: Stage;
-  readonly #lock: ReturnType<typeof lockOf>;
+  readonly #stage: DemoContext;
+  readonly #lock: ReturnType<typeof createLock>;
   /** The last lease of another window. Its expiry is tracked only while this window is waiting. */
   #other = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
-  #isPolite = false;
+  #shouldYield = false;
   #visibleAtMs = performance.now();
 
   /** @param isShown this window competes only while it returns true */
-  constructor(stage: Stage, isShown: () => boolean) {
+  constructor(stage: DemoContext, isShown: () => boolean) {
     this.#stage = stage;
-    this.#lock = lockOf(stage, "windows", "windows");
+    this.#lock = createLock(stage, "windows", "windows");
     // A request that reuses its id keeps its place in the queue.
     let requestId = newId();
     this.#every(20, isShown, async () => {
@@ -62,10 +62,10 @@ export class Windows {
     });
     this.#every(700, isShown, async () => {
       const mine = this.mine.value;
-      const answer = mine && (await this.#lock.heartbeat(mine.lease));
-      if (answer?.error?.retryable === false && this.mine.value === mine) this.mine.value = null;
+      const result = mine && (await this.#lock.heartbeat(mine.lease));
+      if (result?.error?.retryable === false && this.mine.value === mine) this.mine.value = null;
     });
-    this.#every(250, isShown, () => this.#look());
+    this.#every(250, isShown, () => this.#pollLock());
   }
 
   /** Opens this page in a second window, and hands the lock to that window so that the user can close it. */
@@ -75,7 +75,7 @@ export class Windows {
     const opened = open(location.href, "_blank", `popup,width=480,height=860,left=${left}`);
     if (opened === null)
       throw new Error("The browser blocked the window. Allow pop-ups for this site.");
-    this.#isPolite = true;
+    this.#shouldYield = true;
   }
 
   async passOn(): Promise<void> {
@@ -85,20 +85,20 @@ export class Windows {
     if (this.mine.value === mine) this.mine.value = null;
   }
 
-  async #look(): Promise<void> {
-    const askedMs = performance.now();
+  async #pollLock(): Promise<void> {
+    const sentAtMs = performance.now();
     const state = await this.#lock.state();
     if (state === undefined) return;
     const me = this.#lock.ownerOf("window");
-    const untilMs = askedMs + (state.expiresInMs ?? 0);
+    const untilMs = sentAtMs + (state.expiresInMs ?? 0);
     const holder = state.holder ? { isMe: state.holder === me, fence: state.fence ?? 0 } : null;
     this.seen.value = { holder, untilMs, line: state.waiters.map(({ owner }) => owner === me) };
     this.trace.bar(SIDES[0], holder?.isMe ? "var(--c1)" : null);
     this.trace.bar(SIDES[1], holder?.isMe === false ? "var(--c2)" : null);
     if (holder?.isMe === false) {
       this.#other = { fence: holder.fence, untilMs };
-      this.#isPolite = false;
-    } else if (this.#isPolite && state.waiting > 0) await this.passOn();
+      this.#shouldYield = false;
+    } else if (this.#shouldYield && state.waiting > 0) await this.passOn();
   }
 
   #every(pauseMs: number, isShown: () => boolean, round: () => Promise<void>): void {
@@ -108,8 +108,8 @@ export class Windows {
         if (isShown()) await round();
         else this.#other.untilMs = Number.POSITIVE_INFINITY;
         if (!document.hidden) this.#visibleAtMs = performance.now();
-        const goesOn = isShown() && performance.now() - this.#visibleAtMs < UNSEEN_MAX_MS;
-        await (goesOn ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(250));
+        const keepsRunning = isShown() && performance.now() - this.#visibleAtMs < HIDDEN_MAX_MS;
+        await (keepsRunning ? new Promise((resolve) => setTimeout(resolve, pauseMs)) : pause(250));
       }
     });
   }

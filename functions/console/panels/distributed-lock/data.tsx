@@ -6,8 +6,8 @@ import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
-import { counted, Fold, Table, when } from "../../view/data/layout-parts.tsx";
-import { latestOf } from "../../view/data/log-tail.ts";
+import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
+import { loadLatest } from "../../view/data/log-tail.ts";
 import { duration } from "../../view/duration.ts";
 import { unwrap } from "../../view/unwrap.ts";
 
@@ -16,7 +16,7 @@ const FOREIGN = "another Redlock client";
 
 export function Data({ kv }: DataProps) {
   const forced = (space: string) =>
-    latestOf(
+    loadLatest(
       (query) => kv.request(`GET ${SPACE}/forced`, { path: { space }, query }),
       (page) => page.forced,
     );
@@ -52,7 +52,7 @@ export function Data({ kv }: DataProps) {
                   title="Forced releases"
                   rows={rows}
                   columns={{
-                    When: ({ at }) => when(at),
+                    When: ({ at }) => formatTime(at),
                     Lock: ({ lock }) => lock,
                     Holder: ({ holder }) => holder ?? FOREIGN,
                     "API key": ({ byKey }) => byKey,
@@ -112,7 +112,7 @@ function Lock({ kv, ...path }: Pick<DataProps, "kv"> & Readonly<Record<"space" |
               "Waiting for": ({ waitedMs }) => duration(waitedMs),
             }}
           />
-          {waiting > waiters.length && <p>And {counted(waiting - waiters.length, "other")}.</p>}
+          {waiting > waiters.length && <p>And {formatCount(waiting - waiters.length, "other")}.</p>}
           {state !== "free" && (
             <Command
               label="Force release"

@@ -4,10 +4,10 @@
  * requests both locks at once, there is no deadlock.
  */
 import { signal } from "@preact/signals";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { lockOf, SPACE } from "./locks.ts";
+import { createLock, SPACE } from "./locks.ts";
 
 /** A worker's relation to one of the two locks. */
 export type Tie = `${"eva" | "fin"} ${"has" | "wants" | "cannot get"} the ${"pen" | "paper"}`;
@@ -19,8 +19,8 @@ const EACH: readonly Tie[] = ["eva has the pen", "fin has the paper"];
 const WAITS: readonly Tie[] = [...EACH, "eva wants the paper"];
 const EVA: readonly Tie[] = ["eva has the pen", "eva has the paper"];
 
-export function penAndPaper(stage: Stage) {
-  const [pen, paper] = [lockOf(stage, "pen"), lockOf(stage, "paper")];
+export function penAndPaper(stage: DemoContext) {
+  const [pen, paper] = [createLock(stage, "pen"), createLock(stage, "paper")];
   /** The current step, or null while this scenario is not playing. */
   const shown = signal<{ readonly ties: readonly Tie[]; readonly says: string } | null>(null);
   const refused = new InvariantCheck();
@@ -32,9 +32,9 @@ export function penAndPaper(stage: Stage) {
    * Waits until the request is queued. Throws if the request fails first, as when the page was hidden for several
    * seconds.
    */
-  const untilInLine = async (asked: Promise<unknown>) => {
-    asked.catch(() => undefined);
-    while (!(await paper.state())?.waiting) await Promise.race([stage.pause(100), asked]);
+  const untilQueued = async (request: Promise<unknown>) => {
+    request.catch(() => undefined);
+    while (!(await paper.state())?.waiting) await Promise.race([stage.pause(100), request]);
   };
   const acquireBoth = (who: string) => {
     const body = { locks: [pen.name, paper.name], owner: pen.ownerOf(who), ...OPTIONS };
@@ -47,7 +47,7 @@ export function penAndPaper(stage: Stage) {
     const finsPaper = await unwrap(paper.acquire("fin", OPTIONS));
     await show(1, EACH, "Two workers need a pen and paper. eva has the pen, fin has the paper.");
     const evasPaper = unwrap(paper.acquire("eva", OPTIONS));
-    await untilInLine(evasPaper);
+    await untilQueued(evasPaper);
     await show(1, WAITS, "eva waits for the paper, which fin has.");
     const { error } = await pen.acquire("fin", OPTIONS);
     refused.check(error?.code === "deadlock");
@@ -62,14 +62,14 @@ export function penAndPaper(stage: Stage) {
   const avoid = async () => {
     const evas = await acquireBoth("eva");
     await show(2, EVA, "eva asked for pen and paper in one request and got both.");
-    const asked = acquireBoth("fin");
-    await untilInLine(asked);
+    const request = acquireBoth("fin");
+    await untilQueued(request);
     const says =
       "fin asks for both too, and **waits without holding either**: there is no deadlock.";
     await show(3, [...EVA, "fin wants the pen", "fin wants the paper"], says);
     // One release frees all locks of the request.
     await pen.release(evas.lease);
-    const fins = await asked;
+    const fins = await request;
     const ties = ["fin has the pen", "fin has the paper"] as const;
     await show(2, ties, "eva is done, and fin gets both at once.");
     await pen.release(fins.lease);

@@ -2,9 +2,9 @@
  * @module
  * The lock's demo: four workers share a file, two cause a deadlock, and the user's windows compete.
  */
-import { linkTo, place } from "../../app/hash-route.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { demoOf, type SceneProps } from "../../view/demo-layout.tsx";
+import { currentRoute, linkTo } from "../../app/hash-route.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
+import { defineDemo, type SceneProps } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { SIDES, WINDOW_TTL_MS, Windows } from "./browser-tabs.ts";
 import { penAndPaper } from "./deadlock.ts";
@@ -20,16 +20,16 @@ const TITLE = "Each bar shows when a worker held the lock";
  * The workers pause while the windows demo is shown, because all windows of a browser share six connections to the
  * service.
  */
-const showsWindows = () => place.value[2] === "windows";
+const showsWindows = () => currentRoute.value[2] === "windows";
 
-const start = (stage: Stage) => ({
+const start = (stage: DemoContext) => ({
   workers: new Workers(stage, () => !showsWindows()),
   pair: penAndPaper(stage),
   windows: new Windows(stage, showsWindows),
 });
 
-export const Demo = demoOf(start, ({ workers, pair, windows }, stage) => {
-  if (showsWindows()) return ofWindows(windows);
+export const Demo = defineDemo(start, ({ workers, pair, windows }, stage) => {
+  if (showsWindows()) return windowsScene(windows);
   const [frozen, shown] = [workers.frozen.value, pair.shown.value];
   const disabled = shown !== null || (frozen !== null && frozen.does !== "refused");
   const openWindow = () => {
@@ -58,7 +58,7 @@ export const Demo = demoOf(start, ({ workers, pair, windows }, stage) => {
   };
 });
 
-function ofWindows(windows: Windows): SceneProps {
+function windowsScene(windows: Windows): SceneProps {
   const [{ holder, line }, mine] = [windows.seen.value, windows.mine.value];
   const leave = () => {
     location.hash = linkTo("distributed-lock", "demo");
@@ -67,7 +67,7 @@ function ofWindows(windows: Windows): SceneProps {
   const another = holder?.isMe === false || line.includes(false) ? "one more" : "a second";
   return {
     drawing: <WindowsDrawing story={windows} />,
-    says: whoHasIt(windows),
+    says: describeHolder(windows),
     broken: windows.rising.broken("This window's token is not higher than the previous holder's."),
     buttons: [
       window.opener === null
@@ -88,7 +88,7 @@ function ofWindows(windows: Windows): SceneProps {
   };
 }
 
-function whoHasIt({ seen, mine }: Windows): string {
+function describeHolder({ seen, mine }: Windows): string {
   const { holder, untilMs, line } = seen.value;
   if (mine.value !== null && line.includes(false)) {
     return "**This window has the lock,** and another one is waiting. Close this window, and watch the other one.";

@@ -2,7 +2,7 @@
  * @module
  * The demo's locks. All pages use one space, because a space cannot be deleted.
  */
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 
 export const SPACE = "console";
 
@@ -19,7 +19,11 @@ export const nameOf = (owner: string) => owner.split(" ")[0] ?? "";
 export const token = (fence: number) => `token …${String(fence).slice(-3)}`;
 
 /** @param name the lock's name. The default is private to this panel */
-export function lockOf({ kv, prefix }: Stage, thing: string, name = `${prefix}-${thing}`) {
+export function createLock(
+  { kv, prefix }: DemoContext,
+  thing: string,
+  name = `${prefix}-${thing}`,
+) {
   const path = { space: SPACE, name };
   const ownerOf = (who: string) => `${who} ${prefix}`;
   return {

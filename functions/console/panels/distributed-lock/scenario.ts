@@ -4,11 +4,11 @@
  * other workers write, and its own write then arrives too late.
  */
 import { signal } from "@preact/signals";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
 import { isBroken, type Lease } from "./lease.ts";
-import { lockOf, nameOf, SPACE, token } from "./locks.ts";
+import { createLock, nameOf, SPACE, token } from "./locks.ts";
 
 export const WORKERS = ["ann", "bob", "cid", "dan"] as const;
 /** How long a lease lasts if its owner does not release it. */
@@ -33,16 +33,16 @@ export class Workers {
   readonly alone = new InvariantCheck();
   /** Checks that a write with a stale token changes nothing. */
   readonly fenced = new InvariantCheck();
-  readonly #stage: Stage;
-  readonly #lock: ReturnType<typeof lockOf>;
+  readonly #stage: DemoContext;
+  readonly #lock: ReturnType<typeof createLock>;
   readonly #path: { readonly key: string };
   /** Set while a freeze is pending for the next holder. Called when the freeze is over. */
   #thawed: (() => void) | null = null;
 
   /** @param isShown the workers pause while it returns false */
-  constructor(stage: Stage, isShown: () => boolean) {
+  constructor(stage: DemoContext, isShown: () => boolean) {
     this.#stage = stage;
-    this.#lock = lockOf(stage, "file");
+    this.#lock = createLock(stage, "file");
     this.#path = { key: `${stage.prefix}/file` };
     stage.atEnd("DELETE /quorum-consistency/keys/{key}", { path: this.#path });
     for (const worker of WORKERS) stage.every(400, async () => isShown() && this.#takeTurn(worker));
@@ -61,10 +61,10 @@ export class Workers {
 
   async #takeTurn(owner: string): Promise<void> {
     const { pause, trace } = this.#stage;
-    const askedMs = performance.now();
+    const sentAtMs = performance.now();
     const { data } = await this.#lock.acquire(owner, { ttlMs: TTL_MS, waitMs: 10_000 });
     if (data === undefined) return;
-    const untilMs = askedMs + data.waitedMs + data.expiresInMs;
+    const untilMs = sentAtMs + data.waitedMs + data.expiresInMs;
     const lease = { owner, fence: data.fence, fromMs: performance.now(), untilMs };
     if (this.lease.value !== null) this.alone.check(!isBroken([this.lease.value], lease));
     this.lease.value = lease;
@@ -103,11 +103,11 @@ export class Workers {
     if ((await answered(() => this.#write(lease))).isRefused) {
       const path = this.#path;
       const read = await answered(() => kv.request("GET /quorum-consistency/keys/{key}", { path }));
-      const [by, kept] = (await read.data?.text())?.split(" ") ?? [];
-      if (!(Number(kept) >= later.fence)) this.fenced.check(false);
+      const [by, storedFence] = (await read.data?.text())?.split(" ") ?? [];
+      if (!(Number(storedFence) >= later.fence)) this.fenced.check(false);
       trace.mark("late write rejected", "good");
       this.frozen.value = { lease, does: "refused" };
-      this.says.value = `**The late write of ${owner} was rejected**: its ${token(fence)} is stale. The file still has what ${by} wrote with ${token(Number(kept))}.`;
+      this.says.value = `**The late write of ${owner} was rejected**: its ${token(fence)} is stale. The file still has what ${by} wrote with ${token(Number(storedFence))}.`;
       await pause(2 * READING_MS);
     }
     this.frozen.value = null;

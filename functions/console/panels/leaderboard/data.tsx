@@ -10,8 +10,8 @@ import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
-import { jsonIn } from "../../view/data/format-value.ts";
-import { counted, Fold, Table, when } from "../../view/data/layout-parts.tsx";
+import { parseJsonInput } from "../../view/data/format-value.ts";
+import { Fold, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
 
 const BOARD = "/leaderboard/boards/{board}";
@@ -83,10 +83,10 @@ function StoredBoard({
       >
         {({ total, endsAt }) => (
           <p>
-            {counted(total, "member")}. The {order === "desc" ? "highest" : "lowest"} score is the
-            best. {MODES[mode]}
+            {formatCount(total, "member")}. The {order === "desc" ? "highest" : "lowest"} score is
+            the best. {MODES[mode]}
             {endsAt !== undefined &&
-              ` This ranking ends in ${duration(Math.max(0, endsAt - Date.now()))}: ${when(endsAt)}.`}
+              ` This ranking ends in ${duration(Math.max(0, endsAt - Date.now()))}: ${formatTime(endsAt)}.`}
           </p>
         )}
       </Loaded>
@@ -152,7 +152,7 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
               run={(text) =>
                 kv.request(`PATCH ${BOARD}/members/{member}`, {
                   path,
-                  body: { metadata: jsonIn(text("json")) },
+                  body: { metadata: parseJsonInput(text("json")) },
                 })
               }
             />

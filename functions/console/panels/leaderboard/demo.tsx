@@ -3,15 +3,15 @@
  * The leaderboard's demo: fifty players, whose results are sent more than once.
  */
 
-import { demoOf } from "../../view/demo-layout.tsx";
+import { defineDemo } from "../../view/demo-layout.tsx";
 import { Label, Picture, WIDTH } from "../../view/drawing-parts.tsx";
-import type { Entry } from "./expected-ranking.ts";
+import type { RankedEntry } from "./expected-ranking.ts";
 import { ME, PLAYERS, Players } from "./scenario.ts";
 
 export const effort =
   "It creates a board with 50 players, and sends about 4 requests a second while it is open.";
 
-export const Demo = demoOf(
+export const Demo = defineDemo(
   (stage) => new Players(stage),
   (story) => {
     const [entries, wrong] = [story.entries.value, story.wrong.value];
@@ -37,10 +37,16 @@ export const Demo = demoOf(
 );
 
 /** Draws the top five, and the user with two neighbours on each side. Rows slide when their rank changes. */
-function Board({ entries, myPlace }: { readonly entries: readonly Entry[]; myPlace: number }) {
+function Board({
+  entries,
+  myPlace,
+}: {
+  readonly entries: readonly RankedEntry[];
+  myPlace: number;
+}) {
   const from = Math.max(5, Math.min(myPlace - 3, entries.length - 5));
   const shown = [...entries.slice(0, 5), ...entries.slice(from, from + 5)];
-  const row = ({ rank, member, score }: Entry, index: number) => {
+  const row = ({ rank, member, score }: RankedEntry, index: number) => {
     const y = index * 26 + (index >= 5 && from > 5 ? 16 : 0);
     const [is, fill] = member === ME ? ["strong", "var(--accent)"] : ["", "var(--line)"];
     const width = (240 * score) / (entries[0]?.score ?? score);

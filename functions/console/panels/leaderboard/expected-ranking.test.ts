@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { ranked, withResult, wrongPlaces } from "./expected-ranking.ts";
+import { countWrongRanks, ranked, withResult } from "./expected-ranking.ts";
 
 const points = new Map([
   ["ann", 30],
@@ -23,9 +23,9 @@ describe("the expected ranking", () => {
 
   it("detects a wrong score, a wrong rank and a missing player", ({ expect }) => {
     const board = ranked(points);
-    expect(wrongPlaces(board, points)).toBe(0);
-    expect(wrongPlaces(ranked(withResult(points, "ben", 1)), points)).toBe(1);
-    expect(wrongPlaces(ranked(withResult(points, "cleo", 1)), points)).toBe(2);
-    expect(wrongPlaces(board.slice(0, 2), points)).toBe(1);
+    expect(countWrongRanks(board, points)).toBe(0);
+    expect(countWrongRanks(ranked(withResult(points, "ben", 1)), points)).toBe(1);
+    expect(countWrongRanks(ranked(withResult(points, "cleo", 1)), points)).toBe(2);
+    expect(countWrongRanks(board.slice(0, 2), points)).toBe(1);
   });
 });

@@ -3,7 +3,7 @@
  * Computes the ranking that the board must show, by adding up and sorting all points locally.
  */
 
-export interface Entry {
+export interface RankedEntry {
   readonly rank: number;
   readonly member: string;
   readonly score: number;
@@ -16,14 +16,14 @@ export function withResult(points: Points, member: string, won: number): Points 
 }
 
 /** Ranks by descending score. Ties are ordered by name. */
-export function ranked(points: Points): readonly Entry[] {
+export function ranked(points: Points): readonly RankedEntry[] {
   return [...points]
     .sort(([a, pointsOfA], [b, pointsOfB]) => pointsOfB - pointsOfA || (a < b ? -1 : 1))
     .map(([member, score], index) => ({ rank: index + 1, member, score }));
 }
 
 /** Counts the positions at which the board differs from the expected ranking. */
-export function wrongPlaces(board: readonly Entry[], points: Points): number {
+export function countWrongRanks(board: readonly RankedEntry[], points: Points): number {
   const expected = ranked(points);
   const places = Math.max(board.length, expected.length);
   return Array.from({ length: places }).filter((_, index) => {

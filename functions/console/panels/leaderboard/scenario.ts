@@ -5,9 +5,9 @@
  */
 import { signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { type Entry, type Points, withResult, wrongPlaces } from "./expected-ranking.ts";
+import { countWrongRanks, type Points, type RankedEntry, withResult } from "./expected-ranking.ts";
 
 /** The player who represents the user. */
 export const ME = "You";
@@ -16,7 +16,7 @@ export const PLAYERS = (
   "Kim Lea Leo Lin Luz Mara Max Mei Mia Nico Nina Noor Olga Omar Otto Pia Rao Rita Ravi Sam Sara Tom Uma Zoe"
 ).split(" ");
 
-type Result = Pick<Entry, "member" | "score">;
+type Result = Pick<RankedEntry, "member" | "score">;
 
 const upTo = (max: number) => 1 + Math.floor(Math.random() * max);
 const allWin = (max: number) => PLAYERS.map((member) => ({ member, score: upTo(max) }));
@@ -25,19 +25,19 @@ const someResult = () => ({ member: PLAYERS[upTo(PLAYERS.length) - 1] ?? ME, sco
 export class Players {
   readonly says = signal("The players are joining the board …");
   /** The board's entries, best first. Empty until every player has a result. */
-  readonly entries = signal<readonly Entry[]>([]);
+  readonly entries = signal<readonly RankedEntry[]>([]);
   /** The number of positions that differ from the expected ranking. */
   readonly wrong = signal(0);
   /** Whether the board disappeared after it had accepted results. */
   readonly isLost = signal(false);
   readonly results = signal(0);
   readonly requests = signal(0);
-  readonly #stage: Stage;
+  readonly #stage: DemoContext;
   readonly #path: { readonly board: string };
   #points: Points = new Map();
   #lastTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(stage: Stage) {
+  constructor(stage: DemoContext) {
     this.#stage = stage;
     this.#path = { board: stage.prefix };
     stage.atEnd("DELETE /leaderboard/boards/{board}", { path: this.#path });
@@ -101,7 +101,7 @@ export class Players {
     const top = { path, query: { limit: PLAYERS.length } };
     const { data } = await answered(() => kv.request("GET /leaderboard/boards/{board}/top", top));
     this.entries.value = data?.entries ?? [];
-    if (data !== undefined) this.wrong.value = wrongPlaces(data.entries, this.#points);
+    if (data !== undefined) this.wrong.value = countWrongRanks(data.entries, this.#points);
   }
 
   /** Serializes the rounds, so that no result is in flight while the board is compared. */

@@ -5,8 +5,8 @@ import type { DataProps } from "../../app/panels.ts";
 import { Browser, type Query } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded, Paged } from "../../view/data/data-loader.tsx";
-import { jsonIn } from "../../view/data/format-value.ts";
-import { counted, Facts, Table, when } from "../../view/data/layout-parts.tsx";
+import { parseJsonInput } from "../../view/data/format-value.ts";
+import { Facts, formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
 
 const TOPIC = "/line-streams/topics/{topic}";
@@ -25,12 +25,12 @@ type Group = NonNullable<AnswerOf<`GET ${typeof TOPIC}/stats`>["data"]>["groups"
 
 export function Data({ kv }: DataProps) {
   /** A topic whose statistics fail is still listed, and shows the error when it is opened. */
-  const entryOf = async ({ topic }: { readonly topic: string }) => {
+  const loadEntry = async ({ topic }: { readonly topic: string }) => {
     const { data } = await kv.request(`GET ${TOPIC}/stats`, { path: { topic } });
     const dead = data?.groups.reduce((sum, group) => sum + group.dead, 0) ?? 0;
     return {
       name: topic,
-      note: dead > 0 ? counted(dead, "dead letter") : undefined,
+      note: dead > 0 ? formatCount(dead, "dead letter") : undefined,
       isBad: dead > 0,
     };
   };
@@ -40,7 +40,7 @@ export function Data({ kv }: DataProps) {
     });
     return {
       error,
-      data: data && { ...data, entries: await Promise.all(data.topics.map(entryOf)) },
+      data: data && { ...data, entries: await Promise.all(data.topics.map(loadEntry)) },
     };
   };
   return (
@@ -61,7 +61,7 @@ function Topic({ kv, topic }: OfTopic) {
   const send = (text: (name: keyof typeof MESSAGE) => string) => {
     const [key, delayMs] = [text("key").trim(), Math.round(Number(text("minutes")) * MINUTE_MS)];
     const body = {
-      payload: jsonIn(text("payload")),
+      payload: parseJsonInput(text("payload")),
       ...(delayMs > 0 && { delayMs }),
       ...(key !== "" && { key }),
     };
@@ -72,7 +72,7 @@ function Topic({ kv, topic }: OfTopic) {
       {({ length, partitions, delayed, groups }) => (
         <>
           <p>
-            {counted(length, "message")} in {counted(partitions.length, "partition")}.
+            {formatCount(length, "message")} in {formatCount(partitions.length, "partition")}.
             {delayed > 0 && ` ${delayed} more ${delayed === 1 ? "is" : "are"} delayed.`}
           </p>
           <div class="actions">
@@ -83,14 +83,14 @@ function Topic({ kv, topic }: OfTopic) {
               run={send}
               done={(sent) =>
                 "deliverAt" in sent && sent.deliverAt
-                  ? `It will be delivered on ${when(sent.deliverAt)}.`
+                  ? `It will be delivered on ${formatTime(sent.deliverAt)}.`
                   : "Sent."
               }
             />
             <Command
               label={`Delete ${topic}`}
               isHarmful
-              says={`The topic ${topic} will be deleted with its ${counted(length, "message")} and ${counted(groups.length, "group")}. This cannot be undone.`}
+              says={`The topic ${topic} will be deleted with its ${formatCount(length, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
               run={() => kv.request(`DELETE ${TOPIC}`, { path })}
               closes
             />
@@ -103,7 +103,7 @@ function Topic({ kv, topic }: OfTopic) {
             entries={(page) =>
               page.groups.map(({ group, lag, dead }) => ({
                 name: group,
-                note: dead > 0 ? counted(dead, "dead letter") : `${lag} behind`,
+                note: dead > 0 ? formatCount(dead, "dead letter") : `${lag} behind`,
                 isBad: dead > 0,
               }))
             }
@@ -154,7 +154,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
           <Command
             label="Remove"
             isHarmful
-            says={`The ${counted(pending, "message")} of ${consumer} will be redelivered immediately. Any that it is still processing will be processed twice.`}
+            says={`The ${formatCount(pending, "message")} of ${consumer} will be redelivered immediately. Any that it is still processing will be processed twice.`}
             run={() =>
               kv.request(`DELETE ${GROUP}/consumers/{consumer}`, {
                 path: { topic, group, consumer },
@@ -198,7 +198,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
                 <>
                   {lastError === undefined ? "None reported" : <code>{lastError}</code>}
                   <small>
-                    {`Failed ${permanent ? "permanently " : ""}on ${when(diedAt)}, after ${counted(deliveries, "attempt")}, the last by ${consumer}`}
+                    {`Failed ${permanent ? "permanently " : ""}on ${formatTime(diedAt)}, after ${formatCount(deliveries, "attempt")}, the last by ${consumer}`}
                   </small>
                 </>
               ),

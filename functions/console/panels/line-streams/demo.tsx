@@ -1,10 +1,10 @@
 /** @module The demo: a stream of orders, three workers that can be killed, and a poison message. */
 
-import { demoOf, outageOf } from "../../view/demo-layout.tsx";
+import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
 import { seconds } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
 import { TopicDrawing } from "./drawing.tsx";
-import { lostOf } from "./orders.ts";
+import { countLost } from "./orders.ts";
 import { Shop, WORKERS } from "./scenario.ts";
 
 export const effort =
@@ -12,11 +12,11 @@ export const effort =
 
 const TITLE = "Each bar is an order being processed; its colour is the partition";
 
-export const Demo = demoOf(
+export const Demo = defineDemo(
   (stage) => new Shop(stage),
   (shop, stage) => {
     const [orders, dead, accepted] = [shop.orders.value, shop.dead.value, shop.accepted.value];
-    const [lost, handOverMs] = [lostOf(orders) + shop.vanished.value, shop.handOverMs.value];
+    const [lost, handOverMs] = [countLost(orders) + shop.vanished.value, shop.handOverMs.value];
     const letter = [...orders.values()].find(({ at }) => at.kind === "dead");
     const disabled = accepted === 0 || stage.faults?.broken.value?.has("main") === true;
     const kill = { run: () => shop.kill(), disabled: disabled || dead.length === WORKERS.length };
@@ -39,7 +39,7 @@ export const Demo = demoOf(
               run: () => shop.sendAgain(letter),
             },
         { label: "Discard it", run: () => letter && shop.discard(letter), disabled: !letter },
-        outageOf(stage, "main", "Redis"),
+        outageButton(stage, "main", "Redis"),
       ],
       figures: [
         { label: `done, of ${accepted} accepted`, value: shop.done.value },

@@ -12,7 +12,7 @@ import {
   Shape,
   WIDTH,
 } from "../../view/drawing-parts.tsx";
-import { heldBy, type Order, type Orders, PARTITIONS, waitingIn } from "./orders.ts";
+import { countWaiting, heldBy, type Order, type Orders, PARTITIONS } from "./orders.ts";
 import { WORKERS } from "./scenario.ts";
 
 const STEP = 29;
@@ -50,7 +50,7 @@ export function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly 
   };
   const held = WORKERS.map((name) => `${name} holds ${heldBy(orders, name).length}`);
   return (
-    <Picture height={300} says={[`${waitingIn(orders)} orders are waiting`, ...held]}>
+    <Picture height={300} says={[`${countWaiting(orders)} orders are waiting`, ...held]}>
       <Label at={[0, 12]} is="soft" text="waiting, by partition" />
       <Label at={[216, 12]} is="soft" text="processing" />
       {Array.from({ length: PARTITIONS }, lane)}

@@ -2,8 +2,8 @@ import { describe, it } from "vitest";
 import {
   afterPoll,
   changed,
+  countLost,
   heldBy,
-  lostOf,
   MISSED_MAX,
   newOrder,
   type Orders,
@@ -35,21 +35,21 @@ describe("an order", () => {
   });
 
   it("counts as lost when polls stop returning it", ({ expect }) => {
-    expect(lostOf(afterPolls(accepted, MISSED_MAX - 1, poll(20)))).toBe(0);
-    expect(lostOf(afterPolls(accepted, MISSED_MAX, poll(20)))).toBe(2);
-    expect(lostOf(afterPolls(accepted, MISSED_MAX, poll(20, [1])))).toBe(1);
+    expect(countLost(afterPolls(accepted, MISSED_MAX - 1, poll(20)))).toBe(0);
+    expect(countLost(afterPolls(accepted, MISSED_MAX, poll(20)))).toBe(2);
+    expect(countLost(afterPolls(accepted, MISSED_MAX, poll(20, [1])))).toBe(1);
   });
 
   it("is not missed by a poll that came too early", ({ expect }) => {
-    expect(lostOf(afterPolls(sent, MISSED_MAX, poll(20)))).toBe(0);
-    expect(lostOf(afterPolls(accepted, MISSED_MAX, poll(9)))).toBe(0);
+    expect(countLost(afterPolls(sent, MISSED_MAX, poll(20)))).toBe(0);
+    expect(countLost(afterPolls(accepted, MISSED_MAX, poll(9)))).toBe(0);
     const held = afterPoll(accepted, poll(20, [1, 2]));
-    expect(lostOf(afterPolls(held, MISSED_MAX, poll(20 + VISIBILITY_MS)))).toBe(0);
-    expect(lostOf(afterPolls(held, MISSED_MAX, poll(22 + VISIBILITY_MS)))).toBe(2);
+    expect(countLost(afterPolls(held, MISSED_MAX, poll(20 + VISIBILITY_MS)))).toBe(0);
+    expect(countLost(afterPolls(held, MISSED_MAX, poll(22 + VISIBILITY_MS)))).toBe(2);
   });
 
   it("is not lost when it is a dead letter", ({ expect }) => {
     const orders = changed(accepted, 1, { at: { kind: "dead", id: "1-1-0" } });
-    expect(lostOf(afterPolls(orders, MISSED_MAX, poll(20)))).toBe(1);
+    expect(countLost(afterPolls(orders, MISSED_MAX, poll(20)))).toBe(1);
   });
 });

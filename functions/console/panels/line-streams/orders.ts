@@ -110,10 +110,10 @@ export function isOutOfDeliveries({ at, deliveries, dueMs }: Order, nowMs: numbe
   return at.kind !== "dead" && deliveries >= DELIVERIES_MAX && dueMs < nowMs;
 }
 
-export function waitingIn(orders: Orders): number {
+export function countWaiting(orders: Orders): number {
   return [...orders.values()].filter(({ at }) => at.kind === "waiting").length;
 }
 
-export function lostOf(orders: Orders): number {
+export function countLost(orders: Orders): number {
   return [...orders.values()].filter(({ missed }) => missed >= MISSED_MAX).length;
 }

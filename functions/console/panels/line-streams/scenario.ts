@@ -5,12 +5,13 @@
  */
 import { signal } from "@preact/signals";
 import { asRecord } from "../../../../shared/kernel/as-record.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import {
   afterPoll,
   changed,
+  countWaiting,
   customerOf,
   DELIVERIES_MAX,
   heldBy,
@@ -22,7 +23,6 @@ import {
   VISIBILITY_MS,
   WAITING,
   WAITING_MAX,
-  waitingIn,
   without,
 } from "./orders.ts";
 
@@ -45,7 +45,7 @@ export class Shop {
   readonly inOrder = new InvariantCheck();
   /** The time from the last kill until other workers had taken over all of that worker's orders. */
   readonly handOverMs = signal<number | null>(null);
-  readonly #stage: Stage;
+  readonly #stage: DemoContext;
   readonly #path: { readonly topic: string; readonly group: string };
   /** The workers that are currently processing an order. */
   readonly #atWork = new Set<string>();
@@ -58,13 +58,13 @@ export class Shop {
   #openedMs: number | null = null;
   #lastNumber = 0;
 
-  constructor(stage: Stage) {
+  constructor(stage: DemoContext) {
     this.#stage = stage;
     this.#path = { topic: stage.prefix, group: "workers" };
     stage.atEnd("DELETE /line-streams/topics/{topic}", { path: this.#path });
     stage.every(250, async () => {
       if (this.#openedMs === null) await this.#open();
-      if (waitingIn(this.orders.value) < WAITING_MAX) await this.send(false);
+      if (countWaiting(this.orders.value) < WAITING_MAX) await this.send(false);
     });
     for (const worker of WORKERS) stage.every(0, () => this.#work(worker));
     stage.every(500, () => this.#findLetters());

@@ -6,9 +6,9 @@
 import { useSignal } from "@preact/signals";
 import type { DataProps } from "../../app/panels.ts";
 import { Command } from "../../view/data/command-button.tsx";
-import { type Answer, Loaded } from "../../view/data/data-loader.tsx";
+import { Loaded, type LoadResult } from "../../view/data/data-loader.tsx";
 import { Keys } from "../../view/data/keys.tsx";
-import { Fold, Table, when } from "../../view/data/layout-parts.tsx";
+import { Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
 
 const STATES = {
   ok: "is up to date",
@@ -40,7 +40,7 @@ export function Data({ kv }: DataProps) {
 function Nodes({ kv }: Pick<DataProps, "kv">) {
   const latest = useSignal<string | null>(null);
   const operation = latest.value;
-  const follow = async (begun: Promise<Answer<{ readonly operation: string }>>) => {
+  const follow = async (begun: Promise<LoadResult<{ readonly operation: string }>>) => {
     latest.value = (await begun).data?.operation ?? operation;
     return begun;
   };
@@ -58,7 +58,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
             columns={{
               Node: ({ node }) => node,
               "Missed keys": ({ pending, overflowed }) => (overflowed ? "very many" : pending),
-              Since: ({ oldestAt }) => oldestAt !== null && when(oldestAt),
+              Since: ({ oldestAt }) => oldestAt !== null && formatTime(oldestAt),
             }}
             actions={({ node, pending }) =>
               pending > 0 && (

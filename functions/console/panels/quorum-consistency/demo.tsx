@@ -4,7 +4,7 @@
  */
 import { BreakNode } from "../../stack/break-node.tsx";
 import { colourOf } from "../../view/colours.ts";
-import { demoOf } from "../../view/demo-layout.tsx";
+import { defineDemo } from "../../view/demo-layout.tsx";
 import { Frame, Label, Picture, Shape } from "../../view/drawing-parts.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { KEYS, Quorum } from "./scenario.ts";
@@ -16,7 +16,7 @@ const TITLE =
 /** The number of writes after a fault that proves that writes continue. */
 const ENOUGH = 12;
 
-export const Demo = demoOf(
+export const Demo = defineDemo(
   (stage) => new Quorum(stage),
   (story, { faults, trace }) => {
     const nodes = story.nodes.value;

@@ -4,7 +4,7 @@
  * nodes meanwhile.
  */
 import { signal } from "@preact/signals";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { colourOf } from "../../view/colours.ts";
 
@@ -33,21 +33,21 @@ export class Quorum {
   readonly served = new InvariantCheck();
   /** The writes since a node was last broken or repaired, and the slowest one before that. */
   readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
-  readonly #stage: Stage;
+  readonly #stage: DemoContext;
   /** The last acknowledged value of each key. */
   readonly #latest = new Map<string, number>();
   /** The value that was written with each version. */
   readonly #values = new Map<string | null, number>();
 
-  constructor(stage: Stage) {
+  constructor(stage: DemoContext) {
     this.#stage = stage;
     for (const key of KEYS) {
-      stage.atEnd("DELETE /quorum-consistency/keys/{key}", this.#of(key));
+      stage.atEnd("DELETE /quorum-consistency/keys/{key}", this.#requestFor(key));
       stage.every(250, (value) => this.#write(key, value));
       stage.every(1_000, () => this.#read(key));
     }
     stage.every(300, async () => {
-      for (const key of KEYS) await this.#lookAt(key);
+      for (const key of KEYS) await this.#pollReplicas(key);
       const nodes = this.nodes.value;
       for (const node of nodes)
         stage.trace.bar(node, this.hasAll(node) ? colourOf(nodes, node) : null);
@@ -79,14 +79,14 @@ export class Quorum {
     return this.nodes.value.filter((node) => this.harmOf(node) || this.isFilling(node)).length < 2;
   }
 
-  #of(key: string) {
+  #requestFor(key: string) {
     return { path: { key: `${this.#stage.prefix}/${key.at(-1)}` } };
   }
 
   async #write(key: string, value: number): Promise<void> {
     const { kv, trace } = this.#stage;
     const [startMs, hadMajority] = [performance.now(), this.#hasMajority()];
-    const write = { ...this.#of(key), body: String(value) };
+    const write = { ...this.#requestFor(key), body: String(value) };
     const { data, error } = await kv.request("PUT /quorum-consistency/keys/{key}", write);
     if (error?.status !== 0 && hadMajority && this.#hasMajority()) this.served.check(!error);
     if (data === undefined) return;
@@ -105,15 +105,21 @@ export class Quorum {
     const { kv } = this.#stage;
     const atLeast = this.#latest.get(key);
     if (atLeast === undefined) return;
-    const { data, error } = await kv.request("GET /quorum-consistency/keys/{key}", this.#of(key));
+    const { data, error } = await kv.request(
+      "GET /quorum-consistency/keys/{key}",
+      this.#requestFor(key),
+    );
     if (!error || error.code === "not_found")
       this.kept.check(Number(await data?.text()) >= atLeast);
   }
 
-  async #lookAt(key: string): Promise<void> {
+  async #pollReplicas(key: string): Promise<void> {
     const { kv } = this.#stage;
     const atLeast = this.#latest.get(key);
-    const { data } = await kv.request("GET /quorum-consistency/keys/{key}/replicas", this.#of(key));
+    const { data } = await kv.request(
+      "GET /quorum-consistency/keys/{key}/replicas",
+      this.#requestFor(key),
+    );
     if (data === undefined || atLeast === undefined) return;
     const before = this.copies.value;
     const copies = data.replicas.map(({ node, version, state }): Copy => {

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { type Flood, verdictOn } from "./burst.ts";
+import { evaluateBurst, type Flood } from "./burst.ts";
 
 /** Half of the responses arrive immediately, and the rest after `tookMs`. */
 function flood(
@@ -16,21 +16,21 @@ function flood(
 
 describe("the check of a burst", () => {
   it("accepts exactly the limit", ({ expect }) => {
-    expect(verdictOn(flood({ passed: 100, refused: 100 }))).toBe("exact");
+    expect(evaluateBurst(flood({ passed: 100, refused: 100 }))).toBe("exact");
   });
 
   it("detects one request too many, and one too few", ({ expect }) => {
-    expect(verdictOn(flood({ passed: 101, refused: 99 }))).toBe("too_many");
-    expect(verdictOn(flood({ passed: 99, refused: 101 }))).toBe("too_few");
+    expect(evaluateBurst(flood({ passed: 101, refused: 99 }))).toBe("too_many");
+    expect(evaluateBurst(flood({ passed: 99, refused: 101 }))).toBe("too_few");
   });
 
   it("assumes that a request without a response may have been counted", ({ expect }) => {
-    expect(verdictOn(flood({ passed: 98, refused: 100, unanswered: 2 }))).toBe("exact");
-    expect(verdictOn(flood({ passed: 97, refused: 101, unanswered: 2 }))).toBe("too_few");
+    expect(evaluateBurst(flood({ passed: 98, refused: 100, unanswered: 2 }))).toBe("exact");
+    expect(evaluateBurst(flood({ passed: 97, refused: 101, unanswered: 2 }))).toBe("too_few");
   });
 
   it("allows one more for each 18 seconds that the requests took", ({ expect }) => {
-    expect(verdictOn(flood({ passed: 101, refused: 99 }, 18_000))).toBe("exact");
-    expect(verdictOn(flood({ passed: 102, refused: 98 }, 18_000))).toBe("too_many");
+    expect(evaluateBurst(flood({ passed: 101, refused: 99 }, 18_000))).toBe("exact");
+    expect(evaluateBurst(flood({ passed: 102, refused: 98 }, 18_000))).toBe("too_many");
   });
 });

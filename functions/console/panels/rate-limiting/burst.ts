@@ -30,7 +30,7 @@ export interface Flood {
   readonly next?: RequestResult;
 }
 
-export function countOf(answers: readonly RequestResult[]) {
+export function countResults(answers: readonly RequestResult[]) {
   const passed = answers.filter((one) => one.passed === true).length;
   const refused = answers.filter((one) => one.passed === false).length;
   return { passed, refused, unanswered: answers.length - passed - refused };
@@ -42,10 +42,10 @@ export function countOf(answers: readonly RequestResult[]) {
  * - `too_many`: more requests were allowed than the limit permits.
  * - `too_few`: requests were rejected although the limit was not reached.
  */
-export function verdictOn(flood: Flood): "exact" | "too_many" | "too_few" {
-  const { passed, refused, unanswered } = countOf(flood.answers);
+export function evaluateBurst(flood: Flood): "exact" | "too_many" | "too_few" {
+  const { passed, refused, unanswered } = countResults(flood.answers);
   const lastAtMs = flood.answers.at(-1)?.atMs ?? flood.startedAtMs;
-  const cameBack = Math.floor((lastAtMs - flood.startedAtMs) / UNIT_MS);
-  if (passed > LIMIT + cameBack) return "too_many";
+  const refilled = Math.floor((lastAtMs - flood.startedAtMs) / UNIT_MS);
+  if (passed > LIMIT + refilled) return "too_many";
   return refused > 0 && passed + unanswered < LIMIT ? "too_few" : "exact";
 }

@@ -14,8 +14,8 @@ import { Facts } from "../../view/data/layout-parts.tsx";
 import { ViewedTarget } from "../../view/data/viewed-target.ts";
 import { duration } from "../../view/duration.ts";
 import { unwrap } from "../../view/unwrap.ts";
-import { spanOf } from "./format-window.ts";
-import { entryOf, InlinePolicy, type Listed } from "./inline-policies.tsx";
+import { formatWindow } from "./format-window.ts";
+import { InlinePolicy, type Listed, toListEntry } from "./inline-policies.tsx";
 
 const POLICY = "/rate-limiting/policies/{policy}";
 
@@ -38,13 +38,13 @@ export function Data({ kv }: DataProps) {
     const { policies: found = [], cursor } = inCode?.data ?? {};
     inline.value = new Map([
       ...inline.value,
-      ...found.map((one) => [entryOf(one).name, one] as const),
+      ...found.map((one) => [toListEntry(one).name, one] as const),
     ]);
     const entries = (stored?.data?.policies ?? []).map((one) => ({
       name: one.policy,
-      preview: `${one.limit} ${spanOf(one)}`,
+      preview: `${one.limit} ${formatWindow(one)}`,
     }));
-    return { data: { entries: [...found.map(entryOf), ...entries], cursor } };
+    return { data: { entries: [...found.map(toListEntry), ...entries], cursor } };
   };
   const opened = (policy: string) => {
     const listed = inline.value.get(policy);
@@ -86,7 +86,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
     <>
       <Facts
         of={{
-          "Limit per key": `${rest.limit} ${spanOf(stored)}`,
+          "Limit per key": `${rest.limit} ${formatWindow(stored)}`,
           Burst: burst !== rest.limit && burst,
           Algorithm: rest.algorithm,
           "While Redis is down": rest.onError === "open" ? "all pass" : "all get 503",
@@ -97,7 +97,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
           label="Change the limit"
           fields={{
             limit: {
-              label: `How many requests may each key send ${spanOf(stored)}?`,
+              label: `How many requests may each key send ${formatWindow(stored)}?`,
               value: `${rest.limit}`,
               kind: "number",
             },

@@ -3,11 +3,11 @@
  * The limiter's demo: one customer sends twice the limit, while the others stay within it.
  */
 import { nowMs } from "../../view/clock.ts";
-import { demoOf, type Figure } from "../../view/demo-layout.tsx";
+import { defineDemo, type Figure } from "../../view/demo-layout.tsx";
 import { Dots, Label, Line, Picture } from "../../view/drawing-parts.tsx";
 import { seconds } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
-import { countOf, type Flood, LIMIT, REQUESTS, RULE, verdictOn } from "./burst.ts";
+import { countResults, evaluateBurst, type Flood, LIMIT, REQUESTS, RULE } from "./burst.ts";
 import { CUSTOMERS, customersWithALimit } from "./scenario.ts";
 
 export const effort =
@@ -15,11 +15,11 @@ export const effort =
 
 const TITLE = "Each tick is a request: blue was allowed, orange was rejected";
 
-export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
+export const Demo = defineDemo(customersWithALimit, (story, { trace }) => {
   const flood = story.flood.value;
-  const { passed, refused } = countOf(flood?.answers ?? []);
+  const { passed, refused } = countResults(flood?.answers ?? []);
   const isOver = flood?.answers.length === REQUESTS;
-  const isWrong = isOver && verdictOn(flood) !== "exact";
+  const isWrong = isOver && evaluateBurst(flood) !== "exact";
   // Requests without a response prove nothing, so the figure turns green only once the limit is reached.
   const tone = isWrong ? "bad" : isOver && passed >= LIMIT ? "good" : undefined;
   const lanes = ["others", ...CUSTOMERS.slice(0, story.floods.value + Number(flood && !isOver))];
@@ -34,7 +34,7 @@ export const Demo = demoOf(customersWithALimit, (story, { trace }) => {
     figures: [
       { label: `passed (burst of ${LIMIT})`, value: passed, tone },
       { label: "refused", value: refused },
-      nextOf(flood),
+      nextRequestFigure(flood),
       story.others.share("other customers' requests that passed"),
     ],
     timeline: <Timeline title={TITLE} trace={trace} lanes={lanes} />,
@@ -45,7 +45,7 @@ function whatHappens(flood: Flood | null): string {
   if (flood === null) return `${RULE} What if somebody sends ${REQUESTS}?`;
   const { customer, answers, next } = flood;
   if (answers.length < REQUESTS) return `${customer} sends ${REQUESTS} requests. ${RULE}`;
-  const { passed, unanswered } = countOf(answers);
+  const { passed, unanswered } = countResults(answers);
   return [
     passed === LIMIT && unanswered === 0 ? `**Exactly ${LIMIT} passed.**` : `**${passed} passed.**`,
     passed > LIMIT ? `The requests took so long that ${passed - LIMIT} more may pass.` : "",
@@ -55,7 +55,7 @@ function whatHappens(flood: Flood | null): string {
   ].join(" ");
 }
 
-function nextOf(flood: Flood | null): Figure {
+function nextRequestFigure(flood: Flood | null): Figure {
   const label = "the next one may pass";
   if (flood?.next?.passed) return { label: "the next one passed", value: "on time", tone: "good" };
   if (flood?.nextAtMs === undefined || flood.next !== undefined) return { label, value: "–" };

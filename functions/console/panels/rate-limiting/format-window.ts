@@ -7,6 +7,6 @@ interface Span {
 }
 
 /** Formats a policy's window or period: "in 15 minutes", "a month (Europe/Berlin)". */
-export function spanOf({ windowMs, period, timeZone }: Span): string {
+export function formatWindow({ windowMs, period, timeZone }: Span): string {
   return period === undefined ? `in ${duration(windowMs)}` : `a ${period} (${timeZone})`;
 }

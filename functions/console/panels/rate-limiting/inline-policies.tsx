@@ -5,12 +5,12 @@
 import { useSignal } from "@preact/signals";
 import type { AnswerOf } from "../../../../shared/client/index.ts";
 import type { DataProps } from "../../app/panels.ts";
-import { Browser, type Entry } from "../../view/data/browser.tsx";
+import { Browser, type ListEntry } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
 import { Facts } from "../../view/data/layout-parts.tsx";
 import { duration } from "../../view/duration.ts";
-import { spanOf } from "./format-window.ts";
+import { formatWindow } from "./format-window.ts";
 
 const LIMITER = "/rate-limiting/limiter";
 
@@ -24,15 +24,17 @@ type Caller = NonNullable<
 >["keys"][number]["key"];
 
 /** Several policies can have one name, such as one per plan, so the entry's name has all settings. */
-export function entryOf({ policy, unknown }: Listed): Entry {
+export function toListEntry({ policy, unknown }: Listed): ListEntry {
   const hasBurst = "burst" in policy && policy.burst !== policy.limit;
-  const preview = `${limitOf(policy, unknown)}${hasBurst ? `, burst ${policy.burst}` : ""}`;
+  const preview = `${formatLimit(policy, unknown)}${hasBurst ? `, burst ${policy.burst}` : ""}`;
   return { name: `${policy.name} (${policy.algorithm}, ${preview})`, label: policy.name, preview };
 }
 
-function limitOf(policy: Policy, unknown: Listed["unknown"]): string {
+function formatLimit(policy: Policy, unknown: Listed["unknown"]): string {
   if (policy.algorithm !== "quota") {
-    return unknown ? `window of ${duration(policy.windowMs)}` : `${policy.limit} ${spanOf(policy)}`;
+    return unknown
+      ? `window of ${duration(policy.windowMs)}`
+      : `${policy.limit} ${formatWindow(policy)}`;
   }
   return `${policy.limit} a ${policy.period}${unknown ? "" : ` (${policy.timeZone})`}`;
 }
@@ -44,17 +46,17 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
   const isLimitKnown = unknown !== "limit";
   /** The service validates the entry. */
   const enter = async (changed: Policy) => {
-    const answer = await kv.request(`POST ${LIMITER}/usage`, {
+    const result = await kv.request(`POST ${LIMITER}/usage`, {
       body: { policy: changed, key: "-" },
     });
-    if (answer.error === undefined) entered.value = changed;
-    return answer;
+    if (result.error === undefined) entered.value = changed;
+    return result;
   };
   return (
     <>
       <Facts
         of={{
-          "Limit per caller": `${isLimitKnown ? "" : "unknown, "}${limitOf(policy, unknown)}`,
+          "Limit per caller": `${isLimitKnown ? "" : "unknown, "}${formatLimit(policy, unknown)}`,
           Algorithm: policy.algorithm,
           "Defined in": "your code",
         }}
@@ -103,7 +105,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
         }
         entries={({ keys }) =>
           keys.map(({ key, retryAfterMs }) => ({
-            name: nameOf(key),
+            name: formatCaller(key),
             note: isLimitKnown ? `for ${duration(retryAfterMs)}` : undefined,
             isBad: isLimitKnown,
           }))
@@ -125,7 +127,7 @@ interface UsageProps extends Kv {
 }
 
 function Usage({ kv, policy, name, isLimitKnown }: UsageProps) {
-  const body = { policy, key: callerOf(name) };
+  const body = { policy, key: parseCaller(name) };
   return (
     <Loaded load={() => kv.request(`POST ${LIMITER}/usage`, { body })}>
       {({ allowed, remaining, retryAfterMs }) => (
@@ -152,13 +154,13 @@ function Usage({ kv, policy, name, isLimitKnown }: UsageProps) {
   );
 }
 
-function nameOf(caller: Caller): string {
+function formatCaller(caller: Caller): string {
   if (typeof caller === "string") return `user:${caller}`;
   return "apiKey" in caller ? `key:${caller.apiKey}` : `ip:${caller.address}`;
 }
 
 /** Without a prefix, a name is an address if it looks like one, and otherwise a user. */
-function callerOf(name: string): Caller {
+function parseCaller(name: string): Caller {
   const [, kind, id = ""] = /^(?:(user|key|ip):)?(.*)$/s.exec(name) ?? [];
   if (kind === "key") return { apiKey: id };
   const isAddress = kind === "ip" || (kind === undefined && /^\d+(?:\.\d+){3}$/.test(id));

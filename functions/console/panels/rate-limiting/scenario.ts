@@ -4,7 +4,7 @@
  * occasional requests.
  */
 import { signal } from "@preact/signals";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { type Flood, POLICY, REQUESTS, type RequestResult } from "./burst.ts";
@@ -13,7 +13,7 @@ export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
 /** The number of other customers. They take turns, so that each stays within the limit. */
 const OTHERS = 20;
 
-export function customersWithALimit(stage: Stage) {
+export function customersWithALimit(stage: DemoContext) {
   const { kv, trace } = stage;
   const path = { policy: stage.prefix };
   /** The latest burst. */
@@ -23,7 +23,7 @@ export function customersWithALimit(stage: Stage) {
   const others = new InvariantCheck();
   const body = { ...POLICY, onError: "closed" } as const;
   const create = () => kv.request("PUT /rate-limiting/policies/{policy}", { path, body });
-  const ask = async (customer: string, key: string): Promise<RequestResult> => {
+  const sendCheck = async (customer: string, key: string): Promise<RequestResult> => {
     const check = { path, body: { key } };
     const { data } = await kv.request("POST /rate-limiting/policies/{policy}/check", check);
     trace.tick(customer, data ? `var(--c${data.allowed ? 1 : 2})` : "var(--soft)");
@@ -34,7 +34,7 @@ export function customersWithALimit(stage: Stage) {
   stage.every(1_000, async (count) => {
     // Create the policy before the first request, and again if the store was wiped.
     if (lastPassed === null) await create();
-    lastPassed = (await ask("others", `other-${count % OTHERS}`)).passed;
+    lastPassed = (await sendCheck("others", `other-${count % OTHERS}`)).passed;
     if (lastPassed !== null) others.check(lastPassed);
   });
 
@@ -55,16 +55,16 @@ export function customersWithALimit(stage: Stage) {
       if (isLatest) flood.value = mine;
     };
     await stage.crowd(REQUESTS, () =>
-      ask(customer, key).then((answer) => note({ answers: [...mine.answers, answer] })),
+      sendCheck(customer, key).then((result) => note({ answers: [...mine.answers, result] })),
     );
     floods.value += 1;
     stage.run(async () => {
-      const asked = { path: { ...path, key } };
-      const { data } = await kv.request("GET /rate-limiting/policies/{policy}/keys/{key}", asked);
+      const request = { path: { ...path, key } };
+      const { data } = await kv.request("GET /rate-limiting/policies/{policy}/keys/{key}", request);
       if (data === undefined) return;
       note({ nextAtMs: performance.now() + data.retryAfterMs });
       await stage.pause(data.retryAfterMs);
-      note({ next: await ask(customer, key) });
+      note({ next: await sendCheck(customer, key) });
     });
   };
   return { flood, floods, others, nextCustomer, send };

@@ -6,7 +6,7 @@ import type { DataProps } from "../../app/panels.ts";
 import { Browser } from "../../view/data/browser.tsx";
 import { Command } from "../../view/data/command-button.tsx";
 import { Loaded } from "../../view/data/data-loader.tsx";
-import { counted, Table, when } from "../../view/data/layout-parts.tsx";
+import { formatCount, formatTime, Table } from "../../view/data/layout-parts.tsx";
 
 const SESSIONS = "/session-store/users/{userId}/sessions";
 
@@ -19,7 +19,7 @@ export function Data({ kv }: DataProps) {
       entries={({ users }) =>
         users.map(({ userId, guest, sessions }) => ({
           name: userId,
-          note: guest ? "guest" : counted(sessions, "session"),
+          note: guest ? "guest" : formatCount(sessions, "session"),
         }))
       }
       isCostly
@@ -42,8 +42,8 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
             empty={`${userId} is not signed in anywhere.`}
             columns={{
               Device: ({ device }) => device ?? "no name",
-              "Signed in": ({ createdAt }) => when(createdAt),
-              "Last seen": ({ lastSeenAt }) => when(lastSeenAt),
+              "Signed in": ({ createdAt }) => formatTime(createdAt),
+              "Last seen": ({ lastSeenAt }) => formatTime(lastSeenAt),
             }}
             actions={({ publicId, device }) => (
               <Command

@@ -3,7 +3,7 @@
  * The session store's demo: Ann shops on two devices, in two tabs each, until she signs out everywhere.
  */
 
-import { demoOf, outageOf } from "../../view/demo-layout.tsx";
+import { defineDemo, outageButton } from "../../view/demo-layout.tsx";
 import { Frame, Label, Line, Picture, type Point, Shape } from "../../view/drawing-parts.tsx";
 import { duration } from "../../view/duration.ts";
 import { Timeline } from "../../view/timeline.tsx";
@@ -17,7 +17,7 @@ const TITLE = "Each tick is a pen added to the cart. Grey ticks are rejected req
 const LANES = ["phone 1", "phone 2", "laptop 1", "laptop 2"];
 const LOSS = { target: "main", kind: "drop-response", probability: 0.3 };
 
-export const Demo = demoOf(
+export const Demo = defineDemo(
   (stage) => new Shopper(stage),
   (story, stage) => {
     const [phone, laptop, life] = [story.phone.value, story.laptop.value, story.life.value];
@@ -37,7 +37,7 @@ export const Demo = demoOf(
           : { label: "Sign out everywhere", run: () => story.signOutEverywhere(), disabled },
         { label: "Fill a cart, and then sign in", run: () => story.signInWithCart(), disabled },
         LOCAL_STACK && { label: "Drop every third Redis response", run: lose, disabled: !!redis },
-        outageOf(stage, "main", "Redis"),
+        outageButton(stage, "main", "Redis"),
       ],
       figures: [
         { label: "pens put into the carts", value: story.edits.value },

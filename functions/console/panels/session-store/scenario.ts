@@ -9,7 +9,7 @@
  */
 import { type Signal, signal } from "@preact/signals";
 import { newId } from "../../../../shared/client/new-id.ts";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { unwrap } from "../../view/unwrap.ts";
 import { type Device, isRight, newDevice } from "./device.ts";
@@ -30,14 +30,14 @@ export class Shopper {
   readonly counted = new InvariantCheck();
   /** Checks that every request after the sign-out is rejected. */
   readonly out = new InvariantCheck();
-  readonly #stage: Stage;
+  readonly #stage: DemoContext;
   readonly #path: { readonly userId: string };
   /** The idempotency keys of the sign-ins that have created their session. */
   readonly #created = new Set<string>();
   /** Whether Ann has signed out. Until then, no session may end. */
-  #wantsOut = false;
+  #isSigningOut = false;
 
-  constructor(stage: Stage) {
+  constructor(stage: DemoContext) {
     this.#stage = stage;
     this.#path = { userId: `${stage.prefix}-ann` };
     stage.atEnd("DELETE /session-store/users/{userId}/sessions", { path: this.#path });
@@ -47,7 +47,7 @@ export class Shopper {
   signOutEverywhere(): Promise<void> {
     const { kv, trace } = this.#stage;
     return this.#as(this.laptop, async () => {
-      this.#wantsOut = true;
+      this.#isSigningOut = true;
       await unwrap(
         kv.request("DELETE /session-store/users/{userId}/sessions", { path: this.#path }),
       );
@@ -63,7 +63,7 @@ export class Shopper {
   signInAgain(): Promise<void> {
     return this.#withCookie(async () => {
       this.#stage.trace.mark("signed in", "good");
-      this.#wantsOut = false;
+      this.#isSigningOut = false;
       for (const one of [this.phone, this.laptop]) {
         one.value = newDevice(one.value.name, one.value.colour, newId());
       }
@@ -75,7 +75,7 @@ export class Shopper {
     const { kv, prefix, pause } = this.#stage;
     const { userId } = this.#path;
     this.visit.value = "A visitor puts 3 pens into a cart, and then signs in as Ann …";
-    const come = async () => {
+    const runVisit = async () => {
       // If the sign-in fails, the visitor's session expires by itself.
       const visitor = { userId: `${prefix}-visitor`, guest: true, idleMs: 60_000 };
       await unwrap(this.#signIn({ body: visitor, idempotencyKey: newId() }));
@@ -88,7 +88,7 @@ export class Shopper {
         "**The cart carried over:** the 3 pens that Ann chose before she signed in are still there.";
     };
     // The pause gives the user time to read.
-    const shown = this.#withCookie(come).then(() => pause(6_000));
+    const shown = this.#withCookie(runVisit).then(() => pause(6_000));
     await shown.finally(() => (this.visit.value = null));
   }
 
@@ -98,7 +98,7 @@ export class Shopper {
   }
 
   /** @param work runs with the device's cookie. It receives the error code if the sign-in was rejected */
-  #as(device: Signal<Device>, work: (refusal?: string) => Promise<void>): Promise<void> {
+  #as(device: Signal<Device>, work: (errorCode?: string) => Promise<void>): Promise<void> {
     return this.#withCookie(async () => {
       const { name, signIn: idempotencyKey } = device.value;
       const signIn = { body: { ...this.#path, device: name }, idempotencyKey };
@@ -117,14 +117,14 @@ export class Shopper {
   }
 
   #use(device: Signal<Device>): Promise<void> {
-    return this.#as(device, async (refusal) => {
-      if (refusal !== undefined && refusal !== "session_ended") return;
+    return this.#as(device, async (errorCode) => {
+      if (errorCode !== undefined && errorCode !== "session_ended") return;
       if (device.value.state === "signed out") {
-        this.out.check(refusal !== undefined);
+        this.out.check(errorCode !== undefined);
         this.#stage.trace.tick(`${device.value.name} 1`, "var(--line)");
-      } else if (refusal === undefined) await this.#shop(device);
+      } else if (errorCode === undefined) await this.#shop(device);
       // The session ended unexpectedly, and its cart is lost.
-      else if (!this.#wantsOut) this.counted.check(false);
+      else if (!this.#isSigningOut) this.counted.check(false);
     });
   }
 

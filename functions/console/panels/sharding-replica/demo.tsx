@@ -2,8 +2,8 @@
  * @module
  * The shards' demo: customers fill their carts while replicas lag and a database joins or leaves.
  */
-import type { Stage } from "../../demo-runtime/demo-context.ts";
-import { type Button, demoOf } from "../../view/demo-layout.tsx";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
+import { type Button, defineDemo } from "../../view/demo-layout.tsx";
 import { Timeline } from "../../view/timeline.tsx";
 import { unwrap } from "../../view/unwrap.ts";
 import { ShardsDrawing } from "./drawing.tsx";
@@ -14,24 +14,26 @@ export const effort = "It writes and reads ten keys, about 25 requests a second 
 
 const TITLE = "Each tick is a read of a cart. Pink ones missed the latest change";
 
-export const Demo = demoOf(
+export const Demo = defineDemo(
   (stage) => new Shop(stage),
   (story, stage) => {
-    const [shards, looks] = [story.shards.value, story.fromCopies.value];
-    const percent = Math.round((100 * looks.filter(Boolean).length) / looks.length);
+    const [shards, reads] = [story.shards.value, story.fromCopies.value];
+    const percent = Math.round((100 * reads.filter(Boolean).length) / reads.length);
     const { movedSlots = 0, totalSlots = 0, longestPauseMs = 0 } = story.migration.value ?? {};
     const longest = longestPauseMs === 0 ? "" : ` (longest wait ${longestPauseMs} ms)`;
     return {
       drawing: <ShardsDrawing shards={shards} carts={story.carts} />,
       says: whatHappens(shards),
       broken: story.own.broken("A customer did not see their own change."),
-      buttons: LOCAL_STACK ? [lagOfCopies(stage, shards), moveOfSpare(stage, shards)] : [],
+      buttons: LOCAL_STACK
+        ? [replicaLagButton(stage, shards), spareShardButton(stage, shards)]
+        : [],
       figures: [
         story.own.figure("own changes not seen", "reads"),
         { label: "stale carts that others saw", value: story.older.value },
         {
           label: "customer reads served by a replica",
-          value: looks.length > 0 ? `${percent} %` : "–",
+          value: reads.length > 0 ? `${percent} %` : "–",
         },
         {
           label: `slots moved${longest}`,
@@ -54,27 +56,32 @@ function whatHappens(shards: readonly Shard[]): string {
     return "**The replicas are lagging.** Customers still see their own changes, because the primary serves them. Others see stale carts.";
   }
   const databases = shards.filter(({ slots }) => slots > 0);
-  const hasCopies = databases.some(({ replicas }) => replicas.length > 0);
-  return `Ten customers fill their carts. The carts are spread over ${databases.length} databases.${hasCopies ? " Each has a replica, which serves reads." : ""}`;
+  const hasReplicas = databases.some(({ replicas }) => replicas.length > 0);
+  return `Ten customers fill their carts. The carts are spread over ${databases.length} databases.${hasReplicas ? " Each has a replica, which serves reads." : ""}`;
 }
 
-function lagOfCopies({ faults, trace }: Stage, shards: readonly Shard[]): Button | false {
-  const copies = shards.flatMap(({ replicas }) => replicas.map(({ id }) => id));
-  if (faults === null || (shards.length > 0 && copies.length === 0)) return false;
-  const doLag = copies.some((copy) => faults.broken.value?.has(copy));
+function replicaLagButton(
+  { faults, trace }: DemoContext,
+  shards: readonly Shard[],
+): Button | false {
+  const replicaIds = shards.flatMap(({ replicas }) => replicas.map(({ id }) => id));
+  if (faults === null || (shards.length > 0 && replicaIds.length === 0)) return false;
+  const areLagging = replicaIds.some((copy) => faults.broken.value?.has(copy));
   return {
-    label: doLag ? "Repair the replicas" : "Let the replicas lag by 3 seconds",
-    disabled: copies.length === 0,
+    label: areLagging ? "Repair the replicas" : "Let the replicas lag by 3 seconds",
+    disabled: replicaIds.length === 0,
     async run() {
-      trace.mark(doLag ? "replicas repaired" : "replicas lag", doLag ? "good" : "bad");
-      for (const target of copies) {
-        await (doLag ? faults.repair(target) : faults.add({ target, kind: "lag", delayMs: 3_000 }));
+      trace.mark(areLagging ? "replicas repaired" : "replicas lag", areLagging ? "good" : "bad");
+      for (const target of replicaIds) {
+        await (areLagging
+          ? faults.repair(target)
+          : faults.add({ target, kind: "lag", delayMs: 3_000 }));
       }
     },
   };
 }
 
-function moveOfSpare({ kv, trace }: Stage, shards: readonly Shard[]): Button {
+function spareShardButton({ kv, trace }: DemoContext, shards: readonly Shard[]): Button {
   const isIn = shards.some(({ id, slots }) => id === SPARE && slots > 0);
   return {
     label: `${isIn ? "Remove" : "Add"} ${SPARE}`,

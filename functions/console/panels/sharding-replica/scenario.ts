@@ -4,7 +4,7 @@
  * reader reads all carts without one.
  */
 import { signal } from "@preact/signals";
-import type { Stage } from "../../demo-runtime/demo-context.ts";
+import type { DemoContext } from "../../demo-runtime/demo-context.ts";
 import { InvariantCheck } from "../../demo-runtime/invariant-check.ts";
 import { isMoving, type Migration, type Shard, withSpare } from "./shards.ts";
 
@@ -21,7 +21,7 @@ export interface Cart {
 const CUSTOMERS = ["Ada", "Ben", "Cleo", "Dan", "Eva", "Finn", "Gus", "Hana", "Ida", "Jon"];
 const RECENT_MAX = 30;
 
-const colourOfLook = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
+const readColour = (isOld: boolean) => (isOld ? "var(--c5)" : "var(--soft)");
 
 export class Shop {
   readonly carts: readonly Cart[];
@@ -34,9 +34,9 @@ export class Shop {
   readonly older = signal(0);
   /** For each of the customers' recent reads, whether a replica served it. */
   readonly fromCopies = signal<readonly boolean[]>([]);
-  readonly #stage: Stage;
+  readonly #stage: DemoContext;
 
-  constructor(stage: Stage) {
+  constructor(stage: DemoContext) {
     this.#stage = stage;
     this.carts = CUSTOMERS.map((customer) => {
       const key = `${stage.prefix}/${customer}`;
@@ -44,11 +44,11 @@ export class Shop {
       stage.atEnd("DELETE /sharding-replica/keys/{key}", { path: { key } });
       stage.every(700, async (count) => {
         if (count % 2 === 1) await this.#change(cart, count);
-        if (cart.changes > 0) await this.#look(cart);
+        if (cart.changes > 0) await this.#read(cart);
       });
       return cart;
     });
-    stage.every(500, () => this.#lookAtAll());
+    stage.every(500, () => this.#readAll());
     stage.every(400, () => this.#followShards());
   }
 
@@ -64,7 +64,7 @@ export class Shop {
     cart.changes = change;
   }
 
-  async #look(cart: Cart): Promise<void> {
+  async #read(cart: Cart): Promise<void> {
     const { kv, trace } = this.#stage;
     const get = { path: { key: cart.key }, headers: cart.headers };
     const { data, error, response } = await kv.request("GET /sharding-replica/keys/{key}", get);
@@ -72,13 +72,13 @@ export class Shop {
     keepSession(cart, response);
     const seen = Number((await data?.text()) ?? 0);
     const [shard = null, role] = response.headers.get("Kv-Served-By")?.split("/") ?? [];
-    trace.tick("customers", colourOfLook(seen < cart.changes));
+    trace.tick("customers", readColour(seen < cart.changes));
     this.own.check(seen >= cart.changes);
     this.fromCopies.value = [...this.fromCopies.value, role === "replica"].slice(-RECENT_MAX);
     [cart.shard, cart.changes] = [shard, Math.max(seen, cart.changes)];
   }
 
-  async #lookAtAll(): Promise<void> {
+  async #readAll(): Promise<void> {
     const { kv, trace } = this.#stage;
     const atLeast = this.carts.map(({ changes }) => changes);
     const keys = this.carts.map(({ key }) => key);
@@ -89,7 +89,7 @@ export class Shop {
         (status === 200 || status === 404) && Number(atob(valueBase64)) < (atLeast[index] ?? 0),
     );
     this.older.value += old.length;
-    trace.tick("others", colourOfLook(old.length > 0));
+    trace.tick("others", readColour(old.length > 0));
   }
 
   async #followShards(): Promise<void> {

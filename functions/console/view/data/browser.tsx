@@ -6,12 +6,12 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useContext, useEffect, useRef } from "preact/hooks";
-import { linkTo, place } from "../../app/hash-route.ts";
-import { Here, Notice } from "./command-button.tsx";
-import { type Answer, Paged, type Pages, refresh } from "./data-loader.tsx";
+import { currentRoute, linkTo } from "../../app/hash-route.ts";
+import { Notice, RouteContext } from "./command-button.tsx";
+import { type LoadResult, Paged, type Pages, refresh } from "./data-loader.tsx";
 import { ViewedTarget } from "./viewed-target.ts";
 
-export interface Entry {
+export interface ListEntry {
   readonly name: string;
   /** Shown instead of the name. */
   readonly label?: string;
@@ -33,8 +33,8 @@ export interface BrowserProps<Page> {
   /** An explanation that is shown while no entry is selected. */
   readonly about: string;
   /** Loads one page. It may ignore the prefix, because the loaded entries are also filtered in the browser. */
-  readonly load: (query: Query) => Promise<Answer<Page>>;
-  readonly entries: (page: Page) => readonly Entry[];
+  readonly load: (query: Query) => Promise<LoadResult<Page>>;
+  readonly entries: (page: Page) => readonly ListEntry[];
   /** The list resets when this changes. */
   readonly order?: string;
   /** An extra URL segment before the selected name. */
@@ -58,14 +58,14 @@ export interface BrowserProps<Page> {
 
 export function Browser<Page extends object>(props: BrowserProps<Page>) {
   const { title, about, load, entries, order, under, opensAnyName, isCostly, tools } = props;
-  const outer = useContext(Here);
-  const top = [place.value[0] ?? "", "data"];
+  const outer = useContext(RouteContext);
+  const top = [currentRoute.value[0] ?? "", "data"];
   const at = [...(outer ?? top), ...(under === undefined ? [] : [under])];
-  const open = place.value[at.length];
+  const open = currentRoute.value[at.length];
   const isViewer = useContext(ViewedTarget) !== null;
   const search = useSignal(isCostly && !LOCAL_STACK && !isViewer ? null : "");
   const prefix = search.value;
-  const isFound = ({ name }: Entry) => name.startsWith(prefix ?? "");
+  const isFound = ({ name }: ListEntry) => name.startsWith(prefix ?? "");
   const [list, opened] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];
   const before = useRef(open);
   // Move the focus, because a narrow screen shows either the list or the selected entry.
@@ -79,7 +79,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
     if (text === prefix) refresh();
     search.value = text;
   };
-  const link = ({ name, label = name, note, preview, isBad }: Entry) => (
+  const link = ({ name, label = name, note, preview, isBad }: ListEntry) => (
     <li key={name} class={name === prefix ? "exact" : undefined}>
       <a href={linkTo(...at, name)} aria-current={name === open ? "true" : undefined}>
         <b>{label}</b> <small class={isBad ? "bad" : undefined}>{note}</small>{" "}
@@ -87,13 +87,13 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
       </a>
     </li>
   );
-  const found = (pages: Pages<Entry>, more: ComponentChildren) => {
+  const found = (pages: Pages<ListEntry>, more: ComponentChildren) => {
     const shown = [...new Map(pages.rows.filter(isFound).map((row) => [row.name, row])).values()];
     return (
       <>
         <ul>{shown.map(link)}</ul>
         <footer>
-          <p role="status">{howFar(pages, shown.length, prefix ?? "")}</p>
+          <p role="status">{describeResults(pages, shown.length, prefix ?? "")}</p>
           {more}
         </footer>
       </>
@@ -106,7 +106,7 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
       <section class="names" aria-label={title} ref={list} tabIndex={-1}>
         <div class="top">
           <Title>{title}</Title>
-          <Here.Provider value={at}>{tools}</Here.Provider>
+          <RouteContext.Provider value={at}>{tools}</RouteContext.Provider>
         </div>
         <form onSubmit={submit}>
           <input
@@ -160,7 +160,9 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
               </button>
             )}
           </div>
-          <Here.Provider value={[...at, open]}>{props.children(open)}</Here.Provider>
+          <RouteContext.Provider value={[...at, open]}>
+            {props.children(open)}
+          </RouteContext.Provider>
         </section>
       )}
       {outer === null && <Notice />}
@@ -169,7 +171,11 @@ export function Browser<Page extends object>(props: BrowserProps<Page>) {
 }
 
 /** Describes the results, and makes clear whether the search is complete. */
-function howFar({ rows, requests, cursor }: Pages<Entry>, found: number, prefix: string): string {
+function describeResults(
+  { rows, requests, cursor }: Pages<ListEntry>,
+  found: number,
+  prefix: string,
+): string {
   const begin = prefix === "" ? "" : ` ${found > 1 ? "begin" : "begins"} with “${prefix}”`;
   if (cursor === null) return `${found || "None"}${begin || (found > 0 ? " in total" : "")}.`;
   const pages = requests === 1 ? "page" : `${requests} pages`;

@@ -2,11 +2,11 @@
 import { signal, useSignal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { linkTo, place } from "../../app/hash-route.ts";
-import { type Answer, refresh } from "./data-loader.tsx";
+import { currentRoute, linkTo } from "../../app/hash-route.ts";
+import { type LoadResult, refresh } from "./data-loader.tsx";
 
 /** The route of the enclosing list or selected entry. */
-export const Here = createContext<readonly string[] | null>(null);
+export const RouteContext = createContext<readonly string[] | null>(null);
 
 export interface Field {
   readonly label: string;
@@ -27,7 +27,7 @@ export interface CommandProps<Name extends string, Data> {
   readonly button?: string;
   readonly isHarmful?: boolean;
   /** Performs the change. A returned problem or a thrown error is shown to the user. */
-  readonly run: (text: Texts<Name>) => Promise<Answer<Data>>;
+  readonly run: (text: Texts<Name>) => Promise<LoadResult<Data>>;
   /** The success message. */
   readonly done?: string | ((data: Data) => string);
   /** Whether the command deletes the selected entry. If so, the page returns to the list. */
@@ -58,13 +58,13 @@ export function Notice() {
 }
 
 export function Command<Name extends string, Data>(props: CommandProps<Name, Data>) {
-  const here = useContext(Here) ?? [];
+  const here = useContext(RouteContext) ?? [];
   // A snapshot of the props at the time of the click, so that a reload cannot change what the user is confirming.
-  const asked = useSignal<typeof props | null>(null);
+  const pending = useSignal<typeof props | null>(null);
   const isBusy = useSignal(false);
   const failure = useSignal<string | null>(null);
   const [button, dialog] = [useRef<HTMLButtonElement>(null), useRef<HTMLDialogElement>(null)];
-  useLayoutEffect(() => dialog.current?.showModal(), [asked.value]);
+  useLayoutEffect(() => dialog.current?.showModal(), [pending.value]);
   // If the button disappears with its row, move the focus to the enclosing section.
   useLayoutEffect(() => {
     const own = button.current;
@@ -94,7 +94,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
   const close = () => {
     // A failure may mean that the page shows stale data.
     if (failure.value !== null) refresh();
-    [asked.value, failure.value] = [null, null];
+    [pending.value, failure.value] = [null, null];
   };
   const problem = failure.value !== null && (
     <p class="problem" role="alert">
@@ -103,9 +103,9 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
   );
   const press = () => {
     if (props.says === undefined && props.fields === undefined) void perform(props);
-    else asked.value = props;
+    else pending.value = props;
   };
-  const shown = asked.value;
+  const shown = pending.value;
   return (
     <>
       <button
@@ -121,23 +121,23 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
         problem
       ) : (
         <dialog ref={dialog} aria-label={shown.label} onClose={close}>
-          {question(shown, problem, (form) => perform(shown, form))}
+          {renderDialogForm(shown, problem, (form) => perform(shown, form))}
         </dialog>
       )}
     </>
   );
 }
 
-function question<Name extends string, Data>(
+function renderDialogForm<Name extends string, Data>(
   { label, says, fields, button, isHarmful }: CommandProps<Name, Data>,
   problem: ComponentChildren,
-  agree: (form: HTMLFormElement) => void,
+  onConfirm: (form: HTMLFormElement) => void,
 ) {
   return (
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        agree(event.currentTarget);
+        onConfirm(event.currentTarget);
       }}
     >
       <h2>{label}</h2>
@@ -182,6 +182,6 @@ function input([name, { label, value, kind, isOptional }]: readonly [string, Fie
 
 /** Updates the route synchronously, so that a deleted entry is not loaded again. */
 function goTo(parts: readonly string[]): void {
-  place.value = parts;
+  currentRoute.value = parts;
   location.hash = linkTo(...parts);
 }

@@ -9,13 +9,13 @@ import { useContext, useEffect } from "preact/hooks";
 import type { Problem } from "../../../../shared/client/index.ts";
 import { Action } from "../action-button.tsx";
 
-export interface Answer<Data> {
+export interface LoadResult<Data> {
   readonly data?: Data | undefined;
   readonly error?: Problem | undefined;
 }
 
 /** Statuses which only mean that the entry or list does not exist. They are not styled as errors. */
-const NO_TROUBLE: ReadonlySet<number> = new Set([404, 422]);
+const NOT_FOUND_STATUSES: ReadonlySet<number> = new Set([404, 422]);
 
 const changes = signal(0);
 
@@ -34,23 +34,23 @@ export function refresh(): void {
 }
 
 export interface LoadedProps<Data> {
-  readonly load: () => Promise<Answer<Data>>;
+  readonly load: () => Promise<LoadResult<Data>>;
   /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden. */
   readonly againInMs?: (data: Data) => number | undefined;
   readonly children: (data: Data) => ComponentChildren;
 }
 
 export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
-  const shown = useSignal<Answer<Data>>({});
+  const shown = useSignal<LoadResult<Data>>({});
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
-    let isWanted = true;
+    let isActive = true;
     const read = async () => {
-      const answer = timer !== undefined && document.hidden ? shown.value : await load();
-      if (!isWanted) return;
+      const result = timer !== undefined && document.hidden ? shown.value : await load();
+      if (!isActive) return;
       // After a retryable error, keep showing the last data.
-      const { data } = answer.error?.retryable ? shown.value : answer;
-      shown.value = { data, error: answer.error };
+      const { data } = result.error?.retryable ? shown.value : result;
+      shown.value = { data, error: result.error };
       const pauseMs = data === undefined ? undefined : againInMs?.(data);
       if (pauseMs !== undefined) timer = setTimeout(read, pauseMs);
     };
@@ -59,7 +59,7 @@ export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
       pendingLoads.value -= 1;
     });
     return () => {
-      isWanted = false;
+      isActive = false;
       clearTimeout(timer);
     };
   }, [changes.value]);
@@ -70,7 +70,7 @@ export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
   return (
     <OuterError.Provider value={error?.code ?? outerError}>
       {error !== undefined && !isRepeated && (
-        <p class={NO_TROUBLE.has(error.status) ? "soft" : "problem"} role="alert">
+        <p class={NOT_FOUND_STATUSES.has(error.status) ? "soft" : "problem"} role="alert">
           {data !== undefined && "This is the last known state. "}
           {error.detail}
         </p>
@@ -90,7 +90,7 @@ export interface Pages<Row> {
 
 export interface PagedProps<Page, Row> {
   /** @param from has no cursor for the first page */
-  readonly load: (from: { readonly cursor?: string }) => Promise<Answer<Page>>;
+  readonly load: (from: { readonly cursor?: string }) => Promise<LoadResult<Page>>;
   readonly rows: (page: Page) => readonly Row[];
   /** Whether the row is shown. Default: all are. */
   readonly isFound?: (row: Row) => boolean;
@@ -108,7 +108,7 @@ const STEP = { found: 20, requestsMax: 20 };
 export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
   const { load, rows: rowsOf, isFound = () => true, children } = props;
   const later = useSignal<{ readonly first: Pages<Row>; readonly all: Pages<Row> } | null>(null);
-  const step = async (before: Pages<Row>): Promise<Answer<Pages<Row>>> => {
+  const step = async (before: Pages<Row>): Promise<LoadResult<Pages<Row>>> => {
     let { rows, requests, cursor } = before;
     const enough = rows.filter(isFound).length + STEP.found;
     while (cursor !== null && rows.filter(isFound).length < enough) {
@@ -127,12 +127,12 @@ export function Paged<Page extends object, Row>(props: PagedProps<Page, Row>) {
     <Loaded load={() => step({ rows: [], requests: 0, cursor: "" })}>
       {(first) => {
         const pages = later.value?.first === first ? later.value.all : first;
-        const readOn = async () => {
+        const loadMore = async () => {
           const { data, error } = await step(pages);
           if (data === undefined) throw new Error(error?.detail);
           later.value = { first, all: data };
         };
-        return children(pages, pages.cursor !== null && <Action run={readOn}>Load more</Action>);
+        return children(pages, pages.cursor !== null && <Action run={loadMore}>Load more</Action>);
       }}
     </Loaded>
   );

@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import { edited, previewOf, readable } from "./format-value.ts";
+import { edited, formatPreview, readable } from "./format-value.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const base64 = (value: string | Uint8Array) => Buffer.from(value).toString("base64");
@@ -29,7 +29,7 @@ describe("a value", () => {
   });
 
   it("has a preview, even if that ends in the middle of a character", ({ expect }) => {
-    expect(previewOf(base64(`${"a".repeat(89)}é and more`))).toBe("a".repeat(89));
-    expect(previewOf(base64(Uint8Array.of(0xc3)))).toBe("(bytes)");
+    expect(formatPreview(base64(`${"a".repeat(89)}é and more`))).toBe("a".repeat(89));
+    expect(formatPreview(base64(Uint8Array.of(0xc3)))).toBe("(bytes)");
   });
 });

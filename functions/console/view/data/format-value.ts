@@ -15,7 +15,7 @@ const PREVIEW_BYTES = 90;
 const DEPTH_MAX = 20;
 
 export function readable(bytes: Uint8Array, type: string): Readable {
-  const text = textIn(bytes);
+  const text = decodeText(bytes);
   if (text === null) {
     const hex = Array.from(bytes.slice(0, BYTES_SHOWN), (byte) =>
       byte.toString(16).padStart(2, "0"),
@@ -34,19 +34,19 @@ export function readable(bytes: Uint8Array, type: string): Readable {
  * @throws Error if the content type is JSON and the text is not
  */
 export function edited(text: string, before: Uint8Array, type: string): string {
-  const old = textIn(before) ?? "";
+  const old = decodeText(before) ?? "";
   const wasJson = readable(before, type).kind === "JSON";
-  if (wasJson && /json/i.test(type)) jsonIn(text);
+  if (wasJson && /json/i.test(type)) parseJsonInput(text);
   if (wasJson && isJson(text) && old === compact(old)) return compact(text);
   // A textarea normalizes line endings to \n.
   return old.includes("\r\n") ? text.replaceAll("\n", "\r\n") : text;
 }
 
 /** The beginning of a value, for a list. */
-export function previewOf(base64: string): string {
+export function formatPreview(base64: string): string {
   const start = atob(base64.slice(0, (PREVIEW_BYTES / 3) * 4));
   const bytes = Uint8Array.from(start, (character) => character.charCodeAt(0));
-  return textIn(bytes, { stream: bytes.length === PREVIEW_BYTES }) ?? "(bytes)";
+  return decodeText(bytes, { stream: bytes.length === PREVIEW_BYTES }) ?? "(bytes)";
 }
 
 /**
@@ -54,7 +54,7 @@ export function previewOf(base64: string): string {
  *
  * @throws Error with a hint on JSON syntax
  */
-export function jsonIn(text: string): unknown {
+export function parseJsonInput(text: string): unknown {
   if (isJson(text)) return parseExactly(text);
   throw new Error(
     'This is not valid JSON. Write a string as "red", and an object as {"car":"red"}.',
@@ -74,7 +74,7 @@ export function isJson(text: string): boolean {
  * Decodes UTF-8. Returns null if the bytes are invalid or contain control characters that suggest binary data. With
  * `stream`, the last character may be incomplete.
  */
-function textIn(bytes: Uint8Array, options?: { readonly stream: boolean }): string | null {
+function decodeText(bytes: Uint8Array, options?: { readonly stream: boolean }): string | null {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes, options);
     return bytes.some((byte) => byte < 9 || (byte > 13 && byte < 27)) ? null : text;

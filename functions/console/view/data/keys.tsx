@@ -10,8 +10,8 @@ import { duration } from "../duration.ts";
 import { Browser } from "./browser.tsx";
 import { Command } from "./command-button.tsx";
 import { Loaded } from "./data-loader.tsx";
-import { isJson, previewOf } from "./format-value.ts";
-import { unless412, ValueEditor, valueIn } from "./value-editor.tsx";
+import { formatPreview, isJson } from "./format-value.ts";
+import { throwOnConflict, toValue, ValueEditor } from "./value-editor.tsx";
 
 export interface KeysProps {
   readonly kv: Client;
@@ -50,7 +50,7 @@ export function Keys(props: KeysProps) {
       headers,
       body,
     });
-    return unless412(`${key} already exists and was not changed.`, write);
+    return throwOnConflict(`${key} already exists and was not changed.`, write);
   };
   return (
     <Browser
@@ -59,7 +59,7 @@ export function Keys(props: KeysProps) {
       load={(from) =>
         kv.request(`GET ${of}/keys`, {
           path: { store },
-          query: { ...from, ...readingOf(of), ...order, limit: PAGE },
+          query: { ...from, ...readOptions(of), ...order, limit: PAGE },
         })
       }
       entries={({ items }) =>
@@ -67,7 +67,7 @@ export function Keys(props: KeysProps) {
           ({ key, valueBase64 = "", expiresInMs }) => ({
             name: key,
             note: expiresInMs === undefined ? undefined : `${duration(expiresInMs)} left`,
-            preview: previewOf(valueBase64),
+            preview: formatPreview(valueBase64),
           }),
         )
       }
@@ -107,9 +107,9 @@ function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly na
   const read = async () => {
     const { data, error } = await kv.request(`GET ${of}/keys/{key}`, {
       path,
-      query: readingOf(of),
+      query: readOptions(of),
     });
-    return { error, data: data && valueIn(new Uint8Array(await data.arrayBuffer()), data) };
+    return { error, data: data && toValue(new Uint8Array(await data.arrayBuffer()), data) };
   };
   return (
     <Loaded load={read}>
@@ -134,6 +134,6 @@ function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly na
 }
 
 /** Read shards from the primary, because a replica may lack a recent change. */
-function readingOf(of: KeysProps["of"]) {
+function readOptions(of: KeysProps["of"]) {
   return of === "/sharding-replica" ? ({ read: "primary" } as const) : {};
 }

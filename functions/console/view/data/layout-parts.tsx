@@ -88,11 +88,11 @@ export function Fold(props: { readonly title: string; readonly children: Compone
 }
 
 /** Formats a timestamp in the user's locale and time zone. */
-export function when(atMs: number): string {
+export function formatTime(atMs: number): string {
   return new Date(atMs).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
 }
 
 /** Formats a count with its noun: "1 message", "1,200 messages". */
-export function counted(count: number, what: string): string {
+export function formatCount(count: number, what: string): string {
   return `${count.toLocaleString("en")} ${what}${count === 1 ? "" : "s"}`;
 }

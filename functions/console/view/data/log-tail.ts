@@ -1,5 +1,5 @@
 /** @module Finds the latest entries of a log that the service pages from its start. */
-import type { Answer } from "./data-loader.tsx";
+import type { LoadResult } from "./data-loader.tsx";
 
 const PAGE = 1_000;
 const SHOWN = 50;
@@ -9,15 +9,15 @@ const SHOWN = 50;
  *
  * @param read loads the page after position `after`. The page's `next` is the position to continue from
  */
-export async function latestOf<Page extends { readonly next: number }, Entry>(
-  read: (page: { readonly after: number; readonly limit: number }) => Promise<Answer<Page>>,
-  entriesOf: (page: Page) => readonly Entry[],
-): Promise<Answer<readonly Entry[]>> {
-  let latest: readonly Entry[] = [];
+export async function loadLatest<Page extends { readonly next: number }, LogEntry>(
+  read: (page: { readonly after: number; readonly limit: number }) => Promise<LoadResult<Page>>,
+  getEntries: (page: Page) => readonly LogEntry[],
+): Promise<LoadResult<readonly LogEntry[]>> {
+  let latest: readonly LogEntry[] = [];
   for (let after = 0; ; ) {
     const { data, error } = await read({ after, limit: PAGE });
     if (data === undefined) return { error };
-    const entries = entriesOf(data);
+    const entries = getEntries(data);
     latest = [...latest, ...entries].slice(-SHOWN);
     if (entries.length < PAGE) return { data: latest.toReversed() };
     after = data.next;

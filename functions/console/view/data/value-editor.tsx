@@ -3,9 +3,9 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { duration } from "../duration.ts";
 import { Command } from "./command-button.tsx";
-import type { Answer } from "./data-loader.tsx";
+import type { LoadResult } from "./data-loader.tsx";
 import { edited, JSON_TOKEN, readable } from "./format-value.ts";
-import { counted, Facts, when } from "./layout-parts.tsx";
+import { Facts, formatCount, formatTime } from "./layout-parts.tsx";
 
 export interface Value {
   readonly bytes: Uint8Array;
@@ -16,7 +16,7 @@ export interface Value {
 }
 
 /** Builds a value from a response that has just arrived. */
-export function valueIn(bytes: Uint8Array, { headers }: Response): Value {
+export function toValue(bytes: Uint8Array, { headers }: Response): Value {
   const leftMs = headers.get("Kv-Expires-In-Ms");
   return {
     bytes,
@@ -37,8 +37,8 @@ export interface ShownValueProps {
     text: string,
     headers: Condition,
     query: { readonly ttlMs?: number },
-  ) => Promise<Answer<unknown>>;
-  readonly remove: (headers: Condition) => Promise<Answer<unknown>>;
+  ) => Promise<LoadResult<unknown>>;
+  readonly remove: (headers: Condition) => Promise<LoadResult<unknown>>;
   /** Additional buttons. */
   readonly children?: ComponentChildren;
 }
@@ -62,7 +62,7 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
       <figure class="value">
         <figcaption>
           <span>
-            <b>{kind === "bytes" ? "binary" : kind}</b>, {counted(bytes.length, "byte")}
+            <b>{kind === "bytes" ? "binary" : kind}</b>, {formatCount(bytes.length, "byte")}
           </span>
           <Copy key={version} bytes={bytes} isText={kind !== "bytes"} />
         </figcaption>
@@ -80,7 +80,7 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
             fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
             button="Save"
             run={(texts) =>
-              unless412(CHANGED, put(edited(texts("text"), bytes, type), condition, life()))
+              throwOnConflict(CHANGED, put(edited(texts("text"), bytes, type), condition, life()))
             }
             done={`${name} is saved.`}
           />
@@ -90,7 +90,7 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
           label="Delete"
           isHarmful
           says={`${name} is deleted. This cannot be undone.`}
-          run={() => unless412(CHANGED, remove(condition))}
+          run={() => throwOnConflict(CHANGED, remove(condition))}
           done={`${name} is deleted.`}
           closes
         />
@@ -98,7 +98,9 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
       <Facts
         of={{
           Expires:
-            ttlMs === undefined ? "never" : `in ${duration(ttlMs)}: ${when(Date.now() + ttlMs)}`,
+            ttlMs === undefined
+              ? "never"
+              : `in ${duration(ttlMs)}: ${formatTime(Date.now() + ttlMs)}`,
           Type: type,
           Version: version,
           Lives: lives,
@@ -109,11 +111,11 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
 }
 
 /** Throws an error with the given message if the write's precondition fails. */
-export async function unless412<Data>(says: string, write: Promise<Answer<Data>>) {
-  const answer = await write;
+export async function throwOnConflict<Data>(says: string, write: Promise<LoadResult<Data>>) {
+  const result = await write;
   // If the outcome is `unknown`, the conflicting write may be an earlier attempt of this one.
-  if (answer.error?.status === 412 && answer.error.outcome !== "unknown") throw new Error(says);
-  return answer;
+  if (result.error?.status === 412 && result.error.outcome !== "unknown") throw new Error(says);
+  return result;
 }
 
 /** Copies the value as it is stored. */

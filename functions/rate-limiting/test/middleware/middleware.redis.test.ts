@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from "vitest";
 import { useTestStores } from "../../../../local/testing/use-test-stores.ts";
 import { sleep } from "../../../../shared/kernel/time.ts";
 import { checkNamed } from "../../check.ts";
-import type { LimiterAccess } from "../../context.ts";
+import type { LimiterContext } from "../../context.ts";
 import type { InlinePolicy } from "../../inline/inline-policies.ts";
 import { createLimiter } from "../../limiter.ts";
 import { type RateLimitOptions, rateLimit } from "../../middleware.ts";
@@ -35,7 +35,7 @@ type Options = Omit<RateLimitOptions<object>, "access" | "policies">;
 function appOf(
   policies: RateLimitOptions<object>["policies"],
   options: Options = {},
-  access = (): LimiterAccess => fixture.request(),
+  access = (): LimiterContext => fixture.request(),
 ) {
   let served = 0;
   const app = new Hono().use(rateLimit({ access, policies, ...options })).get("/", (c) => {

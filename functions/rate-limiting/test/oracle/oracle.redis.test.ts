@@ -1,7 +1,7 @@
 import { describe } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
-import { judgeGcra } from "../../gcra.ts";
+import { evaluateLevels } from "../../gcra.ts";
 import { createFixture, present } from "../fixture.ts";
 import { itOnBoth } from "../stores/both-stores.ts";
 import { createOracle, type OracleCheck } from "./oracle.ts";
@@ -46,7 +46,7 @@ async function runLane(
       const cost = random() < 0.5 ? 1 : 1 + upTo(policy.burst);
       return { id: `${key}`, policy, cost };
     });
-    const { allowed, verdicts } = await judgeGcra(
+    const { allowed, verdicts } = await evaluateLevels(
       fixture.request().store,
       asked.map(({ id, policy, cost }) => ({
         // The keys are in two objects, so that most checks span both.

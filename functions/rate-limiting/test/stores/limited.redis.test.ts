@@ -5,10 +5,10 @@ import {
   KEYS_PER_SCAN,
   type ScanPosition,
 } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
-import { judgeGcra, levelOf } from "../../gcra.ts";
-import { positionOf } from "../../http/schema.ts";
+import { buildLevel, evaluateLevels } from "../../gcra.ts";
+import { parseCursor } from "../../http/schema.ts";
 import { putPolicy } from "../../policies.ts";
-import { type Policy, type PolicyDefinition, quotaOf } from "../../policy.ts";
+import { type Policy, type PolicyDefinition, toQuotaDefinition } from "../../policy.ts";
 import { type LimitedKey, listLimited } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
 import { createFixture, definitionOf, type Fixture } from "../fixture.ts";
@@ -18,7 +18,7 @@ const { redis } = useTestStores("redis");
 
 const HOUR_MS = 3_600_000;
 const HOURLY = definitionOf({ limit: 2, windowMs: HOUR_MS });
-const DAILY = quotaOf({ algorithm: "quota", limit: 2, period: "day", onError: "closed" });
+const DAILY = toQuotaDefinition({ algorithm: "quota", limit: 2, period: "day", onError: "closed" });
 
 async function stored(
   fixture: Fixture,
@@ -32,14 +32,14 @@ async function stored(
 
 async function pagesOf(fixture: Fixture, policy: Policy): Promise<(readonly LimitedKey[])[]> {
   const pages: (readonly LimitedKey[])[] = [];
-  for (let place: ScanPosition | null = positionOf(""); place !== null; ) {
+  for (let place: ScanPosition | null = parseCursor(""); place !== null; ) {
     const { items, next } = await listLimited(
       fixture.request({ deadlineMs: 50_000 }),
       [policy],
       place,
     );
     pages.push(items);
-    place = next && positionOf(`${next.part}.${next.after}`);
+    place = next && parseCursor(`${next.part}.${next.after}`);
   }
   return pages;
 }
@@ -80,8 +80,8 @@ describe("the list of limited keys", () => {
     // All in the last object, so that it is read in two parts.
     const keys = names.filter((key) => hash32(key) % 32 === 31).slice(0, 1.3 * KEYS_PER_SCAN);
     const access = fixture.request({ deadlineMs: 50_000 });
-    const checks = keys.map((key) => ({ ...levelOf(access, policy, key), cost: 2 }));
-    await judgeGcra(access.store, checks, { charges: true });
+    const checks = keys.map((key) => ({ ...buildLevel(access, policy, key), cost: 2 }));
+    await evaluateLevels(access.store, checks, { charges: true });
     const pages = await pagesOf(fixture, policy);
     expect(keysIn(pages)).toEqual(keys.sort());
     expect(pages.length).toBeGreaterThan(1);
@@ -95,13 +95,13 @@ describe("the list of limited keys", () => {
     const access = fixture.request({ deadlineMs: 50_000 });
     for (let batch = 0; batch < 20; batch += 1) {
       const checks = Array.from({ length: KEYS_PER_SCAN }, (_, i) => ({
-        ...levelOf(access, policy, `${batch}.${i}`),
+        ...buildLevel(access, policy, `${batch}.${i}`),
         cost: i === 0 ? 2 : 1,
       }));
-      await judgeGcra(access.store, checks, { charges: true });
+      await evaluateLevels(access.store, checks, { charges: true });
     }
     const firstPage = () =>
-      listLimited(fixture.request({ deadlineMs: 50_000 }), [policy], positionOf(""));
+      listLimited(fixture.request({ deadlineMs: 50_000 }), [policy], parseCursor(""));
     await firstPage();
     expect(await roundTrips(redis, firstPage)).toBe(30);
     expect(keysIn(await pagesOf(fixture, policy))).toHaveLength(20);

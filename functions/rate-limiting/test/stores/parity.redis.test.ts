@@ -6,19 +6,19 @@
 import { describe, it } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { seededRandom } from "../../../../shared/kernel/seeded-random.ts";
-import type { LimiterAccess } from "../../context.ts";
-import { holdIdOf, judgeGcra, levelOf } from "../../gcra.ts";
+import type { LimiterContext } from "../../context.ts";
+import { buildLevel, evaluateLevels, toHoldId } from "../../gcra.ts";
 import { deletePolicy, listPolicies, putPolicy } from "../../policies.ts";
 import {
   ALGORITHMS,
   hasLevels,
   type Policy,
   type PolicyDefinition,
-  quotaOf,
+  toQuotaDefinition,
 } from "../../policy.ts";
 import { type Settlement, settleUsage } from "../../settle-usage.ts";
 import { readUsage, resetUsage } from "../../usage.ts";
-import { judgeWindow, windowPort } from "../../windows/windows.ts";
+import { evaluateWindow, windowPort } from "../../windows/windows.ts";
 import { createFixture, definitionOf } from "../fixture.ts";
 import { TestObjects } from "./both-stores.ts";
 
@@ -30,7 +30,7 @@ const PAUSES_MS = [0, 0, 0, 0, 1, 60_000, HOUR_MS / 3, HOUR_MS, 9 * HOUR_MS, -HO
 
 const redis = useDirectRedis();
 
-type Call = (access: LimiterAccess) => Promise<unknown>;
+type Call = (access: LimiterContext) => Promise<unknown>;
 
 function createWorkload(seed: number) {
   const random = seededRandom(seed);
@@ -38,7 +38,8 @@ function createWorkload(seed: number) {
   const pick = <Item>(items: readonly Item[]) => items[upTo(items.length)] as Item;
   const definition = (algorithm: PolicyDefinition["algorithm"]): PolicyDefinition => {
     const limit = pick([7, 10]);
-    if (algorithm === "quota") return quotaOf({ algorithm, limit, period: "day", onError: "open" });
+    if (algorithm === "quota")
+      return toQuotaDefinition({ algorithm, limit, period: "day", onError: "open" });
     const windowMs = algorithm === "gcra" ? pick([1, 1, 1, 3]) * HOUR_MS : HOUR_MS;
     const burst = { gcra: pick([5, 12]), "token-bucket": 12 }[algorithm as string] ?? limit;
     return definitionOf({ algorithm, limit, windowMs, burst });
@@ -61,7 +62,7 @@ function createWorkload(seed: number) {
     const also = { policy: policyAt(step, policy.timeZone ? "gcra" : "quota"), key };
     const checks = upTo(3) === 0 ? [{ policy, key }, also] : [{ policy, key }];
     const charges =
-      upTo(4) === 0 ? { id: holdIdOf(`${step}`), ttlMs: pick([60_000, HOUR_MS]) } : true;
+      upTo(4) === 0 ? { id: toHoldId(`${step}`), ttlMs: pick([60_000, HOUR_MS]) } : true;
     if (charges !== true && hasLevels(policy))
       reserved.push({ policy, key, reservation: `${step}` });
     const earlier = upTo(2) === 0 ? pick(reserved.slice(-3)) : undefined;
@@ -69,13 +70,13 @@ function createWorkload(seed: number) {
     const idempotencyKey = pick([null, null, `${key} ${Math.floor(step / 50)}`]);
     const check: Call = (access) => {
       if (!hasLevels(policy)) {
-        return judgeWindow(
+        return evaluateWindow(
           windowPort(access, () => 10_000),
           { policy, key, cost },
         );
       }
-      const asked = checks.map((one) => ({ ...levelOf(access, one.policy, one.key), cost }));
-      return judgeGcra(access.store, asked, { charges });
+      const asked = checks.map((one) => ({ ...buildLevel(access, one.policy, one.key), cost }));
+      return evaluateLevels(access.store, asked, { charges });
     };
     const settle: Call = (access) => settleUsage(access, settlement, idempotencyKey);
     const look: Call = (access) => readUsage(access, [policy], key);

@@ -6,9 +6,9 @@ import { describe } from "vitest";
 import { useDirectRedis } from "../../../../local/testing/use-test-stores.ts";
 import { HOLDS_MAX } from "../../../../shared/protocols/rate-limiting/store-operations.ts";
 import { checkNamed } from "../../check.ts";
-import { holdIdOf } from "../../gcra.ts";
-import { knownPolicy } from "../../policies.ts";
-import { type PolicyDefinition, quotaOf } from "../../policy.ts";
+import { toHoldId } from "../../gcra.ts";
+import { loadPolicy } from "../../policies.ts";
+import { type PolicyDefinition, toQuotaDefinition } from "../../policy.ts";
 import { settleUsage } from "../../settle-usage.ts";
 import { readUsage } from "../../usage.ts";
 import { createCalls } from "../calls.ts";
@@ -18,7 +18,12 @@ import { itOnBoth } from "./both-stores.ts";
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
-const DAILY = quotaOf({ algorithm: "quota", limit: 10_000, period: "day", onError: "closed" });
+const DAILY = toQuotaDefinition({
+  algorithm: "quota",
+  limit: 10_000,
+  period: "day",
+  onError: "closed",
+});
 /** No unit refills during a test. */
 const SLOW = definitionOf({ limit: 1, burst: 10_000, windowMs: DAY_MS });
 
@@ -28,7 +33,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
   const time = { nowMs: Date.UTC(2100, 0, 1) };
   const fixture = createFixture(redis, { clock: () => time.nowMs, storeClock: () => time.nowMs });
   const name = await createCalls(fixture).newPolicy(definition);
-  const policy = await knownPolicy(fixture.request(), name);
+  const policy = await loadPolicy(fixture.request(), name);
   if (policy === null) throw new Error("no policy");
   /** A new isolate has empty caches. */
   const isolate = () => (isOneIsolate ? fixture : fixture.another());
@@ -38,7 +43,7 @@ async function budgetOf(definition: PolicyDefinition, { isOneIsolate = false } =
     check: (cost: number) => createCalls(isolate()).check(name, "ann", cost),
     left: async () => (await readUsage(request(), [policy], "ann")).remaining,
     async reserve(reservation: string, cost: number, ttlMs = MINUTE_MS) {
-      const hold = { id: holdIdOf(reservation), ttlMs };
+      const hold = { id: toHoldId(reservation), ttlMs };
       const decision = await checkNamed(request(), [{ policy: name, key: "ann", cost }], hold);
       return decision.kind === "judged" ? decision.judged[0]?.verdict : decision;
     },
