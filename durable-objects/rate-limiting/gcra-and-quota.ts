@@ -53,27 +53,27 @@ export function judgeLevels(
 ): ReplyOf<"judgeLevels"> {
   const evaluated = [];
   for (const { cost, ...rules } of checks) {
-    let found = readLevel(context, rules, ends);
+    let state = readLevel(context, rules, ends);
     // Other objects are already charging this check, so it cannot be restarted. Apply the newer rate instead.
-    if (found?.wasHeld && found.newer)
-      found = readLevel(context, { ...rules, rate: found.newer }, ends);
-    if (found === null) return { kind: "clock", storeNowMs: context.nowMs };
-    const waitMs = found.wasHeld ? 0 : computeWaitMs(found, cost, typeof charges === "object");
-    evaluated.push({ found, cost, waitMs });
+    if (state?.wasHeld && state.newer)
+      state = readLevel(context, { ...rules, rate: state.newer }, ends);
+    if (state === null) return { kind: "clock", storeNowMs: context.nowMs };
+    const waitMs = state.wasHeld ? 0 : computeWaitMs(state, cost, typeof charges === "object");
+    evaluated.push({ found: state, cost, waitMs });
   }
-  const newer = evaluated.map(({ found }) => found.newer);
+  const newer = evaluated.map(({ found: state }) => state.newer);
   if (newer.some((rate) => rate !== null)) return { kind: "stale", newer };
   const allowed = evaluated.every(({ waitMs }) => waitMs === 0);
   const charge = allowed && charges;
-  for (const { found, cost } of evaluated) {
-    if (charge === true) found.level += cost * found.unit;
+  for (const { found: state, cost } of evaluated) {
+    if (charge === true) state.level += cost * state.unit;
     else if (charge) {
       const hold = { id: charge.id, units: cost, untilMs: context.nowMs + charge.ttlMs };
-      found.holds = [...found.holds, hold].sort((a, b) => a.untilMs - b.untilMs);
+      state.holds = [...state.holds, hold].sort((a, b) => a.untilMs - b.untilMs);
     }
-    if (charge || (charges && found.isOutdated) || found.wasHeld) store(context, found);
+    if (charge || (charges && state.isOutdated) || state.wasHeld) store(context, state);
   }
-  const verdicts = evaluated.map(({ found, waitMs }) => toResult(found, waitMs));
+  const verdicts = evaluated.map(({ found: state, waitMs }) => toResult(state, waitMs));
   return { kind: "judged", allowed, verdicts };
 }
 
@@ -81,17 +81,17 @@ export function settleLevel(
   context: StepContext,
   call: CallOf<"settleLevel">,
 ): ReplyOf<"settleLevel"> {
-  const found = readLevel(context, call, call.ends);
-  if (found === null) return { kind: "clock", storeNowMs: context.nowMs };
-  if (found.newer) return { kind: "stale", newer: [found.newer] };
+  const state = readLevel(context, call, call.ends);
+  if (state === null) return { kind: "clock", storeNowMs: context.nowMs };
+  if (state.newer) return { kind: "stale", newer: [state.newer] };
   return settleOnce(context, call, () => {
-    const { limit, burst } = found.rate;
-    const usage = { used: found.level, usedMax: (burst + limit) * found.unit };
-    const by = effectiveUnits(call.units * found.unit, usage);
-    found.level += by;
-    if (by !== 0 || found.wasHeld) store(context, found);
-    const { allowed, ...rest } = toResult(found, computeWaitMs(found, 1, false));
-    return { units: Math.floor(by / found.unit + 0.5), facts: { allowed, limit, ...rest } };
+    const { limit, burst } = state.rate;
+    const usage = { used: state.level, usedMax: (burst + limit) * state.unit };
+    const by = effectiveUnits(call.units * state.unit, usage);
+    state.level += by;
+    if (by !== 0 || state.wasHeld) store(context, state);
+    const { allowed, ...rest } = toResult(state, computeWaitMs(state, 1, false));
+    return { units: Math.floor(by / state.unit + 0.5), facts: { allowed, limit, ...rest } };
   });
 }
 
@@ -169,10 +169,10 @@ function inPeriod(
  * Returns the time until `cost` can be allowed. It considers the current time and the expiry of each hold, allows for
  * the time that the level needs to drain, and picks the earliest.
  */
-function computeWaitMs(found: CurrentLevel, cost: number, isHold: boolean): number {
-  const { level, unit, holds, nowMs, leftMs, behindMs } = found;
-  const { limit, burst } = found.rate;
-  let held = heldUnits(found);
+function computeWaitMs(state: CurrentLevel, cost: number, isHold: boolean): number {
+  const { level, unit, holds, nowMs, leftMs, behindMs } = state;
+  const { limit, burst } = state.rate;
+  let held = heldUnits(state);
   let bestMs = Number.POSITIVE_INFINITY;
   for (const [i, { units, untilMs }] of [{ units: 0, untilMs: nowMs }, ...holds].entries()) {
     held -= units;
@@ -193,17 +193,17 @@ function computeResetMs({ level, rate, holds, nowMs, leftMs, behindMs }: Current
   return leftMs ?? Math.max(drainMs, (holds.at(-1)?.untilMs ?? nowMs) - nowMs);
 }
 
-function toResult(found: CurrentLevel, retryAfterMs: number) {
-  const used = Math.ceil(found.level / found.unit) + heldUnits(found);
-  const remaining = Math.max(0, found.rate.burst - used);
-  return { allowed: retryAfterMs === 0, remaining, resetMs: computeResetMs(found), retryAfterMs };
+function toResult(state: CurrentLevel, retryAfterMs: number) {
+  const used = Math.ceil(state.level / state.unit) + heldUnits(state);
+  const remaining = Math.max(0, state.rate.burst - used);
+  return { allowed: retryAfterMs === 0, remaining, resetMs: computeResetMs(state), retryAfterMs };
 }
 
-function store({ rows }: StepContext, found: CurrentLevel): void {
-  const { at, backMs, rate, holds, rules, leftMs } = found;
-  const level = found.level * (rate.windowMs / found.unit);
+function store({ rows }: StepContext, state: CurrentLevel): void {
+  const { at, backMs, rate, holds, rules, leftMs } = state;
+  const level = state.level * (rate.windowMs / state.unit);
   const marginMs = leftMs === undefined ? 0 : QUOTA_MARGIN_MS;
-  const ttlMs = Math.max(computeResetMs(found), KEEP_MS_MIN) + marginMs;
+  const ttlMs = Math.max(computeResetMs(state), KEEP_MS_MIN) + marginMs;
   rows
     .ofKey(rules.key)
     .set(rules.level, { level, at, backMs, rate, holds } satisfies StoredLevel, ttlMs);

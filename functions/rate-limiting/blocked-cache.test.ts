@@ -20,7 +20,7 @@ const blocked: CachedRejection = {
   costs: [2, 1],
   revisions: [7, 3],
   sentAtMs: 4_900,
-  toldAtMs: 5_000,
+  receivedAtMs: 5_000,
 };
 
 const asked = (

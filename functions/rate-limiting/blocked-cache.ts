@@ -31,7 +31,7 @@ export interface CachedRejection {
   /** When the check was sent to the store, by the isolate's clock. */
   readonly sentAtMs: number;
   /** When the store's reply arrived. Later callers get the reply's delays minus the time elapsed since then. */
-  readonly toldAtMs: number;
+  readonly receivedAtMs: number;
 }
 
 const NUMBERS = ["limit", "windowMs", "burst"] as const;
@@ -72,7 +72,7 @@ export function getCachedRejection(
   const cached = blocked.get(rejectionKey(levels), nowMs);
   if (cached === undefined) return null;
   const hasChanged = levels.some(
-    (level) => (blocked.get(changeKey(level), nowMs)?.toldAtMs ?? -1) > cached.sentAtMs,
+    (level) => (blocked.get(changeKey(level), nowMs)?.receivedAtMs ?? -1) > cached.sentAtMs,
   );
   if (hasChanged || wasCorrected(blocked, levels, cached.sentAtMs, nowMs)) return null;
   return stillBlocked(cached, checks, nowMs);
@@ -92,11 +92,13 @@ export function sharedRejection(
   checks: readonly CheckInput[],
   arrivedAtMs: number,
 ): readonly PolicyResult[] | null {
-  const { judged, costs, sentAtMs, toldAtMs } = rejection;
+  const { judged, costs, sentAtMs, receivedAtMs } = rejection;
   const holds = isExact(rejection)
     ? arrivedAtMs - sentAtMs < Math.min(validForMs(judged), BLOCKED_MS_MAX)
     : arrivedAtMs <= sentAtMs && checks.every(({ cost }, i) => cost === costs[i]);
-  return holds ? stillBlocked({ ...rejection, sentAtMs: toldAtMs }, checks, toldAtMs) : null;
+  return holds
+    ? stillBlocked({ ...rejection, sentAtMs: receivedAtMs }, checks, receivedAtMs)
+    : null;
 }
 
 /**
@@ -154,13 +156,13 @@ export function wasCorrected(
   nowMs: number,
 ): boolean {
   return levels.some((level) => {
-    const here = blocked.get(correctionKey(level), nowMs)?.toldAtMs ?? -1;
+    const here = blocked.get(correctionKey(level), nowMs)?.receivedAtMs ?? -1;
     return Math.max(here, corrections.get(changeKey(level), nowMs) ?? -1) >= sinceMs;
   });
 }
 
 function changeMarker(nowMs: number): CachedRejection {
-  return { judged: [], costs: [], revisions: [], sentAtMs: nowMs, toldAtMs: nowMs };
+  return { judged: [], costs: [], revisions: [], sentAtMs: nowMs, receivedAtMs: nowMs };
 }
 
 function correctionKey(level: string): string {
@@ -174,7 +176,7 @@ function changeKey(level: string): string {
 
 /** Returns the cached results with their delays adjusted to the current time, or null if the store must be queried. */
 export function stillBlocked(
-  { judged, costs, revisions, sentAtMs, toldAtMs }: CachedRejection,
+  { judged, costs, revisions, sentAtMs, receivedAtMs }: CachedRejection,
   checks: readonly CheckInput[],
   nowMs: number,
 ): readonly PolicyResult[] | null {
@@ -185,7 +187,7 @@ export function stillBlocked(
     const isOtherCost = isCheaper || (isOpaque(policy) && cost !== costs[i]);
     return isOtherCost || newerBy > 0 || (newerBy === 0 && isOtherPlan);
   });
-  const elapsedMs = Math.floor(nowMs - toldAtMs);
+  const elapsedMs = Math.floor(nowMs - receivedAtMs);
   if (isDifferentCheck || elapsedMs < 0 || nowMs - sentAtMs >= validForMs(judged)) return null;
   return judged.map(({ policy, verdict }, i) => {
     const later = {

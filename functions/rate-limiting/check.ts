@@ -70,10 +70,10 @@ export type Decision =
   | { readonly kind: "let_pass"; readonly policies: readonly Policy[] };
 
 export type Undecidable =
-  | { readonly kind: "no_such_policy"; readonly which: number }
-  | { readonly kind: "not_combinable"; readonly which: number }
-  | { readonly kind: "not_reservable"; readonly which: number }
-  | { readonly kind: "cost_too_high"; readonly which: number; readonly costMax: number };
+  | { readonly kind: "no_such_policy"; readonly checkIndex: number }
+  | { readonly kind: "not_combinable"; readonly checkIndex: number }
+  | { readonly kind: "not_reservable"; readonly checkIndex: number }
+  | { readonly kind: "cost_too_high"; readonly checkIndex: number; readonly costMax: number };
 
 export interface CheckOptions {
   /** Reserves the costs instead of charging them. */
@@ -123,7 +123,7 @@ async function checkByGuess(
   } catch (error) {
     if (!(error instanceof WrongGuess)) throw error;
   }
-  return carried?.isStored === false ? { kind: "no_such_policy", which: 0 } : null;
+  return carried?.isStored === false ? { kind: "no_such_policy", checkIndex: 0 } : null;
 }
 
 async function checkByStored(
@@ -141,9 +141,9 @@ async function checkByStored(
     return await onFailure(known, error);
   }
   const checks: Check[] = [];
-  for (const [which, { key, cost }] of named.entries()) {
-    const policy = policies[which];
-    if (!policy) return { kind: "no_such_policy", which };
+  for (const [checkIndex, { key, cost }] of named.entries()) {
+    const policy = policies[checkIndex];
+    if (!policy) return { kind: "no_such_policy", checkIndex };
     checks.push({ policy, key, cost });
   }
   return await check(context, checks, options);
@@ -157,9 +157,10 @@ function findExcessiveCost(
   named: readonly NamedCheck[],
   judged: readonly PolicyResult[],
 ): Undecidable | null {
-  for (const [which, { policy }] of judged.entries()) {
+  for (const [checkIndex, { policy }] of judged.entries()) {
     const max = costMax(policy);
-    if ((named[which]?.cost ?? 0) > max) return { kind: "cost_too_high", which, costMax: max };
+    if ((named[checkIndex]?.cost ?? 0) > max)
+      return { kind: "cost_too_high", checkIndex, costMax: max };
   }
   return null;
 }
@@ -171,19 +172,19 @@ export async function check(
   options: CheckOptions = {},
 ): Promise<Decision | Undecidable> {
   const { hold } = options;
-  for (const [which, { policy, cost }] of checks.entries()) {
-    if (checks.length > 1 && !hasLevels(policy)) return { kind: "not_combinable", which };
-    if (hold && !hasLevels(policy)) return { kind: "not_reservable", which };
+  for (const [checkIndex, { policy, cost }] of checks.entries()) {
+    if (checks.length > 1 && !hasLevels(policy)) return { kind: "not_combinable", checkIndex };
+    if (hold && !hasLevels(policy)) return { kind: "not_reservable", checkIndex };
     const max = costMax(policy);
-    if (cost > max) return { kind: "cost_too_high", which, costMax: max };
+    if (cost > max) return { kind: "cost_too_high", checkIndex, costMax: max };
   }
   const { clock } = context.attempts;
   const policies = checks.map(({ policy }) => policy);
-  const asked = checks.map(({ policy, key, cost }) => ({
+  const storeChecks = checks.map(({ policy, key, cost }) => ({
     ...buildLevel(context, policy, key),
     cost,
   }));
-  const levels = asked.map(({ level }) => level);
+  const levels = storeChecks.map(({ level }) => level);
   // A cached rejection may come from a policy that has changed since.
   const mustBeFresh = policies.some(isGuess);
   const blocked = mustBeFresh ? null : getCachedRejection(context.blocked, levels, checks, clock());
@@ -196,7 +197,7 @@ export async function check(
   const sentAtMs = clock();
   let judged: readonly AppliedPolicyResult[];
   try {
-    judged = await evaluate(context, { checks, asked, hold }, timeout);
+    judged = await evaluate(context, { checks, storeChecks, hold }, timeout);
   } catch (error) {
     turn.end(null);
     return await onFailure(policies, error);
@@ -206,13 +207,13 @@ export async function check(
     costs: checks.map(({ cost }) => cost),
     revisions: judged.map(({ policy }) => resolveRevision(context, policy)),
     sentAtMs,
-    toldAtMs: clock(),
+    receivedAtMs: clock(),
   };
   turn.end(result);
   const allowed = judged.every(({ verdict }) => verdict.allowed);
   if (allowed) {
     // The charge makes cached retry delays too short, unless every window has a fixed end.
-    if (!policies.every(hasFixedEnd)) recordChange(context.blocked, levels, result.toldAtMs);
+    if (!policies.every(hasFixedEnd)) recordChange(context.blocked, levels, result.receivedAtMs);
   } else if (isExact(result)) context.blocked.set(rejectionKey(levels), result, sentAtMs);
   return { kind: "judged", allowed, judged };
 }
@@ -238,13 +239,13 @@ interface AppliedPolicyResult extends PolicyResult {
 interface Evaluation {
   readonly checks: readonly Check[];
   /** The same checks, in the form that is sent to the store. */
-  readonly asked: readonly GcraCheck[];
+  readonly storeChecks: readonly GcraCheck[];
   readonly hold: Hold | undefined;
 }
 
 async function evaluate(
   context: LimiterContext,
-  { checks, asked, hold }: Evaluation,
+  { checks, storeChecks, hold }: Evaluation,
   timeout: () => Timeouts,
 ): Promise<readonly AppliedPolicyResult[]> {
   const [first] = checks;
@@ -252,7 +253,10 @@ async function evaluate(
     const verdict = await evaluateWindow(windowPort(context, timeout), first);
     return [{ policy: first.policy, verdict }];
   }
-  const reply = await evaluateLevels(context.store, asked, { timeout, charges: hold ?? true });
+  const reply = await evaluateLevels(context.store, storeChecks, {
+    timeout,
+    charges: hold ?? true,
+  });
   if (reply.wasStale) {
     for (const [i, { policy }] of checks.entries()) {
       if (context.space.isInline) warnIfOverruled(policy, reply.rates[i]);

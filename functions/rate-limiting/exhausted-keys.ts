@@ -74,7 +74,7 @@ export async function takeTurn(context: LimiterContext, pending: PendingCheck): 
   const key = keys.get(name, arrivedAtMs);
   if (key !== undefined) {
     const earlier = key.rejection;
-    const tripMs = Math.max(0, key.latest.toldAtMs - key.latest.sentAtMs);
+    const tripMs = Math.max(0, key.latest.receivedAtMs - key.latest.sentAtMs);
     const overdueMs = WAIT_TRIPS * tripMs + WAIT_MARGIN_MS;
     const pollMs = Math.max(POLL_MS_MIN, Math.ceil(tripMs / POLLS_PER_TRIP));
     const reservedMs = Math.max(RESERVED_TRIPS * tripMs, pending.budgetMs / 2);
@@ -107,12 +107,12 @@ export async function takeTurn(context: LimiterContext, pending: PendingCheck): 
 }
 
 function record(keys: BoundedCache<ExhaustedKey>, name: string, result: CachedRejection): void {
-  const known = keys.get(name, result.toldAtMs);
+  const known = keys.get(name, result.receivedAtMs);
   if (known !== undefined && result.sentAtMs >= known.latest.sentAtMs) known.latest = result;
   if (result.judged.every(({ verdict }) => verdict.allowed)) return;
   const key = known ?? { latest: result, rejection: result, inFlight: new Set() };
   key.rejection = result;
-  keys.set(name, key, result.toldAtMs);
+  keys.set(name, key, result.receivedAtMs);
 }
 
 /** Drops overdue checks. A check whose request was cancelled never calls `end`. */

@@ -79,7 +79,7 @@ export interface ListedUser {
 /** The position at which a listing of users continues. */
 export interface UsersCursor {
   /** The index of the tenant that is being scanned. */
-  readonly which: number;
+  readonly tenantIndex: number;
   /** The Redis SCAN cursor. */
   readonly from: string;
 }
@@ -98,8 +98,8 @@ export function listUsers(
   start: UsersCursor,
 ): Promise<ScanResult<ListedUser, UsersCursor>> {
   const scanStep = async (cursor: UsersCursor | null) => {
-    const { which, from } = cursor ?? start;
-    const tenant = tenants[which];
+    const { tenantIndex, from } = cursor ?? start;
+    const tenant = tenants[tenantIndex];
     if (tenant === undefined) return { items: [], next: null };
     const space = { instance, tenant };
     const prefix = userKeys(space, "").user;
@@ -120,9 +120,9 @@ export function listUsers(
       const { userId, isGuest = false } = owners[i] ?? {};
       return userId ? [{ userId, isGuest, sessions, lastSeenAtMs }] : [];
     });
-    if (found.next !== null) return { items, next: { which, from: found.next } };
-    const isLast = which + 1 === tenants.length;
-    return { items, next: isLast ? null : { which: which + 1, from: SCAN_START } };
+    if (found.next !== null) return { items, next: { tenantIndex, from: found.next } };
+    const isLast = tenantIndex + 1 === tenants.length;
+    return { items, next: isLast ? null : { tenantIndex: tenantIndex + 1, from: SCAN_START } };
   };
   return scanPage(attempts.deadline, scanStep, SCAN_REQUESTS_MAX / REQUESTS_PER_STEP);
 }

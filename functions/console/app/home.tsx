@@ -27,7 +27,7 @@ export function Home({ kv, apiKey }: { readonly kv: Client; readonly apiKey: str
           <p class="lead">
             This page writes to real Redis servers on your machine and verifies every write.
           </p>
-          <DemoHost apiKey={apiKey}>{({ stage }) => <OpeningDemo stage={stage} />}</DemoHost>
+          <DemoHost apiKey={apiKey}>{({ context }) => <OpeningDemo context={context} />}</DemoHost>
         </section>
       )}
       {LOCAL_STACK ? (

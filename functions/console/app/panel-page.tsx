@@ -64,9 +64,9 @@ function Demonstration({ id, apiKey }: { readonly id: PatternId; readonly apiKey
   }
   return (
     <DemoHost apiKey={apiKey}>
-      {({ stage, sent }) => (
+      {({ context, sent }) => (
         <>
-          <module.Demo stage={stage} />
+          <module.Demo context={context} />
           <Requests sent={sent} />
           {LOCAL_STACK && <TourBar at={id} />}
         </>

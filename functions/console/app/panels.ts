@@ -41,7 +41,7 @@ export interface CardModule {
 }
 
 export interface DemoProps {
-  readonly stage: DemoContext;
+  readonly context: DemoContext;
 }
 
 /** `demo.tsx`: shows the pattern in action, using its own data. */

@@ -31,9 +31,9 @@ const STOPS: Readonly<Record<PatternId, string>> = {
   "bloom-sstable": "kill the Worker",
 };
 
-export function OpeningDemo({ stage }: DemoProps) {
-  const story = useMemo(() => writeAndReadBack(stage), [stage]);
-  const { drawing, says, broken, actions, timeline } = buildScene(story, stage, false);
+export function OpeningDemo({ context }: DemoProps) {
+  const scenario = useMemo(() => writeAndReadBack(context), [context]);
+  const { drawing, says, broken, actions, timeline } = buildScene(scenario, context, false);
   return (
     <>
       <div class="drawing">{drawing}</div>
@@ -42,7 +42,7 @@ export function OpeningDemo({ stage }: DemoProps) {
       </p>
       <div class="actions">
         {actions}
-        {story.act.value !== null && <NextStop after="coordinator-ring" />}
+        {scenario.act.value !== null && <NextStop after="coordinator-ring" />}
       </div>
       {timeline}
     </>

@@ -13,13 +13,13 @@ it("does not retry a write after the panel has closed and deleted its data", asy
     if (method === "PUT") throw new Error("no response");
     return new Response(null, { status: 204 });
   });
-  const { stage, close } = openDemo("key");
+  const { context, close } = openDemo("key");
   const path = { key: "k" };
-  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path });
-  const write = stage.kv.request("PUT /coordinator-ring/keys/{key}", { path, body: "1" });
+  context.addCleanup("DELETE /coordinator-ring/keys/{key}", { path });
+  const write = context.kv.request("PUT /coordinator-ring/keys/{key}", { path, body: "1" });
   await vi.waitFor(() => expect(sent).toEqual(["PUT"]));
   close();
-  await expect(write).rejects.toBe(stage.signal.reason);
+  await expect(write).rejects.toBe(context.signal.reason);
   await vi.waitFor(() => expect(sent).toEqual(["PUT", "DELETE"]));
 });
 
@@ -32,7 +32,7 @@ it("preserves all digits of a number that a panel reads and sends back", async (
     const headers = { "Content-Type": "application/json", "Kv-Request-Id": "1" };
     return new Response('{"id":76561198012345679}', { headers });
   });
-  const { kv } = openDemo("key").stage;
+  const { kv } = openDemo("key").context;
   const path = { id: "ann" };
   const { data } = await kv.request("GET /cache-aside/items/{id}", { path });
   await kv.request("PUT /cache-aside/items/{id}", { path, body: data });

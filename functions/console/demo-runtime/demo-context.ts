@@ -34,22 +34,22 @@ export interface DemoContext {
   /** Runs `round` in a loop, with a pause after each run. `count` starts at 1. */
   every(pauseMs: number, round: (count: number) => Promise<unknown>): void;
   /** Retries a request until it succeeds or fails with an error that is not retryable. */
-  answered<Given extends RequestResult>(send: () => Promise<Given>): Promise<Given>;
+  withRetries<Given extends RequestResult>(send: () => Promise<Given>): Promise<Given>;
   /** Calls `send` for each index below `count`, a few at a time, so that the panel's other requests are not starved. */
-  crowd(count: number, send: (index: number) => Promise<unknown>): Promise<void>;
+  runConcurrently(count: number, send: (index: number) => Promise<unknown>): Promise<void>;
   /** The events that the timeline shows. */
   readonly trace: Trace;
   /**
    * Registers a request that deletes the panel's data. It is sent when the panel is closed or, failing that, on the
    * next page load.
    */
-  atEnd(...deletion: Deletion): void;
+  addCleanup(...deletion: Deletion): void;
 }
 
 type RequestResult = { readonly error?: { readonly retryable: boolean } | undefined };
 
 export interface DemoHandle {
-  readonly stage: DemoContext;
+  readonly context: DemoContext;
   readonly sent: RequestLog["sent"];
   /** An unexpected error in the panel itself, to show to the user. */
   readonly trouble: ReadonlySignal<string | null>;
@@ -106,13 +106,13 @@ export function openDemo(key: string): DemoHandle {
   const trouble = signal<string | null>(null);
   const prefix = `console-${newId().slice(0, 6)}`;
   const deletions = persistDeletions(prefix, closing.signal);
-  const stage: DemoContext = {
+  const context: DemoContext = {
     kv: { ...client, request },
     withoutCookies: throttledClient(key, closing.signal, "omit"),
     faults: LOCAL_STACK ? openFaults(key) : null,
     prefix,
     trace: new Trace(),
-    atEnd: deletions.add,
+    addCleanup: deletions.add,
     signal: closing.signal,
     async pause(ms) {
       await sleep(ms);
@@ -125,19 +125,19 @@ export function openDemo(key: string): DemoHandle {
       });
     },
     every: (pauseMs, round) =>
-      stage.run(async () => {
-        for (let count = 1; ; count += 1) await round(count).then(() => stage.pause(pauseMs));
+      context.run(async () => {
+        for (let count = 1; ; count += 1) await round(count).then(() => context.pause(pauseMs));
       }),
-    async answered(send) {
+    async withRetries(send) {
       const result = await send();
       if (!result.error?.retryable) return result;
-      await stage.pause(RETRY_DELAY_MS);
-      return stage.answered(send);
+      await context.pause(RETRY_DELAY_MS);
+      return context.withRetries(send);
     },
-    async crowd(count, send) {
+    async runConcurrently(count, send) {
       let next = 0;
       const sender = async () => {
-        while (next < count) await send(next++).then(() => stage.pause(0));
+        while (next < count) await send(next++).then(() => context.pause(0));
       };
       await Promise.all(Array.from({ length: CONCURRENCY }, sender));
     },
@@ -146,7 +146,7 @@ export function openDemo(key: string): DemoHandle {
     closing.abort();
     deleting(deletions.sendAll(client.request as AnyCall));
   };
-  return { stage, sent, trouble, close };
+  return { context, sent, trouble, close };
 }
 
 async function untilVisible(): Promise<void> {

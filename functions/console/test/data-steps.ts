@@ -57,9 +57,9 @@ const HOUR_MS = 3_600_000;
 /**
  * Finds, changes, deletes and creates a key in the store `codes`.
  *
- * @param lives the text with which the page describes the key's location
+ * @param placement the text with which the page describes the key's location
  */
-export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): Promise<void> {
+export async function useKeys(page: Page, kv: Client, of: Keys, placement: RegExp): Promise<void> {
   const path = { store: "codes", key: "code/7" };
   const headers = { "Content-Type": "application/ld+json" };
   const put = (body: string) =>
@@ -69,7 +69,7 @@ export async function useKeys(page: Page, kv: Client, of: Keys, lives: RegExp): 
   await put('{"pin":1}');
   await choose(page, "Keys", path.key);
   await page.getByText('{ "pin": 1 }').waitFor();
-  await page.getByText(lives).waitFor();
+  await page.getByText(placement).waitFor();
 
   await put('{"pin":2}');
   await command(page, "Edit", { Value: '{"pin":3}' });

@@ -45,12 +45,12 @@ export interface SceneProps {
  * signal that it reads changes.
  */
 export function defineDemo<Scenario>(
-  start: (stage: DemoContext) => Scenario,
-  show: (story: Scenario, stage: DemoContext) => SceneProps,
+  start: (context: DemoContext) => Scenario,
+  show: (scenario: Scenario, context: DemoContext) => SceneProps,
 ) {
-  return function Demo({ stage }: DemoProps) {
-    const story = useMemo(() => start(stage), [stage]);
-    return <Scene {...show(story, stage)} />;
+  return function Demo({ context }: DemoProps) {
+    const scenario = useMemo(() => start(context), [context]);
+    return <Scene {...show(scenario, context)} />;
   };
 }
 

@@ -58,7 +58,7 @@ export function singleCheckFields(policy: string, at = "path.policy"): CheckFiel
 }
 
 export function undecidable(decision: Undecidable, fields: CheckFields): ErrorReply {
-  const { which: index } = decision;
+  const { checkIndex: index } = decision;
   switch (decision.kind) {
     case "no_such_policy":
       return noSuchPolicy(fields.checks[index]?.policy ?? "", fields.policy(index));

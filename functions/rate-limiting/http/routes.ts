@@ -57,8 +57,8 @@ export const rateLimitingRoutes = [
     json({ policies: (await listPolicies(createContext(call))).map(policyReply) }, 200),
   ),
   endpoint("PUT /policies/{policy}", PUT_POLICY, async (call) => {
-    const { params, body: wanted, query } = call;
-    const put = await putPolicy(createContext(call), params.policy, wanted, query.revision);
+    const { params, body: requested, query } = call;
+    const put = await putPolicy(createContext(call), params.policy, requested, query.revision);
     switch (put.kind) {
       case "created":
         return json(policyReply(put.policy), 201);
@@ -68,7 +68,7 @@ export const rateLimitingRoutes = [
       case "differs":
         return reject("policy_differs", { errors: fixedFields(put.policy) });
       case "same_revision":
-        return reject(put.kind, sameRevisionDetails(put.policy, wanted));
+        return reject(put.kind, sameRevisionDetails(put.policy, requested));
       case "too_many":
         return reject("too_many_policies");
     }
@@ -155,7 +155,7 @@ async function checkOne(
     return await checkNamed(context, named, hold);
   const { data: definition } = PolicyBody.safeParse(body);
   // An invalid definition is reported in detail when the client then tries to store it.
-  if (definition === undefined) return { kind: "no_such_policy", which: 0 };
+  if (definition === undefined) return { kind: "no_such_policy", checkIndex: 0 };
   return await checkNamed(context, named, hold, { definition, isStored });
 }
 

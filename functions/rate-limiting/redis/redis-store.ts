@@ -356,10 +356,10 @@ function decodeSettlement<State>(
   reply: readonly RedisReply[],
   decodeFacts: (numbers: readonly number[]) => State,
 ): SettleReply<State> | Expired {
-  const [kind, answer, isReplay] = reply;
+  const [kind, storedResult, isReplay] = reply;
   if (kind === "mismatch") return { kind: "idempotency_mismatch" };
   if (kind !== "settled") return expired(reply);
-  const [units = 0, ...numbers] = text(answer).split(" ").map(integer);
+  const [units = 0, ...numbers] = text(storedResult).split(" ").map(integer);
   return { kind, units, facts: decodeFacts(numbers), isReplay: integer(isReplay) === 1 };
 }
 

@@ -51,10 +51,14 @@ describe("a decision", () => {
     async ({ expect }) => {
       const gcra = await calls.newPolicy({ limit: 10, burst: 5 });
       const fixed = await calls.newPolicy({ algorithm: "fixed-window", limit: 10, burst: 10 });
-      expect(await ask(["no-such"])).toEqual({ kind: "no_such_policy", which: 0 });
-      expect(await ask([gcra, "no-such"])).toEqual({ kind: "no_such_policy", which: 1 });
-      expect(await ask([gcra, fixed])).toEqual({ kind: "not_combinable", which: 1 });
-      expect(await ask([gcra], "ann", 6)).toEqual({ kind: "cost_too_high", which: 0, costMax: 5 });
+      expect(await ask(["no-such"])).toEqual({ kind: "no_such_policy", checkIndex: 0 });
+      expect(await ask([gcra, "no-such"])).toEqual({ kind: "no_such_policy", checkIndex: 1 });
+      expect(await ask([gcra, fixed])).toEqual({ kind: "not_combinable", checkIndex: 1 });
+      expect(await ask([gcra], "ann", 6)).toEqual({
+        kind: "cost_too_high",
+        checkIndex: 0,
+        costMax: 5,
+      });
       expect(await ask([gcra], "ann", 5)).toMatchObject({ allowed: true });
       expect(await ask([fixed], "ann", 11)).toMatchObject({ kind: "cost_too_high", costMax: 10 });
       expect(await ask([fixed], "ann", 10)).toMatchObject({ allowed: true });

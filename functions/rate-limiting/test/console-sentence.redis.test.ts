@@ -7,8 +7,10 @@ import { createFixture } from "./fixture.ts";
 const { redis } = useTestStores("redis");
 
 it("the policy of the console's demo matches its description", async ({ expect }) => {
-  const said = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(RULE);
-  const [atOnce, everyMs] = [Number(said?.[1]), Number(said?.[2]) * 1000];
+  const reported = /may send (\d+) requests at once, and then one more every (\d+) seconds/.exec(
+    RULE,
+  );
+  const [atOnce, everyMs] = [Number(reported?.[1]), Number(reported?.[2]) * 1000];
   let sinceMs = 0;
   const fixture = createFixture(redis, { storeClock: () => 1_800_000_000_000 + sinceMs });
   const rate = { ...POLICY, revision: 1, burst: POLICY.limit };

@@ -94,15 +94,15 @@ describe("a store that is full", () => {
     const policies = await Promise.all(names.map((name) => readPolicy(fixture.request(), name)));
 
     await direct.config("SET", "maxmemory", "1");
-    const refused = { fault: "refused", outcome: "not_applied" };
+    const rejected = { fault: "refused", outcome: "not_applied" };
     const both = [gcra, other].map((policy) => ({ policy, key: "ann", cost: 1 }));
-    await expect(checkNamed(fixture.request(), both)).rejects.toMatchObject(refused);
+    await expect(checkNamed(fixture.request(), both)).rejects.toMatchObject(rejected);
     for (const [i, name] of names.entries()) {
       const policy = policies[i];
       if (!policy) throw new Error("no policy");
-      await expect(calls.check(name), name).rejects.toMatchObject(refused);
+      await expect(calls.check(name), name).rejects.toMatchObject(rejected);
       const settlement = settleUsage(hurried(), { policy, key: "ann", units: -1 }, null);
-      await expect(settlement).rejects.toMatchObject(refused);
+      await expect(settlement).rejects.toMatchObject(rejected);
     }
 
     await direct.config("SET", "maxmemory", "0");

@@ -28,15 +28,15 @@ describe("a decision when the store has a newer policy", () => {
   itOnBoth("names the newer policy, also from memory", async ({ expect }) => {
     const { policy, ask } = await staleIsolate();
     const named = { name: policy, limit: 5, windowMs: 2 * HOUR_MS };
-    const refused = { allowed: false, judged: [{ policy: named, verdict: { limit: 5 } }] };
-    expect(await ask("ann", 5)).toMatchObject(refused);
-    const again = async () => expect(await ask("ann", 5)).toMatchObject(refused);
+    const rejected = { allowed: false, judged: [{ policy: named, verdict: { limit: 5 } }] };
+    expect(await ask("ann", 5)).toMatchObject(rejected);
+    const again = async () => expect(await ask("ann", 5)).toMatchObject(rejected);
     expect([await roundTrips(redis, again), await roundTrips(redis, again)]).toEqual([1, 0]);
   });
 
   itOnBoth("refuses a cost that can never pass by the newer policy", async ({ expect }) => {
     const { ask } = await staleIsolate();
-    const never = { kind: "cost_too_high", which: 0, costMax: 5 };
+    const never = { kind: "cost_too_high", checkIndex: 0, costMax: 5 };
     expect(await ask("ann", 6)).toEqual(never);
     expect(await ask("ann", 6)).toEqual(never);
   });

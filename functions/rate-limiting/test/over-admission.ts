@@ -80,9 +80,9 @@ async function countPassed(
   const definition = definitionOf({ algorithm, limit: LIMIT, windowMs: WINDOW_MS, burst });
   const policy = { name: algorithm, revision: 1, ...definition };
   const passed: number[] = [];
-  for (const [which, atMs] of arrivals.entries()) {
+  for (const [index, atMs] of arrivals.entries()) {
     storeNowMs = atMs;
-    setNow(atMs + (which % 2 === 0 ? apartMs / 2 : -apartMs / 2));
+    setNow(atMs + (index % 2 === 0 ? apartMs / 2 : -apartMs / 2));
     const access = { ...fixture.request(), blocked: NO_MEMORY };
     const decision = await check(access, [{ policy, key: "ann", cost: 1 }]);
     if (decision.kind === "judged" && decision.allowed) passed.push(atMs);

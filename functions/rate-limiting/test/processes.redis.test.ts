@@ -40,8 +40,8 @@ async function passedOf200(policy: string): Promise<number> {
   );
   const statuses = replies.map(({ status }) => status);
   const passed = statuses.filter((status) => status === 200).length;
-  const refused = statuses.filter((status) => status === 429).length;
-  if (passed + refused !== 200) throw new Error(`other answers: ${statuses.join(" ")}`);
+  const rejected = statuses.filter((status) => status === 429).length;
+  if (passed + rejected !== 200) throw new Error(`other answers: ${statuses.join(" ")}`);
   return passed;
 }
 

@@ -170,9 +170,9 @@ describe("a quota", () => {
       { allowed: true, remaining: 3 },
       { allowed: false, remaining: 2 },
     ];
-    const refused = { allowed: false, judged: [{ verdict: kept }, { verdict: used }] };
-    expect(await both(3)).toMatchObject(refused);
-    expect(await both(9)).toMatchObject(refused);
+    const rejected = { allowed: false, judged: [{ verdict: kept }, { verdict: used }] };
+    expect(await both(3)).toMatchObject(rejected);
+    expect(await both(9)).toMatchObject(rejected);
     expect(await both(2)).toMatchObject({ allowed: true });
     expect(await both(1)).toMatchObject({
       allowed: false,

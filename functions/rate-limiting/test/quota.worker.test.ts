@@ -26,19 +26,19 @@ describe("a quota over HTTP", () => {
     const policy = newName();
     const berlin = { ...DAILY, timeZone: "Europe/Berlin" };
     const created = await put(policy, berlin);
-    const told = { ...berlin, policy, windowMs: 24 * HOUR_MS, burst: 2 };
-    expect(created).toMatchObject({ status: 201, body: told });
+    const reported = { ...berlin, policy, windowMs: 24 * HOUR_MS, burst: 2 };
+    expect(created).toMatchObject({ status: 201, body: reported });
     expect((await call("GET", `/policies/${policy}`)).body).toEqual(created.body);
     const passed = await check(policy, { key: "ann", cost: 2 });
     expect(passed.headers.get("RateLimit-Policy")).toBe(`"${policy}";q=2;w=86400`);
     const untilMs = passed.body.resetMs;
     expect(untilMs).toBeGreaterThan(0);
     expect(untilMs).toBeLessThanOrEqual(25 * HOUR_MS);
-    const refused = await check(policy, { key: "ann" });
-    expect(refused.status).toBe(429);
-    const seconds = Math.ceil(refused.body.retryAfterMs / 1_000);
-    expect(refused.headers.get("Retry-After")).toBe(`${seconds}`);
-    expect(refused.headers.get("RateLimit")).toBe(`"${policy}";r=0;t=${seconds};a=0;w=${seconds}`);
+    const rejected = await check(policy, { key: "ann" });
+    expect(rejected.status).toBe(429);
+    const seconds = Math.ceil(rejected.body.retryAfterMs / 1_000);
+    expect(rejected.headers.get("Retry-After")).toBe(`${seconds}`);
+    expect(rejected.headers.get("RateLimit")).toBe(`"${policy}";r=0;t=${seconds};a=0;w=${seconds}`);
     const other = await put(policy, { ...berlin, period: "month" });
     expect(other).toMatchObject({ status: 409, body: { code: "policy_differs" } });
     expect(other.body.errors).toContainEqual({

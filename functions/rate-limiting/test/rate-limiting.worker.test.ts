@@ -26,13 +26,13 @@ async function call(method: string, path: string, body?: unknown, idempotencyKey
     ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
   });
   const text = await reply.text();
-  const said = text === "" ? null : JSON.parse(text);
-  const exchange = { method, path, status: reply.status, body: said };
+  const reported = text === "" ? null : JSON.parse(text);
+  const exchange = { method, path, status: reply.status, body: reported };
   checkDeclared(
     [...rateLimitingRoutes, { method: "GET", path: "/protected", spec: PROTECTED }],
     exchange,
   );
-  return { status: reply.status, body: said, headers: reply.headers };
+  return { status: reply.status, body: reported, headers: reply.headers };
 }
 
 const HOURLY = { algorithm: "gcra", limit: 2, windowMs: HOUR_MS, onError: "closed" };
@@ -151,11 +151,11 @@ describe("checks over HTTP", () => {
     expect(first.headers.get("RateLimit")).toBe(`"${policy}";r=1;t=1800;a=1;w=1800`);
     expect(first.headers.get("Retry-After")).toBeNull();
     await check(policy);
-    const refused = await check(policy);
-    expect(refused).toMatchObject({ status: 429, body: { allowed: false, remaining: 0 } });
-    expect(refused.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
-    expect(refused.headers.get("Retry-After")).toBe(
-      String(Math.ceil(refused.body.retryAfterMs / 1_000)),
+    const rejected = await check(policy);
+    expect(rejected).toMatchObject({ status: 429, body: { allowed: false, remaining: 0 } });
+    expect(rejected.headers.get("Kv-Cost")).toBe("trips=1, requests=1");
+    expect(rejected.headers.get("Retry-After")).toBe(
+      String(Math.ceil(rejected.body.retryAfterMs / 1_000)),
     );
     const again = await check(policy);
     expect(again.status).toBe(429);
@@ -238,8 +238,8 @@ describe("checks over HTTP", () => {
     const policy = await newPolicy();
     const { body } = await post(policy, "reserve", { cost: 2 });
     expect(body).toMatchObject({ allowed: true, remaining: 0, resetMs: 300_000 });
-    const refused = await post(policy, "reserve", { cost: 1 });
-    expect([refused.status, refused.body.reservation]).toEqual([429, undefined]);
+    const rejected = await post(policy, "reserve", { cost: 1 });
+    expect([rejected.status, rejected.body.reservation]).toEqual([429, undefined]);
     const { reservation } = body;
     expect(await post(policy, "settle", { units: -1, reservation })).toMatchObject({
       body: { errors: [{ at: "body.units" }] },

@@ -38,9 +38,9 @@ for (const algorithm of ALGORITHMS) {
         expect(await calls.check(policy, "ann", 7)).toMatchObject({ allowed: true, remaining: 0 });
         const owing = await calls.settle(policy, 3);
         expect(owing).toMatchObject({ units: 3, facts: { allowed: false, remaining: 0 } });
-        const refused = await calls.check(policy);
-        expect(refused).toMatchObject({ allowed: false, remaining: 0 });
-        expect(refused.retryAfterMs).toBeGreaterThan(0);
+        const rejected = await calls.check(policy);
+        expect(rejected).toMatchObject({ allowed: false, remaining: 0 });
+        expect(rejected.retryAfterMs).toBeGreaterThan(0);
         expect(await calls.settle(policy, -4)).toMatchObject({
           units: -4,
           facts: { remaining: 1 },

@@ -46,10 +46,10 @@ describe("the SDK's algorithms", () => {
         expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
         expect(await calls.check(policy)).toMatchObject({ allowed: true, limit: 3, remaining: 2 });
         expect(await calls.check(policy, "ann", 2)).toMatchObject({ allowed: true, remaining: 0 });
-        const refused = await calls.check(policy);
-        expect(refused).toMatchObject({ allowed: false, remaining: 0 });
-        expect(refused.retryAfterMs).toBeGreaterThan(0);
-        expect(refused.retryAfterMs).toBeLessThanOrEqual(HOUR_MS);
+        const rejected = await calls.check(policy);
+        expect(rejected).toMatchObject({ allowed: false, remaining: 0 });
+        expect(rejected.retryAfterMs).toBeGreaterThan(0);
+        expect(rejected.retryAfterMs).toBeLessThanOrEqual(HOUR_MS);
         expect(await look(policy, "ann")).toMatchObject({ allowed: false, remaining: 0 });
         expect(await calls.check(policy, "bob")).toMatchObject({ allowed: true, remaining: 2 });
       },
@@ -72,8 +72,8 @@ describe("the SDK's algorithms", () => {
         const policy = await calls.newPolicy(definition);
         await calls.check(policy, "ann", 7);
         for (let n = 0; n < 5; n += 1) {
-          const refused = await calls.check(policy, "ann", 4);
-          expect(refused).toMatchObject({ allowed: false, remaining: 3 });
+          const rejected = await calls.check(policy, "ann", 4);
+          expect(rejected).toMatchObject({ allowed: false, remaining: 3 });
         }
         expect(await look(policy, "ann")).toMatchObject({ allowed: true, remaining: 3 });
         expect(await calls.check(policy, "ann", 3)).toMatchObject({ allowed: true, remaining: 0 });

@@ -102,8 +102,8 @@ export function describeBesideOthers(where: string, database: Database): void {
         const get = appAround(limiterOver(database));
         const limit = '"api";r=0;t=3600;a=0;w=3600';
         expect(await get(path), path).toEqual({ status, outer, policy, limit, retryAfter: null });
-        const refused = { status: 429, outer, policy, limit, retryAfter: "3600" };
-        expect(await get(path), path).toEqual(refused);
+        const rejected = { status: 429, outer, policy, limit, retryAfter: "3600" };
+        expect(await get(path), path).toEqual(rejected);
       }
     });
 

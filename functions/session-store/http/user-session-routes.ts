@@ -21,12 +21,12 @@ import {
 export const userSessionRoutes = [
   endpoint("GET /users", LIST_USERS, async (call) => {
     const { cursor } = call.query;
-    const start = { which: Number(cursor.slice(0, 1)), from: cursor.slice(1) || SCAN_START };
+    const start = { tenantIndex: Number(cursor.slice(0, 1)), from: cursor.slice(1) || SCAN_START };
     const { items, next } = await listUsers(createContext(call), tenantsOf(call), start);
     const users = items.map(({ userId, isGuest, sessions, lastSeenAtMs }) => {
       return { userId, guest: isGuest, sessions, lastSeenAt: lastSeenAtMs };
     });
-    return json({ users, cursor: next && `${next.which}${next.from}` }, 200);
+    return json({ users, cursor: next && `${next.tenantIndex}${next.from}` }, 200);
   }),
   endpoint("GET /users/{userId}/sessions", LIST_OF_USER, async (call) => {
     const userHash = parseUserHash(call);

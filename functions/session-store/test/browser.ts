@@ -49,13 +49,13 @@ export function openBrowser({ fetch, origin, key }: Service): Browser {
           : { body: typeof body === "string" ? body : JSON.stringify(body) }),
       });
       const text = await reply.text();
-      const said: unknown = text === "" ? null : JSON.parse(text);
+      const reported: unknown = text === "" ? null : JSON.parse(text);
       const { status } = reply;
-      checkDeclared(sessionStoreRoutes, { method, path, status, body: said });
-      checkOutcome(method, status, said);
+      checkDeclared(sessionStoreRoutes, { method, path, status, body: reported });
+      checkOutcome(method, status, reported);
       const [cookie] = reply.headers.getSetCookie();
       if (cookie !== undefined) browser.cookie = keptOf(cookie);
-      return { status: reply.status, body: Object(said), headers: reply.headers };
+      return { status: reply.status, body: Object(reported), headers: reply.headers };
     },
     signIn: (userId, more = {}, headers = {}) =>
       browser.call("POST", "/sessions", {
@@ -82,9 +82,9 @@ export async function openSignedIn(
 }
 
 /** Throws if a failed write has no `outcome`. */
-function checkOutcome(method: string, status: number, said: unknown): void {
+function checkOutcome(method: string, status: number, reported: unknown): void {
   const needsIt = [409, 412, 421, 423].includes(status) || status >= 500;
-  if (method === "GET" || !needsIt || Object(said).outcome !== undefined) return;
+  if (method === "GET" || !needsIt || Object(reported).outcome !== undefined) return;
   throw new Error(`${method} was answered ${status} without an outcome`);
 }
 

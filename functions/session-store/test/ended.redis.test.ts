@@ -63,15 +63,15 @@ const TRIES: Record<string, (world: World, cookie: string, bystander: string) =>
 describe("a cookie whose session has ended", () => {
   for (const [what, ended] of Object.entries(ENDS)) {
     it(`by ${what} opens nothing and changes nothing`, async ({ expect }) => {
-      for (const [which, attempt] of Object.entries(TRIES)) {
+      for (const [index, attempt] of Object.entries(TRIES)) {
         const world = timed();
         const cookie = await world.begin({ userId: "one" });
         await ended(world, cookie);
         const bystander = await world.begin({ userId: "one" });
-        const kind = LEAVES_BEHIND.has(what) && SIGN_OUTS.has(which) ? "left_behind" : "no_session";
-        expect(await attempt(world, cookie, bystander), which).toEqual({ kind });
-        expect(await world.lives(bystander), which).toBe(true);
-        expect(await world.fixture.settled(), which).toBe(0);
+        const kind = LEAVES_BEHIND.has(what) && SIGN_OUTS.has(index) ? "left_behind" : "no_session";
+        expect(await attempt(world, cookie, bystander), index).toEqual({ kind });
+        expect(await world.lives(bystander), index).toBe(true);
+        expect(await world.fixture.settled(), index).toBe(0);
       }
     });
   }

@@ -17,25 +17,25 @@ const COOKIES = Number(process.env["COOKIES"] ?? 500);
 const LANES = 2;
 
 /** Sends a call with each cookie. Returns the round trips to the store, and a count of each result. */
-async function tried(count: number, cookieOf: (which: number) => string) {
-  const told: Record<string, number> = {};
+async function tried(count: number, cookieOf: (index: number) => string) {
+  const reported: Record<string, number> = {};
   let next = 0;
   const lane = async () => {
     const one = openBrowser(service);
-    for (let which = next++; which < count; which = next++) {
-      const [method, path, body] = CALLS[which % CALLS.length] ?? CALLS[0];
+    for (let index = next++; index < count; index = next++) {
+      const [method, path, body] = CALLS[index % CALLS.length] ?? CALLS[0];
       const reply = await one.call(method, path, {
-        headers: { Cookie: `__Host-sid=${cookieOf(which)}` },
+        headers: { Cookie: `__Host-sid=${cookieOf(index)}` },
         ...(body === undefined ? {} : { body }),
       });
       const said = `${reply.status} ${reply.body["code"]} ${reply.headers.get("Kv-Cost")}`;
-      told[said] = (told[said] ?? 0) + 1;
+      reported[said] = (reported[said] ?? 0) + 1;
     }
   };
   const trips = await countRoundTrips(redis, () =>
     Promise.all(Array.from({ length: LANES }, lane)),
   );
-  return { trips, told };
+  return { trips, told: reported };
 }
 
 const CALLS = [
@@ -61,19 +61,19 @@ describe(`${COOKIES} invalid cookies`, () => {
     const parts = openCookie(real, { instance: INSTANCE, secrets: [SECRET] });
     if (parts === null) throw new Error("the cookie was not made here");
     const forgers = [
-      (which: number) => altered(real, which % real.length),
-      (which: number) => sealCookie(parts, INSTANCE, { ...SECRET, secret: `${which}`.padEnd(32) }),
-      (which: number) => sealCookie(parts, `other-${which}`, SECRET),
-      (which: number) => sealCookie(parts, INSTANCE, { ...SECRET, kid: `k${which + 2}` }),
-      (which: number) => real.slice(0, which % real.length),
+      (index: number) => altered(real, index % real.length),
+      (index: number) => sealCookie(parts, INSTANCE, { ...SECRET, secret: `${index}`.padEnd(32) }),
+      (index: number) => sealCookie(parts, `other-${index}`, SECRET),
+      (index: number) => sealCookie(parts, INSTANCE, { ...SECRET, kid: `k${index + 2}` }),
+      (index: number) => real.slice(0, index % real.length),
     ];
-    const { trips, told } = await tried(COOKIES, (which) => {
-      const forge = forgers[Math.floor(which / CALLS.length) % forgers.length];
-      const cookie = forge?.(which) ?? "";
+    const { trips, told: reported } = await tried(COOKIES, (index) => {
+      const forge = forgers[Math.floor(index / CALLS.length) % forgers.length];
+      const cookie = forge?.(index) ?? "";
       return cookie === real ? "" : cookie;
     });
     expect(trips).toBe(0);
-    expect(told).toEqual({ "401 no_session trips=0, requests=0": COOKIES });
+    expect(reported).toEqual({ "401 no_session trips=0, requests=0": COOKIES });
   });
 
   it("are rejected in one round trip if there is no such session, and create none", async ({
@@ -87,19 +87,19 @@ describe(`${COOKIES} invalid cookies`, () => {
     const ended = await openSignedIn(service, {}, "bob");
     const endedCookie = ended.cookie.replace("__Host-sid=", "");
     await ended.call("DELETE", "/session");
-    const digits = (which: number, length: number) => String(which).padStart(length, "0");
+    const digits = (index: number, length: number) => String(index).padStart(length, "0");
     if (known === null) throw new Error("the cookie was not made here");
-    const unknown: ((which: number) => Partial<SessionCookie>)[] = [
+    const unknown: ((index: number) => Partial<SessionCookie>)[] = [
       // Session fixation: a real user's session, with a token of the attacker's choice.
-      (which: number) => ({ token: digits(which, 43) }),
-      (which: number) => ({ publicId: digits(which, 22) }),
-      (which: number) => ({ tenant: `tenant-${which}` }),
+      (index: number) => ({ token: digits(index, 43) }),
+      (index: number) => ({ publicId: digits(index, 22) }),
+      (index: number) => ({ tenant: `tenant-${index}` }),
     ];
     // The first call of a script sends its source.
     await tried(CALLS.length, () => endedCookie);
-    const { trips, told } = await tried(COOKIES, (which) => {
-      const kind = Math.floor(which / CALLS.length) % (unknown.length + 1);
-      const fields = unknown[kind]?.(which);
+    const { trips, told: reported } = await tried(COOKIES, (index) => {
+      const kind = Math.floor(index / CALLS.length) % (unknown.length + 1);
+      const fields = unknown[kind]?.(index);
       if (fields === undefined) return endedCookie;
       return sealCookie({ ...known, ...fields }, INSTANCE, SECRET);
     });
@@ -109,7 +109,7 @@ describe(`${COOKIES} invalid cookies`, () => {
       "401 no_session trips=1, requests=1": alone = 0,
       "401 no_session trips=1, requests=0": batched = 0,
       ...again
-    } = told;
+    } = reported;
     expect(alone + batched).toBeGreaterThanOrEqual(COOKIES - AGAIN_MAX);
     for (const answer of Object.keys(again)) expect(answer).toMatch(/^401 no_session trips=[23],/);
     expect(await ann.call("GET", "/session")).toMatchObject({ status: 200 });

@@ -50,8 +50,8 @@ describe("a guest in a shop", () => {
   it("does not lose the cart to a page of another origin", async ({ expect }) => {
     const browser = await visit();
     for (const origin of ["", "https://evil.test"]) {
-      const refused = await signIn(browser, {}, { Origin: origin });
-      expect(refused).toMatchObject({
+      const rejected = await signIn(browser, {}, { Origin: origin });
+      expect(rejected).toMatchObject({
         status: 403,
         body: { code: "bad_origin", outcome: "not_applied" },
       });
@@ -61,8 +61,8 @@ describe("a guest in a shop", () => {
 
   it("adopts nothing from a signed-in user", async ({ expect }) => {
     const browser = await openSignedIn(service, { data: { address: "Bern" } });
-    const refused = await signIn(browser);
-    expect(refused).toMatchObject({
+    const rejected = await signIn(browser);
+    expect(rejected).toMatchObject({
       status: 409,
       body: { code: "other_user", outcome: "not_applied" },
     });

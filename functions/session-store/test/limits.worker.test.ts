@@ -11,19 +11,19 @@ const service = {
 const signedIn = (more?: object) => openSignedIn(service, more);
 
 describe("the limits of a session", () => {
-  const refused = { status: 413, body: { code: "too_large", outcome: "not_applied" } };
+  const rejected = { status: 413, body: { code: "too_large", outcome: "not_applied" } };
 
   it("apply to its size, at creation and later", async ({ expect }) => {
     const value = (bytes: number) => "x".repeat(bytes - 2);
     const browser = openBrowser(service);
-    expect(await browser.signIn(newUser(), { data: { a: value(16_384) } })).toMatchObject(refused);
+    expect(await browser.signIn(newUser(), { data: { a: value(16_384) } })).toMatchObject(rejected);
     await browser.signIn(newUser(), { data: { a: value(16_383) } });
     const set = (fields: object) => browser.call("PATCH", "/session", { body: { set: fields } });
-    expect(await set({ b: 1 })).toMatchObject(refused);
+    expect(await set({ b: 1 })).toMatchObject(rejected);
     expect(await set({ a: value(16_381), b: 1 })).toMatchObject({ status: 200 });
-    expect(await set({ a: value(16_382), b: 1 })).toMatchObject(refused);
+    expect(await set({ a: value(16_382), b: 1 })).toMatchObject(rejected);
     const put = await browser.call("PUT", "/session/cart/a", { body: { quantity: 1 } });
-    expect(put).toMatchObject(refused);
+    expect(put).toMatchObject(rejected);
     expect(await set({ b: 2 })).toMatchObject({ status: 200 });
   });
 
@@ -70,8 +70,8 @@ describe("the limits of a session", () => {
     ];
     for (const [method, path, body, status, code, at] of bad) {
       const reply = await browser.call(method, path, { body });
-      const said = [reply.status, reply.body["code"] ?? ""];
-      expect(said, String(JSON.stringify(body)).slice(0, 100)).toEqual([status, code]);
+      const reported = [reply.status, reply.body["code"] ?? ""];
+      expect(reported, String(JSON.stringify(body)).slice(0, 100)).toEqual([status, code]);
       if (at !== undefined) expect(reply.body["errors"]).toMatchObject([{ at }]);
     }
     const create = async (body: object) => (await openBrowser(service).signIn("", body)).body;

@@ -61,11 +61,11 @@ export function ownApp(redis: Pick<UpstashDatabase, "url" | "token">, bindings: 
     };
     const init = { method, headers, body: body === undefined ? null : JSON.stringify(body) };
     const reply = await app.request(ORIGIN + path, init, env);
-    const said = await reply.text();
+    const reported = await reply.text();
     return {
       status: reply.status,
-      text: said,
-      json: said.startsWith("{") ? JSON.parse(said) : null,
+      text: reported,
+      json: reported.startsWith("{") ? JSON.parse(reported) : null,
       cookie: reply.headers.getSetCookie()[0]?.split(";")[0] ?? "",
     };
   }

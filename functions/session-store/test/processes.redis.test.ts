@@ -21,8 +21,8 @@ beforeAll(async () => {
 
 afterAll(() => workers.stop());
 
-const at = (which: number): Browser =>
-  openBrowser({ fetch, origin: workers.urls[which] ?? "", key: inject("apiKey") });
+const at = (index: number): Browser =>
+  openBrowser({ fetch, origin: workers.urls[index] ?? "", key: inject("apiKey") });
 
 /** The same user at both Workers. */
 async function atBoth(): Promise<readonly [Browser, Browser]> {

@@ -24,12 +24,12 @@ const dataOf = async (cookie: string) => {
 async function inParallel<Result>(
   count: number,
   width: number,
-  work: (which: number) => Promise<Result>,
+  work: (index: number) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
   let next = 0;
   const lane = async () => {
-    for (let which = next++; which < count; which = next++) results[which] = await work(which);
+    for (let index = next++; index < count; index = next++) results[index] = await work(index);
   };
   await Promise.all(Array.from({ length: width }, lane));
   return results;
@@ -42,14 +42,14 @@ const EDITED = 10;
 describe("edits of different fields", () => {
   it(`are all kept: ${EDITS} of them, a hundred at a time`, async ({ expect }) => {
     const cookies = await inParallel(EDITED, EDITED, () => begin());
-    const cookieOf = (which: number) => cookies[which % cookies.length] ?? "";
-    const kinds = await inParallel(EDITS, 100, async (which) => {
-      const { kind } = await set(cookieOf(which), { [`f${which}`]: which });
+    const cookieOf = (index: number) => cookies[index % cookies.length] ?? "";
+    const kinds = await inParallel(EDITS, 100, async (index) => {
+      const { kind } = await set(cookieOf(index), { [`f${index}`]: index });
       return kind;
     });
     expect(new Set(kinds)).toEqual(new Set(["done"]));
-    for (const [which, cookie] of cookies.entries()) {
-      const expected = Array.from({ length: EDITS / EDITED }, (_, i) => EDITED * i + which);
+    for (const [index, cookie] of cookies.entries()) {
+      const expected = Array.from({ length: EDITS / EDITED }, (_, i) => EDITED * i + index);
       expect(await dataOf(cookie)).toEqual(
         Object.fromEntries(expected.map((n) => [`f${n}`, String(n)])),
       );
@@ -62,9 +62,9 @@ describe("edits of different fields", () => {
   it("are all kept while the token is rotated", async ({ expect }) => {
     const first = await begin();
     let present = first;
-    await inParallel(300, 30, async (which) => {
-      if (which % 60 === 59) present = nextCookie(await rotate(present));
-      else expect((await set(present, { [`f${which}`]: which })).kind).toBe("done");
+    await inParallel(300, 30, async (index) => {
+      if (index % 60 === 59) present = nextCookie(await rotate(present));
+      else expect((await set(present, { [`f${index}`]: index })).kind).toBe("done");
     });
     const kept = Object.keys((await dataOf(present)) as object);
     expect(kept.length).toBe(300 - 5);
@@ -214,7 +214,7 @@ describe("rotations of one token", () => {
       const next = async () => nextCookie(await quick.rotate(cookies.at(-1) ?? ""));
       for (let i = 0; i < 12; i += 1) cookies.push(await next());
       const alive = await Promise.all(cookies.map(quick.lives));
-      expect(alive).toEqual(cookies.map((_, which) => which >= 4));
+      expect(alive).toEqual(cookies.map((_, index) => index >= 4));
     }
   });
 });

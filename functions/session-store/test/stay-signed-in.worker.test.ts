@@ -73,8 +73,8 @@ describe("a user who wants to stay signed in", () => {
       ],
     ] as const;
     for (const [life, at, message] of faults) {
-      const refused = await openBrowser(service).signIn(newUser(), life);
-      expect(refused).toMatchObject({
+      const rejected = await openBrowser(service).signIn(newUser(), life);
+      expect(rejected).toMatchObject({
         status: 400,
         body: { code: "bad_body", errors: [{ at, message }] },
       });

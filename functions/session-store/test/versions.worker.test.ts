@@ -39,8 +39,8 @@ describe("a session", () => {
     expect(await browser.call("PATCH", "/session", byVersion)).toMatchObject({ status: 200 });
     for (const tag of ["*", '"3"']) {
       const odd = { body: { set: { b: 9 } }, headers: { "If-None-Match": tag } };
-      const refused = await browser.call("PATCH", "/session", odd);
-      expect(refused).toMatchObject({ status: 400, body: { code: "bad_header" } });
+      const rejected = await browser.call("PATCH", "/session", odd);
+      expect(rejected).toMatchObject({ status: 400, body: { code: "bad_header" } });
     }
     const any = { body: { set: {} }, headers: { "If-Match": "*" } };
     expect(await browser.call("PATCH", "/session", any)).toMatchObject({ status: 200 });
@@ -82,10 +82,10 @@ describe("a session", () => {
         body: { quantity: 1 },
         headers: { "If-Match": tag, "Idempotency-Key": "click" },
       });
-    const refused = await add(old);
-    expect(refused).toMatchObject({ status: 412 });
+    const rejected = await add(old);
+    expect(rejected).toMatchObject({ status: 412 });
     expect((await add(old)).headers.get("Idempotency-Replayed")).toBe("true");
-    expect(await add(tagOf(refused))).toMatchObject({ status: 200, body: { cart: { cup: 1 } } });
+    expect(await add(tagOf(rejected))).toMatchObject({ status: 200, body: { cart: { cup: 1 } } });
     expect(await add(old)).toMatchObject({ status: 200, body: { cart: { cup: 1 } } });
   });
 });

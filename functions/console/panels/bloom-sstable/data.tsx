@@ -42,7 +42,7 @@ export function Data({ kv }: DataProps) {
             kv={kv}
             of={STORE}
             store={store}
-            lives={() => `in the Durable Object of ${store}.`}
+            placement={() => `in the Durable Object of ${store}.`}
           />
           <Fold title="Size, compaction and corruption">
             <Health kv={kv} store={store} />

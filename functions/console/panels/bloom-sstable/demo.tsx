@@ -23,26 +23,28 @@ const LEVELS = [
 ];
 
 export const Demo = defineDemo(
-  (stage) => new Orders(stage),
-  (story, { faults, trace }) => {
-    const isSilent = story.wasKilled.value && story.silenceMs.value === null && story.isBusy;
+  (context) => new Orders(context),
+  (scenario, { faults, trace }) => {
+    const isSilent =
+      scenario.wasKilled.value && scenario.silenceMs.value === null && scenario.isBusy;
     const isDown = isSilent || (faults?.broken.value?.has("worker") ?? false);
-    const kill = { run: () => story.killWhileWriting(), disabled: isDown };
+    const kill = { run: () => scenario.killWhileWriting(), disabled: isDown };
     return {
-      drawing: <Tables stats={story.stats.value} isDown={isDown} />,
-      says: whatHappens(story, isDown),
-      broken: !!story.lost.value && `${story.lost} confirmed orders did not come back as written.`,
+      drawing: <Tables stats={scenario.stats.value} isDown={isDown} />,
+      says: describeState(scenario, isDown),
+      broken:
+        !!scenario.lost.value && `${scenario.lost} confirmed orders did not come back as written.`,
       buttons: [
         LOCAL_STACK && faults !== null && { label: "Kill the Worker while it writes", ...kill },
-        { label: "Write 10,000 orders", run: () => story.write(), disabled: story.isBusy },
+        { label: "Write 10,000 orders", run: () => scenario.write(), disabled: scenario.isBusy },
       ],
-      figures: buildFigures(story),
+      figures: buildFigures(scenario),
       timeline: <Timeline title={TITLE} trace={trace} lanes={["orders", "new table", "merge"]} />,
     };
   },
 );
 
-function whatHappens({ phase, wasKilled }: Orders, isDown: boolean): string {
+function describeState({ phase, wasKilled }: Orders, isDown: boolean): string {
   if (isDown) {
     return "**The Worker is killed, and its memory is gone.** It restarts and replays its write-ahead log …";
   }
@@ -56,11 +58,14 @@ function whatHappens({ phase, wasKilled }: Orders, isDown: boolean): string {
   }[phase.value];
 }
 
-function buildFigures(story: Orders): readonly Figure[] {
-  const [lost, silenceMs] = [story.lost.value, story.silenceMs.value];
-  const [mostBytes, limitBytes] = [story.memoryBytesMax.value, story.stats.value?.ledgerLimitBytes];
+function buildFigures(scenario: Orders): readonly Figure[] {
+  const [lost, silenceMs] = [scenario.lost.value, scenario.silenceMs.value];
+  const [mostBytes, limitBytes] = [
+    scenario.memoryBytesMax.value,
+    scenario.stats.value?.ledgerLimitBytes,
+  ];
   return [
-    { label: "confirmed orders", value: story.acknowledged.value.toLocaleString("en") },
+    { label: "confirmed orders", value: scenario.acknowledged.value.toLocaleString("en") },
     lost === null
       ? { label: "lost", value: "–" }
       : { label: "lost (10,000 read back)", value: lost, tone: lost === 0 ? "good" : "bad" },

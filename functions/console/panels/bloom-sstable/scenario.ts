@@ -30,13 +30,13 @@ export class Orders {
   readonly stats = signal<StoreStats | null>(null);
   /** The peak memory that all stores of the isolate had together. */
   readonly memoryBytesMax = signal(0);
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   #runs = 0;
 
-  constructor(stage: DemoContext) {
-    this.#stage = stage;
+  constructor(context: DemoContext) {
+    this.#context = context;
     this.write();
-    stage.every(250, () => this.#pollStats());
+    context.every(250, () => this.#pollStats());
   }
 
   get isBusy(): boolean {
@@ -49,9 +49,11 @@ export class Orders {
     const [run, startMs] = [++this.#runs, performance.now()];
     [this.phase.value, this.acknowledged.value, this.wasKilled.value] = ["writing", 0, false];
     [this.lost.value, this.silenceMs.value] = [null, null];
-    this.#stage.run(async () => {
+    this.#context.run(async () => {
       try {
-        await this.#stage.crowd(ORDERS / BATCH, (batch) => this.#writeBatch(batch, run));
+        await this.#context.runConcurrently(ORDERS / BATCH, (batch) =>
+          this.#writeBatch(batch, run),
+        );
         this.phase.value = "checking";
         const intact = countIntact(await this.#readAll(), run);
         // The first orders may have expired while the page was hidden, so the count is meaningless.
@@ -64,7 +66,7 @@ export class Orders {
   }
 
   async killWhileWriting(): Promise<void> {
-    const { faults, pause, trace } = this.#stage;
+    const { faults, pause, trace } = this.#context;
     while (this.isBusy && this.acknowledged.value >= KILL_UNTIL) await pause(STEP_MS);
     this.write();
     while (this.isBusy && this.acknowledged.value < KILL_FROM) await pause(STEP_MS);
@@ -74,13 +76,13 @@ export class Orders {
   }
 
   async #writeBatch(batch: number, run: number): Promise<void> {
-    const { kv, answered, prefix, trace } = this.#stage;
+    const { kv, withRetries, prefix, trace } = this.#context;
     const operations = Array.from({ length: BATCH }, (_, place) => {
       const { key, valueBase64 } = buildOrder(batch * BATCH + place, run);
       return { put: { key: `${prefix}/${key}`, valueBase64, ttlMs: ORDER_TTL_MS } };
     });
     const same = { path, body: { operations }, idempotencyKey: newId() };
-    await unwrap(answered(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
+    await unwrap(withRetries(() => kv.request("POST /bloom-sstable/stores/{store}/batch", same)));
     const sinceMs = performance.now() - (trace.ticksOf("orders").at(-1)?.atMs ?? 0);
     if (this.wasKilled.value) this.silenceMs.value ??= sinceMs;
     trace.tick("orders", "var(--c1)");
@@ -88,17 +90,17 @@ export class Orders {
   }
 
   async #readAll(cursor = ""): Promise<readonly StoredOrder[]> {
-    const { kv, answered } = this.#stage;
-    const query = { prefix: `${this.#stage.prefix}/`, limit: 1_000, cursor };
+    const { kv, withRetries } = this.#context;
+    const query = { prefix: `${this.#context.prefix}/`, limit: 1_000, cursor };
     const list = () => kv.request("GET /bloom-sstable/stores/{store}/keys", { path, query });
-    const page = await unwrap(answered(list));
+    const page = await unwrap(withRetries(list));
     const stored = page.items.map((one) => ({ ...one, key: one.key.slice(query.prefix.length) }));
     return page.cursor === null ? stored : [...stored, ...(await this.#readAll(page.cursor))];
   }
 
   /** Polls the statistics, and records flushes and compactions in the timeline. */
   async #pollStats(): Promise<void> {
-    const { kv, trace } = this.#stage;
+    const { kv, trace } = this.#context;
     const countTables = ({ levels }: StoreStats) => levels[0]?.tables ?? 0;
     const before = this.stats.value;
     if (!this.isBusy && before?.immutableBytes === 0 && countTables(before) < COMPACTION_TABLES)

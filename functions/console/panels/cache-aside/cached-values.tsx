@@ -14,7 +14,7 @@ export function CachedValues({ kv }: Kv) {
       load={({ prefix: _, ...query }) => kv.request("GET /cache-aside/loaded", { query })}
       entries={({ ids }) => ids.toSorted().map((name) => ({ name }))}
       under="cached"
-      isCostly
+      isExpensive
       opensAnyName
     >
       {(id) => <CachedValue kv={kv} id={id} />}

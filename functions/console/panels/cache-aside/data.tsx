@@ -58,7 +58,7 @@ function Items({ kv, ...place }: Pick<DataProps, "kv"> & { readonly under?: stri
         entries={({ items }) =>
           items.map(({ id, value }) => ({ name: id, preview: JSON.stringify(value).slice(0, 90) }))
         }
-        isCostly
+        isExpensive
         tools={
           <Command
             label="New item"
@@ -111,7 +111,7 @@ function Item({ kv, id }: Pick<DataProps, "kv"> & { readonly id: string }) {
         <ValueEditor
           name={id}
           value={value}
-          lives={`in Postgres. This copy was cached ${age ?? 0} s ago.`}
+          placement={`in Postgres. This copy was cached ${age ?? 0} s ago.`}
           put={(text, headers) =>
             kv.request(`PUT ${ITEM}`, { path, headers, body: parseJsonInput(text) })
           }

@@ -15,33 +15,38 @@ export const effort =
 const TITLE = "Each tick is a read of the changing price, by the store that served it";
 const LANES = ["cache", "database", "nobody", "changes"];
 
-export const Demo = defineDemo(shopWithAPrice, (story, stage) => {
-  const rush = story.rush.value;
-  const outcome = rush && evaluateStampede(rush);
-  const asked = rush === null ? 0 : countReaders(rush, "loaded", "direct");
-  const isDown = (store: string) => stage.faults?.broken.value?.has(store) ?? false;
+export const Demo = defineDemo(shopWithAPrice, (scenario, context) => {
+  const stampede = scenario.stampede.value;
+  const outcome = stampede && evaluateStampede(stampede);
+  const queried = stampede === null ? 0 : countReaders(stampede, "loaded", "direct");
+  const isDown = (store: string) => context.faults?.broken.value?.has(store) ?? false;
   const down = { cache: isDown("main"), database: isDown("postgres") };
   return {
-    drawing: <Readers asked={asked} cached={rush === null ? 0 : countReaders(rush, "cached")} />,
-    says: outage(down, story.isServed.value) ?? whatHappens(rush, asked),
+    drawing: (
+      <Readers
+        queried={queried}
+        cached={stampede === null ? 0 : countReaders(stampede, "cached")}
+      />
+    ),
+    says: outage(down, scenario.isServed.value) ?? describeState(stampede, queried),
     broken:
-      story.fresh.broken("A reader saw a stale price.") ||
-      (outcome === "broken" && `${asked} readers queried the database, but only one should.`),
+      scenario.fresh.broken("A reader saw a stale price.") ||
+      (outcome === "broken" && `${queried} readers queried the database, but only one should.`),
     buttons: [
-      { label: `Send ${READERS} readers`, run: story.sendReaders, disabled: down.database },
-      outageButton(stage, "main", "the cache"),
-      outageButton(stage, "postgres", "the database"),
+      { label: `Send ${READERS} readers`, run: scenario.sendReaders, disabled: down.database },
+      outageButton(context, "main", "the cache"),
+      outageButton(context, "postgres", "the database"),
     ],
     figures: [
       {
         label: `database queries for ${READERS} readers`,
-        value: rush === null ? "–" : asked,
+        value: stampede === null ? "–" : queried,
         tone: outcome === "one" ? "good" : outcome === "broken" ? "bad" : undefined,
       },
-      story.fresh.figure("stale prices", "reads"),
-      { label: "the last confirmed price", value: story.price.value },
+      scenario.fresh.figure("stale prices", "reads"),
+      { label: "the last confirmed price", value: scenario.price.value },
     ],
-    timeline: <Timeline title={TITLE} trace={stage.trace} lanes={LANES} />,
+    timeline: <Timeline title={TITLE} trace={context.trace} lanes={LANES} />,
   };
 });
 
@@ -55,31 +60,31 @@ function outage(down: Record<"cache" | "database", boolean>, isServed: boolean):
     : `${lead} Readers still get the price from the cache. Nobody can change it.`;
 }
 
-function whatHappens(rush: Stampede | null, asked: number): string {
-  if (rush === null) {
+function describeState(stampede: Stampede | null, queried: number): string {
+  if (stampede === null) {
     return `Readers get the price from the cache, not from the database. Send ${READERS} of them to a price that is not cached yet.`;
   }
-  switch (evaluateStampede(rush)) {
+  switch (evaluateStampede(stampede)) {
     case "one":
       return `**One reader queried the database.** The other ${READERS - 1} got the price that it cached.`;
     case "slow":
-      return `The database took more than a second, so ${asked} readers queried it.`;
+      return `The database took more than a second, so ${queried} readers queried it.`;
     case "no_price":
-      return `${countReaders(rush, "failed")} readers got no price, because a store was unavailable.`;
+      return `${countReaders(stampede, "failed")} readers got no price, because a store was unavailable.`;
     case "no_cache":
-      return `The cache was unavailable, so ${asked} readers queried the database directly.`;
+      return `The cache was unavailable, so ${queried} readers queried the database directly.`;
     default:
       return `${READERS} readers request a price that is not in the cache …`;
   }
 }
 
 /** Draws each reader as a dot: first those that queried the database, then those that the cache served. */
-function Readers({ asked, cached }: Readonly<Record<"asked" | "cached", number>>) {
-  const says = [`${asked} queried the database`, `${cached} served by the cache`] as const;
+function Readers({ queried, cached }: Readonly<Record<"asked" | "cached", number>>) {
+  const says = [`${queried} queried the database`, `${cached} served by the cache`] as const;
   const runs = [
-    [asked, "var(--c2)"],
+    [queried, "var(--c2)"],
     [cached, "var(--c1)"],
-    [READERS - asked - cached, "var(--line)"],
+    [READERS - queried - cached, "var(--line)"],
   ] as const;
   return (
     <Picture height={246} says={says}>

@@ -18,16 +18,17 @@ const LANES = {
   failed: ["nobody", "var(--bad)"],
 } as const;
 
-export function shopWithAPrice(stage: DemoContext) {
-  const { kv, trace } = stage;
+export function shopWithAPrice(context: DemoContext) {
+  const { kv, trace } = context;
   /** The last confirmed price, or 0 before the first. */
   const price = signal(0);
   /** Whether the latest read of the changing price succeeded. */
   const isServed = signal(true);
   const fresh = new InvariantCheck();
-  const rush = signal<Stampede | null>(null);
-  const [changing, offer] = [{ id: `${stage.prefix}-price` }, { id: `${stage.prefix}-offer` }];
-  for (const path of [changing, offer]) stage.atEnd("DELETE /cache-aside/items/{id}", { path });
+  const stampede = signal<Stampede | null>(null);
+  const [changing, offer] = [{ id: `${context.prefix}-price` }, { id: `${context.prefix}-offer` }];
+  for (const path of [changing, offer])
+    context.addCleanup("DELETE /cache-aside/items/{id}", { path });
   const write = (path: typeof offer, price: number) =>
     kv.request("PUT /cache-aside/items/{id}", { path, body: { price }, deadlineMs: CHANGE_MS });
   const read = async (path: typeof offer) => {
@@ -36,13 +37,13 @@ export function shopWithAPrice(stage: DemoContext) {
     return { source, price: Number(asRecord(data)["price"]), isGone: error?.code === "not_found" };
   };
 
-  stage.every(2_000, async (next) => {
+  context.every(2_000, async (next) => {
     // An unconfirmed change may still have taken effect. Readers then see a newer price, never an older one.
     if ((await write(changing, next)).error !== undefined) return;
     price.value = next;
     trace.tick("changes", "var(--ink)");
   });
-  stage.every(200, async () => {
+  context.every(200, async () => {
     const atLeast = price.value;
     if (atLeast === 0) return;
     const found = await read(changing);
@@ -57,13 +58,13 @@ export function shopWithAPrice(stage: DemoContext) {
     const { error } = await write(offer, Math.random());
     // If the cache is down, the price is still stored in the database, where the readers find it.
     if (error !== undefined && error.code !== "invalidation_pending") throw new Error(error.detail);
-    rush.value = { answers: [] };
-    await stage.crowd(READERS, async () => {
+    stampede.value = { results: [] };
+    await context.runConcurrently(READERS, async () => {
       const sentMs = performance.now();
       const { source } = await read(offer);
       const result = { source, tookMs: performance.now() - sentMs };
-      rush.value = { answers: [...(rush.value?.answers ?? []), result] };
+      stampede.value = { results: [...(stampede.value?.results ?? []), result] };
     });
   };
-  return { price, isServed, fresh, rush, sendReaders };
+  return { price, isServed, fresh, stampede, sendReaders };
 }

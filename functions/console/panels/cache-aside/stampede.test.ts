@@ -1,8 +1,8 @@
 import { describe, it } from "vitest";
 import { evaluateStampede, parseSource, READERS, type Source } from "./stampede.ts";
 
-const rush = (first: readonly Source[], tookMs = 5, readers = READERS) => ({
-  answers: Array.from({ length: readers }, (_, index) => ({
+const stampede = (first: readonly Source[], tookMs = 5, readers = READERS) => ({
+  results: Array.from({ length: readers }, (_, index) => ({
     source: first[index] ?? ("cached" as const),
     tookMs,
   })),
@@ -25,18 +25,18 @@ describe("the source of a price", () => {
 
 describe("the check of a stampede", () => {
   it("waits for all readers, and accepts exactly one database query", ({ expect }) => {
-    expect(evaluateStampede(rush(["loaded"], 5, READERS - 1))).toBeNull();
-    expect(evaluateStampede(rush(["loaded"]))).toBe("one");
+    expect(evaluateStampede(stampede(["loaded"], 5, READERS - 1))).toBeNull();
+    expect(evaluateStampede(stampede(["loaded"]))).toBe("one");
   });
 
   it("detects two queries, or none", ({ expect }) => {
-    expect(evaluateStampede(rush(["loaded", "loaded"]))).toBe("broken");
-    expect(evaluateStampede(rush([]))).toBe("broken");
+    expect(evaluateStampede(stampede(["loaded", "loaded"]))).toBe("broken");
+    expect(evaluateStampede(stampede([]))).toBe("broken");
   });
 
   it("tolerates more queries if the first load was slow or the cache is down", ({ expect }) => {
-    expect(evaluateStampede(rush(["loaded", "loaded"], 1_600))).toBe("slow");
-    expect(evaluateStampede(rush(["direct", "direct"]))).toBe("no_cache");
-    expect(evaluateStampede(rush(["failed", "direct"]))).toBe("no_price");
+    expect(evaluateStampede(stampede(["loaded", "loaded"], 1_600))).toBe("slow");
+    expect(evaluateStampede(stampede(["direct", "direct"]))).toBe("no_cache");
+    expect(evaluateStampede(stampede(["failed", "direct"]))).toBe("no_price");
   });
 });

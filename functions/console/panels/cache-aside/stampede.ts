@@ -23,7 +23,7 @@ export interface ReaderResult {
 }
 
 export interface Stampede {
-  readonly answers: readonly ReaderResult[];
+  readonly results: readonly ReaderResult[];
 }
 
 export const READERS = 200;
@@ -31,8 +31,8 @@ export const READERS = 200;
 /** How long one reader may take to load the price before the next one tries. */
 const LOADING_MS = 1_500;
 
-export function countReaders({ answers }: Stampede, ...sources: readonly Source[]): number {
-  return answers.filter(({ source }) => sources.includes(source)).length;
+export function countReaders({ results }: Stampede, ...sources: readonly Source[]): number {
+  return results.filter(({ source }) => sources.includes(source)).length;
 }
 
 /**
@@ -47,11 +47,11 @@ export function countReaders({ answers }: Stampede, ...sources: readonly Source[
 export type StampedeOutcome = "one" | "no_price" | "no_cache" | "slow" | "broken";
 
 /** Returns null until all readers have finished. */
-export function evaluateStampede(rush: Stampede): StampedeOutcome | null {
-  if (rush.answers.length < READERS) return null;
-  if (countReaders(rush, "failed") > 0) return "no_price";
-  if (countReaders(rush, "direct") > 0) return "no_cache";
-  if (countReaders(rush, "loaded") === 1) return "one";
-  const isSlow = rush.answers.some(({ tookMs }) => tookMs >= LOADING_MS);
-  return isSlow && countReaders(rush, "loaded") > 1 ? "slow" : "broken";
+export function evaluateStampede(stampede: Stampede): StampedeOutcome | null {
+  if (stampede.results.length < READERS) return null;
+  if (countReaders(stampede, "failed") > 0) return "no_price";
+  if (countReaders(stampede, "direct") > 0) return "no_cache";
+  if (countReaders(stampede, "loaded") === 1) return "one";
+  const isSlow = stampede.results.some(({ tookMs }) => tookMs >= LOADING_MS);
+  return isSlow && countReaders(stampede, "loaded") > 1 ? "slow" : "broken";
 }

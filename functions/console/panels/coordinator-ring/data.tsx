@@ -10,7 +10,7 @@ import { Fold, formatTime, Table } from "../../view/data/layout-parts.tsx";
 import { loadLatest } from "../../view/data/log-tail.ts";
 
 export function Data({ kv }: DataProps) {
-  const lives = (key: string) => (
+  const placement = (key: string) => (
     <Loaded load={() => kv.request("GET /coordinator-ring/ring/locate", { query: { key } })}>
       {({ partition, leader, replicas }) =>
         `in partition ${partition} on ${replicas.join(", ")}. ${leader} leads it.`
@@ -24,7 +24,7 @@ export function Data({ kv }: DataProps) {
     );
   return (
     <>
-      <Keys kv={kv} of="/coordinator-ring" lives={lives} />
+      <Keys kv={kv} of="/coordinator-ring" placement={placement} />
       <Fold title="Nodes">
         <Nodes kv={kv} />
       </Fold>
@@ -52,7 +52,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
   return (
     <Loaded
       load={() => kv.request("GET /coordinator-ring/ring")}
-      againInMs={({ copying }) => (copying > 0 ? 1_000 : undefined)}
+      pollDelayMs={({ copying }) => (copying > 0 ? 1_000 : undefined)}
     >
       {({ nodes, partitions, copying, lost }) => (
         <>

@@ -21,21 +21,27 @@ const EMPTY = { how: "empty", label: "Empty a database" } as const;
 
 /** Builds the scene. The home page uses it too, with `hasMore` false to hide the additional faults. */
 export function buildScene(
-  story: RingScenario,
+  scenario: RingScenario,
   { faults, trace }: DemoContext,
   hasMore = true,
 ): SceneProps {
-  const [keys, empty, { checked, lost }] = [story.keys.value, story.empty.value, story.sums.value];
-  const { nodes = [], copying = 0, lost: closed = 0 } = story.ring.value ?? {};
+  const [keys, empty, { checked, lost }] = [
+    scenario.keys.value,
+    scenario.empty.value,
+    scenario.sums.value,
+  ];
+  const { nodes = [], copying = 0, lost: closed = 0 } = scenario.ring.value ?? {};
   const ids = nodes.map(({ id }) => id);
   const broken = new Map([...(faults?.broken.value ?? [])].filter(([id]) => ids.includes(id)));
   const waitedMs = Math.max(...keys.map((key) => key.waitedMs));
   const ledBy = (id: string) => keys.filter(({ leader }) => leader === id).length;
   const [busiest = null] = ids.toSorted((a, b) => ledBy(b) - ledBy(a));
-  const [headline, detail] = whatHappens(story, broken);
+  const [headline, detail] = describeState(scenario, broken);
   const tone = lost === 0 ? "good" : "bad";
   return {
-    drawing: <RingDrawing {...{ keys, nodes, broken, empty }} isWriting={!story.isResting.value} />,
+    drawing: (
+      <RingDrawing {...{ keys, nodes, broken, empty }} isWriting={!scenario.isResting.value} />
+    ),
     says: (
       <>
         <b class="headline">{headline}</b> {detail}
@@ -47,10 +53,10 @@ export function buildScene(
         faults={faults}
         nodes={ids}
         victim={keys.every(({ readFrom }) => readFrom !== null) ? busiest : null}
-        main={story.act.value?.what === "repaired" || empty !== null ? EMPTY : KILL}
+        main={scenario.act.value?.what === "repaired" || empty !== null ? EMPTY : KILL}
         hasMore={hasMore}
         isFilling={copying + closed > 0 || empty !== null}
-        onHarm={story.harmed}
+        onHarm={scenario.harmed}
       />
     ),
     figures: [
@@ -69,12 +75,12 @@ export function buildScene(
   };
 }
 
-function whatHappens(
-  story: RingScenario,
+function describeState(
+  scenario: RingScenario,
   broken: ReadonlyMap<string, string>,
 ): readonly [headline: ComponentChildren, detail: string] {
-  const [keys, ring, act] = [story.keys.value, story.ring.value, story.act.value];
-  const { checked, lost } = story.sums.value;
+  const [keys, ring, act] = [scenario.keys.value, scenario.ring.value, scenario.act.value];
+  const { checked, lost } = scenario.sums.value;
   const counted = (before: string) => (
     <>
       {/* A screen reader must not read out each new number. */}
@@ -88,7 +94,7 @@ function whatHappens(
       )}
     </>
   );
-  if (story.isResting.value) {
+  if (scenario.isResting.value) {
     return ["The page has stopped writing.", "Tap, move the mouse or press a key to continue."];
   }
   if (ring !== null && ring.lost > 0) {

@@ -44,8 +44,8 @@ const IDLE_AFTER_MS = 120_000;
  */
 const DEADLINE_MS = 2_000;
 
-export function writeAndReadBack(stage: DemoContext) {
-  const { kv, trace } = stage;
+export function writeAndReadBack(context: DemoContext) {
+  const { kv, trace } = context;
   const ring = signal<Ring | null>(null);
   const act = signal<NodeAction | null>(null);
   /** How many confirmed writes were read back, and how many of them were missing. */
@@ -60,15 +60,15 @@ export function writeAndReadBack(stage: DemoContext) {
   // The time of the user's last input. The demo stops writing when the page is left unattended.
   const touchedAtMs = signal(performance.now());
   for (const event of ["pointermove", "click", "keydown"]) {
-    addEventListener(event, () => (touchedAtMs.value = nowMs.peek()), { signal: stage.signal });
+    addEventListener(event, () => (touchedAtMs.value = nowMs.peek()), { signal: context.signal });
   }
   const isResting = computed(() => nowMs.value - touchedAtMs.value > IDLE_AFTER_MS);
 
-  stage.every(POLL_EVERY_MS, async (round) => {
+  context.every(POLL_EVERY_MS, async (round) => {
     if (isResting.peek()) return;
     const { data, error } = await kv.request("GET /coordinator-ring/ring");
     if (error?.code === "missing_scope") throw new Error(error.detail);
-    if (round === 1) for (const key of keys) countUp(stage, key, { ring, sums, isResting });
+    if (round === 1) for (const key of keys) countUp(context, key, { ring, sums, isResting });
     if (data === undefined) return;
     ring.value = data;
     const last = empty.value === null ? null : act.value;
@@ -94,12 +94,15 @@ interface Shared {
 
 /** Increments one key in a loop. Each write is conditional on the previous version, so it cannot mask a lost write. */
 function countUp(
-  stage: DemoContext,
+  context: DemoContext,
   key: Signal<WrittenKey>,
   { ring, sums, isResting }: Shared,
 ): void {
-  const { kv, trace } = stage;
-  const request = { path: { key: `${stage.prefix}/${key.peek().name}` }, deadlineMs: DEADLINE_MS };
+  const { kv, trace } = context;
+  const request = {
+    path: { key: `${context.prefix}/${key.peek().name}` },
+    deadlineMs: DEADLINE_MS,
+  };
   let [count, unchecked, waitedMs] = [0, 0, 0];
   let version: string | undefined;
   const write = async () => {
@@ -130,8 +133,8 @@ function countUp(
     key.value = { ...key.value, readFrom: key.value.leader };
     [count, unchecked, version] = [found, 0, data?.headers.get("ETag")?.split('"')[1]];
   };
-  stage.atEnd("DELETE /coordinator-ring/keys/{key}", { path: request.path });
-  stage.every(WRITE_EVERY_MS, async (round) => {
+  context.addCleanup("DELETE /coordinator-ring/keys/{key}", { path: request.path });
+  context.every(WRITE_EVERY_MS, async (round) => {
     if (isResting.peek()) return;
     const isDue = (round + key.value.name) % WRITES_PER_READ === 0;
     if (!(await write()) || isDue || key.value.readFrom !== key.value.leader) await readBack();

@@ -33,7 +33,7 @@ export class Windows {
   /** Checks that each lease of this window has a higher token than any that it has seen before. */
   readonly rising = new InvariantCheck();
   readonly trace = new Trace();
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   readonly #lock: ReturnType<typeof createLock>;
   /** The last lease of another window. Its expiry is tracked only while this window is waiting. */
   #other = { fence: 0, untilMs: Number.POSITIVE_INFINITY };
@@ -41,9 +41,9 @@ export class Windows {
   #visibleAtMs = performance.now();
 
   /** @param isShown this window competes only while it returns true */
-  constructor(stage: DemoContext, isShown: () => boolean) {
-    this.#stage = stage;
-    this.#lock = createLock(stage, "windows", "windows");
+  constructor(context: DemoContext, isShown: () => boolean) {
+    this.#context = context;
+    this.#lock = createLock(context, "windows", "windows");
     // A request that reuses its id keeps its place in the queue.
     let requestId = newId();
     this.#every(20, isShown, async () => {
@@ -52,7 +52,7 @@ export class Windows {
       const { data, error } = await this.#lock.acquire("window", options);
       if (error?.code !== "held") requestId = newId();
       if (error?.retryable === false) throw new Error(error.detail);
-      if (data === undefined) return error.code === "held" ? undefined : stage.pause(1_000);
+      if (data === undefined) return error.code === "held" ? undefined : context.pause(1_000);
       if (!isShown()) return void (await this.#lock.release(data.lease));
       const isInherited = this.#other.untilMs < performance.now();
       if (this.#other.fence > 0) this.rising.check(data.fence > this.#other.fence);
@@ -102,7 +102,7 @@ export class Windows {
   }
 
   #every(pauseMs: number, isShown: () => boolean, round: () => Promise<void>): void {
-    const { pause, run, signal: closed } = this.#stage;
+    const { pause, run, signal: closed } = this.#context;
     run(async () => {
       while (!closed.aborted) {
         if (isShown()) await round();

@@ -19,14 +19,14 @@ const EACH: readonly Tie[] = ["eva has the pen", "fin has the paper"];
 const WAITS: readonly Tie[] = [...EACH, "eva wants the paper"];
 const EVA: readonly Tie[] = ["eva has the pen", "eva has the paper"];
 
-export function penAndPaper(stage: DemoContext) {
-  const [pen, paper] = [createLock(stage, "pen"), createLock(stage, "paper")];
+export function penAndPaper(context: DemoContext) {
+  const [pen, paper] = [createLock(context, "pen"), createLock(context, "paper")];
   /** The current step, or null while this scenario is not playing. */
   const shown = signal<{ readonly ties: readonly Tie[]; readonly says: string } | null>(null);
   const refused = new InvariantCheck();
   const show = (readings: number, ties: readonly Tie[], says: string) => {
     shown.value = { ties, says };
-    return stage.pause(readings * READING_MS);
+    return context.pause(readings * READING_MS);
   };
   /**
    * Waits until the request is queued. Throws if the request fails first, as when the page was hidden for several
@@ -34,12 +34,12 @@ export function penAndPaper(stage: DemoContext) {
    */
   const untilQueued = async (request: Promise<unknown>) => {
     request.catch(() => undefined);
-    while (!(await paper.state())?.waiting) await Promise.race([stage.pause(100), request]);
+    while (!(await paper.state())?.waiting) await Promise.race([context.pause(100), request]);
   };
   const acquireBoth = (who: string) => {
     const body = { locks: [pen.name, paper.name], owner: pen.ownerOf(who), ...OPTIONS };
     const path = { space: SPACE };
-    return unwrap(stage.kv.request("POST /distributed-lock/{space}/acquire", { path, body }));
+    return unwrap(context.kv.request("POST /distributed-lock/{space}/acquire", { path, body }));
   };
 
   const cause = async () => {

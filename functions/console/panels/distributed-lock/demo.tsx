@@ -22,13 +22,13 @@ const TITLE = "Each bar shows when a worker held the lock";
  */
 const showsWindows = () => currentRoute.value[2] === "windows";
 
-const start = (stage: DemoContext) => ({
-  workers: new Workers(stage, () => !showsWindows()),
-  pair: penAndPaper(stage),
-  windows: new Windows(stage, showsWindows),
+const start = (context: DemoContext) => ({
+  workers: new Workers(context, () => !showsWindows()),
+  pair: penAndPaper(context),
+  windows: new Windows(context, showsWindows),
 });
 
-export const Demo = defineDemo(start, ({ workers, pair, windows }, stage) => {
+export const Demo = defineDemo(start, ({ workers, pair, windows }, context) => {
   if (showsWindows()) return windowsScene(windows);
   const [frozen, shown] = [workers.frozen.value, pair.shown.value];
   const disabled = shown !== null || (frozen !== null && frozen.does !== "refused");
@@ -37,7 +37,7 @@ export const Demo = defineDemo(start, ({ workers, pair, windows }, stage) => {
     windows.openAnother();
   };
   return {
-    drawing: shown ? <TiesDrawing ties={shown.ties} /> : <WorkersDrawing story={workers} />,
+    drawing: shown ? <TiesDrawing ties={shown.ties} /> : <WorkersDrawing scenario={workers} />,
     says: shown?.says ?? workers.says.value,
     broken:
       workers.alone.broken("Two workers had the lock at once.") ||
@@ -54,7 +54,7 @@ export const Demo = defineDemo(start, ({ workers, pair, windows }, stage) => {
       workers.fenced.share("late writes rejected"),
       pair.refused.share("deadlocks prevented"),
     ],
-    timeline: <Timeline title={TITLE} trace={stage.trace} lanes={WORKERS} />,
+    timeline: <Timeline title={TITLE} trace={context.trace} lanes={WORKERS} />,
   };
 });
 
@@ -66,7 +66,7 @@ function windowsScene(windows: Windows): SceneProps {
   };
   const another = holder?.isMe === false || line.includes(false) ? "one more" : "a second";
   return {
-    drawing: <WindowsDrawing story={windows} />,
+    drawing: <WindowsDrawing scenario={windows} />,
     says: describeHolder(windows),
     broken: windows.rising.broken("This window's token is not higher than the previous holder's."),
     buttons: [

@@ -15,10 +15,10 @@ const FROZEN: Point = [45, 150];
 const AWAY: Point = [340, 62];
 const FILE: Point = [190, 322];
 
-export function WorkersDrawing({ story }: { readonly story: Workers }) {
-  const [lease, frozen, file] = [story.lease.value, story.frozen.value, story.file.value];
+export function WorkersDrawing({ scenario }: { readonly scenario: Workers }) {
+  const [lease, frozen, file] = [scenario.lease.value, scenario.frozen.value, scenario.file.value];
   const holder = lease !== null && lease.untilMs > nowMs.value ? lease : null;
-  const line = story.line.value.filter((worker) => worker !== holder?.owner);
+  const line = scenario.line.value.filter((worker) => worker !== holder?.owner);
   const written = file === null ? "empty" : `written by ${file.owner}, ${token(file.fence)}`;
   const left = holder === null ? 0 : (holder.untilMs - nowMs.value) / TTL_MS;
   const worker = (name: string) => {
@@ -54,8 +54,8 @@ export function WorkersDrawing({ story }: { readonly story: Workers }) {
   );
 }
 
-export function WindowsDrawing({ story }: { readonly story: Windows }) {
-  const { holder, untilMs, line } = story.seen.value;
+export function WindowsDrawing({ scenario }: { readonly scenario: Windows }) {
+  const { holder, untilMs, line } = scenario.seen.value;
   const left = holder === null ? 0 : (untilMs - nowMs.value) / WINDOW_TTL_MS;
   const look = (isMe = false) => ({
     colour: `var(--c${isMe ? 1 : 2})`,

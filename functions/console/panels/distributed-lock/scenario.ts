@@ -33,20 +33,21 @@ export class Workers {
   readonly alone = new InvariantCheck();
   /** Checks that a write with a stale token changes nothing. */
   readonly fenced = new InvariantCheck();
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   readonly #lock: ReturnType<typeof createLock>;
   readonly #path: { readonly key: string };
   /** Set while a freeze is pending for the next holder. Called when the freeze is over. */
   #thawed: (() => void) | null = null;
 
   /** @param isShown the workers pause while it returns false */
-  constructor(stage: DemoContext, isShown: () => boolean) {
-    this.#stage = stage;
-    this.#lock = createLock(stage, "file");
-    this.#path = { key: `${stage.prefix}/file` };
-    stage.atEnd("DELETE /quorum-consistency/keys/{key}", { path: this.#path });
-    for (const worker of WORKERS) stage.every(400, async () => isShown() && this.#takeTurn(worker));
-    stage.every(300, async () => {
+  constructor(context: DemoContext, isShown: () => boolean) {
+    this.#context = context;
+    this.#lock = createLock(context, "file");
+    this.#path = { key: `${context.prefix}/file` };
+    context.addCleanup("DELETE /quorum-consistency/keys/{key}", { path: this.#path });
+    for (const worker of WORKERS)
+      context.every(400, async () => isShown() && this.#takeTurn(worker));
+    context.every(300, async () => {
       const state = isShown() && (await this.#lock.state());
       if (state) this.line.value = state.waiters.map(({ owner }) => nameOf(owner));
     });
@@ -60,7 +61,7 @@ export class Workers {
   }
 
   async #takeTurn(owner: string): Promise<void> {
-    const { pause, trace } = this.#stage;
+    const { pause, trace } = this.#context;
     const sentAtMs = performance.now();
     const { data } = await this.#lock.acquire(owner, { ttlMs: TTL_MS, waitMs: 10_000 });
     if (data === undefined) return;
@@ -82,7 +83,7 @@ export class Workers {
     const isLate = lease.fence < (this.file.value?.fence ?? 0);
     const headers = { "Kv-Fence": `${SPACE}/${this.#lock.name}/${lease.fence}` };
     const write = { path: this.#path, headers, body: `${lease.owner} ${lease.fence}` };
-    const { error } = await this.#stage.kv.request("PUT /quorum-consistency/keys/{key}", write);
+    const { error } = await this.#context.kv.request("PUT /quorum-consistency/keys/{key}", write);
     const isRefused = error?.code === "stale_fence";
     if (error === undefined) this.file.value = lease;
     if (isLate && (error === undefined || isRefused)) this.fenced.check(isRefused);
@@ -90,7 +91,7 @@ export class Workers {
   }
 
   async #writeLate(lease: Lease): Promise<void> {
-    const { kv, answered, pause, trace } = this.#stage;
+    const { kv, withRetries, pause, trace } = this.#context;
     const { owner, fence } = lease;
     trace.mark(`${owner} frozen`, "bad");
     this.frozen.value = { lease, does: "frozen" };
@@ -100,9 +101,11 @@ export class Workers {
     this.frozen.value = { lease, does: "awake" };
     this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, unaware, and writes with ${token(fence)} …`;
     await pause(READING_MS);
-    if ((await answered(() => this.#write(lease))).isRefused) {
+    if ((await withRetries(() => this.#write(lease))).isRefused) {
       const path = this.#path;
-      const read = await answered(() => kv.request("GET /quorum-consistency/keys/{key}", { path }));
+      const read = await withRetries(() =>
+        kv.request("GET /quorum-consistency/keys/{key}", { path }),
+      );
       const [by, storedFence] = (await read.data?.text())?.split(" ") ?? [];
       if (!(Number(storedFence) >= later.fence)) this.fenced.check(false);
       trace.mark("late write rejected", "good");

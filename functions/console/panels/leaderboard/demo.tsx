@@ -12,25 +12,25 @@ export const effort =
   "It creates a board with 50 players, and sends about 4 requests a second while it is open.";
 
 export const Demo = defineDemo(
-  (stage) => new Players(stage),
-  (story) => {
-    const [entries, wrong] = [story.entries.value, story.wrong.value];
+  (context) => new Players(context),
+  (scenario) => {
+    const [entries, wrong] = [scenario.entries.value, scenario.wrong.value];
     const checked = { value: wrong, tone: wrong > 0 ? "bad" : "good" } as const;
     return {
-      drawing: <Board entries={entries} myPlace={story.myPlace ?? 0} />,
-      says: story.says.value,
+      drawing: <Board entries={entries} myPlace={scenario.myPlace ?? 0} />,
+      says: scenario.says.value,
       broken:
-        (story.isLost.value && "The board disappeared, as if its Redis had been flushed.") ||
+        (scenario.isLost.value && "The board disappeared, as if its Redis had been flushed.") ||
         (wrong > 0 && `${wrong} ranks do not match the submitted results.`),
       buttons: [
-        { label: `Let ${PLAYERS.length} players play`, run: () => story.playAll() },
-        { label: "Win, and send the result 5 times", run: () => story.playMine() },
+        { label: `Let ${PLAYERS.length} players play`, run: () => scenario.playAll() },
+        { label: "Win, and send the result 5 times", run: () => scenario.playMine() },
       ],
       figures: [
-        { label: "results", value: story.results.value },
-        { label: "requests sent", value: story.requests.value },
+        { label: "results", value: scenario.results.value },
+        { label: "requests sent", value: scenario.requests.value },
         { label: "wrong ranks", ...(entries.length > 0 ? checked : { value: "–" }) },
-        { label: "your rank", value: story.myPlace ?? "–" },
+        { label: "your rank", value: scenario.myPlace ?? "–" },
       ],
     };
   },

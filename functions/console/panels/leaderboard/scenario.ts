@@ -32,18 +32,18 @@ export class Players {
   readonly isLost = signal(false);
   readonly results = signal(0);
   readonly requests = signal(0);
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   readonly #path: { readonly board: string };
   #points: Points = new Map();
   #lastTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(stage: DemoContext) {
-    this.#stage = stage;
-    this.#path = { board: stage.prefix };
-    stage.atEnd("DELETE /leaderboard/boards/{board}", { path: this.#path });
+  constructor(context: DemoContext) {
+    this.#context = context;
+    this.#path = { board: context.prefix };
+    context.addCleanup("DELETE /leaderboard/boards/{board}", { path: this.#path });
     const round = () =>
       this.entries.value.length === 0 ? this.#begin() : this.#play([someResult(), someResult()], 1);
-    stage.every(700, () => this.#inTurn(round));
+    context.every(700, () => this.#inTurn(round));
   }
 
   get myPlace(): number | undefined {
@@ -73,12 +73,12 @@ export class Players {
 
   /** Creates the board. The players start with enough points that a single result does not reshuffle the ranking. */
   async #begin(): Promise<void> {
-    const { kv, answered } = this.#stage;
+    const { kv, withRetries } = this.#context;
     this.isLost.value = this.results.value > 0;
     this.#points = new Map();
     const body = { order: "desc", mode: "increment", tie: "member" } as const;
     const board = { path: this.#path, body };
-    await unwrap(answered(() => kv.request("PUT /leaderboard/boards/{board}", board)));
+    await unwrap(withRetries(() => kv.request("PUT /leaderboard/boards/{board}", board)));
     await this.#play(allWin(1_000), 1);
     this.says.value =
       "50 players collect points, and you are one of them. Phones resend a result when they get no response. It must count only once.";
@@ -86,12 +86,12 @@ export class Players {
 
   /** Sends each result `times` times at once, and then compares the board. */
   async #play(results: readonly Result[], times: number): Promise<void> {
-    const { kv, answered } = this.#stage;
+    const { kv, withRetries } = this.#context;
     const path = this.#path;
     const sent = results.flatMap((body) => {
       const same = { path, body, idempotencyKey: newId() };
       const send = () =>
-        answered(() => kv.request("POST /leaderboard/boards/{board}/scores", same));
+        withRetries(() => kv.request("POST /leaderboard/boards/{board}/scores", same));
       this.#points = withResult(this.#points, body.member, body.score);
       return Array.from({ length: times }, send);
     });
@@ -99,7 +99,9 @@ export class Players {
     this.results.value += results.length;
     this.requests.value += sent.length;
     const top = { path, query: { limit: PLAYERS.length } };
-    const { data } = await answered(() => kv.request("GET /leaderboard/boards/{board}/top", top));
+    const { data } = await withRetries(() =>
+      kv.request("GET /leaderboard/boards/{board}/top", top),
+    );
     this.entries.value = data?.entries ?? [];
     if (data !== undefined) this.wrong.value = countWrongRanks(data.entries, this.#points);
   }

@@ -13,12 +13,12 @@ export const effort =
 const TITLE = "Each bar is an order being processed; its colour is the partition";
 
 export const Demo = defineDemo(
-  (stage) => new Shop(stage),
-  (shop, stage) => {
+  (context) => new Shop(context),
+  (shop, context) => {
     const [orders, dead, accepted] = [shop.orders.value, shop.dead.value, shop.accepted.value];
     const [lost, handOverMs] = [countLost(orders) + shop.vanished.value, shop.handOverMs.value];
     const letter = [...orders.values()].find(({ at }) => at.kind === "dead");
-    const disabled = accepted === 0 || stage.faults?.broken.value?.has("main") === true;
+    const disabled = accepted === 0 || context.faults?.broken.value?.has("main") === true;
     const kill = { run: () => shop.kill(), disabled: disabled || dead.length === WORKERS.length };
     const [first] = dead;
     return {
@@ -39,7 +39,7 @@ export const Demo = defineDemo(
               run: () => shop.sendAgain(letter),
             },
         { label: "Discard it", run: () => letter && shop.discard(letter), disabled: !letter },
-        outageButton(stage, "main", "Redis"),
+        outageButton(context, "main", "Redis"),
       ],
       figures: [
         { label: `done, of ${accepted} accepted`, value: shop.done.value },
@@ -47,7 +47,7 @@ export const Demo = defineDemo(
         shop.inOrder.figure("out of order", "orders"),
         { label: "failover took", value: handOverMs === null ? "–" : seconds(handOverMs) },
       ],
-      timeline: <Timeline title={TITLE} trace={stage.trace} lanes={WORKERS} />,
+      timeline: <Timeline title={TITLE} trace={context.trace} lanes={WORKERS} />,
     };
   },
 );

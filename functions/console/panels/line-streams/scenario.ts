@@ -45,7 +45,7 @@ export class Shop {
   readonly inOrder = new InvariantCheck();
   /** The time from the last kill until other workers had taken over all of that worker's orders. */
   readonly handOverMs = signal<number | null>(null);
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   readonly #path: { readonly topic: string; readonly group: string };
   /** The workers that are currently processing an order. */
   readonly #atWork = new Set<string>();
@@ -58,17 +58,17 @@ export class Shop {
   #openedMs: number | null = null;
   #lastNumber = 0;
 
-  constructor(stage: DemoContext) {
-    this.#stage = stage;
-    this.#path = { topic: stage.prefix, group: "workers" };
-    stage.atEnd("DELETE /line-streams/topics/{topic}", { path: this.#path });
-    stage.every(250, async () => {
+  constructor(context: DemoContext) {
+    this.#context = context;
+    this.#path = { topic: context.prefix, group: "workers" };
+    context.addCleanup("DELETE /line-streams/topics/{topic}", { path: this.#path });
+    context.every(250, async () => {
       if (this.#openedMs === null) await this.#open();
       if (countWaiting(this.orders.value) < WAITING_MAX) await this.send(false);
     });
-    for (const worker of WORKERS) stage.every(0, () => this.#work(worker));
-    stage.every(500, () => this.#findLetters());
-    stage.every(250, async () => this.#followOutage());
+    for (const worker of WORKERS) context.every(0, () => this.#work(worker));
+    context.every(500, () => this.#findLetters());
+    context.every(250, async () => this.#followOutage());
   }
 
   /** @param isBad whether to send a poison message */
@@ -77,7 +77,7 @@ export class Shop {
     this.orders.value = new Map(this.orders.value).set(number, newOrder(number, isBad));
     const body = { key: customerOf(number), payload: { order: number } };
     const message = { path: this.#path, body };
-    const { data } = await this.#stage.kv.request(
+    const { data } = await this.#context.kv.request(
       "POST /line-streams/topics/{topic}/messages",
       message,
     );
@@ -91,7 +91,7 @@ export class Shop {
 
   /** Waits until a worker is processing an order, and then kills it. */
   async kill(): Promise<void> {
-    const { pause, trace } = this.#stage;
+    const { pause, trace } = this.#context;
     const held = (name: string) => heldBy(this.orders.value, name).map(({ number }) => number);
     while (this.#atWork.size === 0) await pause(20);
     const [worker = ""] = [...this.#atWork].sort((a, b) => held(b).length - held(a).length);
@@ -106,13 +106,13 @@ export class Shop {
 
   startAgain(worker: string): void {
     this.dead.value = this.dead.value.filter((one) => one !== worker);
-    this.#stage.trace.mark(`${worker} started`, "good");
+    this.#context.trace.mark(`${worker} started`, "good");
   }
 
   /** Redrives a dead letter, which the workers can now process. */
   async sendAgain({ number, at }: Order): Promise<void> {
     this.#change(number, { isBad: false, isLate: true, deliveries: 0 });
-    await unwrap(this.#stage.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
+    await unwrap(this.#context.kv.request(`POST ${GROUP}/dead-letters/redrive`, this.#letter(at)));
     // A worker may already have received the order.
     if (this.orders.value.get(number)?.at.kind !== "dead") return;
     this.#change(number, { at: WAITING, dueMs: performance.now() });
@@ -120,19 +120,19 @@ export class Shop {
   }
 
   async discard({ number, at }: Order): Promise<void> {
-    await unwrap(this.#stage.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
+    await unwrap(this.#context.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
     this.#forget(number);
     this.says.value = `Order ${number} was discarded.`;
   }
 
   async #open(): Promise<void> {
-    const { kv, answered } = this.#stage;
+    const { kv, withRetries } = this.#context;
     const path = this.#path;
     const topic = { path, body: { partitions: PARTITIONS } };
-    await unwrap(answered(() => kv.request("PUT /line-streams/topics/{topic}", topic)));
+    await unwrap(withRetries(() => kv.request("PUT /line-streams/topics/{topic}", topic)));
     const rules = { visibilityMs: VISIBILITY_MS, maxDeliveries: DELIVERIES_MAX, ordered: true };
     const group = { path, body: { from: "earliest", ...rules } };
-    await unwrap(answered(() => kv.request(`PUT ${GROUP}`, group)));
+    await unwrap(withRetries(() => kv.request(`PUT ${GROUP}`, group)));
     this.vanished.value += this.#acceptedNumbers().length;
     [this.orders.value, this.#openedMs] = [new Map(), performance.now()];
     this.says.value =
@@ -141,7 +141,7 @@ export class Shop {
 
   /** Receives up to two orders, processes them in sequence, and acknowledges each one. */
   async #work(by: string): Promise<void> {
-    const { kv, pause, trace } = this.#stage;
+    const { kv, pause, trace } = this.#context;
     const [path, beganMs] = [this.#path, performance.now()];
     if (this.#openedMs === null || this.dead.value.includes(by)) return pause(100);
     const poll = { path, body: { consumer: by, max: 2, waitMs: 1_000 } };
@@ -178,7 +178,7 @@ export class Shop {
     takers.add(by);
     if (left.size > 0) return;
     this.handOverMs.value = performance.now() - atMs;
-    this.#stage.trace.mark("handed over", "good");
+    this.#context.trace.mark("handed over", "good");
     this.says.value = `**${[...takers].join(" and ")} took over from ${worker}.** Nothing is lost.`;
   }
 
@@ -203,7 +203,7 @@ export class Shop {
     const all = [...this.orders.value.values()];
     const sought = all.filter((order) => isOutOfDeliveries(order, performance.now()));
     if (sought.length === 0) return;
-    const { data } = await this.#stage.kv.request(`GET ${GROUP}/dead-letters`, {
+    const { data } = await this.#context.kv.request(`GET ${GROUP}/dead-letters`, {
       path: this.#path,
     });
     for (const { id, payload } of data?.deadLetters ?? []) {
@@ -215,7 +215,7 @@ export class Shop {
   }
 
   #followOutage(): void {
-    if (this.#stage.faults?.broken.value?.has("main")) {
+    if (this.#context.faults?.broken.value?.has("main")) {
       this.#beforeOutage = this.#acceptedNumbers();
       this.says.value =
         "**Redis is down.** New orders are rejected with an error. Those already accepted are safe on disk …";

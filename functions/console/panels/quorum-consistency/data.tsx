@@ -18,7 +18,7 @@ const STATES = {
 } as const;
 
 export function Data({ kv }: DataProps) {
-  const lives = (key: string) => (
+  const placement = (key: string) => (
     <Loaded
       load={() => kv.request("GET /quorum-consistency/keys/{key}/replicas", { path: { key } })}
     >
@@ -29,7 +29,7 @@ export function Data({ kv }: DataProps) {
   );
   return (
     <>
-      <Keys kv={kv} of="/quorum-consistency" lives={lives} />
+      <Keys kv={kv} of="/quorum-consistency" placement={placement} />
       <Fold title="Nodes">
         <Nodes kv={kv} />
       </Fold>
@@ -48,7 +48,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
     <>
       <Loaded
         load={() => kv.request("GET /quorum-consistency/hints")}
-        againInMs={({ nodes }) => (nodes.some(({ pending }) => pending > 0) ? 2_000 : undefined)}
+        pollDelayMs={({ nodes }) => (nodes.some(({ pending }) => pending > 0) ? 2_000 : undefined)}
       >
         {({ nodes }) => (
           <Table
@@ -81,7 +81,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
           load={() =>
             kv.request("GET /quorum-consistency/operations/{operation}", { path: { operation } })
           }
-          againInMs={({ state }) => (state === "running" ? 1_000 : undefined)}
+          pollDelayMs={({ state }) => (state === "running" ? 1_000 : undefined)}
         >
           {({ state, moved, total, detail }) => (
             <p role="status" class={state === "failed" ? "bad" : undefined}>

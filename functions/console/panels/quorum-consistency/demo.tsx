@@ -17,43 +17,43 @@ const TITLE =
 const ENOUGH = 12;
 
 export const Demo = defineDemo(
-  (stage) => new Quorum(stage),
-  (story, { faults, trace }) => {
-    const nodes = story.nodes.value;
-    const { slowestMs, beforeMs } = story.recent.value;
+  (context) => new Quorum(context),
+  (scenario, { faults, trace }) => {
+    const nodes = scenario.nodes.value;
+    const { slowestMs, beforeMs } = scenario.recent.value;
     const before = beforeMs === null ? "" : ` (before: ${Math.round(beforeMs)} ms)`;
     return {
-      drawing: <Nodes story={story} />,
-      says: whatHappens(story),
+      drawing: <Nodes scenario={scenario} />,
+      says: describeState(scenario),
       broken:
-        story.kept.broken("A read missed an acknowledged write.") ||
-        story.served.broken("A write failed while two nodes were up."),
+        scenario.kept.broken("A read missed an acknowledged write.") ||
+        scenario.served.broken("A write failed while two nodes were up."),
       actions: LOCAL_STACK && faults !== null && (
         <BreakNode
           faults={faults}
           nodes={nodes}
           victim={nodes[1] ?? null}
-          isFilling={nodes.some((node) => story.isFilling(node))}
+          isFilling={nodes.some((node) => scenario.isFilling(node))}
           onHarm={(node, what) => {
             trace.mark(`${node} ${what}`, what === "repaired" ? "good" : "bad");
-            story.resetMeasurement();
+            scenario.resetMeasurement();
           }}
         />
       ),
       figures: [
-        { label: "acknowledged writes", value: story.writes.value },
-        story.kept.figure("lost", "reads"),
+        { label: "acknowledged writes", value: scenario.writes.value },
+        scenario.kept.figure("lost", "reads"),
         { label: `slowest write${before}`, value: `${Math.round(slowestMs)} ms` },
-        { label: "keys still to catch up", value: story.missed.value },
+        { label: "keys still to catch up", value: scenario.missed.value },
       ],
       timeline: <Timeline title={TITLE} trace={trace} lanes={[...KEYS, ...nodes]} />,
     };
   },
 );
 
-function whatHappens(story: Quorum): string {
-  const { writes, beforeMs } = story.recent.value;
-  const [node, second] = story.nodes.value.filter((one) => story.harmOf(one));
+function describeState(scenario: Quorum): string {
+  const { writes, beforeMs } = scenario.recent.value;
+  const [node, second] = scenario.nodes.value.filter((one) => scenario.harmOf(one));
   if (second !== undefined)
     return "Two nodes are down. One node is not a majority, so all writes wait.";
   if (beforeMs === null) {
@@ -61,21 +61,21 @@ function whatHappens(story: Quorum): string {
   }
   if (node !== undefined) {
     const goOn = `Writes continue: the other two form a majority and record what ${node} misses.`;
-    return `**${node} is ${story.harmOf(node)}.** ${writes < ENOUGH ? "Do writes continue?" : goOn}`;
+    return `**${node} is ${scenario.harmOf(node)}.** ${writes < ENOUGH ? "Do writes continue?" : goOn}`;
   }
-  return writes >= ENOUGH && story.nodes.value.every((one) => story.hasAll(one))
+  return writes >= ENOUGH && scenario.nodes.value.every((one) => scenario.hasAll(one))
     ? "**All three nodes have every key again.** Nothing was lost."
     : "The node is back and catching up …";
 }
 
 /** Draws the three nodes, each with its value of every key. */
-function Nodes({ story }: { readonly story: Quorum }) {
-  const nodes = story.nodes.value;
+function Nodes({ scenario }: { readonly scenario: Quorum }) {
+  const nodes = scenario.nodes.value;
   const column = (node: string, place: number) => {
-    const harm = story.harmOf(node);
+    const harm = scenario.harmOf(node);
     const own = harm === undefined ? colourOf(nodes, node) : null;
     const cell = (key: string, row: number) => {
-      const copy = story.copies.value.find((one) => one.node === node && one.key === key);
+      const copy = scenario.copies.value.find((one) => one.node === node && one.key === key);
       const look = { colour: copy?.isCurrent ? own : null, text: copy?.value ?? "–", small: key };
       return <Shape key={key} at={[58, 86 + 62 * row]} size={[94, 52]} {...look} />;
     };
@@ -88,7 +88,7 @@ function Nodes({ story }: { readonly story: Quorum }) {
       </g>
     );
   };
-  const says = nodes.map((node) => `${node} ${story.hasAll(node) ? "has all" : "lacks"} keys`);
+  const says = nodes.map((node) => `${node} ${scenario.hasAll(node) ? "has all" : "lacks"} keys`);
   return (
     <Picture height={314} says={["Three nodes", ...says]}>
       {nodes.map(column)}

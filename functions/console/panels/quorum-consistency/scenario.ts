@@ -33,25 +33,25 @@ export class Quorum {
   readonly served = new InvariantCheck();
   /** The writes since a node was last broken or repaired, and the slowest one before that. */
   readonly recent = signal({ writes: 0, slowestMs: 0, beforeMs: null as number | null });
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   /** The last acknowledged value of each key. */
   readonly #latest = new Map<string, number>();
   /** The value that was written with each version. */
   readonly #values = new Map<string | null, number>();
 
-  constructor(stage: DemoContext) {
-    this.#stage = stage;
+  constructor(context: DemoContext) {
+    this.#context = context;
     for (const key of KEYS) {
-      stage.atEnd("DELETE /quorum-consistency/keys/{key}", this.#requestFor(key));
-      stage.every(250, (value) => this.#write(key, value));
-      stage.every(1_000, () => this.#read(key));
+      context.addCleanup("DELETE /quorum-consistency/keys/{key}", this.#requestFor(key));
+      context.every(250, (value) => this.#write(key, value));
+      context.every(1_000, () => this.#read(key));
     }
-    stage.every(300, async () => {
+    context.every(300, async () => {
       for (const key of KEYS) await this.#pollReplicas(key);
       const nodes = this.nodes.value;
       for (const node of nodes)
-        stage.trace.bar(node, this.hasAll(node) ? colourOf(nodes, node) : null);
-      const { data } = await stage.kv.request("GET /quorum-consistency/hints");
+        context.trace.bar(node, this.hasAll(node) ? colourOf(nodes, node) : null);
+      const { data } = await context.kv.request("GET /quorum-consistency/hints");
       if (data) this.missed.value = data.nodes.reduce((sum, { pending }) => sum + pending, 0);
     });
   }
@@ -63,7 +63,7 @@ export class Quorum {
 
   /** Returns the fault that the user has injected into a node, if any. */
   harmOf(node: string): string | undefined {
-    return this.#stage.faults?.broken.value?.get(node);
+    return this.#context.faults?.broken.value?.get(node);
   }
 
   hasAll(node: string): boolean {
@@ -80,11 +80,11 @@ export class Quorum {
   }
 
   #requestFor(key: string) {
-    return { path: { key: `${this.#stage.prefix}/${key.at(-1)}` } };
+    return { path: { key: `${this.#context.prefix}/${key.at(-1)}` } };
   }
 
   async #write(key: string, value: number): Promise<void> {
-    const { kv, trace } = this.#stage;
+    const { kv, trace } = this.#context;
     const [startMs, hadMajority] = [performance.now(), this.#hasMajority()];
     const write = { ...this.#requestFor(key), body: String(value) };
     const { data, error } = await kv.request("PUT /quorum-consistency/keys/{key}", write);
@@ -102,7 +102,7 @@ export class Quorum {
   }
 
   async #read(key: string): Promise<void> {
-    const { kv } = this.#stage;
+    const { kv } = this.#context;
     const atLeast = this.#latest.get(key);
     if (atLeast === undefined) return;
     const { data, error } = await kv.request(
@@ -114,7 +114,7 @@ export class Quorum {
   }
 
   async #pollReplicas(key: string): Promise<void> {
-    const { kv } = this.#stage;
+    const { kv } = this.#context;
     const atLeast = this.#latest.get(key);
     const { data } = await kv.request(
       "GET /quorum-consistency/keys/{key}/replicas",

@@ -6,12 +6,12 @@ function flood(
   { passed, refused = 0, unanswered = 0 }: Record<string, number>,
   tookMs = 4_000,
 ): Flood {
-  const answers = [
+  const results = [
     ...Array(passed).fill(true),
     ...Array(unanswered).fill(null),
     ...Array(refused).fill(false),
   ].map((passed, index) => ({ atMs: index === 0 ? 0 : tookMs, passed }));
-  return { customer: "Ben", startedAtMs: 0, answers };
+  return { customer: "Ben", startedAtMs: 0, results };
 }
 
 describe("the check of a burst", () => {

@@ -23,17 +23,17 @@ export interface RequestResult {
 export interface Flood {
   readonly customer: string;
   readonly startedAtMs: number;
-  readonly answers: readonly RequestResult[];
+  readonly results: readonly RequestResult[];
   /** When the next request will be allowed, as reported by the service after the burst. */
   readonly nextAtMs?: number;
   /** The result of the request that was sent at `nextAtMs`. */
   readonly next?: RequestResult;
 }
 
-export function countResults(answers: readonly RequestResult[]) {
-  const passed = answers.filter((one) => one.passed === true).length;
-  const refused = answers.filter((one) => one.passed === false).length;
-  return { passed, refused, unanswered: answers.length - passed - refused };
+export function countResults(results: readonly RequestResult[]) {
+  const passed = results.filter((one) => one.passed === true).length;
+  const refused = results.filter((one) => one.passed === false).length;
+  return { passed, refused, unanswered: results.length - passed - refused };
 }
 
 /**
@@ -43,8 +43,8 @@ export function countResults(answers: readonly RequestResult[]) {
  * - `too_few`: requests were rejected although the limit was not reached.
  */
 export function evaluateBurst(flood: Flood): "exact" | "too_many" | "too_few" {
-  const { passed, refused, unanswered } = countResults(flood.answers);
-  const lastAtMs = flood.answers.at(-1)?.atMs ?? flood.startedAtMs;
+  const { passed, refused, unanswered } = countResults(flood.results);
+  const lastAtMs = flood.results.at(-1)?.atMs ?? flood.startedAtMs;
   const refilled = Math.floor((lastAtMs - flood.startedAtMs) / UNIT_MS);
   if (passed > LIMIT + refilled) return "too_many";
   return refused > 0 && passed + unanswered < LIMIT ? "too_few" : "exact";

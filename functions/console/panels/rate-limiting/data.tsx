@@ -122,7 +122,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
             note: `for ${duration(retryAfterMs)}`,
           }))
         }
-        isCostly
+        isExpensive
         opensAnyName
       >
         {(name) => <KeyUse kv={kv} stored={stored} name={name} />}

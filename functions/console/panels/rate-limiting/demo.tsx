@@ -15,37 +15,39 @@ export const effort =
 
 const TITLE = "Each tick is a request: blue was allowed, orange was rejected";
 
-export const Demo = defineDemo(customersWithALimit, (story, { trace }) => {
-  const flood = story.flood.value;
-  const { passed, refused } = countResults(flood?.answers ?? []);
-  const isOver = flood?.answers.length === REQUESTS;
+export const Demo = defineDemo(customersWithALimit, (scenario, { trace }) => {
+  const flood = scenario.flood.value;
+  const { passed, refused } = countResults(flood?.results ?? []);
+  const isOver = flood?.results.length === REQUESTS;
   const isWrong = isOver && evaluateBurst(flood) !== "exact";
   // Requests without a response prove nothing, so the figure turns green only once the limit is reached.
   const tone = isWrong ? "bad" : isOver && passed >= LIMIT ? "good" : undefined;
-  const lanes = ["others", ...CUSTOMERS.slice(0, story.floods.value + Number(flood && !isOver))];
+  const lanes = ["others", ...CUSTOMERS.slice(0, scenario.floods.value + Number(flood && !isOver))];
   return {
     drawing: <Gate passed={passed} refused={refused} flood={flood} />,
-    says: whatHappens(flood),
+    says: describeState(flood),
     broken:
       (isWrong && `${passed} requests of ${flood.customer} passed, but the limit is ${LIMIT}.`) ||
       (flood?.next?.passed === false &&
         "The next request was rejected although it waited as long as it was told to."),
-    buttons: [{ label: `Let ${story.nextCustomer()} send ${REQUESTS} requests`, run: story.send }],
+    buttons: [
+      { label: `Let ${scenario.nextCustomer()} send ${REQUESTS} requests`, run: scenario.send },
+    ],
     figures: [
       { label: `passed (burst of ${LIMIT})`, value: passed, tone },
       { label: "refused", value: refused },
       nextRequestFigure(flood),
-      story.others.share("other customers' requests that passed"),
+      scenario.others.share("other customers' requests that passed"),
     ],
     timeline: <Timeline title={TITLE} trace={trace} lanes={lanes} />,
   };
 });
 
-function whatHappens(flood: Flood | null): string {
+function describeState(flood: Flood | null): string {
   if (flood === null) return `${RULE} What if somebody sends ${REQUESTS}?`;
-  const { customer, answers, next } = flood;
-  if (answers.length < REQUESTS) return `${customer} sends ${REQUESTS} requests. ${RULE}`;
-  const { passed, unanswered } = countResults(answers);
+  const { customer, results, next } = flood;
+  if (results.length < REQUESTS) return `${customer} sends ${REQUESTS} requests. ${RULE}`;
+  const { passed, unanswered } = countResults(results);
   return [
     passed === LIMIT && unanswered === 0 ? `**Exactly ${LIMIT} passed.**` : `**${passed} passed.**`,
     passed > LIMIT ? `The requests took so long that ${passed - LIMIT} more may pass.` : "",

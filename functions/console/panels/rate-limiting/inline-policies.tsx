@@ -111,7 +111,7 @@ export function InlinePolicy({ kv, listed }: Kv & { readonly listed: Listed }) {
           }))
         }
         order={JSON.stringify(policy)}
-        isCostly
+        isExpensive
         opensAnyName
       >
         {(name) => <Usage kv={kv} policy={policy} name={name} isLimitKnown={isLimitKnown} />}

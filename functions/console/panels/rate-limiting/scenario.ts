@@ -13,9 +13,9 @@ export const CUSTOMERS = ["Ben", "Cleo", "Dan"] as const;
 /** The number of other customers. They take turns, so that each stays within the limit. */
 const OTHERS = 20;
 
-export function customersWithALimit(stage: DemoContext) {
-  const { kv, trace } = stage;
-  const path = { policy: stage.prefix };
+export function customersWithALimit(context: DemoContext) {
+  const { kv, trace } = context;
+  const path = { policy: context.prefix };
   /** The latest burst. */
   const flood = signal<Flood | null>(null);
   const floods = signal(0);
@@ -30,8 +30,8 @@ export function customersWithALimit(stage: DemoContext) {
     return { atMs: performance.now(), passed: data?.allowed ?? null };
   };
   let lastPassed: boolean | null = null;
-  stage.atEnd("DELETE /rate-limiting/policies/{policy}", { path });
-  stage.every(1_000, async (count) => {
+  context.addCleanup("DELETE /rate-limiting/policies/{policy}", { path });
+  context.every(1_000, async (count) => {
     // Create the policy before the first request, and again if the store was wiped.
     if (lastPassed === null) await create();
     lastPassed = (await sendCheck("others", `other-${count % OTHERS}`)).passed;
@@ -47,23 +47,23 @@ export function customersWithALimit(stage: DemoContext) {
     await unwrap(create());
     // Customer names are reused, so each burst gets a new key with a full limit.
     const [customer, key] = [nextCustomer(), `customer-${floods.value}`];
-    let mine: Flood = { customer, startedAtMs: performance.now(), answers: [] };
+    let mine: Flood = { customer, startedAtMs: performance.now(), results: [] };
     flood.value = mine;
     const note = (change: Partial<Flood>) => {
       const isLatest = flood.value === mine;
       mine = { ...mine, ...change };
       if (isLatest) flood.value = mine;
     };
-    await stage.crowd(REQUESTS, () =>
-      sendCheck(customer, key).then((result) => note({ answers: [...mine.answers, result] })),
+    await context.runConcurrently(REQUESTS, () =>
+      sendCheck(customer, key).then((result) => note({ results: [...mine.results, result] })),
     );
     floods.value += 1;
-    stage.run(async () => {
+    context.run(async () => {
       const request = { path: { ...path, key } };
       const { data } = await kv.request("GET /rate-limiting/policies/{policy}/keys/{key}", request);
       if (data === undefined) return;
       note({ nextAtMs: performance.now() + data.retryAfterMs });
-      await stage.pause(data.retryAfterMs);
+      await context.pause(data.retryAfterMs);
       note({ next: await sendCheck(customer, key) });
     });
   };

@@ -22,7 +22,7 @@ export function Data({ kv }: DataProps) {
           note: guest ? "guest" : formatCount(sessions, "session"),
         }))
       }
-      isCostly
+      isExpensive
       opensAnyName
     >
       {(userId) => <Sessions kv={kv} userId={userId} />}

@@ -18,43 +18,47 @@ const LANES = ["phone 1", "phone 2", "laptop 1", "laptop 2"];
 const LOSS = { target: "main", kind: "drop-response", probability: 0.3 };
 
 export const Demo = defineDemo(
-  (stage) => new Shopper(stage),
-  (story, stage) => {
-    const [phone, laptop, life] = [story.phone.value, story.laptop.value, story.life.value];
-    const redis = stage.faults?.broken.value?.get("main");
+  (context) => new Shopper(context),
+  (scenario, context) => {
+    const [phone, laptop, life] = [
+      scenario.phone.value,
+      scenario.laptop.value,
+      scenario.life.value,
+    ];
+    const redis = context.faults?.broken.value?.get("main");
     const disabled = phone.state !== "signed in" || laptop.state !== "signed in";
     const atMost = life === null ? "" : ` (any session after ${duration(life.absoluteMs)})`;
-    const lose = () => stage.faults?.add(LOSS);
+    const lose = () => context.faults?.add(LOSS);
     return {
       drawing: <Devices phone={phone} laptop={laptop} />,
-      says: whatHappens(story, redis),
+      says: describeState(scenario, redis),
       broken:
-        story.counted.broken("A cart did not have the pens that were put into it.") ||
-        story.out.broken("A device was let in after Ann had signed out."),
+        scenario.counted.broken("A cart did not have the pens that were put into it.") ||
+        scenario.out.broken("A device was let in after Ann had signed out."),
       buttons: [
         phone.state === "signed out"
-          ? { label: "Sign in again", run: () => story.signInAgain() }
-          : { label: "Sign out everywhere", run: () => story.signOutEverywhere(), disabled },
-        { label: "Fill a cart, and then sign in", run: () => story.signInWithCart(), disabled },
+          ? { label: "Sign in again", run: () => scenario.signInAgain() }
+          : { label: "Sign out everywhere", run: () => scenario.signOutEverywhere(), disabled },
+        { label: "Fill a cart, and then sign in", run: () => scenario.signInWithCart(), disabled },
         LOCAL_STACK && { label: "Drop every third Redis response", run: lose, disabled: !!redis },
-        outageButton(stage, "main", "Redis"),
+        outageButton(context, "main", "Redis"),
       ],
       figures: [
-        { label: "pens put into the carts", value: story.edits.value },
-        story.counted.figure("wrong carts", "reads"),
-        story.out.figure("let in after signing out", "requests"),
+        { label: "pens put into the carts", value: scenario.edits.value },
+        scenario.counted.figure("wrong carts", "reads"),
+        scenario.out.figure("let in after signing out", "requests"),
         {
           label: `an idle session expires after${atMost}`,
           value: life ? duration(life.idleMs) : "–",
         },
       ],
-      timeline: <Timeline title={TITLE} trace={stage.trace} lanes={LANES} />,
+      timeline: <Timeline title={TITLE} trace={context.trace} lanes={LANES} />,
     };
   },
 );
 
 /** @param redis the fault that is injected into Redis, if any */
-function whatHappens({ phone, laptop, visit }: Shopper, redis: string | undefined): string {
+function describeState({ phone, laptop, visit }: Shopper, redis: string | undefined): string {
   if (phone.value.state === "signed out") {
     return "**Ann has signed out everywhere.** Both devices were signed out at once, and their requests are rejected.";
   }

@@ -30,22 +30,22 @@ export class Shopper {
   readonly counted = new InvariantCheck();
   /** Checks that every request after the sign-out is rejected. */
   readonly out = new InvariantCheck();
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
   readonly #path: { readonly userId: string };
   /** The idempotency keys of the sign-ins that have created their session. */
   readonly #created = new Set<string>();
   /** Whether Ann has signed out. Until then, no session may end. */
   #isSigningOut = false;
 
-  constructor(stage: DemoContext) {
-    this.#stage = stage;
-    this.#path = { userId: `${stage.prefix}-ann` };
-    stage.atEnd("DELETE /session-store/users/{userId}/sessions", { path: this.#path });
-    for (const device of [this.phone, this.laptop]) stage.every(300, () => this.#use(device));
+  constructor(context: DemoContext) {
+    this.#context = context;
+    this.#path = { userId: `${context.prefix}-ann` };
+    context.addCleanup("DELETE /session-store/users/{userId}/sessions", { path: this.#path });
+    for (const device of [this.phone, this.laptop]) context.every(300, () => this.#use(device));
   }
 
   signOutEverywhere(): Promise<void> {
-    const { kv, trace } = this.#stage;
+    const { kv, trace } = this.#context;
     return this.#as(this.laptop, async () => {
       this.#isSigningOut = true;
       await unwrap(
@@ -62,7 +62,7 @@ export class Shopper {
 
   signInAgain(): Promise<void> {
     return this.#withCookie(async () => {
-      this.#stage.trace.mark("signed in", "good");
+      this.#context.trace.mark("signed in", "good");
       this.#isSigningOut = false;
       for (const one of [this.phone, this.laptop]) {
         one.value = newDevice(one.value.name, one.value.colour, newId());
@@ -72,7 +72,7 @@ export class Shopper {
 
   /** A visitor fills a cart, and then signs in as Ann: the cart must come with her. */
   async signInWithCart(): Promise<void> {
-    const { kv, prefix, pause } = this.#stage;
+    const { kv, prefix, pause } = this.#context;
     const { userId } = this.#path;
     this.visit.value = "A visitor puts 3 pens into a cart, and then signs in as Ann …";
     const runVisit = async () => {
@@ -94,7 +94,7 @@ export class Shopper {
 
   /** Runs `work` with exclusive use of this browser's session cookie, even across tabs. */
   async #withCookie(work: () => Promise<void>): Promise<void> {
-    await navigator.locks.request("session cookie", { signal: this.#stage.signal }, work);
+    await navigator.locks.request("session cookie", { signal: this.#context.signal }, work);
   }
 
   /** @param work runs with the device's cookie. It receives the error code if the sign-in was rejected */
@@ -107,7 +107,7 @@ export class Shopper {
   }
 
   async #signIn(input: { body: { userId: string }; idempotencyKey: string }) {
-    const { kv, withoutCookies } = this.#stage;
+    const { kv, withoutCookies } = this.#context;
     if (!this.#created.has(input.idempotencyKey)) {
       const created = await withoutCookies.request("POST /session-store/sessions", input);
       if (created.error) return created;
@@ -121,7 +121,7 @@ export class Shopper {
       if (errorCode !== undefined && errorCode !== "session_ended") return;
       if (device.value.state === "signed out") {
         this.out.check(errorCode !== undefined);
-        this.#stage.trace.tick(`${device.value.name} 1`, "var(--line)");
+        this.#context.trace.tick(`${device.value.name} 1`, "var(--line)");
       } else if (errorCode === undefined) await this.#shop(device);
       // The session ended unexpectedly, and its cart is lost.
       else if (!this.#isSigningOut) this.counted.check(false);
@@ -130,7 +130,7 @@ export class Shopper {
 
   /** Both tabs add a pen at once. Then the cart must have all of them. */
   async #shop(device: Signal<Device>): Promise<void> {
-    const { kv, trace } = this.#stage;
+    const { kv, trace } = this.#context;
     const { name, colour, pens, unsure } = device.value;
     const path = { sku: `pen-${Math.floor((pens + unsure) / PENS_OF_A_KIND) + 1}` };
     const add = async (tab: number) => {

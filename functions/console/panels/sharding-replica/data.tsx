@@ -28,7 +28,7 @@ const MEANWHILE = "Reads and writes continue. You can undo it until the old copi
 const FAIL_OVER_MS = 20_000;
 
 export function Data({ kv }: DataProps) {
-  const lives = (key: string) => (
+  const placement = (key: string) => (
     <Loaded load={() => kv.request("GET /sharding-replica/shards/locate", { query: { key } })}>
       {({ slot, shard, migratingTo }) =>
         `in slot ${slot} on ${shard}${migratingTo ? `, which is moving to ${migratingTo}` : ""}.`
@@ -37,7 +37,7 @@ export function Data({ kv }: DataProps) {
   );
   return (
     <>
-      <Keys kv={kv} of="/sharding-replica" lives={lives} />
+      <Keys kv={kv} of="/sharding-replica" placement={placement} />
       <Fold title="Shards">
         <Shards kv={kv} />
         <Moving kv={kv} />
@@ -63,7 +63,7 @@ function Shards({ kv }: Kv) {
   return (
     <Loaded
       load={() => kv.request("GET /sharding-replica/shards")}
-      againInMs={({ shards }) => (shards.some(isMoving) ? 1_000 : 10_000)}
+      pollDelayMs={({ shards }) => (shards.some(isMoving) ? 1_000 : 10_000)}
     >
       {({ shards }) => (
         <>
@@ -161,7 +161,7 @@ function Moving({ kv }: Kv) {
   return (
     <Loaded
       load={load}
-      againInMs={(migration) =>
+      pollDelayMs={(migration) =>
         /^(done|rolled_back)$/.test(migration?.phase ?? "done") ? 10_000 : 1_000
       }
     >

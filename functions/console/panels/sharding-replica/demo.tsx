@@ -15,22 +15,22 @@ export const effort = "It writes and reads ten keys, about 25 requests a second 
 const TITLE = "Each tick is a read of a cart. Pink ones missed the latest change";
 
 export const Demo = defineDemo(
-  (stage) => new Shop(stage),
-  (story, stage) => {
-    const [shards, reads] = [story.shards.value, story.fromCopies.value];
+  (context) => new Shop(context),
+  (scenario, context) => {
+    const [shards, reads] = [scenario.shards.value, scenario.fromCopies.value];
     const percent = Math.round((100 * reads.filter(Boolean).length) / reads.length);
-    const { movedSlots = 0, totalSlots = 0, longestPauseMs = 0 } = story.migration.value ?? {};
+    const { movedSlots = 0, totalSlots = 0, longestPauseMs = 0 } = scenario.migration.value ?? {};
     const longest = longestPauseMs === 0 ? "" : ` (longest wait ${longestPauseMs} ms)`;
     return {
-      drawing: <ShardsDrawing shards={shards} carts={story.carts} />,
-      says: whatHappens(shards),
-      broken: story.own.broken("A customer did not see their own change."),
+      drawing: <ShardsDrawing shards={shards} carts={scenario.carts} />,
+      says: describeState(shards),
+      broken: scenario.own.broken("A customer did not see their own change."),
       buttons: LOCAL_STACK
-        ? [replicaLagButton(stage, shards), spareShardButton(stage, shards)]
+        ? [replicaLagButton(context, shards), spareShardButton(context, shards)]
         : [],
       figures: [
-        story.own.figure("own changes not seen", "reads"),
-        { label: "stale carts that others saw", value: story.older.value },
+        scenario.own.figure("own changes not seen", "reads"),
+        { label: "stale carts that others saw", value: scenario.older.value },
         {
           label: "customer reads served by a replica",
           value: reads.length > 0 ? `${percent} %` : "–",
@@ -40,12 +40,12 @@ export const Demo = defineDemo(
           value: totalSlots ? `${movedSlots} of ${totalSlots}` : "–",
         },
       ],
-      timeline: <Timeline title={TITLE} trace={stage.trace} lanes={["customers", "others"]} />,
+      timeline: <Timeline title={TITLE} trace={context.trace} lanes={["customers", "others"]} />,
     };
   },
 );
 
-function whatHappens(shards: readonly Shard[]): string {
+function describeState(shards: readonly Shard[]): string {
   if (shards.length === 0) return "The customers are on their way …";
   const moving = shards.find(isMoving);
   if (moving !== undefined) {

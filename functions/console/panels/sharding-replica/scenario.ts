@@ -34,27 +34,27 @@ export class Shop {
   readonly older = signal(0);
   /** For each of the customers' recent reads, whether a replica served it. */
   readonly fromCopies = signal<readonly boolean[]>([]);
-  readonly #stage: DemoContext;
+  readonly #context: DemoContext;
 
-  constructor(stage: DemoContext) {
-    this.#stage = stage;
+  constructor(context: DemoContext) {
+    this.#context = context;
     this.carts = CUSTOMERS.map((customer) => {
-      const key = `${stage.prefix}/${customer}`;
+      const key = `${context.prefix}/${customer}`;
       const cart: Cart = { customer, key, shard: null, changes: 0, headers: {} };
-      stage.atEnd("DELETE /sharding-replica/keys/{key}", { path: { key } });
-      stage.every(700, async (count) => {
+      context.addCleanup("DELETE /sharding-replica/keys/{key}", { path: { key } });
+      context.every(700, async (count) => {
         if (count % 2 === 1) await this.#change(cart, count);
         if (cart.changes > 0) await this.#read(cart);
       });
       return cart;
     });
-    stage.every(500, () => this.#readAll());
-    stage.every(400, () => this.#followShards());
+    context.every(500, () => this.#readAll());
+    context.every(400, () => this.#followShards());
   }
 
   async #change(cart: Cart, change: number): Promise<void> {
     const put = { path: { key: cart.key }, headers: cart.headers, body: String(change) };
-    const { data, response } = await this.#stage.kv.request(
+    const { data, response } = await this.#context.kv.request(
       "PUT /sharding-replica/keys/{key}",
       put,
     );
@@ -65,7 +65,7 @@ export class Shop {
   }
 
   async #read(cart: Cart): Promise<void> {
-    const { kv, trace } = this.#stage;
+    const { kv, trace } = this.#context;
     const get = { path: { key: cart.key }, headers: cart.headers };
     const { data, error, response } = await kv.request("GET /sharding-replica/keys/{key}", get);
     if (response === undefined || (error !== undefined && error.code !== "not_found")) return;
@@ -79,7 +79,7 @@ export class Shop {
   }
 
   async #readAll(): Promise<void> {
-    const { kv, trace } = this.#stage;
+    const { kv, trace } = this.#context;
     const atLeast = this.carts.map(({ changes }) => changes);
     const keys = this.carts.map(({ key }) => key);
     const { data } = await kv.request("POST /sharding-replica/mget", { body: { keys } });
@@ -93,7 +93,7 @@ export class Shop {
   }
 
   async #followShards(): Promise<void> {
-    const { kv } = this.#stage;
+    const { kv } = this.#context;
     const before = this.shards.value;
     const { data } = await kv.request("GET /sharding-replica/shards");
     if (data !== undefined) this.shards.value = LOCAL_STACK ? withSpare(data.shards) : data.shards;

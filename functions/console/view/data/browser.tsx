@@ -45,7 +45,7 @@ export interface BrowserProps<Page> {
    * Whether listing takes many commands or initializes nodes. If so, a deployed service's own console loads the list
    * only after a search.
    */
-  readonly isCostly?: boolean;
+  readonly isExpensive?: boolean;
   /** Puts a nested list above the open entry, which then has the full width. For short lists. */
   readonly isStacked?: boolean;
   /** Returns the heading of the selected entry. Default: its name. */
@@ -57,13 +57,13 @@ export interface BrowserProps<Page> {
 }
 
 export function Browser<Page extends object>(props: BrowserProps<Page>) {
-  const { title, about, load, entries, order, under, opensAnyName, isCostly, tools } = props;
+  const { title, about, load, entries, order, under, opensAnyName, isExpensive, tools } = props;
   const outer = useContext(RouteContext);
   const top = [currentRoute.value[0] ?? "", "data"];
   const at = [...(outer ?? top), ...(under === undefined ? [] : [under])];
   const open = currentRoute.value[at.length];
   const isViewer = useContext(ViewedTarget) !== null;
-  const search = useSignal(isCostly && !LOCAL_STACK && !isViewer ? null : "");
+  const search = useSignal(isExpensive && !LOCAL_STACK && !isViewer ? null : "");
   const prefix = search.value;
   const isFound = ({ name }: ListEntry) => name.startsWith(prefix ?? "");
   const [list, opened] = [useRef<HTMLElement>(null), useRef<HTMLElement>(null)];

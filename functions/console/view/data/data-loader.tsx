@@ -36,11 +36,11 @@ export function refresh(): void {
 export interface LoadedProps<Data> {
   readonly load: () => Promise<LoadResult<Data>>;
   /** Returns the delay until the next poll, or undefined to stop. Polling pauses while the page is hidden. */
-  readonly againInMs?: (data: Data) => number | undefined;
+  readonly pollDelayMs?: (data: Data) => number | undefined;
   readonly children: (data: Data) => ComponentChildren;
 }
 
-export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
+export function Loaded<Data>({ load, pollDelayMs, children }: LoadedProps<Data>) {
   const shown = useSignal<LoadResult<Data>>({});
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -51,7 +51,7 @@ export function Loaded<Data>({ load, againInMs, children }: LoadedProps<Data>) {
       // After a retryable error, keep showing the last data.
       const { data } = result.error?.retryable ? shown.value : result;
       shown.value = { data, error: result.error };
-      const pauseMs = data === undefined ? undefined : againInMs?.(data);
+      const pauseMs = data === undefined ? undefined : pollDelayMs?.(data);
       if (pauseMs !== undefined) timer = setTimeout(read, pauseMs);
     };
     pendingLoads.value += 1;

@@ -23,7 +23,7 @@ export interface KeysProps {
   /** The name of a sorted store. Only a sorted store lists its keys in order. */
   readonly store?: string;
   /** Renders one line that describes where a key is stored. */
-  readonly lives: (key: string) => ComponentChildren;
+  readonly placement: (key: string) => ComponentChildren;
 }
 
 const PAGE = 20;
@@ -73,7 +73,7 @@ export function Keys(props: KeysProps) {
       }
       order={order.reverse ?? ""}
       opensAnyName
-      isCostly={store === ""}
+      isExpensive={store === ""}
       tools={
         <>
           {store !== "" && (
@@ -102,7 +102,7 @@ export function Keys(props: KeysProps) {
   );
 }
 
-function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly name: string }) {
+function Key({ kv, of, store = "", placement, name: key }: KeysProps & { readonly name: string }) {
   const path = { store, key };
   const read = async () => {
     const { data, error } = await kv.request(`GET ${of}/keys/{key}`, {
@@ -117,7 +117,7 @@ function Key({ kv, of, store = "", lives, name: key }: KeysProps & { readonly na
         <ValueEditor
           name={key}
           value={value}
-          lives={lives(key)}
+          placement={placement(key)}
           put={(body, condition, query) =>
             kv.request(`PUT ${of}/keys/{key}`, {
               path,

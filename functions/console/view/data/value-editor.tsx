@@ -32,7 +32,7 @@ type Condition = { readonly "If-Match": string };
 export interface ShownValueProps {
   readonly name: string;
   readonly value: Value;
-  readonly lives: ComponentChildren;
+  readonly placement: ComponentChildren;
   readonly put: (
     text: string,
     headers: Condition,
@@ -47,7 +47,7 @@ const CHARACTERS_SHOWN = 20_000;
 const CHANGED =
   "Someone else has changed or deleted this value, so your change was not applied. Cancel to see the current value.";
 
-export function ValueEditor({ name, value, lives, put, remove, children }: ShownValueProps) {
+export function ValueEditor({ name, value, placement, put, remove, children }: ShownValueProps) {
   const { bytes, type, version, expiresAtMs } = value;
   const { kind, text } = readable(bytes, type);
   const condition = { "If-Match": `"${version}"` };
@@ -103,7 +103,7 @@ export function ValueEditor({ name, value, lives, put, remove, children }: Shown
               : `in ${duration(ttlMs)}: ${formatTime(Date.now() + ttlMs)}`,
           Type: type,
           Version: version,
-          Lives: lives,
+          Lives: placement,
         }}
       />
     </>

@@ -45,12 +45,12 @@ describe("the caller whom the middleware counts", () => {
       const app = appOf({
         user: (c) => ids[Number(c.req.header("X-Which"))] as string,
       });
-      const status = async (which: number, address: string) =>
-        (await app.get({ "X-Which": String(which), "CF-Connecting-IP": address })).status;
-      for (const which of [0, 1, 2]) expect(await status(which, `192.0.2.${which}`)).toBe(200);
+      const status = async (index: number, address: string) =>
+        (await app.get({ "X-Which": String(index), "CF-Connecting-IP": address })).status;
+      for (const index of [0, 1, 2]) expect(await status(index, `192.0.2.${index}`)).toBe(200);
       expect([await status(0, "192.0.2.1"), await status(1, "192.0.2.2")]).toEqual([429, 429]);
-      for (const which of [3, 4]) {
-        expect([await status(which, "192.0.2.1"), await status(which, "192.0.2.9")]).toEqual([
+      for (const index of [3, 4]) {
+        expect([await status(index, "192.0.2.1"), await status(index, "192.0.2.9")]).toEqual([
           200, 429,
         ]);
       }

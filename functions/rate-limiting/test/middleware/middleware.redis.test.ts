@@ -59,11 +59,11 @@ describe("the middleware", () => {
     expect([first.status, await first.text()]).toEqual([200, "served"]);
     expect(first.headers.get("RateLimit")).toBe('"api";r=1;t=1800;a=1;w=1800');
     await app.get();
-    const refused = await app.get();
-    expect(refused.status).toBe(429);
-    expect(refused.headers.get("Content-Type")).toBe("application/problem+json");
-    expect(refused.headers.get("Retry-After")).toBe("1800");
-    expect(await refused.json()).toMatchObject({ code: "rate_limited", retryable: true });
+    const rejected = await app.get();
+    expect(rejected.status).toBe(429);
+    expect(rejected.headers.get("Content-Type")).toBe("application/problem+json");
+    expect(rejected.headers.get("Retry-After")).toBe("1800");
+    expect(await rejected.json()).toMatchObject({ code: "rate_limited", retryable: true });
     expect(app.served).toBe(2);
   });
 
@@ -90,9 +90,9 @@ describe("the middleware", () => {
     const wide = policy({ name: "wide", limit: 100 });
     const app = appOf([wide, policy({ limit: 10 })], { cost: () => 6 });
     expect((await app.get()).status).toBe(200);
-    const refused = await app.get();
-    expect(refused.status).toBe(429);
-    expect(refused.headers.get("RateLimit")).toMatch(/^"wide";r=94;[^,]+, "api";r=4;[^,]+$/);
+    const rejected = await app.get();
+    expect(rejected.status).toBe(429);
+    expect(rejected.headers.get("RateLimit")).toMatch(/^"wide";r=94;[^,]+, "api";r=4;[^,]+$/);
   });
 
   itOnBoth("corrects the cost of a request when the route knows it", async ({ expect }) => {
@@ -180,9 +180,9 @@ describe("the middleware", () => {
       onLimited: (c, retryAfterMs) => c.text(`wait ${retryAfterMs > 0}`, 429),
     });
     await app.get();
-    const refused = await app.get();
-    expect(await refused.text()).toBe("wait true");
-    expect(refused.headers.get("Retry-After")).toBe("3600");
+    const rejected = await app.get();
+    expect(await rejected.text()).toBe("wait true");
+    expect(rejected.headers.get("Retry-After")).toBe("3600");
   });
 
   it("adds its headers even to an immutable response, such as one from fetch()", async ({

@@ -37,8 +37,8 @@ async function deployed(...limiters: readonly Numbers[]) {
     const access = () => isolate.request();
     app.get(`/${i}`, rateLimit({ access, policies, user: () => "ann" }), (c) => c.text("served"));
   }
-  return async (which: number) => {
-    const { status, headers } = await app.request(`/${which}`);
+  return async (index: number) => {
+    const { status, headers } = await app.request(`/${index}`);
     return [status, Number(/r=(\d+)/.exec(headers.get("RateLimit") ?? "")?.[1])];
   };
 }

@@ -24,16 +24,16 @@ export function withFrozenClock(port: RedisPort, nowMs: () => number): RedisPort
   };
 }
 
-const made = new Map<string, Script>();
+const created = new Map<string, Script>();
 
 function frozen(script: Script): Script {
-  const known = made.get(script.sha1);
+  const known = created.get(script.sha1);
   if (known !== undefined) return known;
   const [header, ...lines] = script.source.split("\n");
   const body = lines.join("\n");
   if (!body.includes(KEPT) || !body.includes(TIME)) throw new Error("the script has changed");
   const source = [header, POP, body.replace(TIME, "{ s, us }").replace(KEPT, "3600000")].join("\n");
   const changed = { ...script, source, sha1: bytesToHex(sha1(utf8ToBytes(source))) };
-  made.set(script.sha1, changed);
+  created.set(script.sha1, changed);
   return changed;
 }

@@ -156,8 +156,8 @@ describe("the store of a deployment", () => {
     await patterns(bindings)
       .rateLimit("api", { ...HOURLY, onError: "closed" })
       .check("ann");
-    const made = (await listDurableObjectIds(env.LIMIT_COUNTER)).length - before.length;
-    expect(made).toBe(dependency === "redis" ? 0 : 2);
+    const created = (await listDurableObjectIds(env.LIMIT_COUNTER)).length - before.length;
+    expect(created).toBe(dependency === "redis" ? 0 : 2);
   });
 
   it.for([
@@ -169,11 +169,11 @@ describe("the store of a deployment", () => {
     [{ INSTANCE: "a b" }, "INSTANCE is malformed"],
   ] as const)(
     "is missing if its settings are incomplete (%#)",
-    async ([settings, said], { expect, onTestFinished }) => {
+    async ([settings, reported], { expect, onTestFinished }) => {
       const log = vi.spyOn(console, "error").mockImplementation(() => {});
       onTestFinished(() => log.mockRestore());
-      expect(() => createLimiter({ env: settings })).toThrow(said);
-      await expect(patterns(settings).rateLimit("api").check("ann")).rejects.toThrow(said);
+      expect(() => createLimiter({ env: settings })).toThrow(reported);
+      await expect(patterns(settings).rateLimit("api").check("ann")).rejects.toThrow(reported);
     },
   );
 });

@@ -85,9 +85,9 @@ function createWorkload(seed: number) {
   };
   const ofPolicies = (): Call => {
     const name = pick(["a", "b"]);
-    const wanted = definition(pick(["gcra", "quota", "fixed-window", "fixed-window"]));
+    const requested = definition(pick(["gcra", "quota", "fixed-window", "fixed-window"]));
     const revision = pick([undefined, 1, 2, 3]);
-    const put: Call = (access) => putPolicy(access, name, wanted, revision);
+    const put: Call = (access) => putPolicy(access, name, requested, revision);
     return pick([put, put, put, put, listPolicies, (access) => deletePolicy(access, name)]);
   };
   return (step: number) => ({

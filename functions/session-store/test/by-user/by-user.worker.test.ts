@@ -92,11 +92,11 @@ describe("a backend with an API key", () => {
   it("needs the scope read to list and write to end", async ({ expect }) => {
     const userId = newUser();
     const [reader, writer] = [backend("reader"), backend("writer")];
-    const refused = { status: 403, body: { code: "missing_scope" } };
+    const rejected = { status: 403, body: { code: "missing_scope" } };
     expect(await reader.call("GET", userId)).toMatchObject({ status: 200 });
-    expect(await reader.call("DELETE", userId)).toMatchObject(refused);
-    expect(await reader.call("DELETE", userId, "x")).toMatchObject(refused);
-    expect(await writer.call("GET", userId)).toMatchObject(refused);
+    expect(await reader.call("DELETE", userId)).toMatchObject(rejected);
+    expect(await reader.call("DELETE", userId, "x")).toMatchObject(rejected);
+    expect(await writer.call("GET", userId)).toMatchObject(rejected);
     expect(await writer.call("DELETE", userId)).toMatchObject({ status: 200 });
     expect(await backend("unknown").call("GET", userId)).toMatchObject({ status: 401 });
   });

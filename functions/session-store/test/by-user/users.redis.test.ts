@@ -11,7 +11,7 @@ const { redis } = useTestStores("redis");
 
 async function usersOf(fixture: Fixture, tenants = ["test"]): Promise<ListedUser[]> {
   const users: ListedUser[] = [];
-  for (let place: UsersCursor | null = { which: 0, from: "0" }; place !== null; ) {
+  for (let place: UsersCursor | null = { tenantIndex: 0, from: "0" }; place !== null; ) {
     const page = await listUsers(fixture.request(), tenants, place);
     users.push(...page.items);
     place = page.next;
@@ -72,7 +72,7 @@ describe("the list of users", () => {
     const users = await usersOf(fixture);
     expect(new Set(users.map(({ userId }) => userId)).size).toBe(90);
     const firstPage = () =>
-      listUsers(fixture.request({ deadlineMs: 50_000 }), ["test"], { which: 0, from: "0" });
+      listUsers(fixture.request({ deadlineMs: 50_000 }), ["test"], { tenantIndex: 0, from: "0" });
     expect(await countRoundTrips(redis, firstPage)).toBeLessThanOrEqual(30);
   });
 });

@@ -46,8 +46,8 @@ describe("a sign-in that adopts a guest's cart, and that the store rejects halfw
       await update(guest, { changes: [{ kind: "add", name: "c:pen", value: 2 }] });
       const userId = `adopts-${command}`;
       await refuse(command);
-      const refused = create({ userId, adopts: guest, deadlineMs: 400 });
-      await expect(refused).rejects.toThrow("redis");
+      const rejected = create({ userId, adopts: guest, deadlineMs: 400 });
+      await expect(rejected).rejects.toThrow("redis");
       await acceptAll();
       expect(await read(guest)).toMatchObject({ session: { cart: [["pen", 2]] } });
       const next = await begin({ userId, adopts: guest });

@@ -191,10 +191,10 @@ describe("the session middleware", () => {
       c.header("Cache-Control", "public, max-age=60");
       return c.text("public");
     });
-    const refused = await own.request(`${ORIGIN}/`, {
+    const rejected = await own.request(`${ORIGIN}/`, {
       headers: { Cookie: `__Host-sid=${text()}` },
     });
-    expect([refused.status, refused.headers.get("Cache-Control")]).toEqual([413, "no-store"]);
+    expect([rejected.status, rejected.headers.get("Cache-Control")]).toEqual([413, "no-store"]);
     const begun = await own.request(`${ORIGIN}/in`);
     expect(begun.headers.get("Cache-Control")).toBe("no-store");
     expect(begun.headers.getSetCookie()).toHaveLength(1);

@@ -93,7 +93,7 @@ export function describeOwnResponse(
     for (const [around, middleware, ...set] of surroundings(fixture)) {
       it(`sends all cookies behind ${around}`, async ({ expect }) => {
         const seen = new Map<string, unknown>();
-        const wanted = new Map<string, unknown>();
+        const requested = new Map<string, unknown>();
         for (const [what, make, status, ...own] of REPLIES) {
           const app = new Hono<{ Variables: Partial<SessionVariables> }>();
           if (middleware !== null) app.use(middleware);
@@ -107,9 +107,9 @@ export function describeOwnResponse(
           const reply = await app.request(ORIGIN, { method: "POST", headers: { Origin: ORIGIN } });
           const cookies = reply.headers.getSetCookie().map((cookie) => cookie.split("=")[0]);
           seen.set(what, [reply.status, reply.headers.get("Cache-Control"), ...cookies.sort()]);
-          wanted.set(what, [status, "no-store", ...["__Host-sid", ...set, ...own].sort()]);
+          requested.set(what, [status, "no-store", ...["__Host-sid", ...set, ...own].sort()]);
         }
-        expect(seen).toEqual(wanted);
+        expect(seen).toEqual(requested);
       });
     }
 
@@ -121,13 +121,13 @@ export function describeOwnResponse(
         regExp: new Hono({ router: new RegExpRouter() }),
         trie: new Hono({ router: new TrieRouter() }),
       };
-      for (const [which, app] of Object.entries(apps)) {
+      for (const [index, app] of Object.entries(apps)) {
         app.post("/sign-in/:user", async (c) => {
           await signIn(c, fixture.request(), { ...OPTIONS, userId: c.req.param("user") });
           return Response.json({ ok: true });
         });
         const reply = await app.request(`${ORIGIN}/sign-in/ann`, { method: "POST" });
-        expect(reply.headers.get("Set-Cookie"), which).toContain("__Host-sid=");
+        expect(reply.headers.get("Set-Cookie"), index).toContain("__Host-sid=");
       }
     });
 

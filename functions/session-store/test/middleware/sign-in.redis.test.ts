@@ -65,8 +65,8 @@ describe("signIn", () => {
         c.text((await signIn(c, fixture.request(), { ...options, userId })).kind),
       );
       own.onError((error, c) => c.text(error.message, 500));
-      const said = await (await own.request(ORIGIN)).text();
-      expect(said).toBe(`\`userId\` must be a non-empty string, not ${JSON.stringify(userId)}`);
+      const reported = await (await own.request(ORIGIN)).text();
+      expect(reported).toBe(`\`userId\` must be a non-empty string, not ${JSON.stringify(userId)}`);
     }
     const lost = signIn({} as never, fixture.request(), { ...options, tenant: null as never });
     await expect(lost).rejects.toThrow('the tenant "null" must be');
@@ -94,8 +94,8 @@ describe("signIn", () => {
 
   it("does not give the session of a guest to a page of another origin", async ({ expect }) => {
     const guest = await visitor();
-    const refused = await post("/adopt/mallory", guest, "https://evil.test");
-    expect([await refused.text(), cookieOf(refused)]).toEqual(["bad_origin", ""]);
+    const rejected = await post("/adopt/mallory", guest, "https://evil.test");
+    expect([await rejected.text(), cookieOf(rejected)]).toEqual(["bad_origin", ""]);
     const provided = await post("/adopt/ann", "", "https://id.test");
     expect(await provided.text()).toBe("created");
     expect((await get("/my/page", guest)).status).toBe(200);

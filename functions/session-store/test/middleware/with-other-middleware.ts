@@ -107,14 +107,14 @@ async function signedIn(): Promise<string> {
 
 /** The headers of the other middleware that a response lacks. */
 function lacking({ headers }: Response): string[] {
-  const wanted = {
+  const requested = {
     "Access-Control-Allow-Origin": PAGE,
     "Access-Control-Allow-Credentials": "true",
     "X-Request-Id": /^[0-9a-f-]{36}$/,
     "X-Frame-Options": "SAMEORIGIN",
     Vary: /Cookie.*Origin/,
   };
-  return Object.entries(wanted).flatMap(([name, value]) =>
+  return Object.entries(requested).flatMap(([name, value]) =>
     new RegExp(value).test(headers.get(name) ?? "") ? [] : `${name}: ${headers.get(name)}`,
   );
 }
@@ -150,7 +150,7 @@ export function describeBeside(
       expect,
     }) => {
       const cookie = await signedIn();
-      const told = [];
+      const reported = [];
       for (const [method, path, left] of [
         ["GET", "/my/page", 0],
         ["POST", "/my/n/1", 0],
@@ -160,9 +160,9 @@ export function describeBeside(
         const reply = await visit(method, path, { cookie });
         reachable = Number.POSITIVE_INFINITY;
         const { code, outcome } = await reply.json<{ code: string; outcome?: string }>();
-        told.push([reply.status, code, outcome, lacking(reply)]);
+        reported.push([reply.status, code, outcome, lacking(reply)]);
       }
-      expect(told).toEqual([
+      expect(reported).toEqual([
         [503, "store_unavailable", undefined, []],
         [503, "store_unavailable", "not_applied", []],
         [503, "store_unavailable", "unknown", []],
