@@ -33,12 +33,12 @@ const STOPS: Readonly<Record<PatternId, string>> = {
 
 export function OpeningDemo({ context }: DemoProps) {
   const scenario = useMemo(() => writeAndReadBack(context), [context]);
-  const { drawing, says, broken, actions, timeline } = buildScene(scenario, context, false);
+  const { drawing, description, broken, actions, timeline } = buildScene(scenario, context, false);
   return (
     <>
       <div class="drawing">{drawing}</div>
       <p class={broken ? "says bad" : "says"} role="status">
-        {broken || says}
+        {broken || description}
       </p>
       <div class="actions">
         {actions}

@@ -25,7 +25,7 @@ export interface Button {
 export interface SceneProps {
   readonly drawing: ComponentChildren;
   /** What is happening, in one or two sentences; `**this**` is bold. Screen readers read it out when it changes. */
-  readonly says: ComponentChildren;
+  readonly description: ComponentChildren;
   /** A description of how the guarantee was violated, if it was. It replaces the status message, in red. */
   readonly broken?: string | false;
   /**
@@ -55,12 +55,12 @@ export function defineDemo<Scenario>(
 }
 
 function Scene(props: SceneProps) {
-  const { drawing, says, broken, buttons = [], actions, figures, timeline } = props;
+  const { drawing, description, broken, buttons = [], actions, figures, timeline } = props;
   const main = buttons.find((button) => button !== false);
   return (
     <div class="scene">
       <p class={broken ? "says bad" : "says"} role="status">
-        {broken ? `${broken} The guarantee was violated.` : withBold(says)}
+        {broken ? `${broken} The guarantee was violated.` : withBold(description)}
       </p>
       <div class="actions">
         {main && renderButton(main, "main")}
@@ -108,9 +108,9 @@ function renderButton({ label, run, disabled }: Button, kind?: "main") {
   );
 }
 
-function withBold(says: ComponentChildren): ComponentChildren {
-  if (typeof says !== "string") return says;
-  return says
+function withBold(description: ComponentChildren): ComponentChildren {
+  if (typeof description !== "string") return description;
+  return description
     .split("**")
     .map((part, place) => (place % 2 === 0 ? part : <b key={place}>{part}</b>));
 }

@@ -10,13 +10,13 @@ export const WIDTH = 380;
 interface PictureProps {
   readonly height: number;
   /** A description for screen readers. */
-  readonly says: readonly string[];
+  readonly description: readonly string[];
   readonly children: ComponentChildren;
 }
 
-export function Picture({ height, says, children }: PictureProps) {
+export function Picture({ height, description, children }: PictureProps) {
   return (
-    <svg viewBox={`0 0 ${WIDTH} ${height}`} role="img" aria-label={says.join("; ")}>
+    <svg viewBox={`0 0 ${WIDTH} ${height}`} role="img" aria-label={description.join("; ")}>
       {children}
     </svg>
   );

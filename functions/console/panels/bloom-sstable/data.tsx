@@ -68,7 +68,7 @@ function Health({ kv, store }: OfStore) {
         />
         <Command
           label="Compact all tables"
-          says={`All tables of ${store} are rewritten. This reclaims the space of deleted and overwritten values, and loses nothing. Requests are still served, but may be slower until it finishes.`}
+          description={`All tables of ${store} are rewritten. This reclaims the space of deleted and overwritten values, and loses nothing. Requests are still served, but may be slower until it finishes.`}
           run={() => compact(false)}
           done="Started."
         />
@@ -78,7 +78,7 @@ function Health({ kv, store }: OfStore) {
         <Command
           label="Drop the corrupt data"
           isHarmful
-          says={`${store} continues without the corrupt data. Affected keys revert to their previous value or disappear, and deleted keys may reappear. This cannot be undone.`}
+          description={`${store} continues without the corrupt data. Affected keys revert to their previous value or disappear, and deleted keys may reappear. This cannot be undone.`}
           run={() => compact(true)}
         />
       </Fold>

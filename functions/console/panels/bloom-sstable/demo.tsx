@@ -31,7 +31,7 @@ export const Demo = defineDemo(
     const kill = { run: () => scenario.killWhileWriting(), disabled: isDown };
     return {
       drawing: <Tables stats={scenario.stats.value} isDown={isDown} />,
-      says: describeState(scenario, isDown),
+      description: describeState(scenario, isDown),
       broken:
         !!scenario.lost.value && `${scenario.lost} confirmed orders did not come back as written.`,
       buttons: [
@@ -114,7 +114,7 @@ function Tables({ stats, isDown }: { readonly stats: StoreStats | null; isDown: 
   };
   const tables = LEVELS.map((_, depth) => `${stats?.levels[depth]?.tables ?? 0} tables`);
   return (
-    <Picture height={240} says={[`memory: ${isDown ? "gone" : sizeText(bytes)}`, ...tables]}>
+    <Picture height={240} description={[`memory: ${isDown ? "gone" : sizeText(bytes)}`, ...tables]}>
       {tank(2, "Memory", isDown ? null : "var(--c1)")}
       {tank(WIDTH - 182, "Log on disk", "var(--c4)")}
       {LEVELS.map(level)}

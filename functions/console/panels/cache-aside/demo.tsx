@@ -28,7 +28,7 @@ export const Demo = defineDemo(shopWithAPrice, (scenario, context) => {
         cached={stampede === null ? 0 : countReaders(stampede, "cached")}
       />
     ),
-    says: outage(down, scenario.isServed.value) ?? describeState(stampede, queried),
+    description: outage(down, scenario.isServed.value) ?? describeState(stampede, queried),
     broken:
       scenario.fresh.broken("A reader saw a stale price.") ||
       (outcome === "broken" && `${queried} readers queried the database, but only one should.`),
@@ -80,16 +80,16 @@ function describeState(stampede: Stampede | null, queried: number): string {
 
 /** Draws each reader as a dot: first those that queried the database, then those that the cache served. */
 function Readers({ queried, cached }: Readonly<Record<"asked" | "cached", number>>) {
-  const says = [`${queried} queried the database`, `${cached} served by the cache`] as const;
+  const description = [`${queried} queried the database`, `${cached} served by the cache`] as const;
   const runs = [
     [queried, "var(--c2)"],
     [cached, "var(--c1)"],
     [READERS - queried - cached, "var(--line)"],
   ] as const;
   return (
-    <Picture height={246} says={says}>
-      <Label at={[2, 20]} is="large" text={says[0]} />
-      <Label at={[2, 42]} is="large" text={says[1]} />
+    <Picture height={246} description={description}>
+      <Label at={[2, 20]} is="large" text={description[0]} />
+      <Label at={[2, 42]} is="large" text={description[1]} />
       <Dots at={[9, 66]} columns={20} step={18.8} runs={runs} />
     </Picture>
   );

@@ -74,7 +74,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
               <Command
                 label={`Remove ${id}`}
                 isHarmful
-                says={`The ring copies all data of ${id} to other nodes and then stops using it. Reads and writes continue.`}
+                description={`The ring copies all data of ${id} to other nodes and then stops using it. Reads and writes continue.`}
                 run={() => kv.request("DELETE /coordinator-ring/nodes/{id}", { path: { id } })}
               />
             )}
@@ -91,7 +91,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
               <Command
                 label="Accept the data loss"
                 isHarmful
-                says={`${lost} partitions have lost their data on two nodes. They will be served again from the third node. Anything missing there is lost.`}
+                description={`${lost} partitions have lost their data on two nodes. They will be served again from the third node. Anything missing there is lost.`}
                 run={() =>
                   kv.request("POST /coordinator-ring/recover", { body: { acceptLoss: true } })
                 }

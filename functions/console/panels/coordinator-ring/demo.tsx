@@ -42,7 +42,7 @@ export function buildScene(
     drawing: (
       <RingDrawing {...{ keys, nodes, broken, empty }} isWriting={!scenario.isResting.value} />
     ),
-    says: (
+    description: (
       <>
         <b class="headline">{headline}</b> {detail}
       </>

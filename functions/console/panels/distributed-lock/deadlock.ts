@@ -22,10 +22,12 @@ const EVA: readonly Tie[] = ["eva has the pen", "eva has the paper"];
 export function penAndPaper(context: DemoContext) {
   const [pen, paper] = [createLock(context, "pen"), createLock(context, "paper")];
   /** The current step, or null while this scenario is not playing. */
-  const shown = signal<{ readonly ties: readonly Tie[]; readonly says: string } | null>(null);
+  const shown = signal<{ readonly ties: readonly Tie[]; readonly description: string } | null>(
+    null,
+  );
   const refused = new InvariantCheck();
-  const show = (readings: number, ties: readonly Tie[], says: string) => {
-    shown.value = { ties, says };
+  const show = (readings: number, ties: readonly Tie[], description: string) => {
+    shown.value = { ties, description };
     return context.pause(readings * READING_MS);
   };
   /**
@@ -51,9 +53,9 @@ export function penAndPaper(context: DemoContext) {
     await show(1, WAITS, "eva waits for the paper, which fin has.");
     const { error } = await pen.acquire("fin", OPTIONS);
     refused.check(error?.code === "deadlock");
-    const says =
+    const description =
       "fin asks for the pen: **rejected immediately**. Otherwise both would wait forever.";
-    await show(3, [...WAITS, "fin cannot get the pen"], says);
+    await show(3, [...WAITS, "fin cannot get the pen"], description);
     await paper.release(finsPaper.lease);
     const { lease } = await evasPaper;
     await show(2, EVA, "fin has put the paper back. eva has both and can continue.");
@@ -64,9 +66,9 @@ export function penAndPaper(context: DemoContext) {
     await show(2, EVA, "eva asked for pen and paper in one request and got both.");
     const request = acquireBoth("fin");
     await untilQueued(request);
-    const says =
+    const description =
       "fin asks for both too, and **waits without holding either**: there is no deadlock.";
-    await show(3, [...EVA, "fin wants the pen", "fin wants the paper"], says);
+    await show(3, [...EVA, "fin wants the pen", "fin wants the paper"], description);
     // One release frees all locks of the request.
     await pen.release(evas.lease);
     const fins = await request;
@@ -75,7 +77,7 @@ export function penAndPaper(context: DemoContext) {
     await pen.release(fins.lease);
   };
   const play = (act: () => Promise<void>) => () => {
-    shown.value = { ties: [], says: "Two workers need a pen and paper." };
+    shown.value = { ties: [], description: "Two workers need a pen and paper." };
     return act().finally(() => (shown.value = null));
   };
   return { shown, refused, cause: play(cause), avoid: play(avoid) };

@@ -38,7 +38,7 @@ export const Demo = defineDemo(start, ({ workers, pair, windows }, context) => {
   };
   return {
     drawing: shown ? <TiesDrawing ties={shown.ties} /> : <WorkersDrawing scenario={workers} />,
-    says: shown?.says ?? workers.says.value,
+    description: shown?.description ?? workers.description.value,
     broken:
       workers.alone.broken("Two workers had the lock at once.") ||
       workers.fenced.broken("A late write overwrote a newer one.") ||
@@ -67,7 +67,7 @@ function windowsScene(windows: Windows): SceneProps {
   const another = holder?.isMe === false || line.includes(false) ? "one more" : "a second";
   return {
     drawing: <WindowsDrawing scenario={windows} />,
-    says: describeHolder(windows),
+    description: describeHolder(windows),
     broken: windows.rising.broken("This window's token is not higher than the previous holder's."),
     buttons: [
       window.opener === null

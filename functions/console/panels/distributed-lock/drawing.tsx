@@ -28,9 +28,9 @@ export function WorkersDrawing({ scenario }: { readonly scenario: Workers }) {
     const colour = does ? null : colourOf(WORKERS, name);
     return <Shape key={name} at={at} size={28} colour={colour} text={name} small={does} />;
   };
-  const says = [`${holder?.owner ?? "nobody"} has the lock`, `${line.length} wait in line`];
+  const description = [`${holder?.owner ?? "nobody"} has the lock`, `${line.length} wait in line`];
   return (
-    <Picture height={360} says={[...says, `the file is ${written}`]}>
+    <Picture height={360} description={[...description, `the file is ${written}`]}>
       <Lock left={left} colour={colourOf(WORKERS, holder?.owner ?? null)} fence={holder?.fence} />
       {frozen?.does === "refused" && (
         <>
@@ -63,9 +63,9 @@ export function WindowsDrawing({ scenario }: { readonly scenario: Windows }) {
   });
   const places = [...(holder ? [{ isMe: holder.isMe, at: HOLDER }] : [])];
   places.push(...line.map((isMe, place) => ({ isMe, at: [190 + 72 * place, 196] as const })));
-  const says = `${holder ? `${look(holder.isMe).text} window` : "nobody"} has the lock`;
+  const description = `${holder ? `${look(holder.isMe).text} window` : "nobody"} has the lock`;
   return (
-    <Picture height={250} says={[says, `${line.length} wait in line`]}>
+    <Picture height={250} description={[description, `${line.length} wait in line`]}>
       <Lock left={left} colour={look(holder?.isMe).colour} fence={holder?.fence} />
       <Label at={[190, 240]} is="middle soft" text={line.length > 0 ? "in line" : "no waiters"} />
       {places.map(({ isMe, at }, place) => (
@@ -110,7 +110,7 @@ export function TiesDrawing({ ties }: { readonly ties: readonly Tie[] }) {
     return <Line key={tie} {...{ from, to, colour }} width={4} isDashed={!tie.includes("has")} />;
   };
   return (
-    <Picture height={360} says={ties.length > 0 ? ties : ["nobody has anything"]}>
+    <Picture height={360} description={ties.length > 0 ? ties : ["nobody has anything"]}>
       {ties.map(line)}
       {ties.includes("fin cannot get the pen") && (
         <Label at={[270, 116]} is="bad" text="✕ refused" />

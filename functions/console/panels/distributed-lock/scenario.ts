@@ -19,7 +19,7 @@ const STEP_MS = 100;
 const READING_MS = 1_500;
 
 export class Workers {
-  readonly says = signal(
+  readonly description = signal(
     "Four workers write to one file. The lock makes them take turns. What if its holder freezes and wakes up too late?",
   );
   /** The latest lease. */
@@ -95,11 +95,11 @@ export class Workers {
     const { owner, fence } = lease;
     trace.mark(`${owner} frozen`, "bad");
     this.frozen.value = { lease, does: "frozen" };
-    this.says.value = `**${owner} is frozen.** Its lease expires after two seconds. Then the next in line gets the lock, with a higher token.`;
+    this.description.value = `**${owner} is frozen.** Its lease expires after two seconds. Then the next in line gets the lock, with a higher token.`;
     while (this.file.value === null || this.file.value.fence <= fence) await pause(STEP_MS);
     const later = this.file.value;
     this.frozen.value = { lease, does: "awake" };
-    this.says.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, unaware, and writes with ${token(fence)} …`;
+    this.description.value = `**${later.owner} has written to the file** with ${token(later.fence)}. ${owner} wakes up, unaware, and writes with ${token(fence)} …`;
     await pause(READING_MS);
     if ((await withRetries(() => this.#write(lease))).isRefused) {
       const path = this.#path;
@@ -110,7 +110,7 @@ export class Workers {
       if (!(Number(storedFence) >= later.fence)) this.fenced.check(false);
       trace.mark("late write rejected", "good");
       this.frozen.value = { lease, does: "refused" };
-      this.says.value = `**The late write of ${owner} was rejected**: its ${token(fence)} is stale. The file still has what ${by} wrote with ${token(Number(storedFence))}.`;
+      this.description.value = `**The late write of ${owner} was rejected**: its ${token(fence)} is stale. The file still has what ${by} wrote with ${token(Number(storedFence))}.`;
       await pause(2 * READING_MS);
     }
     this.frozen.value = null;

@@ -113,13 +113,13 @@ function StoredBoard({
           <Command
             label="Remove all entries"
             isHarmful
-            says={`All scores on ${board} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
+            description={`All scores on ${board} are removed from all rankings. This cannot be undone. The board remains and accepts new scores.`}
             run={() => kv.request(`POST ${BOARD}/reset`, { path })}
           />
           <Command
             label={`Delete ${board}`}
             isHarmful
-            says={`The board ${board} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
+            description={`The board ${board} is deleted with all its entries. This cannot be undone. Submissions are rejected until it is created again.`}
             run={() => kv.request(`DELETE ${BOARD}`, { path })}
             closes
           />
@@ -159,7 +159,7 @@ function Member({ kv, path: { board }, query, member }: Ranking & { readonly mem
             <Command
               label="Remove"
               isHarmful
-              says={`${member} is removed from all rankings of ${board}. This cannot be undone. A new submission puts the member back on the board.`}
+              description={`${member} is removed from all rankings of ${board}. This cannot be undone. A new submission puts the member back on the board.`}
               run={() => kv.request(`DELETE ${BOARD}/members/{member}`, { path })}
               closes
             />

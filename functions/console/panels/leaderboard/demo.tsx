@@ -18,7 +18,7 @@ export const Demo = defineDemo(
     const checked = { value: wrong, tone: wrong > 0 ? "bad" : "good" } as const;
     return {
       drawing: <Board entries={entries} myPlace={scenario.myPlace ?? 0} />,
-      says: scenario.says.value,
+      description: scenario.description.value,
       broken:
         (scenario.isLost.value && "The board disappeared, as if its Redis had been flushed.") ||
         (wrong > 0 && `${wrong} ranks do not match the submitted results.`),
@@ -59,9 +59,9 @@ function Board({
       </g>
     );
   };
-  const says = shown.map(({ rank, member, score }) => `${rank} ${member} with ${score}`);
+  const description = shown.map(({ rank, member, score }) => `${rank} ${member} with ${score}`);
   return (
-    <Picture height={276} says={["The board", ...says]}>
+    <Picture height={276} description={["The board", ...description]}>
       {shown.map(row)}
     </Picture>
   );

@@ -23,7 +23,7 @@ const allWin = (max: number) => PLAYERS.map((member) => ({ member, score: upTo(m
 const someResult = () => ({ member: PLAYERS[upTo(PLAYERS.length) - 1] ?? ME, score: upTo(100) });
 
 export class Players {
-  readonly says = signal("The players are joining the board …");
+  readonly description = signal("The players are joining the board …");
   /** The board's entries, best first. Empty until every player has a result. */
   readonly entries = signal<readonly RankedEntry[]>([]);
   /** The number of positions that differ from the expected ranking. */
@@ -51,12 +51,12 @@ export class Players {
   }
 
   playAll(): Promise<void> {
-    this.says.value = "50 players play, and each sends its result twice …";
+    this.description.value = "50 players play, and each sends its result twice …";
     return this.#show(allWin(100), 2, "50 results arrived twice, and each counted once.");
   }
 
   playMine(): Promise<void> {
-    this.says.value = "You have won, and your phone sends the result 5 times …";
+    this.description.value = "You have won, and your phone sends the result 5 times …";
     const results = [{ member: ME, score: 200 }];
     return this.#show(results, 5, "Your result arrived 5 times and counted once.");
   }
@@ -67,7 +67,7 @@ export class Players {
       await this.#play(results, times);
       const to = this.myPlace;
       const moved = from === to ? `stayed at rank ${to}` : `went from rank ${from} to rank ${to}`;
-      this.says.value = `**${claim}** You ${moved}.`;
+      this.description.value = `**${claim}** You ${moved}.`;
     });
   }
 
@@ -80,7 +80,7 @@ export class Players {
     const board = { path: this.#path, body };
     await unwrap(withRetries(() => kv.request("PUT /leaderboard/boards/{board}", board)));
     await this.#play(allWin(1_000), 1);
-    this.says.value =
+    this.description.value =
       "50 players collect points, and you are one of them. Phones resend a result when they get no response. It must count only once.";
   }
 

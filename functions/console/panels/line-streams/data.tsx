@@ -90,7 +90,7 @@ function Topic({ kv, topic }: OfTopic) {
             <Command
               label={`Delete ${topic}`}
               isHarmful
-              says={`The topic ${topic} will be deleted with its ${formatCount(length, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
+              description={`The topic ${topic} will be deleted with its ${formatCount(length, "message")} and ${formatCount(groups.length, "group")}. This cannot be undone.`}
               run={() => kv.request(`DELETE ${TOPIC}`, { path })}
               closes
             />
@@ -154,7 +154,7 @@ function StoredGroup({ kv, topic, group, consumers, ...stats }: OfTopic & Group)
           <Command
             label="Remove"
             isHarmful
-            says={`The ${formatCount(pending, "message")} of ${consumer} will be redelivered immediately. Any that it is still processing will be processed twice.`}
+            description={`The ${formatCount(pending, "message")} of ${consumer} will be redelivered immediately. Any that it is still processing will be processed twice.`}
             run={() =>
               kv.request(`DELETE ${GROUP}/consumers/{consumer}`, {
                 path: { topic, group, consumer },
@@ -213,7 +213,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
                 <Command
                   label="Discard"
                   isHarmful
-                  says={`This message will be permanently deleted: ${shortened(payload)}`}
+                  description={`This message will be permanently deleted: ${shortened(payload)}`}
                   run={() => discard({ ids: [id] })}
                 />
               </>
@@ -226,7 +226,7 @@ function DeadLetters({ kv, ...path }: OfTopic & Pick<Group, "group">) {
               <Command
                 label="Discard all"
                 isHarmful
-                says={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
+                description={`All dead letters of ${path.group} will be permanently deleted, including those on other pages.`}
                 run={() => discard({ all: true })}
               />
             </div>

@@ -23,7 +23,7 @@ export const Demo = defineDemo(
     const [first] = dead;
     return {
       drawing: <TopicDrawing orders={orders} dead={dead} />,
-      says: shop.says.value,
+      description: shop.description.value,
       broken:
         (lost > 0 && `${lost} accepted orders were never delivered.`) ||
         shop.inOrder.broken("An order was processed after a later one from the same customer."),

@@ -50,7 +50,7 @@ export function TopicDrawing({ orders, dead }: { orders: Orders; dead: readonly 
   };
   const held = WORKERS.map((name) => `${name} holds ${heldBy(orders, name).length}`);
   return (
-    <Picture height={300} says={[`${countWaiting(orders)} orders are waiting`, ...held]}>
+    <Picture height={300} description={[`${countWaiting(orders)} orders are waiting`, ...held]}>
       <Label at={[0, 12]} is="soft" text="waiting, by partition" />
       <Label at={[216, 12]} is="soft" text="processing" />
       {Array.from({ length: PARTITIONS }, lane)}

@@ -33,7 +33,7 @@ const WORK_MS = 500;
 const numberOf = (payload: unknown) => Number(asRecord(payload)["order"]);
 
 export class Shop {
-  readonly says = signal("The shop opens …");
+  readonly description = signal("The shop opens …");
   readonly orders = signal<Orders>(new Map());
   /** The workers that were killed, and no longer send requests. */
   readonly dead = signal<readonly string[]>([]);
@@ -86,7 +86,8 @@ export class Shop {
     // A worker may already have received the order.
     if (this.orders.value.get(number)?.at !== WAITING) return;
     this.#change(number, { partition: data.partition, dueMs: performance.now() });
-    if (isBad) this.says.value = `**Order ${number} always fails.** The other orders continue …`;
+    if (isBad)
+      this.description.value = `**Order ${number} always fails.** The other orders continue …`;
   }
 
   /** Waits until a worker is processing an order, and then kills it. */
@@ -101,7 +102,7 @@ export class Shop {
     this.dead.value = [...this.dead.value, worker];
     trace.bar(worker, null);
     trace.mark(`${worker} killed`, "bad");
-    this.says.value = `**${worker} was killed with ${left.size === 1 ? "an order" : `${left.size} orders`}.** Unacknowledged orders are redelivered to other workers after ${VISIBILITY_MS / 1000} s. Until then, later orders in their partitions wait …`;
+    this.description.value = `**${worker} was killed with ${left.size === 1 ? "an order" : `${left.size} orders`}.** Unacknowledged orders are redelivered to other workers after ${VISIBILITY_MS / 1000} s. Until then, later orders in their partitions wait …`;
   }
 
   startAgain(worker: string): void {
@@ -116,13 +117,13 @@ export class Shop {
     // A worker may already have received the order.
     if (this.orders.value.get(number)?.at.kind !== "dead") return;
     this.#change(number, { at: WAITING, dueMs: performance.now() });
-    this.says.value = `Order ${number} was redriven …`;
+    this.description.value = `Order ${number} was redriven …`;
   }
 
   async discard({ number, at }: Order): Promise<void> {
     await unwrap(this.#context.kv.request(`POST ${GROUP}/dead-letters/discard`, this.#letter(at)));
     this.#forget(number);
-    this.says.value = `Order ${number} was discarded.`;
+    this.description.value = `Order ${number} was discarded.`;
   }
 
   async #open(): Promise<void> {
@@ -135,7 +136,7 @@ export class Shop {
     await unwrap(withRetries(() => kv.request(`PUT ${GROUP}`, group)));
     this.vanished.value += this.#acceptedNumbers().length;
     [this.orders.value, this.#openedMs] = [new Map(), performance.now()];
-    this.says.value =
+    this.description.value =
       "Customers send orders, and three workers process them. Kill a worker while it holds some: the others must take them over.";
   }
 
@@ -179,19 +180,19 @@ export class Shop {
     if (left.size > 0) return;
     this.handOverMs.value = performance.now() - atMs;
     this.#context.trace.mark("handed over", "good");
-    this.says.value = `**${[...takers].join(" and ")} took over from ${worker}.** Nothing is lost.`;
+    this.description.value = `**${[...takers].join(" and ")} took over from ${worker}.** Nothing is lost.`;
   }
 
   #noteSettled({ number, isBad, isLate, deliveries }: Order): void {
     if (isBad) {
       this.#change(number, { at: WAITING, dueMs: performance.now() });
-      this.says.value = `**Order ${number} always fails.** ${deliveries} of ${DELIVERIES_MAX} attempts have failed. The other orders continue …`;
+      this.description.value = `**Order ${number} always fails.** ${deliveries} of ${DELIVERIES_MAX} attempts have failed. The other orders continue …`;
       return;
     }
     this.#forget(number);
     this.done.value += 1;
     if (isLate) {
-      this.says.value = `**Order ${number} is done.** It was redriven from the dead letters.`;
+      this.description.value = `**Order ${number} is done.** It was redriven from the dead letters.`;
       return;
     }
     this.inOrder.check(number > (this.#lastDone.get(customerOf(number)) ?? 0));
@@ -210,20 +211,20 @@ export class Shop {
       const number = numberOf(payload);
       if (!sought.some((order) => order.number === number)) continue;
       this.#change(number, { at: { kind: "dead", id } });
-      this.says.value = `**Order ${number} has failed ${DELIVERIES_MAX} times and is a dead letter.** It stays there until you redrive or discard it.`;
+      this.description.value = `**Order ${number} has failed ${DELIVERIES_MAX} times and is a dead letter.** It stays there until you redrive or discard it.`;
     }
   }
 
   #followOutage(): void {
     if (this.#context.faults?.broken.value?.has("main")) {
       this.#beforeOutage = this.#acceptedNumbers();
-      this.says.value =
+      this.description.value =
         "**Redis is down.** New orders are rejected with an error. Those already accepted are safe on disk …";
     } else if (this.#beforeOutage !== null) {
       const left = this.#acceptedNumbers().filter((one) =>
         this.#beforeOutage?.includes(one),
       ).length;
-      this.says.value = `**Redis is back.** ${left > 0 ? `Orders left from before the outage: ${left} …` : "All orders accepted before the outage are done."}`;
+      this.description.value = `**Redis is back.** ${left > 0 ? `Orders left from before the outage: ${left} …` : "All orders accepted before the outage are done."}`;
       if (left === 0) this.#beforeOutage = null;
     }
   }

@@ -64,7 +64,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
               pending > 0 && (
                 <Command
                   label={`Catch up ${node} now`}
-                  says={`${node} gets the newest version of ${pending} keys now, instead of in the background. Reads and writes continue.`}
+                  description={`${node} gets the newest version of ${pending} keys now, instead of in the background. Reads and writes continue.`}
                   run={() =>
                     follow(kv.request("POST /quorum-consistency/hints/replay", { body: { node } }))
                   }
@@ -94,7 +94,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
       <div class="actions">
         <Command
           label="Compare all records"
-          says="Every record is read on all three nodes and repaired where it is missing or stale. Reads and writes continue. This costs a few Redis commands per record."
+          description="Every record is read on all three nodes and repaired where it is missing or stale. Reads and writes continue. This costs a few Redis commands per record."
           run={() => follow(kv.request("POST /quorum-consistency/repair", { body: {} }))}
           done="Started."
         />
@@ -107,7 +107,7 @@ function Nodes({ kv }: Pick<DataProps, "kv">) {
         <Command
           label="Delete all keys"
           isHarmful
-          says="All keys of quorum-consistency are deleted on all nodes, for all users of this service. They cannot be restored."
+          description="All keys of quorum-consistency are deleted on all nodes, for all users of this service. They cannot be restored."
           run={() =>
             follow(kv.request("POST /quorum-consistency/bootstrap", { body: { discard: true } }))
           }

@@ -24,7 +24,7 @@ export const Demo = defineDemo(
     const before = beforeMs === null ? "" : ` (before: ${Math.round(beforeMs)} ms)`;
     return {
       drawing: <Nodes scenario={scenario} />,
-      says: describeState(scenario),
+      description: describeState(scenario),
       broken:
         scenario.kept.broken("A read missed an acknowledged write.") ||
         scenario.served.broken("A write failed while two nodes were up."),
@@ -88,9 +88,11 @@ function Nodes({ scenario }: { readonly scenario: Quorum }) {
       </g>
     );
   };
-  const says = nodes.map((node) => `${node} ${scenario.hasAll(node) ? "has all" : "lacks"} keys`);
+  const description = nodes.map(
+    (node) => `${node} ${scenario.hasAll(node) ? "has all" : "lacks"} keys`,
+  );
   return (
-    <Picture height={314} says={["Three nodes", ...says]}>
+    <Picture height={314} description={["Three nodes", ...description]}>
       {nodes.map(column)}
     </Picture>
   );

@@ -107,7 +107,7 @@ function StoredPolicy({ kv, stored }: Kv & { readonly stored: Policy }) {
         <Command
           label={`Delete ${policy}`}
           isHarmful
-          says={`The policy ${policy} and the usage of all its keys are deleted. Checks against it return 404 until it is created again.`}
+          description={`The policy ${policy} and the usage of all its keys are deleted. Checks against it return 404 until it is created again.`}
           run={() => kv.request(`DELETE ${POLICY}`, { path })}
           closes
         />
@@ -166,7 +166,7 @@ function KeyUse({
             <Command
               label="Reset"
               isHarmful
-              says={`The usage of ${key} under ${policy} is cleared, which restores its full limit.`}
+              description={`The usage of ${key} under ${policy} is cleared, which restores its full limit.`}
               run={() => kv.request(`DELETE ${POLICY}/keys/{key}`, { path })}
             />
           </div>

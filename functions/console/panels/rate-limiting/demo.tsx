@@ -25,7 +25,7 @@ export const Demo = defineDemo(customersWithALimit, (scenario, { trace }) => {
   const lanes = ["others", ...CUSTOMERS.slice(0, scenario.floods.value + Number(flood && !isOver))];
   return {
     drawing: <Gate passed={passed} refused={refused} flood={flood} />,
-    says: describeState(flood),
+    description: describeState(flood),
     broken:
       (isWrong && `${passed} requests of ${flood.customer} passed, but the limit is ${LIMIT}.`) ||
       (flood?.next?.passed === false &&
@@ -76,7 +76,7 @@ function Gate({ passed, refused, flood }: GateProps) {
   const through = [passed, "var(--c1)"] as const;
   const next = [1, flood?.next?.passed ? "var(--c1)" : "var(--line)"] as const;
   return (
-    <Picture height={250} says={[`${passed} requests passed`, `${refused} were rejected`]}>
+    <Picture height={250} description={[`${passed} requests passed`, `${refused} were rejected`]}>
       <Label at={[2, 24]} is="large" text={`${passed} passed`} />
       <Label at={[202, 24]} is="large" text={`${refused} refused`} />
       <Dots at={[9, 48]} {...grid} runs={[through, [LIMIT - passed, "var(--line)"]]} />

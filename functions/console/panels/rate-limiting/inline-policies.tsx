@@ -143,7 +143,7 @@ function Usage({ kv, policy, name, isLimitKnown }: UsageProps) {
             <Command
               label="Reset"
               isHarmful
-              says={`The usage of ${name} under ${policy.name} is cleared, which restores its full limit.`}
+              description={`The usage of ${name} under ${policy.name} is cleared, which restores its full limit.`}
               run={() => kv.request(`POST ${LIMITER}/reset`, { body })}
               done={`${name} has its full limit again.`}
             />

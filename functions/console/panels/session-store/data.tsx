@@ -50,7 +50,7 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
                 label="End"
                 button="End the session"
                 isHarmful
-                says={`${userId} is signed out on ${device ?? "this device"} from the next request on. The fields and the cart of this session are deleted.`}
+                description={`${userId} is signed out on ${device ?? "this device"} from the next request on. The fields and the cart of this session are deleted.`}
                 run={() =>
                   kv.request(`DELETE ${SESSIONS}/{publicId}`, { path: { userId, publicId } })
                 }
@@ -65,7 +65,7 @@ function Sessions({ kv, userId }: Pick<DataProps, "kv"> & { readonly userId: str
             <Command
               label="End all sessions"
               isHarmful
-              says={`${userId} is signed out on every device from the next request on. The fields and carts of these sessions are deleted.`}
+              description={`${userId} is signed out on every device from the next request on. The fields and carts of these sessions are deleted.`}
               run={() => kv.request(`DELETE ${SESSIONS}`, { path: { userId } })}
               done="All sessions ended."
             />

@@ -31,7 +31,7 @@ export const Demo = defineDemo(
     const lose = () => context.faults?.add(LOSS);
     return {
       drawing: <Devices phone={phone} laptop={laptop} />,
-      says: describeState(scenario, redis),
+      description: describeState(scenario, redis),
       broken:
         scenario.counted.broken("A cart did not have the pens that were put into it.") ||
         scenario.out.broken("A device was let in after Ann had signed out."),
@@ -88,7 +88,7 @@ function Devices({ phone, laptop }: Readonly<Record<"phone" | "laptop", Device>>
     );
   };
   return (
-    <Picture height={280} says={[phone, laptop].map((one) => `${one.name}: ${cartOf(one)}`)}>
+    <Picture height={280} description={[phone, laptop].map((one) => `${one.name}: ${cartOf(one)}`)}>
       {shape(phone, [80, 92], [92, 164])}
       {shape(laptop, [272, 98], [164, 112])}
       <Shape

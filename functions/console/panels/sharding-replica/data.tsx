@@ -49,7 +49,7 @@ export function Data({ kv }: DataProps) {
           <Command
             label="Accept the loss"
             isHarmful
-            says="Slots whose data is lost are served again, as if their keys had never existed. Slots that still have their data stay as they are. This cannot be undone."
+            description="Slots whose data is lost are served again, as if their keys had never existed. Slots that still have their data stay as they are. This cannot be undone."
             run={() => kv.request("POST /sharding-replica/bootstrap", { body: { discard: true } })}
           />
         </Fold>
@@ -90,7 +90,7 @@ function Shards({ kv }: Kv) {
                   <Command
                     label={`Remove ${id}`}
                     isHarmful
-                    says={`All slots of ${id} move to the other shards, with all their keys. ${MEANWHILE}`}
+                    description={`All slots of ${id} move to the other shards, with all their keys. ${MEANWHILE}`}
                     run={() => kv.request("DELETE /sharding-replica/shards/{id}", { path: { id } })}
                     done="The migration has started."
                   />
@@ -101,7 +101,7 @@ function Shards({ kv }: Kv) {
           <div class="actions">
             <Command
               label="Add a shard"
-              says={`It takes an equal share of the slots from the other shards, with all their keys. ${MEANWHILE}`}
+              description={`It takes an equal share of the slots from the other shards, with all their keys. ${MEANWHILE}`}
               fields={{
                 id: {
                   label: "Its id in REDIS_SHARDS",
@@ -129,7 +129,7 @@ function FailOver({ kv, id, primary }: Kv & Pick<Shard, "id" | "primary">) {
     <Command
       label={`Fail over ${id}`}
       isHarmful
-      says={`The most up-to-date replica of ${id} becomes its primary. The old primary ${risk}`}
+      description={`The most up-to-date replica of ${id} becomes its primary. The old primary ${risk}`}
       run={() =>
         kv.request("POST /sharding-replica/shards/{id}/failover", {
           path: { id },
@@ -178,7 +178,7 @@ function Moving({ kv }: Kv) {
             {CAN_BE_UNDONE.has(phase) && (
               <Command
                 label="Undo the migration"
-                says="All slots go back to where they were. What was written in the meantime is kept."
+                description="All slots go back to where they were. What was written in the meantime is kept."
                 run={() =>
                   kv.request("POST /sharding-replica/migrations/{migration}/rollback", { path })
                 }

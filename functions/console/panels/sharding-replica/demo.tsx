@@ -23,7 +23,7 @@ export const Demo = defineDemo(
     const longest = longestPauseMs === 0 ? "" : ` (longest wait ${longestPauseMs} ms)`;
     return {
       drawing: <ShardsDrawing shards={shards} carts={scenario.carts} />,
-      says: describeState(shards),
+      description: describeState(shards),
       broken: scenario.own.broken("A customer did not see their own change."),
       buttons: LOCAL_STACK
         ? [replicaLagButton(context, shards), spareShardButton(context, shards)]

@@ -53,12 +53,12 @@ export function ShardsDrawing({ shards, carts }: ShardsDrawingProps) {
       <Shape key={cart.key} at={[x, 104 + 24 * Math.floor(place / perRow)]} size={11} {...look} />
     );
   };
-  const says = shards.map(
+  const description = shards.map(
     (one) => `${one.id}: ${one.slots} slots, replica ${lagInWords(lagOf(one))}`,
   );
   return (
     <>
-      <Picture height={262} says={["The shards", ...says]}>
+      <Picture height={262} description={["The shards", ...description]}>
         {shards.map(column)}
         {placed.map(disc)}
       </Picture>

@@ -21,7 +21,7 @@ type Texts<Name extends string> = (name: Name) => string;
 export interface CommandProps<Name extends string, Data> {
   readonly label: string;
   /** The dialog's text: what will happen, and whether it can be undone. */
-  readonly says?: string;
+  readonly description?: string;
   readonly fields?: Readonly<Record<Name, Field>>;
   /** The label of the dialog's submit button. Default: `label`. */
   readonly button?: string;
@@ -102,7 +102,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
     </p>
   );
   const press = () => {
-    if (props.says === undefined && props.fields === undefined) void perform(props);
+    if (props.description === undefined && props.fields === undefined) void perform(props);
     else pending.value = props;
   };
   const shown = pending.value;
@@ -129,7 +129,7 @@ export function Command<Name extends string, Data>(props: CommandProps<Name, Dat
 }
 
 function renderDialogForm<Name extends string, Data>(
-  { label, says, fields, button, isHarmful }: CommandProps<Name, Data>,
+  { label, description, fields, button, isHarmful }: CommandProps<Name, Data>,
   problem: ComponentChildren,
   onConfirm: (form: HTMLFormElement) => void,
 ) {
@@ -141,7 +141,7 @@ function renderDialogForm<Name extends string, Data>(
       }}
     >
       <h2>{label}</h2>
-      {says !== undefined && <p>{says}</p>}
+      {description !== undefined && <p>{description}</p>}
       {Object.entries<Field>(fields ?? {}).map(input)}
       {problem}
       <div class="actions">

@@ -76,7 +76,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
         {kind !== "bytes" && (
           <Command
             label="Edit"
-            says={`Replaces the value of ${name}, and keeps its content type${ttlMs === undefined ? "" : " and expiry"}.`}
+            description={`Replaces the value of ${name}, and keeps its content type${ttlMs === undefined ? "" : " and expiry"}.`}
             fields={{ text: { label: "Value", value: text, kind: "lines", isOptional: true } }}
             button="Save"
             run={(texts) =>
@@ -89,7 +89,7 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
         <Command
           label="Delete"
           isHarmful
-          says={`${name} is deleted. This cannot be undone.`}
+          description={`${name} is deleted. This cannot be undone.`}
           run={() => throwOnConflict(CHANGED, remove(condition))}
           done={`${name} is deleted.`}
           closes
@@ -111,10 +111,11 @@ export function ValueEditor({ name, value, placement, put, remove, children }: S
 }
 
 /** Throws an error with the given message if the write's precondition fails. */
-export async function throwOnConflict<Data>(says: string, write: Promise<LoadResult<Data>>) {
+export async function throwOnConflict<Data>(description: string, write: Promise<LoadResult<Data>>) {
   const result = await write;
   // If the outcome is `unknown`, the conflicting write may be an earlier attempt of this one.
-  if (result.error?.status === 412 && result.error.outcome !== "unknown") throw new Error(says);
+  if (result.error?.status === 412 && result.error.outcome !== "unknown")
+    throw new Error(description);
   return result;
 }
 
